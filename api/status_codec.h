@@ -3,7 +3,7 @@
 //
 // A failed RPC's details hold google.rpc.ErrorInfo{reason, domain "cairn", metadata} when the
 // status carries a base::ErrorInfo, and google.rpc.LocalizedMessage{"en-US"} for an offset out of
-// range, which clients of the ancestor show. Both servers and clients link this. Stateless; any
+// range, which clients of Proglog show. Both servers and clients link this. Stateless; any
 // thread.
 #pragma once
 

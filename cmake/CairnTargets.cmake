@@ -54,6 +54,13 @@ function(cairn_test layer)
                        PROPERTIES LABELS ${layer} TIMEOUT 900 PROCESSORS ${slots})
 endfunction()
 
+# cairn_test_with_server(SOURCES...) — tests of this folder that start a whole server. They are part of the program
+# server_test, so that the folder's own program stays quick to build.
+function(cairn_test_with_server)
+  list(TRANSFORM ARGN PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  set_property(GLOBAL APPEND PROPERTY CAIRN_TESTS_WITH_SERVER ${ARGN})
+endfunction()
+
 # cairn_benchmark(NAME SOURCE DEPENDS...) — a Google Benchmark program; never run by the test suite, and not built with
 # sanitizers, where it would measure them.
 function(cairn_benchmark name source)

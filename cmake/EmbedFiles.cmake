@@ -1,5 +1,5 @@
 # cmake -DOUTPUT=page_files.cc "-DFILES=a;b" -P EmbedFiles.cmake — writes the definition of
-# cairn::server::PageFiles (src/server/console/page_files.h) with the content of the files.
+# cairn::console::PageFiles (src/console/page_files.h) with the content of the files.
 set(arrays "")
 set(rows "")
 set(number 0)
@@ -13,9 +13,9 @@ foreach(file IN LISTS FILES)
   math(EXPR number "${number} + 1")
 endforeach()
 file(WRITE "${OUTPUT}" "// Made by cmake/EmbedFiles.cmake.
-#include \"server/console/page_files.h\"
+#include \"console/page_files.h\"
 
-namespace cairn::server {
+namespace cairn::console {
 namespace {
 
 ${arrays}
@@ -26,5 +26,5 @@ ${rows}};
 
 std::span<const PageFile> PageFiles() { return kFiles; }
 
-}  // namespace cairn::server
+}  // namespace cairn::console
 ")

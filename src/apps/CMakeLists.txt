@@ -3,7 +3,7 @@
 # Everything but main.cc is a library, so that the tests reach it.
 
 cairn_layer(apps
-  SOURCES archive_writer.cc bench/floor.cc bench/kafka.cc bench/run.cc certificate_files.cc cluster_json.cc
+  SOURCES tar_writer.cc bench/floor.cc bench/kafka.cc bench/run.cc certificate_files.cc cluster_json.cc
           cluster_view.cc command.cc command_page.cc commands/acl.cc commands/archive.cc commands/archive_admin.cc
           commands/archive_verify.cc commands/backup.cc
           commands/bench.cc commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc
@@ -20,12 +20,12 @@ cairn_layer(apps
           nlohmann_json::nlohmann_json PkgConfig::libarchive PkgConfig::rdkafka absl::time absl::strings)
 target_compile_definitions(cairn_apps PUBLIC CAIRN_VERSION="${PROJECT_VERSION}")
 # Its class has a member from a nameless namespace, which warns elsewhere than in its own file.
-set_source_files_properties(archive_writer.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(tar_writer.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)
 
-cairn_test(apps SOURCES archive_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
+cairn_test(apps SOURCES tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
           top_screen_test.cc usage_test.cc why_text_test.cc records/produce_source_test.cc records/record_json_test.cc
           records/record_printer_test.cc records/record_reader_test.cc records/start_position_test.cc
   DEPENDS cairn::env_testing)

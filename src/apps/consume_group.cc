@@ -54,7 +54,7 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
                                                                    .reconnect_timeout_ms =
                                                                        ReconnectMs(flags.follow)}));
   const RecordPrinter printer(flags.format, flags.key_separator);
-  std::map<std::string, server::RecordDecoder, std::less<>> decoders;  // by topic
+  std::map<std::string, decoding::RecordDecoder, std::less<>> decoders;  // by topic
   for (const std::string& topic : flags.topics) {
     decoders.try_emplace(topic, flags.record_schemas, topic);
   }
@@ -69,7 +69,7 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
       return consumer->status();
     }
     if (result == GroupConsumer::Result::kRecord) {
-      const server::RecordDecoder& decoder = decoders.find(record.topic)->second;
+      const decoding::RecordDecoder& decoder = decoders.find(record.topic)->second;
       if (wanted.Has(record, decoder)) {
         printer.Append(record, flags.topics.size() > 1 ? record.topic : "", record.partition,
                        decoder, out.text());

@@ -1,9 +1,12 @@
 #include "apps/store_verify.h"
 
+#include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "archive/chain_base.h"
 #include "archive/chain_end.h"
 #include "archive/chain_start.h"
 #include "archive/object_check.h"
@@ -33,7 +36,43 @@ absl::Status TakeOwner(env::ObjectStore& store, const std::string& name,
   return absl::IsFailedPrecondition(owner.status()) ? absl::OkStatus() : owner.status();
 }
 
+// Reads the list of a base and its parts.
+absl::Status VerifyBase(env::ObjectStore& store, const std::string& list, bool deep,
+                        archive::ChainVerifier& verifier) {
+  const auto text = env::GetObject(store, list);
+  if (absl::IsNotFound(text.status())) return absl::OkStatus();  // a later base has replaced it
+  CAIRN_RETURN_IF_ERROR(text.status());
+  const auto base = archive::DecodeBase(*text);
+  const absl::Status whole =
+      base.ok() ? CheckBase(store, archive::ChainOfBaseList(list), *base, deep) : base.status();
+  if (!whole.ok()) verifier.Find(list, base::StdView(whole.message()));
+  return absl::OkStatus();
+}
+
+bool IsOfTopic(const std::string& name, const std::string& topic) {
+  const auto place = archive::ParseChainPlace(name);
+  return topic.empty() || (place && place->topic == topic);
+}
+
 }  // namespace
+
+absl::Status CheckBase(env::ObjectStore& store, const std::string& chain_folder,
+                       const archive::ChainBase& base, bool deep) {
+  for (size_t i = 0; i < base.parts.size(); ++i) {
+    const env::ObjectInfo part = base.InfoOf(chain_folder, base.parts[i]);
+    const auto tail = ReadObject(store, part, deep);
+    if (absl::IsNotFound(tail.status()) || absl::IsDataLoss(tail.status())) {
+      return absl::DataLossError(
+          base::StrCat("its part ", part.name, ": ", base::StdView(tail.status().message())));
+    }
+    CAIRN_RETURN_IF_ERROR(tail.status());
+    const Offset end = i + 1 < base.parts.size() ? base.parts[i + 1].first : base.end;
+    if (tail->summary.first_offset != base.parts[i].first || tail->summary.end.offset != end) {
+      return absl::DataLossError(base::StrCat("its part ", part.name, " holds other offsets"));
+    }
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<archive::ObjectTail> ReadObject(env::ObjectStore& store,
                                                const env::ObjectInfo& object, bool deep) {
@@ -49,6 +88,8 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
                                                    const std::string& prefix,
                                                    const std::string& topic, bool deep) {
   archive::ChainVerifier verifier;
+  std::set<std::string> base_lists;
+  std::map<std::string, env::ObjectInfo> highest_notes;  // by chain
   std::string after;
   while (true) {
     using Objects = std::vector<env::ObjectInfo>;
@@ -57,19 +98,34 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
                              store.List(prefix, after, env::kMaxListedObjects, std::move(done));
                            }));
     for (const env::ObjectInfo& object : objects) {
-      if (const auto note = archive::ParseStartNote(object.name)) verifier.TakeStart(*note);
+      if (const auto note = archive::ParseStartNote(object.name)) {
+        verifier.TakeStart(*note);
+        if (IsOfTopic(note->chain_folder, topic)) highest_notes[note->chain_folder] = object;
+      }
+      if (const std::string chain = archive::ChainOfBaseList(object.name);
+          !chain.empty() && IsOfTopic(chain, topic)) {
+        base_lists.insert(object.name);
+        CAIRN_RETURN_IF_ERROR(VerifyBase(store, object.name, deep, verifier));
+      }
       if (object.name.ends_with(kOwnerName)) {
         CAIRN_RETURN_IF_ERROR(TakeOwner(store, object.name, verifier));
       }
       // Beside the chains there are a few names of the cluster's own.
       if (object.name.find("/topics/") == std::string::npos) continue;
-      const auto place = archive::ParseChainPlace(object.name);
-      if (!topic.empty() && (!place || place->topic != topic)) continue;
+      if (!IsOfTopic(object.name, topic)) continue;
       verifier.Take(object, ReadObject(store, object, deep));
     }
-    if (objects.size() < env::kMaxListedObjects) return verifier;
+    if (objects.size() < env::kMaxListedObjects) break;
     after = objects.back().name;
   }
+  for (const auto& [chain, note] : highest_notes) {
+    const std::string list =
+        archive::BaseListName(chain, archive::ParseStartNote(note.name)->start);
+    if (note.size_bytes > 0 && !base_lists.contains(list)) {
+      verifier.Find(list, "this base is missing, and the chain has lost the records that it held");
+    }
+  }
+  return verifier;
 }
 
 }  // namespace cairn::apps

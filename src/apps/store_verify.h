@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "archive/chain_base.h"
 #include "archive/chain_verifier.h"
 #include "env/object_store.h"
 
@@ -19,5 +20,10 @@ absl::StatusOr<archive::ObjectTail> ReadObject(env::ObjectStore& store,
 absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
                                                    const std::string& prefix,
                                                    const std::string& topic, bool deep);
+
+// Whether the parts of a base are there and follow each other; with `deep`, whether all their
+// records are whole. Errors: DATA_LOSS naming the part; of the store.
+absl::Status CheckBase(env::ObjectStore& store, const std::string& chain_folder,
+                       const archive::ChainBase& base, bool deep);
 
 }  // namespace cairn::apps

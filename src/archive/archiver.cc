@@ -112,6 +112,7 @@ void Archiver::BeginLate() {
 void Archiver::GoOnBehind(Last last, std::optional<int64_t> written_ms) {
   archived_ = last.end.offset;
   chain_bytes_ = last.end.bytes;
+  lacks_before_ = last.end.lacks_before;
   told_ = true;
   last_ = std::move(last);
   if (!HasWaiting()) {  // what was tried in vain is there, or somebody else has done it
@@ -226,6 +227,7 @@ void Archiver::OnPut(const Next& next, const absl::Status& status) {
   bytes_ += next.object.size_bytes;
   archived_ = summary.end.offset;
   chain_bytes_ = summary.end.bytes;
+  lacks_before_ = summary.end.lacks_before;
   last_ = Last{.end = summary.end,
                .object = {.name = ObjectName(options_.folder, summary.first_offset),
                           .size_bytes = next.object.size_bytes},
@@ -274,6 +276,7 @@ void Archiver::Finish() { std::exchange(done_, nullptr)(); }
 ArchiverStatus Archiver::status() const {
   ArchiverStatus status{.archived_end = told_ ? std::optional(archived_) : std::nullopt,
                         .chain_bytes = chain_bytes_,
+                        .lacks_before = lacks_before_,
                         .objects = objects_,
                         .bytes = bytes_,
                         .conflict = conflict_,

@@ -42,6 +42,7 @@ struct CommittedLog {
 struct ArchiverStatus {
   std::optional<Offset> archived_end;  // absent before the store has told
   uint64_t chain_bytes = 0;            // up to there, as of ChainEnd
+  Offset lacks_before;                 // likewise
   int64_t waiting_ms = 0;              // for how long the oldest record that is not archived waits
   uint64_t waiting_bytes = 0;          // about
   uint64_t objects = 0;                // written by this archiver
@@ -139,6 +140,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   std::optional<Last> last_;  // absent: somebody may have written behind what is known
   Offset archived_;           // the chain has what is below
   uint64_t chain_bytes_ = 0;
+  Offset lacks_before_;
   bool told_ = false;  // the store has said where the chain ends
   Offset flush_end_;
   bool flushes_next_ = false;

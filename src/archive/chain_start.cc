@@ -10,15 +10,6 @@
 namespace cairn::archive {
 namespace {
 
-constexpr std::string_view kChains = "/topics/";
-constexpr std::string_view kStarts = "/starts/";
-
-std::string Moved(std::string_view name, std::string_view from, std::string_view to) {
-  const size_t at = name.find(from);
-  if (at == std::string_view::npos) return "";
-  return base::StrCat(name.substr(0, at), to, name.substr(at + from.size()));
-}
-
 class StartSearch : public std::enable_shared_from_this<StartSearch> {
  public:
   StartSearch(env::ObjectStore& store, std::string folder, StartDone done)
@@ -47,11 +38,11 @@ class StartSearch : public std::enable_shared_from_this<StartSearch> {
 }  // namespace
 
 std::string StartFolder(std::string_view chain_folder) {
-  return Moved(chain_folder, kChains, kStarts);
+  return MovedName(chain_folder, kChainsFolder, kStartsFolder);
 }
 
 std::optional<StartNote> ParseStartNote(std::string_view name) {
-  const std::string object = Moved(name, kStarts, kChains);
+  const std::string object = MovedName(name, kStartsFolder, kChainsFolder);
   const auto place = ParseChainPlace(object);
   if (!place) return std::nullopt;
   const auto start = ParseObjectName(place->folder, object);
@@ -64,8 +55,10 @@ void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDo
 }
 
 void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset start,
-               absl::AnyInvocable<void(absl::Status)> done) {
-  store.Put(ObjectName(StartFolder(chain_folder), start), {}, env::PutMode::kCreate,
+               absl::AnyInvocable<void(absl::Status)> done, std::string_view text) {
+  std::vector<env::Slice> content;
+  if (!text.empty()) content.emplace_back(std::string(text));
+  store.Put(ObjectName(StartFolder(chain_folder), start), std::move(content), env::PutMode::kCreate,
             [done = std::move(done)](const absl::StatusOr<env::PutResult>& put) mutable {
               done(absl::IsAlreadyExists(put.status()) ? absl::OkStatus() : put.status());
             });

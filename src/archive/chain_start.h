@@ -37,7 +37,10 @@ void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDo
 // Notes that what is before `start` goes, or has gone, on purpose. OK when that was noted before.
 // Otherwise as FindStart.
 void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset start,
-               absl::AnyInvocable<void(absl::Status)> done);
+               absl::AnyInvocable<void(absl::Status)> done, std::string_view text = {});
+
+// The text of a note when the records before it are not gone: a base has them (chain_base.h).
+inline constexpr std::string_view kNoteOfBase = "base\n";
 
 // Removes a note that a higher one has replaced.
 void DropStartNote(env::ObjectStore& store, const std::string& chain_folder, Offset start);

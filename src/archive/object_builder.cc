@@ -49,10 +49,11 @@ void ObjectBuilder::Append(const log::Entry& entry) {
   log::EncodeEntryHeader(header, store_.SeedAt(position), entries_.Extend(log::kEntryHeaderBytes));
   entries_.Append(entry.buffer, entry.body_position, header.body_bytes);
 
-  // Of a log that was cleaned before there was an archive.
-  if (header.removed > 0) store_.format = log::kCleanedStoreFormat;
-
   ChainEnd& end = summary_.end;
+  if (header.removed > 0) {
+    store_.format = log::kCleanedStoreFormat;
+    end.lacks_before = header.end_offset();
+  }
   end.offset = header.end_offset();
   end.index = header.index + 1;
   end.term = header.term;

@@ -40,7 +40,8 @@ absl::StatusOr<ObjectTail> CheckObject(
                .term = header.base_term,
                .max_timestamp_ms = tail.summary.end.max_timestamp_ms,
                .log_start = tail.summary.end.log_start,
-               .bytes = tail.summary.end.bytes};
+               .bytes = tail.summary.end.bytes,
+               .lacks_before = tail.summary.end.lacks_before};
   auto indexed = tail.index.begin();
   uint64_t position = log::kStoreHeaderBytes;
   while (position < store.size()) {

@@ -22,6 +22,12 @@ std::optional<Number> ParseDigits(std::string_view text) {
 
 }  // namespace
 
+std::string MovedName(std::string_view name, std::string_view from, std::string_view to) {
+  const size_t at = name.find(from);
+  if (at == std::string_view::npos) return "";
+  return base::StrCat(name.substr(0, at), to, name.substr(at + from.size()));
+}
+
 std::string TopicFolder(const base::Uuid& cluster, std::string_view topic_directory) {
   return base::StrCat(cluster.ToString(), "/topics/", topic_directory, "/");
 }

@@ -10,6 +10,13 @@
 
 namespace cairn::archive {
 
+// The folders of a cluster that have one for each partition.
+inline constexpr std::string_view kChainsFolder = "/topics/";
+inline constexpr std::string_view kStartsFolder = "/starts/";
+inline constexpr std::string_view kBasesFolder = "/bases/";
+// The same name in another of these folders; "" when it is not in `from`.
+std::string MovedName(std::string_view name, std::string_view from, std::string_view to);
+
 // Where the chain of one partition is, with a slash at its end. `topic_directory` is that of the
 // topic in a data directory, NAME~NUMBER, or RestoredDirectory.
 std::string ChainFolder(const base::Uuid& cluster, std::string_view topic_directory,

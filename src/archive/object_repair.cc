@@ -123,6 +123,12 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     if (end_ && object.summary.end.offset != *end_) {
       return Answer(DoesNotFit(object.summary.end.offset));
     }
+    // The objects behind it would not say that deletions may be missing here.
+    if (next_ && object.summary.end.lacks_before > repair_.first) {
+      return Answer(absl::FailedPreconditionError(
+          "compaction has removed records of this object from the disks, so it cannot be written "
+          "as it was; a restore does not need it once the archive has a later base"));
+    }
     repair_.dependencies.loop->Post(
         [self = shared_from_this(), object = std::move(object)]() mutable {
           self->Put(std::move(object));

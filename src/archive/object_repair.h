@@ -24,7 +24,7 @@ struct ObjectRepair {
 };
 
 // `done` runs on the loop. Errors: NOT_FOUND when no object begins there; DATA_LOSS when the one
-// before it is damaged, too; FAILED_PRECONDITION when the log has its records no more; of the
+// before it is damaged, too; FAILED_PRECONDITION when the log lacks some of its records; of the
 // store.
 void RepairObject(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done);
 

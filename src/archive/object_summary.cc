@@ -22,6 +22,7 @@ std::string EncodeSummary(const ObjectSummary& summary) {
   }
   if (summary.end.log_start != Offset()) json["log_start"] = summary.end.log_start.value();
   if (summary.end.bytes != 0) json["chain_bytes"] = summary.end.bytes;
+  if (summary.end.lacks_before != Offset()) json["lacks_before"] = summary.end.lacks_before.value();
   json["written_ms"] = summary.written_ms;
   json["written_by"] = summary.written_by.value();
   if (summary.is_link()) json["origin"] = summary.origin;
@@ -45,7 +46,8 @@ absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view text) {
                  .body_crc = reader.MaybeInteger<uint32_t>("last_body_crc"),
                  .max_timestamp_ms = reader.MaybeInteger<int64_t>("chain_max_timestamp_ms"),
                  .log_start = Offset(reader.MaybeInteger<uint64_t>("log_start").value_or(0)),
-                 .bytes = reader.MaybeInteger<uint64_t>("chain_bytes").value_or(0)};
+                 .bytes = reader.MaybeInteger<uint64_t>("chain_bytes").value_or(0),
+                 .lacks_before = Offset(reader.MaybeInteger<uint64_t>("lacks_before").value_or(0))};
   summary.records = reader.Integer<uint64_t>("records");
   summary.max_timestamp_ms = reader.MaybeInteger<int64_t>("max_timestamp_ms");
   summary.written_ms = reader.Integer<int64_t>("written_ms");

@@ -12,7 +12,7 @@
 
 namespace cairn::archive {
 
-// Whose records a chain has.
+// The partition of a chain.
 struct ChainIdentity {
   base::Uuid cluster;
   std::string topic;
@@ -34,6 +34,8 @@ struct ChainEnd {
   // From here on there is no gap: behind the last skip, or where the chain begins.
   Offset log_start = {};
   uint64_t bytes = 0;  // of all stores of the chain
+  // Behind the last batch that had lost records to compaction when it was written here.
+  Offset lacks_before = {};
 
   bool operator==(const ChainEnd&) const = default;
 };
@@ -45,7 +47,7 @@ struct ObjectSummary {
   ChainEnd end;
   uint64_t records = 0;
   std::optional<int64_t> max_timestamp_ms;  // of the records here
-  int64_t written_ms = 0;                   // by the clock of whoever wrote it
+  int64_t written_ms = 0;                   // by the writer's clock
   NodeId written_by;                        // 0: `cairn restore`
   // Not empty: the records of this range are in another chain, the one in this folder.
   std::string origin = {};
@@ -53,7 +55,7 @@ struct ObjectSummary {
   bool has_entries() const { return records > 0; }
   // Retention let go what was here before it was archived.
   bool is_skip() const { return !has_entries() && !is_link(); }
-  // What a restored partition begins with.
+  // The first object of a restored partition.
   bool is_link() const { return !origin.empty(); }
 
   bool operator==(const ObjectSummary&) const = default;

@@ -62,6 +62,13 @@ std::string ArchivedTopic::folder() const {
   return restored_from.empty() ? base::StrCat(name, "~", number) : RestoredDirectory(name, id);
 }
 
+bool ArchivedTopic::MayLackRecords() const {
+  constexpr int64_t kCompactBit = 2;
+  const auto policy = settings.find("cleanup_policy");
+  return settings.contains("was_compacted") ||
+         (policy != settings.end() && (policy->second & kCompactBit) != 0);
+}
+
 const ArchivedTopic* TopicList::Find(std::string_view name) const {
   const ArchivedTopic* found = nullptr;
   for (const ArchivedTopic& topic : topics) {

@@ -36,6 +36,8 @@ struct ArchivedTopic {
 
   // Where its partitions are below "CLUSTER/topics/".
   std::string folder() const;
+  // Whether it is compacted, or was: then its chains may have bases.
+  bool MayLackRecords() const;
 
   bool operator==(const ArchivedTopic&) const = default;
 };

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -17,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "broker/record_wait.h"
+#include "env/worker_pool.h"
 #include "log/batch.h"
 #include "log/entry.h"
 
@@ -29,27 +31,36 @@ struct ProduceResult {
       false;  // true: an earlier try of the same producer and sequence was stored, at base_offset
 };
 
-// Where a read looks for records: only in memory, which never blocks, or on the disk, too.
+// Where ReadNow looks for records: only in memory, which never blocks, or on the disk, too.
 enum class ReadSource : uint8_t { kMemory, kDisk };
 
-// Entries of kind batch, in order; consecutive in offset. Views live as long as the entries.
+// Batches, in order. Their offsets are consecutive, unless compaction has removed some. Views live
+// as long as the entries.
 struct FetchResult {
   std::vector<log::Entry> entries;
+  // Where the read began. Without entries: where the next one should, which is further on when
+  // compaction has left no record up to there.
+  Offset from;
   Offset log_start;
   Offset high_watermark;
+  // Compaction may have dropped deletions of keys before this offset.
+  Offset deletions_before;
   bool needs_disk = false;  // of ReadSource::kMemory: the records are on the disk
 };
 
 // A place in a log that a reader looks for.
 struct LogPlace {
   enum class Kind : uint8_t {
-    kStart,  // the first record that can be read
-    kEnd,    // behind the last record that is committed
-    kTime,   // the first record whose timestamp is >= timestamp_ms; the end when there is none
+    kStart,   // the first record that can be read
+    kEnd,     // behind the last record that is committed
+    kTime,    // the first record whose timestamp is >= timestamp_ms; the end when there is none
+    kOffset,  // the record with this offset; for Read alone
   };
   Kind kind = Kind::kStart;
   int64_t timestamp_ms = 0;
+  Offset offset = {};
 
+  static constexpr LogPlace At(Offset at) { return {.kind = Kind::kOffset, .offset = at}; }
   static constexpr LogPlace Start() { return {.kind = Kind::kStart}; }
   static constexpr LogPlace End() { return {.kind = Kind::kEnd}; }
   static constexpr LogPlace Time(int64_t ms) { return {.kind = Kind::kTime, .timestamp_ms = ms}; }
@@ -63,8 +74,39 @@ enum class EndIs : uint8_t {
             // linearizable
 };
 
-// What Read says of an offset that the log does not hold.
+// How long a read waits.
+struct ReadUntil {
+  // What a read does that meets the end of the log, or begins behind it.
+  enum class AtEnd : uint8_t {
+    kAnswer,   // answers without records, or with OUT_OF_RANGE
+    kConfirm,  // the same, once a leader has told that the log ends there
+    kWait,     // waits for records
+  };
+  EndIs end = EndIs::kAny;  // before the read begins
+  AtEnd at_end = AtEnd::kAnswer;
+  // Called once, on a worker, if the read has to wait for records. May be empty.
+  absl::AnyInvocable<void()> on_wait = nullptr;
+};
+
+class PartitionRead;
+
+// A read that is under way. A value; dropping it changes nothing. Thread-compatible.
+class Reading {
+ public:
+  Reading() = default;
+  explicit Reading(std::weak_ptr<PartitionRead> read) : read_(std::move(read)) {}
+
+  // The read ends with CANCELLED, unless it is just bringing its result.
+  void Cancel() const;
+
+ private:
+  std::weak_ptr<PartitionRead> read_;
+};
+
+// The error for an offset that the log does not hold.
 absl::Status OutOfLog(Offset asked, Offset log_start, Offset high_watermark);
+// The error when the workers have no room for a read.
+absl::Status TooManyReads();
 
 class Partition {
  public:
@@ -96,25 +138,36 @@ class Partition {
   virtual Offset high_watermark() const = 0;
 
   // ---- reads ----
-  //
-  // Read and Find answer with what this node has. What it has to get first, from an archive or
-  // another node, and what is not written yet, is awaited; then the same question is asked again.
-  // So no thread waits.
 
-  // Committed entries from the one that holds `from` on, about max_bytes of them and at least one.
-  // `from` may lie within the first entry: the caller skips the records before it. Empty at the end
-  // of the log, and while this node does not have the records: AwaitRecords(from) tells when there
-  // are some. Errors: OUT_OF_RANGE with reason OFFSET_OUT_OF_RANGE, log_start and high_watermark;
+  // Reads the committed batches from the one that holds `where` on, about max_bytes of them and at
+  // least one, wherever they are: in memory, on the disk, in the archive or on another node. The
+  // caller skips the records before FetchResult::from. With max_bytes 0 it only finds the place.
+  //
+  // No thread waits for records. The disk is read on `workers`, and a result is given to `done`
+  // there, so `done` may take long. An error comes on any thread, also within the call. The caller
+  // keeps the partition and the workers alive until then. Errors: those of the four steps below;
+  // RESOURCE_EXHAUSTED with OVERLOADED when the workers have no room.
+  using ReadDone = absl::AnyInvocable<void(absl::StatusOr<FetchResult>)>;
+  Reading Read(LogPlace where, size_t max_bytes, ReadUntil until, env::Workers& workers,
+               ReadDone done);
+
+  // ---- the steps of Read ----
+  //
+  // ReadNow and Find answer with what this node has; the other two wait until it has more. Kafka's
+  // Fetch uses them itself, because it fills one answer from many partitions (docs/adr/0031).
+
+  // As Read, with what is here. Empty at the end of the log, and while this node does not have the
+  // records. Errors: OUT_OF_RANGE with reason OFFSET_OUT_OF_RANGE, log_start and high_watermark;
   // DATA_LOSS with reason DAMAGED_LOG, file and position when the range is damaged; NOT_FOUND when
   // the topic was deleted.
-  virtual absl::StatusOr<FetchResult> Read(Offset from, size_t max_bytes, ReadSource source) = 0;
+  virtual absl::StatusOr<FetchResult> ReadNow(Offset from, size_t max_bytes, ReadSource source) = 0;
 
-  // Calls `ready` with OK once Read(from) has records or an error, with CANCELLED after Cancel,
+  // Calls `ready` with OK once ReadNow(from) has records or an error, with CANCELLED after Cancel,
   // with NOT_FOUND when the topic is deleted, UNAVAILABLE when the broker stops or the replica here
   // hears no leader.
   virtual RecordWait AwaitRecords(Offset from, Ready ready) = 0;
 
-  // Where the place is, as far as it is known now. Reads the disk for a time. Errors: as Read;
+  // Where the place is, as far as it is known now. Reads the disk for a time. Errors: as ReadNow;
   // UNAVAILABLE while the answer may be wrong, with reason ARCHIVE_UNREACHABLE when there may be
   // earlier records in the archive, NOT_LEADER when no leader has told where the log ends.
   virtual absl::StatusOr<Offset> Find(LogPlace place) const = 0;
@@ -124,7 +177,7 @@ class Partition {
   // answer. A proof takes a round to a majority and writes nothing.
   virtual void AwaitPlace(LogPlace place, EndIs end, Ready ready) = 0;
 
-  // Counts what a reader was given of what Read brought, for metrics. Thread-safe.
+  // Counts the records that a client was given, for metrics. Thread-safe.
   virtual void CountConsumed(uint64_t records, uint64_t bytes) = 0;
 };
 

@@ -197,7 +197,7 @@ void ReplicaHost::Deliver(NodeId from, GroupId group, consensus::Message message
 void ReplicaHost::DeliverGathered() {
   for (auto& shard : shards_) {
     if (shard->deliveries.empty()) continue;
-    shard->executors.loop->Post([deliveries = std::exchange(shard->deliveries, {})]() mutable {
+    shard->executors.loop->Relay([deliveries = std::exchange(shard->deliveries, {})]() mutable {
       for (Delivery& one : deliveries) one.replica->Receive(one.from, std::move(one.message));
     });
   }

@@ -25,6 +25,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
                                LoadedProducers producers)
     : dependencies_(std::move(dependencies)),
       deleted_before_(dependencies_.deleted_before.value()),
+      compacted_(IsCompacted(settings)),
       settings_(WithoutKept(std::move(settings))),
       states_(std::move(producers.states)),
       states_end_(producers.end),
@@ -96,6 +97,7 @@ void ShardPartition::ChangeSettings(TopicSettings changed) {
     base::MutexLock lock(mutex_);
     if (settings_ == settings) return;
     settings_ = settings;
+    compacted_ = IsCompacted(settings);
   }
   dependencies_.loop->Post([self = shared_from_this(), settings] {
     self->replica_->RunOnLog(
@@ -125,7 +127,7 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
   dependencies_.loop->Post([self = shared_from_this(), policy, below] {
     if (!self->CheckOpen().ok()) return;
     const Offset limit = std::min(below, self->high_watermark());
-    // What the snapshot does not cover says who has written, and goes only behind a new one.
+    // Batches behind the snapshot tell the producers' states, so they go only behind a new one.
     auto more = std::make_shared<bool>(false);
     self->replica_->RunOnLog(
         [policy, limit, more, covered = std::min(limit, self->snapshot_end_)](log::Log& log) {
@@ -168,6 +170,11 @@ void ShardPartition::MaybeSnapshotProducers(bool now) {
 }
 
 void ShardPartition::DropWaiting() {
+  std::vector<Request> arrived;
+  {
+    const base::MutexLock lock(arrived_mutex_);
+    arrived.swap(arrived_);
+  }
   const auto gathered = std::exchange(gathered_, {});
   const auto waiters = std::exchange(waiters_, {});
   readers_.Drop();

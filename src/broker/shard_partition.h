@@ -59,7 +59,7 @@ class ShardPartition final : public Partition,
   }
   Offset log_start() const override;
   Offset high_watermark() const override;
-  absl::StatusOr<FetchResult> Read(Offset from, size_t max_bytes, ReadSource source) override;
+  absl::StatusOr<FetchResult> ReadNow(Offset from, size_t max_bytes, ReadSource source) override;
   RecordWait AwaitRecords(Offset from, Ready ready) override;
   absl::StatusOr<Offset> Find(LogPlace place) const override;
   void AwaitPlace(LogPlace place, EndIs end, Ready ready) override;
@@ -74,7 +74,10 @@ class ShardPartition final : public Partition,
   // Any thread.
   const PartitionCounters& counters() const { return counters_; }
   void ChangeSettings(TopicSettings changed);
-  // Nobody may read the records before `offset` any more, whether they are here already or not; the
+  bool is_compacted() const { return compacted_.load(std::memory_order_relaxed); }
+  // Of FetchResult. Until the compactor knows better, it is the high watermark.
+  void SetDeletionsBefore(Offset offset) { deletions_before_.store(offset.value()); }
+  // Refuses reads of the records before `offset`, whether they are here already or not; the
   // disk loses them soon. An offset before the last one changes nothing. Any thread.
   void DeleteBefore(Offset offset);
   Offset deleted_before() const { return Offset(deleted_before_.load(std::memory_order_acquire)); }
@@ -113,7 +116,7 @@ class ShardPartition final : public Partition,
     uint64_t bytes = 0;  // taken from the node's budget
     uint32_t records = 0;
     int64_t start_ns = 0;
-    // Set while it is being proven that this node leads; shared with who waits for the proof.
+    // Set while it is being proven that this node leads; shared with the read barrier.
     Proof proof;
     ProduceCallback done;
   };
@@ -131,8 +134,9 @@ class ShardPartition final : public Partition,
     std::vector<log::Entry> batches;
   };
 
-  // Fills in the largest timestamp, if it is unknown. Any thread.
-  absl::Status CheckRequest(log::Batch& batch, int64_t now_ms) const;
+  // Fills in the largest timestamp, if it is unknown. `has_offset`: the caller expects one. Any
+  // thread.
+  absl::Status CheckRequest(log::Batch& batch, bool has_offset, int64_t now_ms) const;
   TopicSettings settings() const;  // any thread
   // What can be read of the log.
   FetchResult Bounds() const;
@@ -155,6 +159,8 @@ class ShardPartition final : public Partition,
   std::shared_ptr<consensus::Replica> replica_;
   std::atomic<uint64_t> high_watermark_{0};
   std::atomic<uint64_t> deleted_before_{0};
+  std::atomic<uint64_t> deletions_before_{UINT64_MAX};
+  std::atomic<bool> compacted_;
   PartitionCounters counters_;
 
   mutable base::Mutex mutex_;

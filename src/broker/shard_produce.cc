@@ -32,7 +32,8 @@ constexpr size_t kWaveRequests = 1024;
 
 }  // namespace
 
-absl::Status ShardPartition::CheckRequest(log::Batch& batch, int64_t now_ms) const {
+absl::Status ShardPartition::CheckRequest(log::Batch& batch, bool has_offset,
+                                          int64_t now_ms) const {
   const TopicSettings limits = settings();
   log::BatchLimits batch_limits;
   batch_limits.max_record_bytes = static_cast<uint64_t>(limits.max_record_bytes);
@@ -40,7 +41,9 @@ absl::Status ShardPartition::CheckRequest(log::Batch& batch, int64_t now_ms) con
   batch_limits.max_batch_bytes =
       std::max(static_cast<uint64_t>(limits.max_batch_bytes),
                uint64_t{log::MaxEncodedRecordSize(batch_limits.max_record_bytes, 0)});
-  batch_limits.needs_keys = batch_limits.may_lack_records = IsCompacted(limits);
+  batch_limits.needs_keys = IsCompacted(limits);
+  // A restore keeps the offsets of a topic that is compacted, or was.
+  batch_limits.may_lack_records = IsCompacted(limits) || has_offset;
   CAIRN_RETURN_IF_ERROR(log::ValidateBatch(batch, batch_limits, &batch.max_timestamp_ms));
   // A clock that may be wrong itself is no reason to refuse anybody.
   const bool clock_is_right = dependencies_.clock->ExpiryMs().has_value();
@@ -73,7 +76,8 @@ void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_of
   const int64_t now_ms = dependencies_.clock->WallMs();
   // Checked on the caller's thread, so that the shard has only the work that needs its order. An
   // error still goes through the shard: answers keep the order of the calls.
-  if (absl::Status status = CheckRequest(batch, now_ms); !status.ok()) {
+  if (absl::Status status = CheckRequest(batch, expected_offset.has_value(), now_ms);
+      !status.ok()) {
     waiter.result = std::move(status);
   } else {
     waiter.bytes = batch.records.size();
@@ -86,7 +90,7 @@ void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_of
     // Requests that come until the loop takes them go together.
     if (std::exchange(taking_arrived_, true)) return;
   }
-  dependencies_.loop->Post([self = shared_from_this()] { self->TakeArrived(); });
+  dependencies_.loop->Relay([self = shared_from_this()] { self->TakeArrived(); });
 }
 
 void ShardPartition::TakeArrived() {
@@ -133,8 +137,8 @@ void ShardPartition::PlaceGathered() {
       waves_.push_back(wave.next);
     }
   }
-  // A refusal is final for the producer, and a leader that was deposed without knowing it refuses
-  // what only its successor knows the predecessor of. So it is proven first that this node leads.
+  // A refusal is final. A deposed leader may refuse a batch because it lacks the one before, which
+  // the new leader has. So this node proves that it leads before it refuses.
   for (const Proof& proof : proofs) {
     replica_->ReadBarrier([self = shared_from_this(), proof](absl::Status status) {
       *proof = std::move(status);
@@ -286,7 +290,7 @@ void ShardPartition::GiveUpWaiting(const absl::Status& why) {
   });
 }
 
-// Whoever waits for more than `from` to be committed gets `error`.
+// Requests that wait for more than `from` to be committed get `error`.
 void ShardPartition::Fail(Offset from, const absl::Status& error) {
   for (Waiter& waiter : waiters_) {
     if (waiter.result.ok() && waiter.until > from) waiter.result = error;

@@ -36,22 +36,31 @@ absl::Status ShardPartition::OffsetOutOfRange(Offset asked) const {
   return OutOfLog(asked, bounds.log_start, bounds.high_watermark);
 }
 
-absl::StatusOr<FetchResult> ShardPartition::Read(Offset from, size_t max_bytes, ReadSource source) {
+absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_bytes,
+                                                    ReadSource source) {
   CAIRN_RETURN_IF_ERROR(CheckOpen());
   const auto log = replica_->log();
   FetchResult result = Bounds();
+  result.from = from;
   if (from > result.high_watermark || from < result.log_start) return OffsetOutOfRange(from);
   if (from == result.high_watermark) return result;
   if (source == ReadSource::kMemory) {
     auto entries = log->ReadCached(from, result.high_watermark, max_bytes);
-    result.needs_disk = !entries.has_value();
-    if (entries) result.entries = *std::move(entries);
-    return result;
+    result.needs_disk = !entries.has_value() || entries->empty();
+    if (result.needs_disk) return result;
+    result.entries = *std::move(entries);
+  } else {
+    auto entries = log->Read(from, result.high_watermark, max_bytes);
+    // Retention was faster.
+    if (absl::IsOutOfRange(entries.status())) return OffsetOutOfRange(from);
+    if (!entries.ok()) return entries.status();
+    result.entries = *std::move(entries);
   }
-  auto entries = log->Read(from, result.high_watermark, max_bytes);
-  if (absl::IsOutOfRange(entries.status())) return OffsetOutOfRange(from);  // retention was faster
-  if (!entries.ok()) return entries.status();
-  result.entries = *std::move(entries);
+  if (result.entries.empty()) result.from = result.high_watermark;
+  // After the read: a pass may have begun meanwhile.
+  if (is_compacted()) {
+    result.deletions_before = std::min(Offset(deletions_before_.load()), result.high_watermark);
+  }
   return result;
 }
 
@@ -106,6 +115,8 @@ absl::StatusOr<Offset> ShardPartition::Find(LogPlace place) const {
       CAIRN_RETURN_IF_ERROR(CheckOpen());
       CAIRN_RETURN_IF_ERROR(replica_->CheckCommitKnown());
       return high_watermark();
+    case LogPlace::Kind::kOffset:
+      return place.offset;
     case LogPlace::Kind::kTime:
       break;
   }

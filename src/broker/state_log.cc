@@ -52,7 +52,7 @@ void StateLog::Start(std::weak_ptr<void> owner, std::string first,
 
 void StateLog::ReadOn(Offset from) {
   dependencies_.reader.Post([this, owner = owner_.lock(), from] {
-    auto fetched = partition_->Read(from, kStateReadBytes, ReadSource::kDisk);
+    auto fetched = partition_->ReadNow(from, kStateReadBytes, ReadSource::kDisk);
     dependencies_.executor.Post(
         [this, owner, from, fetched = std::move(fetched)] { TakeIn(fetched, from); });
   });

@@ -38,8 +38,8 @@ class MemoryPartition final : public Partition {
   Offset high_watermark() const override {
     return entries.empty() ? Offset() : entries.back().header.end_offset();
   }
-  absl::StatusOr<FetchResult> Read(Offset from, size_t /*max_bytes*/,
-                                   ReadSource /*source*/) override {
+  absl::StatusOr<FetchResult> ReadNow(Offset from, size_t /*max_bytes*/,
+                                      ReadSource /*source*/) override {
     FetchResult result{.entries = {}, .log_start = {}, .high_watermark = high_watermark()};
     for (const log::Entry& entry : entries) {
       if (entry.header.base_offset >= from) result.entries.push_back(entry);

@@ -65,9 +65,7 @@ absl::Status ValidateTopicSettings(const TopicSettings& settings) {
   for (const TopicSetting& setting : kTopicSettings) {
     CAIRN_RETURN_IF_ERROR(CheckRange(setting, settings.*setting.value));
   }
-  const bool stays_on_disk =
-      settings.local_retention_bytes == -1 && settings.local_retention_ms == -1;
-  if (IsCompacted(settings) && !stays_on_disk) {
+  if (IsCompacted(settings) && HasLocalRetention(settings)) {
     return absl::InvalidArgumentError(
         "cleanup_policy with compact needs all records on the nodes' disks: leave "
         "local_retention_bytes and local_retention_ms at -1");

@@ -56,6 +56,10 @@ struct TopicSettings {
   // Which of the above were set for this topic, equal to the node's default or not.
   SettingSet own = 0;
   KeptSettings kept = {};
+  // The topic's past, which the controller notes when a change ends it: it was compacted; it had
+  // local retention, so that some records may be in the archive alone.
+  bool was_compacted = false;
+  bool was_trimmed = false;
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
@@ -115,6 +119,16 @@ absl::Status ValidateTopicSettings(const TopicSettings& settings);
 // Whether a topic with this policy keeps the last record of each key, so that each needs a key.
 constexpr bool IsCompacted(const TopicSettings& settings) {
   return (settings.cleanup_policy & kCleanupCompact) != 0;
+}
+
+// Whether compaction may have removed records of the topic, and other ones on each replica.
+constexpr bool MayLackRecords(const TopicSettings& settings) {
+  return IsCompacted(settings) || settings.was_compacted;
+}
+
+// Whether the nodes' disks let go of records that are archived.
+constexpr bool HasLocalRetention(const TopicSettings& settings) {
+  return settings.local_retention_bytes != -1 || settings.local_retention_ms != -1;
 }
 
 // How much of a partition is kept, on disks and in the archive together: all, where the cleanup

@@ -70,7 +70,8 @@ absl::StatusOr<std::optional<StoredBatch>> BatchReader::Next() {
                 .max_timestamp_ms = from.max_timestamp_ms(),
                 .records_crc = crc},
       .base_offset = from.base_offset(),
-      .removed_before = next_offset_ ? from.base_offset() - *next_offset_ : from.removed_before()};
+      .removed_before = next_offset_ ? from.base_offset() - *next_offset_ : from.removed_before(),
+      .deletions_before = response_->deletions_before()};
   next_offset_ = stored.end_offset();
   return stored;
 }

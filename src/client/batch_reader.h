@@ -1,5 +1,5 @@
-// BatchReader: the batches of a partition as the broker has stored them, in order: what whoever
-// copies a log reads. Not in the installed library.
+// BatchReader: the batches of a partition as the broker has stored them, in order, for
+// programs that copy a log. Not in the installed library.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,8 @@ namespace cairn::client {
 struct StoredBatch {
   log::Batch batch;  // with its CRC32C, which has been compared; without a producer
   uint64_t base_offset = 0;
-  uint64_t removed_before = 0;  // so many offsets before it have no record any more
+  uint64_t removed_before = 0;    // so many offsets before it have no record any more
+  uint64_t deletions_before = 0;  // as in ConsumeResponse
 
   uint64_t end_offset() const { return base_offset + batch.record_count; }
 };

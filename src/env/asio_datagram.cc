@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/host_port.h"
+#include "env/loop_turn.h"
 
 namespace cairn::env {
 namespace {
@@ -34,20 +35,22 @@ class AsioDatagramSocket final : public DatagramSocket {
     state_->receiving = true;
     state_->socket.async_receive_from(
         asio::buffer(into.data(), into.size()), state_->from,
-        [state = state_, done = std::move(done)](const error_code& error, size_t size) mutable {
-          state->receiving = false;
-          if (state->closed) {
-            return done(
-                absl::CancelledError(base::StrCat("receive on ", state->address, ": closed")));
-          }
-          // A datagram of ours that nobody took comes back as an error here; so does a long one.
-          if (error && error != asio::error::message_size) {
-            return done(absl::UnavailableError(
-                base::StrCat("receive on ", state->address, ": ", error.message())));
-          }
-          done(Received{size,
-                        FormatHostPort(state->from.address().to_string(), state->from.port())});
-        });
+        InTurn(
+            [state = state_, done = std::move(done)](const error_code& error, size_t size) mutable {
+              state->receiving = false;
+              if (state->closed) {
+                return done(
+                    absl::CancelledError(base::StrCat("receive on ", state->address, ": closed")));
+              }
+              // A datagram of ours that nobody took comes back as an error here; so does a long
+              // one.
+              if (error && error != asio::error::message_size) {
+                return done(absl::UnavailableError(
+                    base::StrCat("receive on ", state->address, ": ", error.message())));
+              }
+              done(Received{size,
+                            FormatHostPort(state->from.address().to_string(), state->from.port())});
+            }));
   }
 
   void Send(const std::string& to, std::string_view bytes) override {

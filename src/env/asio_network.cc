@@ -5,7 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <boost/asio.hpp>
+#include <array>
+#include <boost/asio/connect.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -13,6 +17,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/host_port.h"
+#include "env/loop_turn.h"
 
 namespace cairn::env {
 namespace {
@@ -73,22 +78,8 @@ std::string ToString(const tcp::endpoint& endpoint) {
 
 void SetCloseOnExec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
 
-// A buffer sequence that Asio can copy for nothing, which it does at every step of a long write.
-class BufferView {
- public:
-  using value_type = asio::const_buffer;
-  using const_iterator = const asio::const_buffer*;
-
-  // `buffers` outlives the write and does not change meanwhile.
-  explicit BufferView(const std::vector<asio::const_buffer>& buffers)
-      : begin_(buffers.data()), end_(buffers.data() + buffers.size()) {}
-  const_iterator begin() const { return begin_; }
-  const_iterator end() const { return end_; }
-
- private:
-  const_iterator begin_;
-  const_iterator end_;
-};
+// Slices that one call of the kernel is given: as many as Asio gives it.
+constexpr size_t kSlicesAtOnce = 64;
 
 class AsioConnection final : public Connection {
  public:
@@ -106,20 +97,20 @@ class AsioConnection final : public Connection {
     CAIRN_CHECK(!state_->reading, "one Read at a time");
     CAIRN_CHECK(!into.empty(), "0 bytes read mean that the peer has closed");
     state_->reading = true;
-    state_->socket.async_read_some(
-        asio::buffer(into.data(), into.size()),
-        [state = state_, done = std::move(done)](const error_code& error, size_t size) mutable {
-          state->reading = false;
-          if (state->closed) {
-            done(Cancelled("read from", state->peer));
-          } else if (error == asio::error::eof) {
-            done(size_t{0});
-          } else if (error) {
-            done(NetworkError(error, "read from", state->peer));
-          } else {
-            done(size);
-          }
-        });
+    state_->socket.async_read_some(asio::buffer(into.data(), into.size()),
+                                   InTurn([state = state_, done = std::move(done)](
+                                              const error_code& error, size_t size) mutable {
+                                     state->reading = false;
+                                     if (state->closed) {
+                                       done(Cancelled("read from", state->peer));
+                                     } else if (error == asio::error::eof) {
+                                       done(size_t{0});
+                                     } else if (error) {
+                                       done(NetworkError(error, "read from", state->peer));
+                                     } else {
+                                       done(size);
+                                     }
+                                   }));
   }
 
   void Write(std::vector<Slice> data, WriteCallback done) override {
@@ -127,28 +118,16 @@ class AsioConnection final : public Connection {
     state_->writing = true;
     state_->data = std::move(data);
     state_->buffers.clear();
-    size_t total = 0;
     for (const Slice& slice : state_->data) {
       state_->buffers.push_back(asio::buffer(slice.view().data(), slice.size()));
-      total += slice.size();
     }
-    // Asio's own condition (transfer_all) would cut the data into pieces of 64 KiB.
-    const auto remaining = [total](const error_code& error, size_t wrote) {
-      return error ? 0 : total - wrote;
-    };
-    asio::async_write(
-        state_->socket, BufferView(state_->buffers), remaining,
-        [state = state_, done = std::move(done)](const error_code& error, size_t) mutable {
-          state->writing = false;
-          state->data.clear();
-          if (state->closed) {
-            done(Cancelled("write to", state->peer));
-          } else if (error) {
-            done(NetworkError(error, "write to", state->peer));
-          } else {
-            done(absl::OkStatus());
-          }
-        });
+    state_->unsent = state_->buffers;
+    // Asio would wake the loop's own thread just to say that the bytes are gone.
+    if (Executor* const borrowed = LoopTurn::Borrowed(); borrowed != nullptr && state_->SendNow()) {
+      return borrowed->Post(
+          [state = state_, done = std::move(done)]() mutable { state->EndWrite({}, done); });
+    }
+    WriteRest(state_, std::move(done));
   }
 
   void Close() override {
@@ -174,14 +153,56 @@ class AsioConnection final : public Connection {
   // Shared with the handlers of pending operations, which may outlive the connection.
   struct State {
     State(tcp::socket s, std::string p) : socket(std::move(s)), peer(std::move(p)) {}
+
+    // Whether the kernel takes all that is unsent at once. Errors are left to WriteRest.
+    bool SendNow() {
+      if (closed || unsent.size() > kSlicesAtOnce) return false;
+      std::array<iovec, kSlicesAtOnce> pieces;
+      std::ranges::transform(unsent, pieces.begin(), [](const asio::const_buffer& buffer) {
+        return iovec{const_cast<void*>(buffer.data()), buffer.size()};
+      });
+      const msghdr message{.msg_iov = pieces.data(), .msg_iovlen = unsent.size()};
+      const ssize_t sent = ::sendmsg(socket.native_handle(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+      return sent >= 0 && NoteSent(static_cast<size_t>(sent));
+    }
+
+    // Whether that was all.
+    bool NoteSent(size_t bytes) {
+      while (!unsent.empty() && unsent.front().size() <= bytes) {
+        bytes -= unsent.front().size();
+        unsent = unsent.subspan(1);
+      }
+      if (!unsent.empty()) unsent.front() += bytes;
+      return unsent.empty();
+    }
+
+    void EndWrite(const error_code& error, WriteCallback& done) {
+      writing = false;
+      data.clear();
+      if (closed) return done(Cancelled("write to", peer));
+      done(error ? NetworkError(error, "write to", peer) : absl::OkStatus());
+    }
+
     tcp::socket socket;
     const std::string peer;
     std::vector<Slice> data;                  // what the pending Write writes
     std::vector<asio::const_buffer> buffers;  // the same, as Asio likes it
+    std::span<asio::const_buffer> unsent;     // the end of these
     bool reading = false;
     bool writing = false;
     bool closed = false;
   };
+
+  // Step by step, because the steps of Asio's async_write would use the socket outside of the turn.
+  static void WriteRest(const std::shared_ptr<State>& state, WriteCallback done) {
+    const std::span<const asio::const_buffer> some =
+        state->unsent.first(std::min(state->unsent.size(), kSlicesAtOnce));
+    state->socket.async_write_some(
+        some, InTurn([state, done = std::move(done)](const error_code& error, size_t sent) mutable {
+          if (error || state->closed || state->NoteSent(sent)) return state->EndWrite(error, done);
+          WriteRest(state, std::move(done));
+        }));
+  }
 
   const std::shared_ptr<State> state_;
 };
@@ -197,15 +218,15 @@ class AsioListener final : public Listener {
   void Accept(AcceptCallback done) override {
     CAIRN_CHECK(!state_->accepting, "one Accept at a time");
     state_->accepting = true;
-    state_->acceptor.async_accept([state = state_, done = std::move(done)](
-                                      const error_code& error, tcp::socket socket) mutable {
+    state_->acceptor.async_accept(InTurn([state = state_, done = std::move(done)](
+                                             const error_code& error, tcp::socket socket) mutable {
       state->accepting = false;
       if (state->closed) return done(Cancelled("accept on", state->address));
       if (error) return done(NetworkError(error, "accept on", state->address));
       error_code gone;  // the peer may have reset the connection already
       const tcp::endpoint peer = socket.remote_endpoint(gone);
       done(std::make_unique<AsioConnection>(std::move(socket), gone ? "unknown" : ToString(peer)));
-    });
+    }));
   }
 
   void Close() override {
@@ -297,26 +318,27 @@ void AsioConnect(asio::io_context& io, const std::string& address, Network::Conn
     wanted = absl::InvalidArgumentError(base::StrCat("connect to ", address, ": port 0"));
   }
   if (!wanted.ok()) {
-    asio::post(io, [status = wanted.status(), done = std::move(done)]() mutable { done(status); });
+    asio::post(
+        io, InTurn([status = wanted.status(), done = std::move(done)]() mutable { done(status); }));
     return;
   }
   auto resolver = std::make_shared<tcp::resolver>(io);  // lives as long as its handler
   resolver->async_resolve(
       wanted->host, std::to_string(wanted->port), tcp::resolver::numeric_service,
-      [&io, resolver, address, done = std::move(done)](
-          const error_code& unresolved, const tcp::resolver::results_type& found) mutable {
+      InTurn([&io, resolver, address, done = std::move(done)](
+                 const error_code& unresolved, const tcp::resolver::results_type& found) mutable {
         if (unresolved) return done(NetworkError(unresolved, "connect to", address));
         auto socket = std::make_shared<tcp::socket>(io);  // lives as long as its handler
         asio::async_connect(
             *socket, found,
-            [socket, address, done = std::move(done)](const error_code& refused,
-                                                      const tcp::endpoint& peer) mutable {
+            InTurn([socket, address, done = std::move(done)](const error_code& refused,
+                                                             const tcp::endpoint& peer) mutable {
               if (refused) {
                 return done(NetworkError(refused, "connect to", address));
               }
               done(std::make_unique<AsioConnection>(std::move(*socket), ToString(peer)));
-            });
-      });
+            }));
+      }));
 }
 
 }  // namespace cairn::env

@@ -2,6 +2,7 @@
 // shards and disk writers, and the Network of the RPC port.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -10,12 +11,19 @@
 
 namespace cairn::env {
 
-// Thread-safe but for the Network half, whose objects belong to the loop's thread (Listen may be
+// Thread-safe but for the Network half, whose objects belong to the loop (Listen may be
 // called from any thread before the first Accept).
 class EventLoop final : public Executor, public Network {
  public:
+  // Whether the loop's thread runs the tasks that it relays to idle loops (docs/adr/0029).
+  enum class Lends : uint8_t {
+    kNever,
+    kAlways,         // no task of this loop blocks
+    kAfterLastTask,  // its tasks block, but a Relay is the last thing that they do
+  };
+
   // Starts the thread, named `thread_name` (15 characters are shown).
-  explicit EventLoop(const std::string& thread_name);
+  explicit EventLoop(const std::string& thread_name, Lends lends = Lends::kNever);
 
   // Runs what was posted before, drops timers, joins the thread. Not from the loop's own thread.
   // The listeners and connections of the loop are gone by then. Waits for a name resolution under
@@ -23,6 +31,7 @@ class EventLoop final : public Executor, public Network {
   ~EventLoop() override;
 
   void Post(Task task) override;
+  void Relay(Task task) override;
   TimerId PostAfter(int64_t delay_ns, Task task) override;
   void Cancel(TimerId timer) override;
 
@@ -34,10 +43,11 @@ class EventLoop final : public Executor, public Network {
   // released. On the loop's thread. Errors: INTERNAL when it is no TCP socket; it is then closed.
   absl::StatusOr<std::unique_ptr<Connection>> Adopt(int descriptor, std::string peer_address);
 
-  // Whether the caller is the loop's thread.
+  // Whether the caller is a task, timer or socket callback of this loop.
   bool IsCurrent() const;
 
  private:
+  friend class LoopTurn;
   class Impl;
   std::unique_ptr<Impl> impl_;
 };

@@ -4,13 +4,16 @@
 #include <gtest/gtest.h>
 #include <pthread.h>
 
+#include <array>
 #include <atomic>
 #include <ctime>
 #include <functional>
+#include <future>
 #include <latch>
 #include <limits>
 #include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "env/posix.h"
@@ -197,6 +200,78 @@ TEST(EventLoopTest, SleepsWhileThereIsNothingToDo) {
   loop.PostAfter(200 * kMillisecond, [&] { done.count_down(); });
   done.wait();
   EXPECT_LT(cpu_ns() - before_ns, 10 * kMillisecond);
+}
+
+// Relays from `from` to `to` until a task runs on the thread of `from`: `to` may not be idle yet.
+bool BorrowsThread(EventLoop& from, EventLoop& to, int tries) {
+  for (int i = 0; i < tries; ++i) {
+    std::promise<bool> borrowed;
+    from.Post([&] {
+      to.Relay([&, lender = std::this_thread::get_id()] {
+        EXPECT_TRUE(to.IsCurrent());
+        EXPECT_FALSE(from.IsCurrent());
+        borrowed.set_value(std::this_thread::get_id() == lender);
+      });
+    });
+    if (borrowed.get_future().get()) return true;
+    std::this_thread::yield();
+  }
+  return false;
+}
+
+TEST(EventLoopTest, AnIdleLoopRunsARelayedTaskOnTheThreadThatRelaysIt) {
+  EventLoop shard("shard", EventLoop::Lends::kAlways);
+  EventLoop connection("connection", EventLoop::Lends::kAlways);
+  EXPECT_TRUE(BorrowsThread(connection, shard, 1'000'000));
+}
+
+TEST(EventLoopTest, ALoopThatDoesNotLendKeepsItsThread) {
+  EventLoop shard("shard", EventLoop::Lends::kAlways);
+  EventLoop other("other");
+  EXPECT_FALSE(BorrowsThread(other, shard, 200));
+}
+
+TEST(EventLoopTest, ARelayDoesNotWaitForABusyLoop) {
+  std::latch began(1);
+  std::latch may_end(1);
+  std::latch ran(1);
+  EventLoop busy("busy", EventLoop::Lends::kAlways);
+  EventLoop connection("connection", EventLoop::Lends::kAlways);
+  busy.Post([&] {
+    began.count_down();
+    may_end.wait();
+  });
+  began.wait();
+  RunOn(connection, [&] { busy.Relay([&] { ran.count_down(); }); });
+  RunOn(connection, [] {});
+  EXPECT_FALSE(ran.try_wait());
+  may_end.count_down();
+  ran.wait();
+}
+
+// The vectors have no lock: ThreadSanitizer sees when two threads run one loop's tasks at once.
+TEST(EventLoopTest, RelayedAndPostedTasksKeepTheirOrderAndNeverOverlap) {
+  constexpr int kTasks = 2'000;
+  std::vector<std::pair<int, int>> seen;
+  std::latch done(2 * int64_t{kTasks});
+  EventLoop shard("shard", EventLoop::Lends::kAlways);
+  EventLoop first("first", EventLoop::Lends::kAlways);
+  EventLoop second("second", EventLoop::Lends::kAlways);
+  for (int i = 0; i < kTasks; ++i) {
+    for (const int sender : {0, 1}) {
+      RunOn(sender == 0 ? first : second, [&, sender, i] {
+        auto task = [&, sender, i] {
+          seen.emplace_back(sender, i);
+          done.count_down();
+        };
+        i % 3 == 0 ? shard.Post(task) : shard.Relay(task);
+      });
+    }
+  }
+  done.wait();
+  std::array<int, 2> next = {};
+  for (const auto& [sender, number] : seen)
+    ASSERT_EQ(number, next.at(static_cast<size_t>(sender))++);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 
@@ -18,6 +19,11 @@ class Executor {
 
   // Runs `task` later; never inline.
   virtual void Post(Task task) = 0;
+
+  // As Post, for a short task that a client waits for. The task does not block. While this executor
+  // is idle, the caller's thread may run it when the caller's own task has returned: then no thread
+  // has to wake up. Order and exclusion are those of Post.
+  virtual void Relay(Task task) { Post(std::move(task)); }
 
   // Runs `task` once `delay_ns` have passed on the monotonic clock: at once when they are negative.
   virtual TimerId PostAfter(int64_t delay_ns, Task task) = 0;

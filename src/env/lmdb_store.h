@@ -1,5 +1,5 @@
 // KeyValueStore on LMDB (package liblmdb-dev), a B+tree with copy-on-write pages: the design that
-// Bolt, the ancestor's stable store, was modelled on.
+// Bolt, Proglog's stable store, was modelled on.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,4 @@
-// Workers: who runs jobs that block or compute for long, so that loops never do. WorkerPool:
-// threads for it.
+// Workers run jobs that block or compute for long, so that loops never do.
 #pragma once
 
 #include <deque>
@@ -9,6 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
+#include "env/executor.h"
 
 namespace cairn::env {
 
@@ -21,6 +21,20 @@ class Workers {
 
   // False, without keeping the job, when there is no room for it.
   [[nodiscard]] virtual bool Submit(Job job) = 0;
+};
+
+// An executor whose tasks may block, as workers. It has room for every job.
+class ExecutorWorkers final : public Workers {
+ public:
+  explicit ExecutorWorkers(Executor& executor) : executor_(executor) {}
+
+  [[nodiscard]] bool Submit(Job job) override {
+    executor_.Post(std::move(job));
+    return true;
+  }
+
+ private:
+  Executor& executor_;
 };
 
 // Each job runs on whichever thread is free.

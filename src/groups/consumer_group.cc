@@ -37,14 +37,14 @@ std::set<std::string> TopicsOf(const ConsumerRecord& member) {
 }  // namespace
 
 ConsumerGroup::ConsumerGroup(std::string id, int32_t epoch, const GroupOptions& options,
-                             const TopicCatalog& catalog, ConsumerKeeper& keeper)
-    : id_(std::move(id)), options_(options), catalog_(catalog), keeper_(keeper), epoch_(epoch) {}
+                             const TopicCatalog& catalog, ConsumerGroupStore& store)
+    : id_(std::move(id)), options_(options), catalog_(catalog), store_(store), epoch_(epoch) {}
 
 ConsumerGroup::ConsumerGroup(std::string id, int32_t epoch,
                              const std::vector<ConsumerRecord>& members,
                              const GroupOptions& options, const TopicCatalog& catalog,
-                             ConsumerKeeper& keeper, int64_t now_ns)
-    : ConsumerGroup(std::move(id), epoch, options, catalog, keeper) {
+                             ConsumerGroupStore& store, int64_t now_ns)
+    : ConsumerGroup(std::move(id), epoch, options, catalog, store) {
   for (const ConsumerRecord& stored : members) {
     Member& member = members_[stored.id];
     member.stored = stored;
@@ -386,7 +386,7 @@ void ConsumerGroup::Save(absl::AnyInvocable<void(ErrorCode error)> done) {
     return;
   }
   ++saves_begun_;
-  keeper_.Keep(*this, records, [this, done = std::move(done)](ErrorCode error) mutable {
+  store_.Keep(*this, records, [this, done = std::move(done)](ErrorCode error) mutable {
     ++saves_done_;
     done(error);
     while (!behind_.empty() && behind_.begin()->first <= saves_done_) {

@@ -9,7 +9,7 @@
 // *Epoch*: the number of the targets. A member's is that of the last target for which it had
 // nothing to give up. With another one it commits nothing.
 //
-// Pure, as Group: time comes in as an argument, what is to be stored goes to a ConsumerKeeper.
+// Pure, as Group: time comes in as an argument, what is to be stored goes to a ConsumerGroupStore.
 // Thread-compatible.
 #pragma once
 
@@ -58,9 +58,9 @@ class TopicCatalog {
 
 class ConsumerGroup;
 
-class ConsumerKeeper {
+class ConsumerGroupStore {
  public:
-  virtual ~ConsumerKeeper() = default;
+  virtual ~ConsumerGroupStore() = default;
   // Stores the records; of a group that has no members any more, that, too. In the order of the
   // calls. `done` is called once, also at once.
   virtual void Keep(const ConsumerGroup& group, const std::vector<AnyRecord>& records,
@@ -106,10 +106,10 @@ class ConsumerGroup {
 
   // The referents outlive it. `epoch`: of the group's last life.
   ConsumerGroup(std::string id, int32_t epoch, const GroupOptions& options,
-                const TopicCatalog& catalog, ConsumerKeeper& keeper);
+                const TopicCatalog& catalog, ConsumerGroupStore& store);
   // As its members were stored; every session begins anew.
   ConsumerGroup(std::string id, int32_t epoch, const std::vector<ConsumerRecord>& members,
-                const GroupOptions& options, const TopicCatalog& catalog, ConsumerKeeper& keeper,
+                const GroupOptions& options, const TopicCatalog& catalog, ConsumerGroupStore& store,
                 int64_t now_ns);
 
   // `done` is called once, at once or later.
@@ -163,7 +163,7 @@ class ConsumerGroup {
   const std::string id_;
   const GroupOptions& options_;
   const TopicCatalog& catalog_;
-  ConsumerKeeper& keeper_;
+  ConsumerGroupStore& store_;
 
   int32_t epoch_;
   std::string assignor_{kUniform};

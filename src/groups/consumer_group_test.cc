@@ -35,7 +35,7 @@ class Topics final : public TopicCatalog {
 };
 
 // Stores in the order of the calls, when the test says so.
-class Disk final : public ConsumerKeeper {
+class Disk final : public ConsumerGroupStore {
  public:
   void Keep(const ConsumerGroup& group, const std::vector<AnyRecord>& records,
             absl::AnyInvocable<void(ErrorCode error)> done) override {

@@ -32,8 +32,8 @@ struct CoordinatorOptions {
   int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // behind the end of a group's last member
 };
 
-class Coordinator final : public GroupKeeper,
-                          public ConsumerKeeper,
+class Coordinator final : public GroupStore,
+                          public ConsumerGroupStore,
                           public std::enable_shared_from_this<Coordinator> {
  public:
   // All of it outlives the coordinator.

@@ -34,16 +34,16 @@ std::string_view ToString(GroupState state) {
   return "Dead";
 }
 
-Group::Group(std::string id, const GroupOptions& options, GroupKeeper& keeper, env::Random& random)
+Group::Group(std::string id, const GroupOptions& options, GroupStore& store, env::Random& random)
     : id_(std::move(id)),
       options_(options),
-      keeper_(keeper),
+      store_(store),
       random_(random),
       next_look_ns_(kNever) {}
 
-Group::Group(const GroupRecord& stored, const GroupOptions& options, GroupKeeper& keeper,
+Group::Group(const GroupRecord& stored, const GroupOptions& options, GroupStore& store,
              env::Random& random, int64_t now_ns)
-    : Group(stored.id, options, keeper, random) {
+    : Group(stored.id, options, store, random) {
   generation_ = stored.generation;
   protocol_type_ = stored.protocol_type;
   protocol_ = stored.protocol;
@@ -219,8 +219,7 @@ void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_
       answer.members.clear();
     }
   }
-  keeper_.Keep(*this, [answer = std::move(answer),
-                       done = std::move(done)](ErrorCode error) mutable {
+  store_.Keep(*this, [answer = std::move(answer), done = std::move(done)](ErrorCode error) mutable {
     done(error == ErrorCode::kNone ? answer : JoinAnswer{.error = error, .member = answer.member});
   });
 }
@@ -327,7 +326,7 @@ void Group::BecomeEmpty() {
   state_ = GroupState::kEmpty;
   protocol_.clear();
   leader_.clear();
-  keeper_.Keep(*this, [](ErrorCode /*error*/) {});
+  store_.Keep(*this, [](ErrorCode /*error*/) {});
 }
 
 // ---- the leader's decision ----
@@ -364,7 +363,7 @@ void Group::Decide(const SyncRequest& request) {
   if (bytes > options_.max_record_bytes / 2) {
     return std::exchange(members_.at(leader_).sync, nullptr)({.error = ErrorCode::kGroupFull});
   }
-  keeper_.Keep(*this, [this, generation = generation_](ErrorCode error) {
+  store_.Keep(*this, [this, generation = generation_](ErrorCode error) {
     // Members that are told of an error join again.
     if (error != ErrorCode::kNone) return Dismiss(error);
     if (state_ == GroupState::kCompleting && generation == generation_) BecomeStable();

@@ -9,7 +9,7 @@
 //                      ▲──────────── a member comes, goes, or wants something else
 //                      ────────────────┘
 //
-// Pure: time comes in as an argument, what is to be stored goes to a GroupKeeper.
+// Pure: time comes in as an argument, what is to be stored goes to a GroupStore.
 // Thread-compatible.
 #pragma once
 
@@ -36,9 +36,9 @@ inline constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 
 class Group;
 
-class GroupKeeper {
+class GroupStore {
  public:
-  virtual ~GroupKeeper() = default;
+  virtual ~GroupStore() = default;
   // Stores the group as it is. `done` is called once, also at once.
   virtual void Keep(const Group& group, absl::AnyInvocable<void(ErrorCode error)> done) = 0;
 };
@@ -155,9 +155,9 @@ struct GroupOptions {
 class Group {
  public:
   // The referents outlive it.
-  Group(std::string id, const GroupOptions& options, GroupKeeper& keeper, env::Random& random);
+  Group(std::string id, const GroupOptions& options, GroupStore& store, env::Random& random);
   // As it was stored; every session begins anew.
-  Group(const GroupRecord& stored, const GroupOptions& options, GroupKeeper& keeper,
+  Group(const GroupRecord& stored, const GroupOptions& options, GroupStore& store,
         env::Random& random, int64_t now_ns);
 
   // Each is answered once, at once or later.
@@ -231,7 +231,7 @@ class Group {
 
   const std::string id_;
   const GroupOptions& options_;
-  GroupKeeper& keeper_;
+  GroupStore& store_;
   env::Random& random_;
 
   GroupState state_ = GroupState::kEmpty;

@@ -14,7 +14,7 @@ namespace {
 using testing::IsEmpty;
 using testing::SizeIs;
 
-class StoringKeeper final : public GroupKeeper {
+class RecordingStore final : public GroupStore {
  public:
   void Keep(const Group& group, absl::AnyInvocable<void(ErrorCode error)> done) override {
     stored = group.Record(0);
@@ -82,10 +82,10 @@ class GroupTest : public testing::Test {
   }
 
   GroupOptions options_;
-  StoringKeeper keeper_;
+  RecordingStore store_;
   env::SimRandom random_{1};
   int64_t now_ns_ = 1000 * kNsPerMs;
-  Group group_{"billing", options_, keeper_, random_};
+  Group group_{"billing", options_, store_, random_};
   std::map<std::string, JoinAnswer> joined_;
   std::map<std::string, SyncAnswer> synced_;
 
@@ -102,26 +102,26 @@ TEST_F(GroupTest, TheFirstMemberLeadsAndDecides) {
   EXPECT_THAT(joined_["b"].members, IsEmpty());
   EXPECT_EQ(synced_["a"].assignment, "0");
   EXPECT_EQ(synced_["b"].assignment, "1");
-  EXPECT_THAT(keeper_.stored.members, SizeIs(2));
+  EXPECT_THAT(store_.stored.members, SizeIs(2));
 }
 
 TEST_F(GroupTest, NobodyHearsADecisionThatIsNotStored) {
   Join("a", RequestOf(""));
-  keeper_.at_once = false;
+  store_.at_once = false;
   Sync("a", {{RefOf("a").member, "all"}});
   EXPECT_THAT(synced_, IsEmpty());
   EXPECT_EQ(group_.state(), GroupState::kCompleting);
-  keeper_.waiting(ErrorCode::kNone);
+  store_.waiting(ErrorCode::kNone);
   EXPECT_EQ(synced_["a"].assignment, "all");
 }
 
 TEST_F(GroupTest, ADecisionOfAnOldGenerationIsNotHandedOut) {
   Join("a", RequestOf(""));
-  keeper_.at_once = false;
+  store_.at_once = false;
   Sync("a", {{RefOf("a").member, "all"}});
   Join("b", RequestOf(""));
   EXPECT_EQ(synced_["a"].error, ErrorCode::kRebalanceInProgress);
-  keeper_.waiting(ErrorCode::kNone);
+  store_.waiting(ErrorCode::kNone);
   EXPECT_EQ(group_.state(), GroupState::kPreparing);
 }
 
@@ -203,7 +203,7 @@ TEST_F(GroupTest, AStaticMemberComesBackWithoutARebalance) {
 
 TEST_F(GroupTest, GoesOnAfterItWasReadFromTheLog) {
   BecomeStable();
-  Group next(keeper_.stored, options_, keeper_, random_, now_ns_);
+  Group next(store_.stored, options_, store_, random_, now_ns_);
   EXPECT_EQ(next.state(), GroupState::kStable);
   EXPECT_EQ(next.Heartbeat(RefOf("b"), now_ns_), ErrorCode::kNone);
   next.Look(now_ns_ + 20'000 * kNsPerMs);
@@ -264,12 +264,12 @@ TEST_F(GroupTest, TakesNoMoreThanOneRecordHolds) {
 
 TEST_F(GroupTest, WaitsForASlowDiskWithoutLookingAllTheTime) {
   Join("a", RequestOf(""));
-  keeper_.at_once = false;
+  store_.at_once = false;
   Sync("a", {{RefOf("a").member, "all"}});
   now_ns_ += 120'000 * kNsPerMs;
   group_.Look(now_ns_);
   EXPECT_GT(group_.next_look_ns(), now_ns_);
-  keeper_.waiting(ErrorCode::kNone);
+  store_.waiting(ErrorCode::kNone);
   EXPECT_EQ(synced_["a"].assignment, "all");
 }
 
@@ -279,7 +279,7 @@ TEST_F(GroupTest, TheLastToLeaveLeavesItEmpty) {
   EXPECT_EQ(group_.state(), GroupState::kPreparing);
   EXPECT_EQ(group_.Leave(RefOf("b"), now_ns_), ErrorCode::kNone);
   EXPECT_EQ(group_.state(), GroupState::kEmpty);
-  EXPECT_THAT(keeper_.stored.members, IsEmpty());
+  EXPECT_THAT(store_.stored.members, IsEmpty());
   EXPECT_EQ(group_.MayCommit({}, now_ns_), ErrorCode::kNone);
 }
 
@@ -291,8 +291,8 @@ TEST(GroupChaosTest, EveryGenerationHasOneLeaderAndComesToRest) {
     SCOPED_TRACE(seed);
     env::SimRandom random(seed);
     GroupOptions options{.initial_delay_ms = static_cast<int64_t>(seed % 2) * 500};
-    StoringKeeper keeper;
-    Group group("g", options, keeper, random);
+    RecordingStore store;
+    Group group("g", options, store, random);
     struct Client {
       std::string id;
       int32_t generation = -1;

@@ -21,7 +21,7 @@ using testing::IsEmpty;
 constexpr int64_t kSecondNs = 1'000 * kNsPerMs;
 
 // A coordinator of one group that is reached at once, and remembers in memory.
-class MemoryRoute final : public CallRoute, public GroupKeeper {
+class MemoryRoute final : public CallRoute, public GroupStore {
  public:
   MemoryRoute(env::SimClock& clock, env::SimExecutor& executor) : clock_(clock) { Look(executor); }
 

@@ -19,7 +19,7 @@ void Mailbox::Post(OperationTarget::Operation operation) {
     posted_.push_back(std::move(operation));
     if (std::exchange(awake_, true)) return;
   }
-  Wake();
+  loop_.Relay([self = shared_from_this()] { self->Run(); });
 }
 
 void Mailbox::Touch(std::shared_ptr<Connection> connection) {

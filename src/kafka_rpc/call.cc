@@ -29,7 +29,7 @@ void Call::Finish(std::vector<env::Slice> answer) {
     self->owner_->OnAnswered(self);
   };
   if (loop_.IsCurrent()) return finish();
-  loop_.Post(std::move(finish));
+  loop_.Relay(std::move(finish));
 }
 
 void Call::Refuse(std::string why) {

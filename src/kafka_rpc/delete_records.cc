@@ -40,10 +40,11 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
             Code(Accept(finder, topic.name, topic.partitions[i], told.partitions[i]));
       }
     }
-    services_.node.DeleteRecords(places_, [self = shared_from_this()](const absl::Status& status) {
-      env::EventLoop& loop = self->call_->loop();
-      loop.Post([self, status] { self->Answer(status); });
-    });
+    services_.node.topics().DeleteRecords(places_,
+                                          [self = shared_from_this()](const absl::Status& status) {
+                                            env::EventLoop& loop = self->call_->loop();
+                                            loop.Post([self, status] { self->Answer(status); });
+                                          });
   }
 
  private:

@@ -55,8 +55,9 @@ TEST_F(DeleteRecordsTest, RecordsBeforeAnOffsetCannotBeReadAnyMore) {
   EXPECT_EQ(Delete("orders", {{.partition = 1, .offset = -1}, {.partition = 0, .offset = 2}}),
             (Told{{ErrorCode::kNone, 3}, {ErrorCode::kNone, 2}}));
   EXPECT_TRUE(absl::IsOutOfRange(
-      Find("orders", 0)->Read(Offset(1), 1, broker::ReadSource::kDisk).status()));
-  EXPECT_EQ(Find("orders", 0)->Read(Offset(2), 1, broker::ReadSource::kDisk)->log_start, Offset(2));
+      Find("orders", 0)->ReadNow(Offset(1), 1, broker::ReadSource::kDisk).status()));
+  EXPECT_EQ(Find("orders", 0)->ReadNow(Offset(2), 1, broker::ReadSource::kDisk)->log_start,
+            Offset(2));
   EXPECT_EQ(Find("orders", 1)->log_start(), Offset(3));
   Produce("orders", 1, 1);
   EXPECT_EQ(Find("orders", 1)->high_watermark(), Offset(4)) << "offsets go on";

@@ -155,7 +155,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       return true;
     }
     const Offset from(static_cast<uint64_t>(asked.offset));
-    auto fetched = partition.Read(from, room, source);
+    auto fetched = partition.ReadNow(from, room, source);
     if (!fetched.ok()) {
       out.error = Code(CodeOf(fetched.status()));
       // What the leader holds and has not committed yet is no error: consumers would begin anew.
@@ -166,7 +166,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       return true;
     }
     if (fetched->needs_disk) return false;
-    part.seen = fetched->entries.empty() ? from : fetched->high_watermark;
+    part.seen = fetched->entries.empty() ? fetched->from : fetched->high_watermark;
     SetEnds(fetched->log_start, fetched->high_watermark, out);
     const bool no_room =
         bytes_ > 0 && !fetched->entries.empty() &&

@@ -164,7 +164,7 @@ class KafkaServerTest : public testing::Test {
     dependencies.dialer = &dialer_;
     dependencies.open_store = env::OpenLmdbStore;
     node_ = cluster::Node::Open(std::move(dependencies), std::move(options)).value();
-    while (!node_->Readiness().ok()) std::this_thread::yield();
+    while (!node_->health().Readiness().ok()) std::this_thread::yield();
     Serve();
     network_.Post([this] { AcceptNext(); });
   }

@@ -2,8 +2,11 @@
 // disk, so workers answer them.
 #include <algorithm>
 #include <limits>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/status_macros.h"
 #include "kafka_rpc/handlers.h"
@@ -28,14 +31,11 @@ constexpr int64_t kEarliestLocal = -4;  // that is on disk here
 // Of the search for the largest time: half of what a 64-bit number of milliseconds needs.
 constexpr int64_t kMaxTimeStep = int64_t{1} << 40;
 
-// The first record whose time is not before `timestamp_ms`. Nothing is set when there is none.
-absl::Status FindByTime(broker::Partition& partition, int64_t timestamp_ms,
-                        ListOffsetsResponse::Partition& out) {
-  CAIRN_ASSIGN_OR_RETURN(const Offset found, partition.Find(broker::LogPlace::Time(timestamp_ms)));
-  if (found >= partition.high_watermark()) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const broker::FetchResult fetched,
-                         partition.Read(found, 1, broker::ReadSource::kDisk));
-  if (fetched.entries.empty()) return absl::UnavailableError("the archive is being read");
+// Tells the first record of a read. Nothing is set when there is none.
+absl::Status TellFirstRecord(const broker::FetchResult& fetched,
+                             ListOffsetsResponse::Partition& out) {
+  if (fetched.entries.empty()) return absl::OkStatus();
+  const Offset found = fetched.from;
   const log::Entry& entry = fetched.entries.front();
   std::string scratch;
   CAIRN_ASSIGN_OR_RETURN(const std::string_view records, log::UncompressedRecords(entry, scratch));
@@ -45,7 +45,7 @@ absl::Status FindByTime(broker::Partition& partition, int64_t timestamp_ms,
     CAIRN_ASSIGN_OR_RETURN(const bool more, reader.Next(record));
     if (!more) return absl::DataLossError("a batch has fewer records than it says");
   } while (entry.header.base_offset + reader.offset_delta() < found);
-  out.offset = static_cast<int64_t>(found.value());
+  out.offset = static_cast<int64_t>((entry.header.base_offset + reader.offset_delta()).value());
   out.timestamp = record.timestamp_ms;
   out.leader_epoch = entry.header.term.value();
   return absl::OkStatus();
@@ -57,13 +57,13 @@ std::shared_ptr<const log::Log> LogOf(cluster::Node& node, GroupId group) {
   return hosted == nullptr || hosted->replica == nullptr ? nullptr : hosted->replica->log();
 }
 
-// The first of the records with the largest time. Nothing is set when there is none.
+// The largest time of all records; nullopt when there is none.
 //
 // The log knows the largest time of its segments, so two questions are enough, unless that record
 // is not committed yet or the archive has a later one: then the time is a little off, and steps
 // that double find it.
-absl::Status FindLargestTime(broker::Partition& partition, int64_t largest_on_disk_ms,
-                             ListOffsetsResponse::Partition& out) {
+absl::StatusOr<std::optional<int64_t>> FindLargestTime(broker::Partition& partition,
+                                                       int64_t largest_on_disk_ms) {
   int64_t reached = -1;                                      // some record is as late as this
   int64_t beyond = std::numeric_limits<int64_t>::max() - 1;  // none is
   int64_t next = std::clamp<int64_t>(largest_on_disk_ms, 0, beyond - 1);
@@ -74,7 +74,7 @@ absl::Status FindLargestTime(broker::Partition& partition, int64_t largest_on_di
     const int64_t middle = reached + (beyond - reached) / 2;
     next = is_reached ? std::min(reached + step, middle) : std::max(beyond - step, middle);
   }
-  return reached < 0 ? absl::OkStatus() : FindByTime(partition, reached, out);
+  return reached < 0 ? std::nullopt : std::optional(reached);
 }
 
 Offset DiskStart(cluster::Node& node, const Target& target) {
@@ -83,9 +83,11 @@ Offset DiskStart(cluster::Node& node, const Target& target) {
                                                            : hosted->partition->log_start();
 }
 
+// Sets `time_ms` when the answer is the first record of that time, which has to be read.
 ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
                                           const ListOffsetsRequest::Partition& asked,
-                                          const Target& target, int16_t version) {
+                                          const Target& target, int16_t version,
+                                          std::optional<int64_t>& time_ms) {
   ListOffsetsResponse::Partition out;
   out.partition = asked.partition;
   if (target.error != ErrorCode::kNone) {
@@ -107,12 +109,14 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
     out.offset = static_cast<int64_t>(DiskStart(node, target).value());
   } else if (asked.timestamp == kLargestTime) {
     const auto log = LogOf(node, target.group);
-    out.error = Code(CodeOf(
-        FindLargestTime(*target.partition, log == nullptr ? 0 : log->newest_timestamp_ms(), out)));
+    const auto largest =
+        FindLargestTime(*target.partition, log == nullptr ? 0 : log->newest_timestamp_ms());
+    out.error = Code(CodeOf(largest.status()));
+    time_ms = largest.value_or(std::nullopt);
   } else if (asked.timestamp < 0) {
     out.error = Code(ErrorCode::kInvalidRequest);
   } else {
-    out.error = Code(CodeOf(FindByTime(*target.partition, asked.timestamp, out)));
+    time_ms = asked.timestamp;
   }
   return out;
 }
@@ -142,7 +146,7 @@ OffsetForLeaderEpochResponse::Partition FindEpochEnd(
   out.partition = asked.partition;
   out.error = Code(target.error);
   if (target.error != ErrorCode::kNone) return out;
-  // What comes after the newest term nobody knows.
+  // The end of a later term is not known.
   if (asked.leader_epoch < 0 || asked.leader_epoch > target.leads.term.value()) return out;
   const auto log = LogOf(node, target.group);
   if (log == nullptr) {
@@ -154,45 +158,100 @@ OffsetForLeaderEpochResponse::Partition FindEpochEnd(
   return out;
 }
 
-// Answers a request of topics and partitions, which `answer` looks at one by one, on a worker.
-template <typename Response, typename Request, typename Each>
-void AnswerOnWorker(const Services& services, const CallPtr& call, Request request, Each answer) {
-  const bool queued =
-      services.workers.Submit([&services, call, request = std::move(request), answer] {
-        Response response;
-        TargetFinder finder(services, call->client(), security::Action::kConsume);
-        for (const auto& topic : request.topics) {
-          finder.SetTopic(topic.name);
-          auto& told = response.topics.emplace_back();
-          told.name = topic.name;
-          for (const auto& partition : topic.partitions) {
-            told.partitions.push_back(
-                answer(partition, finder.Find(partition.partition, partition.current_epoch)));
-          }
-        }
-        call->Answer(response);
-      });
-  if (!queued) call->Refuse("too many requests wait for the disk");
+// A request of topics and partitions, and its answer, which borrows the names.
+template <typename Request, typename Response>
+struct Listing {
+  const Services& services;
+  const CallPtr call;
+  const Request request;
+  Response response = {};
+
+  // `answer` looks at the partitions one by one.
+  template <typename Each>
+  void Fill(Each answer) {
+    TargetFinder finder(services, call->client(), security::Action::kConsume);
+    for (const auto& topic : request.topics) {
+      finder.SetTopic(topic.name);
+      auto& told = response.topics.emplace_back();
+      told.name = topic.name;
+      for (const auto& partition : topic.partitions) {
+        told.partitions.push_back(
+            answer(partition, finder.Find(partition.partition, partition.current_epoch)));
+      }
+    }
+  }
+};
+
+// One ListOffsets. It reads the records that are asked for by time one after the other.
+class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
+ public:
+  OffsetListing(const Services& services, CallPtr call, ListOffsetsRequest request)
+      : listing_{services, std::move(call), std::move(request)} {}
+
+  // On a worker.
+  void Start() {
+    listing_.Fill([this](const ListOffsetsRequest::Partition& asked, const Target& target) {
+      std::optional<int64_t> time_ms;
+      const auto& topics = listing_.response.topics;
+      auto out = FindOffset(listing_.services.node, asked, target, listing_.call->header().version,
+                            time_ms);
+      if (time_ms) {
+        timed_.push_back(
+            {target.partition, *time_ms, topics.size() - 1, topics.back().partitions.size()});
+      }
+      return out;
+    });
+    ReadNext();
+  }
+
+ private:
+  struct Timed {
+    std::shared_ptr<broker::Partition> partition;
+    int64_t time_ms;
+    size_t topic;  // places in the response
+    size_t place;
+  };
+
+  void ReadNext() {
+    if (next_ == timed_.size()) return listing_.call->Answer(listing_.response);
+    const Timed& one = timed_[next_++];
+    one.partition->Read(
+        broker::LogPlace::Time(one.time_ms), 1, {}, listing_.services.workers,
+        [self = shared_from_this(), &one](const absl::StatusOr<broker::FetchResult>& fetched) {
+          auto& out = self->listing_.response.topics[one.topic].partitions[one.place];
+          out.error =
+              Code(CodeOf(fetched.ok() ? TellFirstRecord(*fetched, out) : fetched.status()));
+          // An error may come within the call: thousands of them must not pile up on the stack.
+          self->listing_.call->loop().Post([self] { self->ReadNext(); });
+        });
+  }
+
+  Listing<ListOffsetsRequest, ListOffsetsResponse> listing_;
+  std::vector<Timed> timed_;
+  size_t next_ = 0;
+};
+
+void ListOnWorker(const Services& services, const CallPtr& call, env::Workers::Job job) {
+  if (!services.workers.Submit(std::move(job))) call->Refuse("too many requests wait for the disk");
 }
 
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::ListOffsetsRequest request) {
-  AnswerOnWorker<ListOffsetsResponse>(
-      services, call, std::move(request),
-      [&services, version = call->header().version](const ListOffsetsRequest::Partition& asked,
-                                                    const Target& target) {
-        return FindOffset(services.node, asked, target, version);
-      });
+  const auto listing = std::make_shared<OffsetListing>(services, call, std::move(request));
+  ListOnWorker(services, call, [listing] { listing->Start(); });
 }
 
 void Handle(const Services& services, const CallPtr& call,
             kafka::OffsetForLeaderEpochRequest request) {
-  AnswerOnWorker<OffsetForLeaderEpochResponse>(
-      services, call, std::move(request),
-      [&services](const OffsetForLeaderEpochRequest::Partition& asked, const Target& target) {
-        return FindEpochEnd(services.node, asked, target);
-      });
+  ListOnWorker(services, call, [&services, call, request = std::move(request)]() mutable {
+    Listing<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> listing{services, call,
+                                                                               std::move(request)};
+    listing.Fill([&](const OffsetForLeaderEpochRequest::Partition& asked, const Target& target) {
+      return FindEpochEnd(services.node, asked, target);
+    });
+    call->Answer(listing.response);
+  });
 }
 
 }  // namespace cairn::kafka_rpc

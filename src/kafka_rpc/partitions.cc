@@ -86,7 +86,7 @@ class PartitionCreation : public std::enable_shared_from_this<PartitionCreation>
   void Create(size_t place, std::vector<std::vector<NodeId>> assigned) {
     ++missing_;
     const CreatePartitionsRequest::Topic& topic = request_.topics[place];
-    services_.node.AddPartitions(
+    services_.node.topics().AddPartitions(
         std::string(topic.name), topic.count, std::move(assigned),
         [self = shared_from_this(), place](const absl::StatusOr<broker::TopicInfo>& topic_now) {
           env::EventLoop& loop = self->call_->loop();

@@ -153,8 +153,8 @@ class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
       services_.node.CreateTopic(std::move(name), plan.partitions, plan.replicas,
                                  std::move(plan.settings), std::move(tell));
     } else {
-      services_.node.CreateTopicOn(std::move(name), std::move(plan.assigned),
-                                   std::move(plan.settings), std::move(tell));
+      services_.node.topics().CreateTopicOn(std::move(name), std::move(plan.assigned),
+                                            std::move(plan.settings), std::move(tell));
     }
   }
 

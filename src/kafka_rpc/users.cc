@@ -69,7 +69,7 @@ class UserChange : public std::enable_shared_from_this<UserChange> {
     const std::string_view name = commands_.front().first;
     cluster::Command command = std::move(commands_.front().second);
     commands_.pop_front();
-    services_.node.RunCommand(
+    services_.node.commands().Run(
         std::move(command),
         [self = shared_from_this(), name](const absl::StatusOr<cluster::CommandResult>& done) {
           self->call_->loop().Post([self, name, status = done.status()] {

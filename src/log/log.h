@@ -150,7 +150,8 @@ class Log {
 
   // Puts the file that a cleaning has made (log_cleaning.h) in the place of those that it was made
   // from, durably: a crash leaves the ones or the other. Errors: ABORTED when the log changed
-  // meanwhile; those of the file system, after which the old ones are still in use.
+  // meanwhile; those of the file system, after which failed() tells whether the log must be opened
+  // again.
   absl::Status AdoptCleaned(const CleanedFile& cleaned);
 
   // Closes the last file when it has records before `offset`, so that they can be cleaned.
@@ -181,6 +182,8 @@ class Log {
   uint32_t generation() const;
   // What is known to be lost: found at the opening or by a read since, not repaired yet.
   std::vector<Damage> damages() const;
+  // How many segments were repaired since the log was opened.
+  uint64_t repairs() const { return repairs_.load(std::memory_order_acquire); }
   bool damaged() const { return damaged_.load(std::memory_order_acquire); }
 
   // Batches with records at or behind `from`, below `limit`, about max_bytes of them and at least
@@ -292,6 +295,7 @@ class Log {
   std::atomic<uint64_t> end_offset_{0};
   std::atomic<uint64_t> first_index_{0};
   std::atomic<uint64_t> end_index_{0};
+  std::atomic<uint64_t> repairs_{0};
 
   mutable base::Mutex mutex_;
   Segments segments_ CAIRN_GUARDED_BY(mutex_);  // shared because readers outlive deletion

@@ -37,8 +37,8 @@ TEST_F(LogAheadTest, SmallEntriesRarelyMakeTheFileLonger) {
 
 TEST_F(LogAheadTest, LargeEntriesGetNoZeros) {
   const uint64_t before = FileBytes();
-  ASSERT_TRUE(Append(std::string(5'000, 'y')).ok());
-  EXPECT_LT(FileBytes() - before, 5'200u);
+  ASSERT_TRUE(Append(std::string(40'000, 'y')).ok());
+  EXPECT_LT(FileBytes() - before, 40'200u);
 }
 
 TEST_F(LogAheadTest, AClosedLogHasNoZerosAndIsNotScanned) {

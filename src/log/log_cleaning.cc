@@ -25,6 +25,8 @@ LogCleaning::LogCleaning(env::FileSystem& fs, std::shared_ptr<const Log> log,
     : fs_(fs),
       log_(std::move(log)),
       plan_(plan),
+      repairs_(log_->repairs()),
+      generation_(log_->generation()),
       keys_(plan.key_bytes),
       next_offset_(std::max(plan.clean, log_->start_offset())),
       end_(plan.limit),
@@ -59,6 +61,16 @@ absl::StatusOr<LogCleaning::Progress> LogCleaning::Step() {
     CAIRN_RETURN_IF_ERROR(CopyEntries(sources));
   }
   return file_.sources.empty() ? Progress::kMore : Progress::kAdopt;
+}
+
+absl::Status LogCleaning::CheckClean(const Log& log) const {
+  if (&log != log_.get() || log.generation() != generation_) {
+    return absl::AbortedError("the log was opened again or replaced while it was cleaned");
+  }
+  if (log.damaged() || log.repairs() != repairs_) {
+    return absl::AbortedError("the log was damaged while it was cleaned");
+  }
+  return absl::OkStatus();
 }
 
 // ---- which record of a key is the last ----

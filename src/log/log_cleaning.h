@@ -36,7 +36,7 @@ struct CleaningPlan {
   // Below `clean`, which is where the last pass ended, no record has a later one with its key.
   Offset clean;
   std::optional<Offset> last_record = {};  // the last one below `clean`, if it is known
-  // The end of a sealed segment, of which all is committed: nothing behind it is touched.
+  // The end of a committed batch in a sealed segment: nothing behind it is touched.
   Offset limit;
   // Records without a value delete their key, and may go themselves below this offset.
   Offset deletions_before = {};
@@ -59,6 +59,11 @@ class LogCleaning {
   // Reads, or writes, about a mebibyte. Errors: those of Log::Read, after which the pass is over;
   // what was adopted before stays.
   absl::StatusOr<Progress> Step();
+
+  // Whether the log, which has taken in the files, is clean up to end(). It is not when a repair
+  // may have brought back records that the pass had removed. In the writer's place. Errors:
+  // ABORTED.
+  absl::Status CheckClean(const Log& log) const;
 
   const CleanedFile& file() const { return file_; }
   Offset end() const { return end_; }
@@ -87,6 +92,8 @@ class LogCleaning {
   env::FileSystem& fs_;
   const std::shared_ptr<const Log> log_;  // shared because readers of the log may outlive it
   const CleaningPlan plan_;
+  const uint64_t repairs_;     // of the log, when the pass began
+  const uint32_t generation_;  // likewise
   KeyOffsets keys_;
   bool knows_keys_ = false;
   Offset next_offset_;  // to be read, of the keys or of the segment that is looked at

@@ -44,6 +44,8 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
   if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
   const std::vector<Damage> known = damages();
   if (known.empty()) return std::nullopt;
+  // A repaired file does not say any more which others it has replaced.
+  CAIRN_RETURN_IF_ERROR(RemoveVictims());
   const auto is_damaged = [&](const std::shared_ptr<Segment>& segment) {
     return std::any_of(known.begin(), known.end(),
                        [&](const Damage& damage) { return damage.file == segment->path(); });
@@ -114,6 +116,7 @@ absl::Status Log::AdoptRepair(const SegmentRepair& repair) {
   }
   Segments fresh;
   if (!repair.intact()) {
+    repairs_.fetch_add(1, std::memory_order_release);
     // From the last to the first: until the first one is there, the damaged one stands for all, and
     // those behind it begin where its own entries end.
     std::optional<Segment::OpenOptions::End> next;
@@ -157,6 +160,7 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
       std::none_of(first, first + count, [](const auto& segment) { return segment->damaged(); });
   if (!unchanged) return absl::AbortedError("the log changed while it was cleaned");
   const Segment& next = **(first + count);
+  failed_ = true;  // until the segments here are those on the disk again
   // The old index would vouch for the old store.
   const std::string index = IndexFileName(cleaned.made->base_offset());
   const absl::Status removed = fs_.RemoveFile(env::JoinPath(options_.directory, index));
@@ -176,6 +180,7 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
     const auto place = segments_.begin() + (first - list.begin());
     segments_.insert(segments_.erase(place, place + count), std::move(segment));
   }
+  failed_ = false;
   for (size_t i = 1; i < cleaned.sources.size(); ++i) {
     victims_.push_back(cleaned.sources[i]->base_offset());
   }

@@ -346,7 +346,7 @@ TEST_F(LogTest, SeveralReadersBesideOneWriterSeeOnlyWholeRecords) {
   EXPECT_EQ(failures, 0);
 }
 
-// ---- the ancestor's faults that concern the log, by their letter in its list ----
+// ---- Proglog's faults that concern the log, by their letter in its list ----
 
 TEST_F(LogTest, AncestorFaultA_ResetStartsAnEmptyLogAtTheGivenPlace) {
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(Append(std::string(1000, 'x')).ok());

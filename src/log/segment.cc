@@ -21,12 +21,15 @@ constexpr size_t kNameDigits = 20;
 // kernel.
 constexpr size_t kGatherBytes = 4096;
 
-// Small entries that make the file longer take zeros along, so that the next ones do not. With more
-// zeros, one entry in a thousand would wait several times as long.
-constexpr uint64_t kAheadBytes = 4096;  // a block of the file system
-constexpr uint64_t kSmallBytes = kAheadBytes / 8;
-// A log that has less is written to too seldom to gain by it.
-constexpr uint64_t kBusyBytes = 32 << 10;
+// A small write that makes the file longer takes zeros along, so that the next ones do not: their
+// fdatasync then has no new length to store (docs/adr/0029). Larger writes would gain less than it
+// costs to write their place twice.
+constexpr uint64_t kSmallWriteBytes = 32 << 10;
+constexpr uint64_t kAheadWrites = 128;  // so many of the same size fit into the zeros
+constexpr uint64_t kMaxAheadBytes = 256 << 10;
+constexpr uint64_t kAheadBlockBytes = 4096;  // of the file system
+// The zeros are at most this part of the file: a log that is written to seldom gets few or none.
+constexpr uint64_t kAheadPart = 8;
 
 // Of records alone: an election makes no old record younger, and its time is that of one clock.
 int64_t RecordTimeOf(const EntryHeader& header) {
@@ -160,10 +163,13 @@ absl::Status Segment::RaiseFormat() {
 // Writes `buffers` to [start, end). When the file has to grow for them, zeros may follow.
 absl::Status Segment::WriteAhead(uint64_t start, uint64_t end,
                                  std::vector<std::string_view>& buffers) {
-  static constexpr char kZeros[kAheadBytes] = {};
-  if (end > file_bytes_ && end >= kBusyBytes && end - start <= kSmallBytes) {
-    file_bytes_ = (end + kAheadBytes) / kAheadBytes * kAheadBytes;
-    buffers.emplace_back(kZeros, file_bytes_ - end);
+  static const std::string zeros(kMaxAheadBytes, '\0');
+  const uint64_t bytes = end - start;
+  const uint64_t ahead = std::min({bytes * kAheadWrites, kMaxAheadBytes, end / kAheadPart});
+  if (end > file_bytes_ && bytes <= kSmallWriteBytes &&
+      ahead >= std::max(kAheadBlockBytes, bytes * kAheadPart)) {
+    file_bytes_ = (end + ahead) / kAheadBlockBytes * kAheadBlockBytes;
+    buffers.emplace_back(zeros.data(), file_bytes_ - end);
     const absl::Status written = store_->WriteAt(start, buffers);
     if (!absl::IsResourceExhausted(written)) return written;
     buffers.pop_back();  // the disk may have room for the entries alone

@@ -14,8 +14,8 @@
 //   }
 //
 // The new files are in a directory of their own within the log's, whose content the next opening
-// removes. Since a store file is a header and its entries, the new one is byte for byte what the
-// damaged one was, but for the durable bytes that its entries testify to.
+// removes. The new file has the entries of the damaged one; compaction elsewhere may have left
+// other records in them.
 #pragma once
 
 #include <cstdint>

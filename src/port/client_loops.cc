@@ -16,7 +16,7 @@ class ClientLoops::Loop {
       : options_(options),
         number_(number),
         acceptor_(events, options.on_tls_refused, kMaxHandshakes),
-        events(base::StrCat(options.name, "-", number)) {}
+        events(base::StrCat(options.name, "-", number), env::EventLoop::Lends::kAlways) {}
 
   // Clients here, also those on their way. Any thread.
   size_t size() const { return size_->load(std::memory_order_relaxed); }

@@ -8,4 +8,6 @@ cairn_layer(rpc
   DEPENDS cairn::http2 cairn::cluster cairn::groups cairn::broker cairn::security cairn::api nlohmann_json::nlohmann_json)
 cairn_test(rpc
   SOURCES connect_calls_test.cc)
+cairn_test_with_server(admin_test.cc compacted_topic_test.cc connect_test.cc consume_test.cc groups_test.cc produce_stream_test.cc
+                       produce_test.cc)
 cairn_in_batches(cairn_rpc)

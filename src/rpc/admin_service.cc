@@ -30,7 +30,7 @@ auto AnswerWithTopic(UnaryCall* call, Response* response) {
 // the log for empty.
 void DescribePartition(broker::Partition& partition, v1::Partition& to) {
   absl::Status status =
-      partition.Read(partition.high_watermark(), 1, broker::ReadSource::kMemory).status();
+      partition.ReadNow(partition.high_watermark(), 1, broker::ReadSource::kMemory).status();
   if (status.ok()) status = partition.Find(broker::LogPlace::End()).status();
   if (status.ok()) status = partition.Find(broker::LogPlace::Start()).status();
   // Behind the checks: what they say holds for these.
@@ -138,11 +138,11 @@ void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest
   }
   WriteTopic(*topic, *response->mutable_topic());
   // Clients take what a row says for good, so a node that has just started first opens its logs.
-  context_.node.AfterStart(request->name(), [&context = context_, call, response] {
+  context_.node.topics().AfterStart(request->name(), [&context = context_, call, response] {
     const bool queued = context.readers.Submit([&context, call, response] {
       call->End(DescribePartitions(context.broker, context.node, *response));
     });
-    if (!queued) call->End(TooManyReads());
+    if (!queued) call->End(broker::TooManyReads());
   });
 }
 
@@ -163,7 +163,7 @@ void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* requ
     return;
   }
   // The settings come last: an error of the partitions leaves the topic as it was.
-  context_.node.AddPartitions(
+  context_.node.topics().AddPartitions(
       request->name(), request->partition_count(), {},
       [this, name = request->name(), change = ReadTopicSettings(request->settings()),
        replication_factor,

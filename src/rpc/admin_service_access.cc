@@ -45,12 +45,12 @@ void AdminService::SetAccessPolicy(UnaryCall* call, const v1::SetAccessPolicyReq
   }
   cluster::SetAccessPolicy command{.model = request->model(), .policy = request->policy()};
   if (request->has_expected_version()) command.expected_version = request->expected_version();
-  context_.node.RunCommand(std::move(command),
-                           [call, response, this](absl::StatusOr<cluster::CommandResult> done) {
-                             if (done.ok()) response->set_version(done->policy_version);
-                             response->set_in_use(context_.security.from_cluster);
-                             call->End(done.status());
-                           });
+  context_.node.commands().Run(std::move(command),
+                               [call, response, this](absl::StatusOr<cluster::CommandResult> done) {
+                                 if (done.ok()) response->set_version(done->policy_version);
+                                 response->set_in_use(context_.security.from_cluster);
+                                 call->End(done.status());
+                               });
 }
 
 }  // namespace cairn::rpc

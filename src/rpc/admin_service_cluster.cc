@@ -39,7 +39,7 @@ void AdminService::DescribeCluster(UnaryCall* call, const v1::DescribeClusterReq
       return;
     }
   }
-  context_.node.Report(
+  context_.node.reports().Report(
       [call, request, response, this](const absl::StatusOr<cluster::ClusterReport>& report) {
         if (report.ok()) {
           WriteCluster(context_.node.metadata()->metadata, *report,
@@ -52,7 +52,7 @@ void AdminService::DescribeCluster(UnaryCall* call, const v1::DescribeClusterReq
 void AdminService::ExplainCluster(UnaryCall* call, const v1::ExplainClusterRequest* /*request*/,
                                   v1::ExplainClusterResponse* response) {
   if (!call->May(security::Action::kDescribe)) return;
-  context_.node.Report([call, response](absl::StatusOr<cluster::ClusterReport> report) {
+  context_.node.reports().Report([call, response](absl::StatusOr<cluster::ClusterReport> report) {
     if (report.ok()) {
       for (cluster::Wait& wait : report->waits) {
         v1::Wait& row = *response->add_waits();
@@ -68,13 +68,13 @@ void AdminService::GetMetrics(UnaryCall* call, const v1::GetMetricsRequest* requ
                               v1::GetMetricsResponse* response) {
   if (!call->May(security::Action::kDescribe)) return;
   response->set_node(request->node() == 0 ? context_.node.id().value() : request->node());
-  context_.node.Ask(NodeId(request->node()),
-                    {.what = cluster::Inquiry::What::kMetrics,
-                     .names = {request->names().begin(), request->names().end()}},
-                    [call, response](absl::StatusOr<std::string> text) {
-                      if (text.ok()) response->set_prometheus_text(*std::move(text));
-                      call->End(text.status());
-                    });
+  context_.node.reports().Ask(NodeId(request->node()),
+                              {.what = cluster::Inquiry::What::kMetrics,
+                               .names = {request->names().begin(), request->names().end()}},
+                              [call, response](absl::StatusOr<std::string> text) {
+                                if (text.ok()) response->set_prometheus_text(*std::move(text));
+                                call->End(text.status());
+                              });
 }
 
 // A log may name anything, and a configuration tells how a node is guarded: not for everyone who
@@ -83,11 +83,12 @@ void AdminService::GetDiagnostics(UnaryCall* call, const v1::GetDiagnosticsReque
                                   v1::GetDiagnosticsResponse* response) {
   if (!call->May(security::Action::kCluster)) return;
   response->set_node(request->node() == 0 ? context_.node.id().value() : request->node());
-  context_.node.Ask(NodeId(request->node()), {.what = cluster::Inquiry::What::kDiagnostics},
-                    [call, response](absl::StatusOr<std::string> json) {
-                      if (json.ok()) response->set_json(*std::move(json));
-                      call->End(json.status());
-                    });
+  context_.node.reports().Ask(NodeId(request->node()),
+                              {.what = cluster::Inquiry::What::kDiagnostics},
+                              [call, response](absl::StatusOr<std::string> json) {
+                                if (json.ok()) response->set_json(*std::move(json));
+                                call->End(json.status());
+                              });
 }
 
 void AdminService::DescribeArchive(UnaryCall* call, const v1::DescribeArchiveRequest* request,
@@ -109,26 +110,26 @@ void AdminService::TransferLeadership(UnaryCall* call, const v1::TransferLeaders
                                       v1::TransferLeadershipResponse* response) {
   call->report().SetPartition(request->topic(), request->partition());
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.TransferLeadership(request->topic(), PartitionId(request->partition()),
-                                   NodeId(request->node()),
-                                   [call, response](absl::StatusOr<NodeId> leader) {
-                                     if (leader.ok()) response->set_leader(leader->value());
-                                     call->End(leader.status());
-                                   });
+  context_.node.leadership().Transfer(request->topic(), PartitionId(request->partition()),
+                                      NodeId(request->node()),
+                                      [call, response](absl::StatusOr<NodeId> leader) {
+                                        if (leader.ok()) response->set_leader(leader->value());
+                                        call->End(leader.status());
+                                      });
 }
 
 void AdminService::DrainNode(UnaryCall* call, const v1::DrainNodeRequest* request,
                              v1::DrainNodeResponse* /*response*/) {
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.RunCommand(StateOf(request->node(), cluster::NodeState::kDraining),
-                           AnswerWithOutcome(call));
+  context_.node.commands().Run(StateOf(request->node(), cluster::NodeState::kDraining),
+                               AnswerWithOutcome(call));
 }
 
 void AdminService::ResumeNode(UnaryCall* call, const v1::ResumeNodeRequest* request,
                               v1::ResumeNodeResponse* /*response*/) {
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.RunCommand(StateOf(request->node(), cluster::NodeState::kActive),
-                           AnswerWithOutcome(call));
+  context_.node.commands().Run(StateOf(request->node(), cluster::NodeState::kActive),
+                               AnswerWithOutcome(call));
 }
 
 void AdminService::RemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* request,
@@ -136,14 +137,14 @@ void AdminService::RemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* requ
   if (!call->May(security::Action::kCluster)) return;
   cluster::RemoveNode command;
   command.node = NodeId(request->node());
-  context_.node.RunCommand(std::move(command), AnswerWithOutcome(call));
+  context_.node.commands().Run(std::move(command), AnswerWithOutcome(call));
 }
 
 void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                                 v1::ConfirmClockResponse* /*response*/) {
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.ConfirmClock(NodeId(request->node()),
-                             [call](const absl::Status& status) { call->End(status); });
+  context_.node.clock_desk().ConfirmClock(
+      NodeId(request->node()), [call](const absl::Status& status) { call->End(status); });
 }
 
 }  // namespace cairn::rpc

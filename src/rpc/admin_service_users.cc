@@ -31,7 +31,7 @@ void AdminService::SetUser(UnaryCall* call, const v1::SetUserRequest* request,
                                 .stored_key = password.stored_key(),
                                 .server_key = password.server_key()};
   }
-  context_.node.RunCommand(std::move(command), EndCall(call));
+  context_.node.commands().Run(std::move(command), EndCall(call));
 }
 
 void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*request*/,
@@ -53,7 +53,7 @@ void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*requ
 void AdminService::DeleteUser(UnaryCall* call, const v1::DeleteUserRequest* request,
                               v1::DeleteUserResponse* /*response*/) {
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.RunCommand(cluster::DeleteUser{request->name()}, EndCall(call));
+  context_.node.commands().Run(cluster::DeleteUser{request->name()}, EndCall(call));
 }
 
 }  // namespace cairn::rpc

@@ -36,7 +36,11 @@ class ConsumeCall final : public CallEvents {
     input_ = *std::move(input);
     partition_ = *std::move(found);
     input_.stop_at_end = false;  // which means nothing here
-    AwaitStart(input_, *partition_, OrEnd(&ConsumeCall::ReadSoon));
+    partition_->Read(PlaceOf(input_), input_.max_bytes,
+                     {.end = EndNeededBy(input_), .at_end = broker::ReadUntil::AtEnd::kConfirm},
+                     context_.readers, [this](absl::StatusOr<broker::FetchResult> fetched) {
+                       End(fetched.ok() ? Build(*std::move(fetched)) : fetched.status());
+                     });
   }
 
   void OnMessage(std::string_view /*message*/) override {}
@@ -49,43 +53,8 @@ class ConsumeCall final : public CallEvents {
   }
 
  private:
-  // Goes on with `next`, or ends the call with the error.
-  broker::Partition::Ready OrEnd(void (ConsumeCall::*next)()) {
-    return [this, next](absl::Status status) {
-      if (!status.ok()) return End(std::move(status));
-      (this->*next)();
-    };
-  }
-
-  void ReadSoon() {
-    if (!context_.readers.Submit([this] { ReadOrWait(); })) End(TooManyReads());
-  }
-
-  // What lies behind the end is not there, or not known to be there yet.
-  void ReadOrWait() {
-    const bool end_known = partition_->Find(broker::LogPlace::End()).ok();
-    absl::Status status = Read();
-    if (status.ok() && awaited_) {
-      partition_->AwaitRecords(*std::exchange(awaited_, std::nullopt),
-                               OrEnd(&ConsumeCall::ReadSoon));
-      return;
-    }
-    if (end_known || !(absl::IsOutOfRange(status) || (status.ok() && at_end_))) {
-      return End(std::move(status));
-    }
-    partition_->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kKnown,
-                           OrEnd(&ConsumeCall::ReadSoon));
-  }
-
-  absl::Status Read() {
-    CAIRN_ASSIGN_OR_RETURN(const Offset from, ResolveStart(input_, *partition_));
-    CAIRN_ASSIGN_OR_RETURN(broker::FetchResult fetched,
-                           partition_->Read(from, input_.max_bytes, broker::ReadSource::kDisk));
-    if (fetched.entries.empty() && from < fetched.high_watermark) {
-      awaited_ = from;  // they are in the archive
-      return absl::OkStatus();
-    }
-    at_end_ = fetched.entries.empty();
+  absl::Status Build(broker::FetchResult fetched) {
+    const Offset from = fetched.from;
     // At the very end there is nothing to put into `record`; the other modes answer with no records
     // and say where the end is.
     if (fetched.entries.empty() && input_.mode == ConsumeMode::kSingleRecord) {
@@ -112,8 +81,6 @@ class ConsumeCall final : public CallEvents {
   Message response_;
   ConsumeInput input_;
   std::shared_ptr<broker::Partition> partition_;
-  bool at_end_ = false;            // the last read found nothing
-  std::optional<Offset> awaited_;  // records that come later
   absl::Status status_;
 };
 
@@ -123,12 +90,6 @@ absl::StatusOr<ConsumeInput> ParseConsumeRequest(std::string_view message) {
   logapi::v1::ConsumeRequest request;
   CAIRN_RETURN_IF_ERROR(ParseMessage(message, request));
   return ReadConsumeRequest(request);
-}
-
-absl::Status TooManyReads() {
-  return base::MakeError(absl::StatusCode::kResourceExhausted,
-                         base::StrCat("more than ", kMaxQueuedReads, " reads are waiting"),
-                         base::reason::kOverloaded);
 }
 
 void StartConsume(const ServiceContext& context, ServerCall& call, std::string_view request) {

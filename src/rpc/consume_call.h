@@ -14,7 +14,4 @@ void StartConsume(const ServiceContext& context, ServerCall& call, std::string_v
 // Errors: INTERNAL when it is no ConsumeRequest; those of ReadConsumeRequest.
 absl::StatusOr<ConsumeInput> ParseConsumeRequest(std::string_view message);
 
-// RESOURCE_EXHAUSTED with reason OVERLOADED: too many calls wait for a reader thread.
-absl::Status TooManyReads();
-
 }  // namespace cairn::rpc

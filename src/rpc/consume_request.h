@@ -14,7 +14,7 @@
 namespace cairn::rpc {
 
 enum class ConsumeMode {
-  kSingleRecord,  // field `record`: what the ancestor's clients know
+  kSingleRecord,  // field `record`: what Proglog's clients know
   kRecords,       // field `records`
   kBatches,       // field `batches`
 };

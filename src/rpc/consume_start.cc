@@ -22,31 +22,26 @@ absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(const broker::B
       base::reason::kTopicRecreated, {{"topic_id", topic.id.ToString()}});
 }
 
-void AwaitStart(const ConsumeInput& input, broker::Partition& partition,
-                broker::Partition::Ready ready) {
+broker::LogPlace PlaceOf(const ConsumeInput& input) {
+  switch (input.start) {
+    case StartAt::kEarliest:
+      return broker::LogPlace::Start();
+    case StartAt::kLatest:
+      return broker::LogPlace::End();
+    case StartAt::kTimestamp:
+      return broker::LogPlace::Time(input.timestamp_ms);
+    case StartAt::kOffset:
+      break;
+  }
+  return broker::LogPlace::At(input.offset);
+}
+
+broker::EndIs EndNeededBy(const ConsumeInput& input) {
+  if (input.linearizable) return broker::EndIs::kProven;
   // Whether an offset is allowed may depend on where the log ends, too.
   const bool needs_end = input.start == StartAt::kLatest || input.start == StartAt::kTimestamp ||
                          input.refuse_beyond_end || input.stop_at_end;
-  const auto end_if_not_proven = needs_end ? broker::EndIs::kKnown : broker::EndIs::kAny;
-  const auto end = input.linearizable ? broker::EndIs::kProven : end_if_not_proven;
-  auto place = broker::LogPlace::End();
-  if (input.start == StartAt::kEarliest) place = broker::LogPlace::Start();
-  if (input.start == StartAt::kTimestamp) place = broker::LogPlace::Time(input.timestamp_ms);
-  partition.AwaitPlace(place, end, std::move(ready));
-}
-
-absl::StatusOr<Offset> ResolveStart(const ConsumeInput& input, const broker::Partition& partition) {
-  switch (input.start) {
-    case StartAt::kOffset:
-      return input.offset;
-    case StartAt::kEarliest:
-      return partition.log_start();
-    case StartAt::kLatest:
-      return partition.high_watermark();
-    case StartAt::kTimestamp:
-      return partition.Find(broker::LogPlace::Time(input.timestamp_ms));
-  }
-  return absl::InternalError("no such start");
+  return needs_end ? broker::EndIs::kKnown : broker::EndIs::kAny;
 }
 
 absl::Status OutOfRange(Offset offset, const broker::Partition& partition) {

@@ -17,13 +17,9 @@ namespace cairn::rpc {
 absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(const broker::Broker& broker,
                                                                  const ConsumeInput& input);
 
-// Waits until ResolveStart can tell, and the end of the log is known as well as `input` needs it;
-// or says why not. `ready` as of Partition::AwaitPlace.
-void AwaitStart(const ConsumeInput& input, broker::Partition& partition,
-                broker::Partition::Ready ready);
-
-// The offset `input` starts from. Blocking for a timestamp. Errors: as Partition::Find.
-absl::StatusOr<Offset> ResolveStart(const ConsumeInput& input, const broker::Partition& partition);
+// Where `input` begins, and how well the end of the log has to be known before.
+broker::LogPlace PlaceOf(const ConsumeInput& input);
+broker::EndIs EndNeededBy(const ConsumeInput& input);
 
 // OUT_OF_RANGE with the valid range, as Partition::Read reports it.
 absl::Status OutOfRange(Offset offset, const broker::Partition& partition);

@@ -19,20 +19,17 @@ namespace {
 // What the stream can start.
 struct ConsumeWork {
   bool write = false;
-  bool await_start = false;
   bool fetch = false;
-  bool wait = false;
   bool send_headers = false;
-  std::optional<broker::RecordWait> cancel_wait;
+  std::optional<broker::Reading> cancel_read;
   std::optional<absl::Status> finish;
   bool none() const {
-    return !write && !await_start && !fetch && !wait && !cancel_wait.has_value() &&
-           !finish.has_value();
+    return !write && !fetch && !send_headers && !cancel_read.has_value() && !finish.has_value();
   }
 };
 
-// The stream is always in some of these states at once: one write pending; one fetch queued or
-// running on a reader thread; one wait for data at the partition. While a response is being written
+// The stream has up to one write and one fetch under way. A fetch reads from the partition, which
+// may wait for records, and builds responses on a reader thread. While a response is being written
 // the next fetch already runs, so that at most two fetches' worth of bytes are held; with the
 // client's window closed nothing runs at all.
 class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, CallEvents> {
@@ -108,12 +105,37 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     return report_.Check(security::Action::kConsume, input_.requested_topic);
   }
 
-  // On a reader thread, one at a time.
-  void Fetch() {
+  // The first fetch only finds where the stream begins. So does one that has entries left from the
+  // fetch before it, to get to a reader thread.
+  broker::Reading Fetch() {
+    auto done = [self = shared_from_this()](absl::StatusOr<broker::FetchResult> fetched) {
+      self->OnFetched(std::move(fetched));
+    };
+    if (!builder_.has_value()) {
+      return partition_->Read(PlaceOf(input_), 0, {.end = EndNeededBy(input_)}, context_.readers,
+                              std::move(done));
+    }
+    using AtEnd = broker::ReadUntil::AtEnd;
+    // Compaction may have left no record before `end_`, which only an answer tells.
+    const AtEnd at_end = end_.has_value() && !was_empty_ ? AtEnd::kAnswer : AtEnd::kWait;
+    return partition_->Read(
+        broker::LogPlace::At(next_fetch_), builder_->empty() ? input_.max_bytes : 0,
+        {.at_end = at_end, .on_wait = [self = shared_from_this()] { self->OnWait(); }},
+        context_.readers, std::move(done));
+  }
+
+  // The client is to know that its position is fixed, although there is nothing to send yet.
+  void OnWait() {
+    Advance([&]() CAIRN_REQUIRES(mutex_) { waited_ = true; });
+  }
+
+  void OnFetched(absl::StatusOr<broker::FetchResult> fetched) {
     std::deque<Message> built;
-    absl::StatusOr<bool> reached_end = true;
-    if (report_.guard().security_version() != security_version_) reached_end = Allowed();
-    if (reached_end.ok()) reached_end = FetchInto(built);
+    absl::Status status = fetched.status();
+    if (status.ok() && report_.guard().security_version() != security_version_) status = Check();
+    if (status.ok()) {
+      status = builder_.has_value() ? Build(*std::move(fetched), built) : Begin(*fetched);
+    }
     Advance([&]() CAIRN_REQUIRES(mutex_) {
       fetching_ = false;
       for (Message& response : built) ready_.push_back({std::move(response), {}});
@@ -123,97 +145,43 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
         }
         if (!built.empty()) ready_.back().end = builder_->position();
       }
-      if (!reached_end.ok()) {
-        end_status_ = reached_end.status();
-      } else if (*reached_end) {
-        if (end_.has_value() && next_fetch_ >= *end_) {
-          end_status_ = absl::OkStatus();
-        } else {
-          want_wait_ = true;
-        }
+      if (!status.ok() || (end_.has_value() && next_fetch_ >= *end_ && builder_->empty())) {
+        end_status_ = std::move(status);
       }
     });
   }
 
-  absl::StatusOr<bool> Allowed() {
-    if (absl::Status may = Check(); !may.ok()) return may;
-    return true;
+  absl::Status Begin(const broker::FetchResult& place) {
+    start_ = next_fetch_ = place.from;
+    if ((input_.refuse_beyond_end || input_.stop_at_end) && start_ > place.high_watermark) {
+      return OutOfRange(start_, *partition_);
+    }
+    if (input_.stop_at_end) end_ = place.high_watermark;
+    builder_.emplace(input_, start_, end_);
+    return absl::OkStatus();
   }
 
-  // Builds the next responses. True when there is nothing to read for now, at the end or because
-  // the archive is asked first.
-  absl::StatusOr<bool> FetchInto(std::deque<Message>& built) {
-    if (!builder_.has_value()) {
-      auto start = ResolveStart(input_, *partition_);
-      if (!start.ok()) return start.status();
-      start_ = *start;
-      next_fetch_ = *start;
-      if (input_.refuse_beyond_end && start_ > partition_->high_watermark()) {
-        return OutOfRange(start_, *partition_);
-      }
-      if (input_.stop_at_end) end_ = partition_->high_watermark();
-      builder_.emplace(input_, next_fetch_, end_);
-    }
+  absl::Status Build(broker::FetchResult fetched, std::deque<Message>& built) {
     if (builder_->empty()) {
-      if (end_.has_value()) {
-        if (next_fetch_ > *end_) return OutOfRange(next_fetch_, *partition_);
-        if (next_fetch_ == *end_) return true;
-      } else if (next_fetch_ > partition_->high_watermark()) {
-        return true;  // follows: the offset will come
-      }
-      auto fetched = partition_->Read(next_fetch_, input_.max_bytes, broker::ReadSource::kDisk);
-      if (!fetched.ok()) return fetched.status();
-      if (fetched->entries.empty()) return true;
-      next_fetch_ = fetched->entries.back().header.end_offset();
-      builder_->Add(*std::move(fetched));
+      was_empty_ = fetched.entries.empty();
+      next_fetch_ = was_empty_ ? fetched.from : fetched.entries.back().header.end_offset();
+      builder_->Add(std::move(fetched));
     }
+    if (builder_->empty()) return absl::OkStatus();
     absl::Status status = builder_->Build(built);
     records_ += builder_->CountConsumed(*partition_);
-    if (!status.ok()) return status;
-    return false;
-  }
-
-  // The first fetch can tell where to begin, and sees all that it has to.
-  void OnStartKnown(absl::Status status) {
-    Advance([&]() CAIRN_REQUIRES(mutex_) {
-      fetching_ = false;
-      if (!status.ok()) end_status_ = std::move(status);
-    });
-  }
-
-  void OnData(absl::Status status) {
-    Advance([&]() CAIRN_REQUIRES(mutex_) {
-      waiting_ = false;
-      records_wait_.reset();
-      if (!status.ok() && !end_status_.has_value()) end_status_ = std::move(status);
-    });
+    return status;
   }
 
   void Perform(ConsumeWork& work) override {
-    if (work.cancel_wait.has_value()) work.cancel_wait->Cancel();
-    if (work.write) {
-      call_.Write(std::move(outgoing_));
-    }
-    if (work.await_start) {
-      AwaitStart(input_, *partition_, [self = shared_from_this()](absl::Status status) {
-        self->OnStartKnown(std::move(status));
-      });
-    }
-    if (work.fetch && !context_.readers.Submit([self = shared_from_this()] { self->Fetch(); })) {
-      base::MutexLock lock(mutex_);
-      fetching_ = false;
-      end_status_ = TooManyReads();
-      advance_again_ = true;
-    }
-    // So that the client knows that its position is fixed, although there is nothing to send yet.
+    if (work.cancel_read.has_value()) work.cancel_read->Cancel();
+    if (work.write) call_.Write(std::move(outgoing_));
     if (work.send_headers) call_.SendHeaders();
-    if (work.wait) {
-      auto wait = partition_->AwaitRecords(
-          next_fetch_,
-          [self = shared_from_this()](absl::Status status) { self->OnData(std::move(status)); });
+    if (work.fetch) {
+      broker::Reading reading = Fetch();
       base::MutexLock lock(mutex_);
-      if (waiting_) records_wait_ = std::move(wait);
-      advance_again_ = true;  // the stream may have ended before it could cancel the wait
+      reading_ = std::move(reading);
+      advance_again_ = true;  // the stream may have ended before it could cancel the read
     }
     if (work.finish.has_value()) call_.Finish(*work.finish);
   }
@@ -221,7 +189,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   ConsumeWork NextWork() override CAIRN_REQUIRES(mutex_) {
     ConsumeWork work;
     if (finished_ || broken_ || draining_ || !denied_.ok()) {
-      if (records_wait_.has_value()) work.cancel_wait = std::exchange(records_wait_, std::nullopt);
+      work.cancel_read = std::exchange(reading_, std::nullopt);
       if (!finished_ && !writing_) FinishEarly(work);
       return work;
     }
@@ -239,16 +207,8 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
         return work;
       }
     }
-    if (!ready_.empty() || end_status_.has_value() || fetching_ || waiting_) return work;
-    if (std::exchange(want_wait_, false)) {
-      waiting_ = true;
-      work.wait = true;
-      if (!std::exchange(headers_sent_, true)) work.send_headers = writing_ = true;
-    } else {
-      fetching_ = true;
-      work.await_start = !std::exchange(start_awaited_, true);
-      work.fetch = !work.await_start;
-    }
+    if (waited_ && !std::exchange(headers_sent_, true)) work.send_headers = writing_ = true;
+    if (ready_.empty() && !end_status_.has_value()) work.fetch = !std::exchange(fetching_, true);
     return work;
   }
 
@@ -274,11 +234,12 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   std::atomic<uint64_t> security_version_{0};  // at which the caller was allowed to
   std::shared_ptr<broker::Partition> partition_;
 
-  // Of the one fetch, and of the wait that follows it.
+  // Of the one fetch.
   std::optional<ResponseBuilder> builder_;
   std::optional<Offset> end_;
   Offset start_;
   Offset next_fetch_;
+  bool was_empty_ = false;            // the last one brought no records
   std::atomic<uint64_t> records_{0};  // built into responses
 
   Message outgoing_;  // of the one pending write
@@ -287,11 +248,9 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   std::optional<Offset> outgoing_end_ CAIRN_GUARDED_BY(mutex_);
   // Ends the stream once everything ready is written.
   std::optional<absl::Status> end_status_ CAIRN_GUARDED_BY(mutex_);
-  std::optional<broker::RecordWait> records_wait_ CAIRN_GUARDED_BY(mutex_);
-  bool start_awaited_ CAIRN_GUARDED_BY(mutex_) = false;  // comes before the first fetch
-  bool fetching_ CAIRN_GUARDED_BY(mutex_) = false;       // or waiting for where to begin
-  bool want_wait_ CAIRN_GUARDED_BY(mutex_) = false;      // the last fetch found the end
-  bool waiting_ CAIRN_GUARDED_BY(mutex_) = false;
+  std::optional<broker::Reading> reading_ CAIRN_GUARDED_BY(mutex_);  // of the last fetch
+  bool fetching_ CAIRN_GUARDED_BY(mutex_) = false;
+  bool waited_ CAIRN_GUARDED_BY(mutex_) = false;  // a fetch had to wait for records
   bool headers_sent_ CAIRN_GUARDED_BY(mutex_) = false;
   std::shared_ptr<ConsumerPositions::Position> position_ CAIRN_GUARDED_BY(mutex_);  // it follows
   absl::Status denied_ CAIRN_GUARDED_BY(mutex_);  // the caller may no more

@@ -77,7 +77,7 @@ void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsReques
           row.set_partition(places[i].partition);
           row.set_log_start(before->value());
         }
-        context.node.DeleteRecords(std::move(deletions), std::move(done));
+        context.node.topics().DeleteRecords(std::move(deletions), std::move(done));
       });
 }
 

@@ -38,7 +38,7 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
       unanswered_ = nodes.size();
     }
     for (const NodeId node : nodes) {
-      context_.node.Ask(
+      context_.node.reports().Ask(
           node, cluster::InquiryAboutArchive(question),
           [self = shared_from_this(), node](const auto& answer) {
             self->Take(node, answer.ok() ? cluster::DecodeArchiveReport(*answer) : answer.status());
@@ -146,7 +146,7 @@ void StartRepairArchive(const ServiceContext& context, const v1::RepairArchiveRe
     return done(base::MakeError(absl::StatusCode::kUnavailable, "nobody leads the partition now",
                                 base::reason::kNotLeader));
   }
-  context.node.Ask(
+  context.node.reports().Ask(
       leader,
       cluster::InquiryAboutArchive({.deed = ArchiveQuestion::Deed::kRepair,
                                     .group = group,

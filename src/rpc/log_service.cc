@@ -26,9 +26,9 @@ void LogService::AddTo(MethodTable& methods) {
 
 void LogService::GetServers(UnaryCall* call, const logapi::v1::GetServersRequest* /*request*/,
                             logapi::v1::GetServersResponse* response) {
-  // The ancestor's clients ask before anything else, and its policies do not speak of it.
+  // Proglog's clients ask before anything else, and its policies do not speak of it.
   if (!call->IsKnown()) return;
-  for (const cluster::ServerView& server : context_.node.Servers()) {
+  for (const cluster::ServerView& server : context_.node.reports().Servers()) {
     logapi::v1::Server* to = response->add_servers();
     to->set_id(server.name);
     to->set_rpc_addr(server.rpc_address);

@@ -72,6 +72,7 @@ ResponseBuilder::ResponseBuilder(const ConsumeInput& input, Offset position,
 void ResponseBuilder::Add(broker::FetchResult fetched) {
   log_start_ = fetched.log_start;
   high_watermark_ = fetched.high_watermark;
+  deletions_before_ = std::max(deletions_before_, fetched.deletions_before);
   for (log::Entry& entry : fetched.entries) {
     if (entry.header.end_offset() <= position_) continue;
     if (end_.has_value() && entry.header.base_offset >= *end_) break;
@@ -209,6 +210,7 @@ void ResponseBuilder::Flush(std::deque<Message>& out) {
 void ResponseBuilder::SetPositions() {
   response_.set_high_watermark(high_watermark_.value());
   response_.set_log_start(log_start_.value());
+  if (sparse_) response_.set_deletions_before(deletions_before_.value());
 }
 
 }  // namespace cairn::rpc

@@ -70,6 +70,7 @@ class ResponseBuilder {
   std::deque<log::Entry> entries_;
   Offset log_start_;
   Offset high_watermark_;
+  Offset deletions_before_;
 
   // Reused: protobuf keeps the memory of cleared messages.
   logapi::v1::ConsumeResponse response_;

@@ -41,7 +41,7 @@ void StartRestoreTopic(const ServiceContext& context, const v1::CreateTopicReque
     past.deleted_before.emplace_back(offset);
   }
   past.foreign_producers_end = request.past().foreign_producers_end();
-  context.node.Ask(
+  context.node.reports().Ask(
       context.node.id(),
       cluster::InquiryAboutArchive({.deed = cluster::ArchiveQuestion::Deed::kNeed,
                                     .topic = archive::RestoredDirectory(request.name(), *id)}),

@@ -38,7 +38,7 @@ struct Caller {
 struct Object {
   std::string_view topic = kNoTopic;
   // The request names no topic and `topic` is the default one. What may be done to "*" may then be
-  // done, too, unless a rule about the default topic forbids it: the ancestor's requests name no
+  // done, too, unless a rule about the default topic forbids it: Proglog's requests name no
   // topic, and its policies "*".
   bool unnamed = false;
   // For the audit log: what is done to the cluster, as "DrainNode".

@@ -14,7 +14,7 @@ namespace {
 
 using testing::HasSubstr;
 
-// The ancestor's own files.
+// Proglog's own files.
 constexpr char kAncestorModel[] = R"([request_definition]
 r = sub, obj, act
 [policy_definition]

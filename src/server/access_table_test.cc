@@ -13,11 +13,11 @@
 #include "base/strings.h"
 #include "kafka/exchanges.h"
 #include "kafka_rpc/served.h"
+#include "monitoring/group_client_testing.h"
 #include "server/access_table_testing.h"
+#include "server/health_testing.h"
 #include "server/secure_client_testing.h"
 #include "server/secure_testing.h"
-#include "server/telemetry/group_client_testing.h"
-#include "server/telemetry/health_testing.h"
 
 namespace cairn::server {
 namespace {
@@ -114,7 +114,7 @@ std::map<std::string, KafkaCall> KafkaCalls() {
                            Request::Fields(request, filler);
                            if constexpr (Request::kApi == kafka::ApiKey::kProduce)
                              request.acks = -1;
-                           return KafkaFrame(request, version, 1);
+                           return monitoring::KafkaFrame(request, version, 1);
                          },
                      .describe =
                          [version](std::string_view answer) {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "monitoring/scrape_testing.h"
 #include "server/server_testing.h"
-#include "server/telemetry/scrape_testing.h"
 
 namespace cairn::server {
 namespace {
@@ -22,7 +22,9 @@ class ServerArchiveTest : public ServerFixture {
     config.archive_delay_ms = 2'500;  // so that records are seen to wait
     return config;
   }
-  double Value(const std::string& metric) { return ScrapeOf(server_->address())[metric]; }
+  double Value(const std::string& metric) {
+    return monitoring::ScrapeOf(server_->address())[metric];
+  }
   // What `cairn cluster why` prints.
   std::string Why() {
     grpc::ClientContext context;
@@ -97,7 +99,7 @@ class ArchiveOfTwoObjectsTest : public ServerArchiveTest {
   // The node looks where the archive begins, and notes it there.
   void AwaitStart() {
     const std::string start = R"(cairn_partition_archive_start{topic="default",partition="0"})";
-    ASSERT_TRUE(Await([&] { return ScrapeOf(server_->address()).Has(start); }));
+    ASSERT_TRUE(Await([&] { return monitoring::ScrapeOf(server_->address()).Has(start); }));
   }
   std::vector<std::filesystem::path> Objects() {
     return ObjectsOf(directory_.path() + "/archive", "default");

@@ -10,12 +10,14 @@ namespace cairn::server {
 
 absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(const ServerConfig& config,
                                                               env::FileSystem& fs,
-                                                              env::EventLoop& files, Logger& logger,
+                                                              env::EventLoop& files,
+                                                              monitoring::Logger& logger,
                                                               security::Access::Auditor& auditor) {
   CAIRN_ASSIGN_OR_RETURN(
       auto log,
       security::AuditLog::Open(fs, files, config.audit, [&logger](const absl::Status& why) {
-        logger.Log(LogModule::kSecurity, LogLevel::kError, "audit log cannot be written",
+        logger.Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kError,
+                   "audit log cannot be written",
                    {{"error", std::string(base::StdView(why.message()))}});
       }));
   const bool all = config.audit.which == security::AuditedDecisions::kAll;

@@ -6,10 +6,10 @@
 #include "absl/status/statusor.h"
 #include "env/event_loop.h"
 #include "env/file_system.h"
+#include "monitoring/logger.h"
 #include "security/access.h"
 #include "security/audit_log.h"
 #include "server/server_config.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -17,7 +17,8 @@ namespace cairn::server {
 // Everything outlives the log; it outlives the auditor. Errors: of the file system.
 absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(const ServerConfig& config,
                                                               env::FileSystem& fs,
-                                                              env::EventLoop& files, Logger& logger,
+                                                              env::EventLoop& files,
+                                                              monitoring::Logger& logger,
                                                               security::Access::Auditor& auditor);
 
 }  // namespace cairn::server

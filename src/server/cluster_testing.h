@@ -22,9 +22,9 @@
 #include "env/host_port.h"
 #include "env/temporary_directory_testing.h"
 #include "log/v1/log.grpc.pb.h"
+#include "monitoring/log_lines_testing.h"
+#include "monitoring/logger.h"
 #include "server/server.h"
-#include "server/telemetry/log_lines_testing.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -40,7 +40,8 @@ class ClusterFixture : public testing::Test {
     }
     const auto complete = [this] {
       return std::all_of(servers_.begin(), servers_.end(), [](const auto& server) {
-        return server->node().Servers().size() == kNodes && server->node().Readiness().ok();
+        return server->node().reports().Servers().size() == kNodes &&
+               server->node().health().Readiness().ok();
       });
     };
     ASSERT_TRUE(Await(complete)) << log_lines_.str();
@@ -149,8 +150,9 @@ class ClusterFixture : public testing::Test {
   }
 
   env::TemporaryDirectory directory_;
-  LogLines log_lines_;
-  std::unique_ptr<Logger> logger_ = Logger::ToStream(log_lines_, LogLevel::kInfo, LogFormat::kJson);
+  monitoring::LogLines log_lines_;
+  std::unique_ptr<monitoring::Logger> logger_ = monitoring::Logger::ToStream(
+      log_lines_, monitoring::LogLevel::kInfo, monitoring::LogFormat::kJson);
   std::array<std::string, kNodes> addresses_;
   std::array<std::unique_ptr<Server>, kNodes> servers_;
   std::shared_ptr<Client> client_;  // shared with producers and consumers

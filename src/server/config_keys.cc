@@ -125,19 +125,19 @@ absl::Status SetKey(ServerConfig& config, std::string_view text) {
 std::string ShowKey(const ServerConfig& config) { return config.encrypt.empty() ? "" : "(set)"; }
 
 absl::Status SetLogLevel(ServerConfig& config, std::string_view text) {
-  const auto level = LogLevels::Parse(text);
+  const auto level = monitoring::LogLevels::Parse(text);
   if (level.ok()) config.log_level = *level;
   return level.status();
 }
 std::string ShowLogLevel(const ServerConfig& config) { return config.log_level.Text(); }
 
 absl::Status SetLogFormat(ServerConfig& config, std::string_view text) {
-  const auto format = ParseLogFormat(text);
+  const auto format = monitoring::ParseLogFormat(text);
   if (format.ok()) config.log_format = *format;
   return format.status();
 }
 std::string ShowLogFormat(const ServerConfig& config) {
-  return std::string(LogFormatName(config.log_format));
+  return std::string(monitoring::LogFormatName(config.log_format));
 }
 
 // Words for the values of an enumeration, the first for its 0.

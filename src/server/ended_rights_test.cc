@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "consensus/peer/stranger_testing.h"
+#include "monitoring/group_client_testing.h"
 #include "server/cluster_testing.h"
 #include "server/secure_client_testing.h"
 #include "server/secure_testing.h"
-#include "server/telemetry/group_client_testing.h"
 
 namespace cairn::server {
 namespace {
@@ -138,7 +138,9 @@ TEST_F(EndedRightsTest, AMemberThatMayNoMoreIsNotLetIntoItsGroup) {
     EXPECT_TRUE(kafka::Decode(rest, kVersion, response).ok());
     return response;
   };
-  const auto join = [&](SecureClient& client) { client.Send(KafkaFrame(request, kVersion, 1)); };
+  const auto join = [&](SecureClient& client) {
+    client.Send(monitoring::KafkaFrame(request, kVersion, 1));
+  };
   const auto joined = [&](SecureClient& client) {
     return receive(client, kafka::JoinGroupResponse());
   };
@@ -147,7 +149,7 @@ TEST_F(EndedRightsTest, AMemberThatMayNoMoreIsNotLetIntoItsGroup) {
   kafka::FindCoordinatorRequest find;
   find.key = "readers";
   ASSERT_TRUE(Await([&] {  // it is made by the first who asks
-    first->Send(KafkaFrame(find, kVersion, 1));
+    first->Send(monitoring::KafkaFrame(find, kVersion, 1));
     return receive(*first, kafka::FindCoordinatorResponse()).error == 0;
   }));
   std::string member;

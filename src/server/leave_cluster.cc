@@ -38,7 +38,7 @@ void AskToDrain(cluster::Node& node, const std::shared_ptr<Asked>& asked) {
   cluster::SetNodeState drain;
   drain.node = node.id();
   drain.state = cluster::NodeState::kDraining;
-  node.RunCommand(drain, [asked](const absl::StatusOr<cluster::CommandResult>& result) {
+  node.commands().Run(drain, [asked](const absl::StatusOr<cluster::CommandResult>& result) {
     const auto info = base::GetErrorInfo(result.status());
     if (info && info->reason == base::reason::kNodeRemoved) asked->removed = true;
     asked->waits = false;
@@ -47,12 +47,12 @@ void AskToDrain(cluster::Node& node, const std::shared_ptr<Asked>& asked) {
 
 }  // namespace
 
-void LeaveCluster(cluster::Node& node, Logger& logger) {
+void LeaveCluster(cluster::Node& node, monitoring::Logger& logger) {
   const auto deadline = steady_clock::now() + milliseconds(kLeaveMs);
   auto ask_at = steady_clock::now();
   const auto asked = std::make_shared<Asked>();
-  if (const absl::Status stored = node.BeginToLeave(); !stored.ok()) {
-    logger.Log(LogModule::kServer, LogLevel::kWarn,
+  if (const absl::Status stored = node.standing().BeginToLeave(); !stored.ok()) {
+    logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
                "the next start does not know that this node left",
                {{"error", std::string(base::StdView(stored.message()))}});
   }
@@ -60,18 +60,19 @@ void LeaveCluster(cluster::Node& node, Logger& logger) {
     const auto view = node.metadata();
     const cluster::NodeInfo* self = view->metadata.FindNode(node.id());
     if (self == nullptr || !HasOthers(view->metadata, node.id())) {
-      return logger.Log(LogModule::kServer, LogLevel::kWarn,
+      return logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
                         "not leaving: there is no other node to take over");
     }
     if (asked->removed || node.ended() || self->state == cluster::NodeState::kRemoved) {
-      return logger.Log(LogModule::kServer, LogLevel::kInfo, "left the cluster",
-                        {{"node_id", int64_t{node.id().value()}}});
+      return logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo,
+                        "left the cluster", {{"node_id", int64_t{node.id().value()}}});
     }
     if (steady_clock::now() < ask_at) continue;
     ask_at = steady_clock::now() + kAskAgain;
     AskToDrain(node, asked);
   }
-  logger.Log(LogModule::kServer, LogLevel::kWarn, "stopping before the node has left",
+  logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
+             "stopping before the node has left",
              {{"replicas", node.metadata()->metadata.ReplicasOn(node.id())},
               {"hint",
                "`cairn cluster why` on another node says what is left to do; `cairn "

@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "cluster/node/node.h"
-#include "server/telemetry/logger.h"
+#include "monitoring/logger.h"
 
 namespace cairn::server {
 
@@ -17,6 +17,6 @@ inline constexpr int64_t kLeaveMs = 60'000;
 // Blocking, kLeaveMs at most; says in the log how it ended. Not drained in time, the node stays
 // draining: the others make its replicas anew from theirs. A node that is its whole cluster, or in
 // none, has nobody to leave to: returns at once.
-void LeaveCluster(cluster::Node& node, Logger& logger);
+void LeaveCluster(cluster::Node& node, monitoring::Logger& logger);
 
 }  // namespace cairn::server

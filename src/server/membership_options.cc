@@ -20,7 +20,7 @@ bool IsWildcard(std::string_view host) { return host == "0.0.0.0" || host == "::
 
 // The keyring file, once it is there, counts more than --encrypt, which does not change with the
 // cluster's keys.
-absl::Status ReadKeys(const ServerConfig& config, env::FileSystem& fs, Logger& logger,
+absl::Status ReadKeys(const ServerConfig& config, env::FileSystem& fs, monitoring::Logger& logger,
                       cluster::MembershipOptions& options) {
   options.keyring_file = config.keyring_file.empty()
                              ? env::JoinPath(config.data_dir, "gossip-keyring.json")
@@ -34,7 +34,7 @@ absl::Status ReadKeys(const ServerConfig& config, env::FileSystem& fs, Logger& l
     options.keys = *std::move(stored);
     options.keys_on_disk = true;
     if (!given.empty() && given != options.keys.front()) {
-      logger.Log(LogModule::kGossip, LogLevel::kWarn,
+      logger.Log(monitoring::LogModule::kGossip, monitoring::LogLevel::kWarn,
                  "--encrypt ignored: the keyring file has another primary key",
                  {{"keyring_file", options.keyring_file}});
     }
@@ -82,7 +82,7 @@ std::string AdvertisedAddress(const ServerConfig& config, const std::string& bou
 
 absl::StatusOr<cluster::MembershipOptions> MembershipOptionsFor(
     const ServerConfig& config, const cluster::NodeDescription& description, env::FileSystem& fs,
-    Logger& logger) {
+    monitoring::Logger& logger) {
   cluster::MembershipOptions options;
   options.bind_address = config.bind_addr;
   options.description = description;
@@ -92,12 +92,21 @@ absl::StatusOr<cluster::MembershipOptions> MembershipOptionsFor(
   CAIRN_RETURN_IF_ERROR(ReadKeys(config, fs, logger, options));
   auto snapshot = cluster::ReadGossipSnapshot(fs, options.snapshot_file);
   if (!snapshot.ok()) {
-    logger.Log(LogModule::kGossip, LogLevel::kWarn, "gossip snapshot ignored",
+    logger.Log(monitoring::LogModule::kGossip, monitoring::LogLevel::kWarn,
+               "gossip snapshot ignored",
                {{"error", std::string(base::StdView(snapshot.status().message()))}});
   } else if (snapshot->has_value()) {
     options.restored = **std::move(snapshot);
   }
   return options;
+}
+
+std::optional<monitoring::OwnHosts> OwnHostsOf(const ServerConfig& config,
+                                               const std::string& bound_address,
+                                               const std::string& node_name) {
+  if (!config.server_tls.certificate.empty()) return std::nullopt;
+  const auto advertised = env::ParseHostPort(AdvertisedAddress(config, bound_address));
+  return monitoring::OwnHosts({node_name, HostName(), advertised.ok() ? advertised->host : ""});
 }
 
 }  // namespace cairn::server

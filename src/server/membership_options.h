@@ -7,8 +7,9 @@
 #include "absl/status/statusor.h"
 #include "cluster/membership/gossip_membership.h"
 #include "env/file_system.h"
+#include "monitoring/logger.h"
+#include "monitoring/own_hosts.h"
 #include "server/server_config.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -24,6 +25,12 @@ std::string AdvertisedAddress(const ServerConfig& config, const std::string& bou
 // an address that is none; those of the keyring file; of resolving the advertised host.
 absl::StatusOr<cluster::MembershipOptions> MembershipOptionsFor(
     const ServerConfig& config, const cluster::NodeDescription& description, env::FileSystem& fs,
-    Logger& logger);
+    monitoring::Logger& logger);
+
+// The names of a node that listens at `bound_address`. nullopt with TLS, where its certificate says
+// which node this is.
+std::optional<monitoring::OwnHosts> OwnHostsOf(const ServerConfig& config,
+                                               const std::string& bound_address,
+                                               const std::string& node_name);
 
 }  // namespace cairn::server

@@ -102,7 +102,8 @@ void Port::CheckPeer(std::unique_ptr<security::TlsConnection> secured) {
   const absl::Status node = CheckNodeCertificate(*secured->peer(), {.names = options_.peer_names});
   if (!node.ok()) {
     guards_.logger.Log(
-        LogModule::kSecurity, LogLevel::kWarn, "a client tried to speak as a node",
+        monitoring::LogModule::kSecurity, monitoring::LogLevel::kWarn,
+        "a client tried to speak as a node",
         {{"peer", secured->peer_address()}, {"error", std::string(base::StdView(node.message()))}});
     guards_.on_stranger(secured->peer_address(), node);
     return;

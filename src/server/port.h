@@ -18,12 +18,12 @@
 #include "http/http_server.h"
 #include "http2/server.h"
 #include "kafka_rpc/kafka_server.h"
+#include "monitoring/logger.h"
+#include "monitoring/refusal_log.h"
 #include "port/port_multiplexer.h"
 #include "rpc/refusals.h"
 #include "rpc/rpc_observer.h"
 #include "security/tls/tls_acceptor.h"
-#include "server/telemetry/logger.h"
-#include "server/telemetry/refusal_log.h"
 
 namespace cairn::server {
 
@@ -37,9 +37,9 @@ class Port {
   };
   struct Guards {
     const security::CurrentTls* tls;  // null: neither clients nor peers have TLS
-    Logger& logger;
+    monitoring::Logger& logger;
     rpc::RpcObserver& observer;
-    RefusalLog& refusals;
+    monitoring::RefusalLog& refusals;
     // Hears of handshakes that failed, on `loop`.
     std::function<void(const std::string& peer, const absl::Status& why)> on_tls_refused;
     // Hears of clients that tried to speak as nodes.

@@ -332,8 +332,9 @@ void RunCases(const Addresses& addresses, const Identity& identity) {
 // In the child: serves until killed. Writes its addresses to `to_parent`.
 void Serve(const std::string& data_dir, const Identity& identity, int to_parent) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  const auto logger =
-      Logger::ToDescriptor(STDERR_FILENO, {.levels = LogLevel::kWarn, .format = LogFormat::kText});
+  const auto logger = monitoring::Logger::ToDescriptor(
+      STDERR_FILENO,
+      {.levels = monitoring::LogLevel::kWarn, .format = monitoring::LogFormat::kText});
   ServerConfig config;
   config.data_dir = data_dir;
   config.rpc_port = 0;

@@ -20,10 +20,10 @@
 #include "otel/left_behind.h"
 #include "otel/sdk_log.h"
 #include "server/leave_cluster.h"
+#include "server/process_events.h"
 #include "server/process_tuning.h"
 #include "server/server.h"
 #include "server/service_manager.h"
-#include "server/telemetry/process_events.h"
 
 namespace cairn::server {
 namespace {
@@ -65,21 +65,21 @@ bool HasSecrets(const ServerConfig& config) {
 }
 
 // Ends the process when the stop hangs or the user insists.
-void Watch(Logger& logger, int64_t deadline_ms, const std::atomic<bool>& stopped) {
+void Watch(monitoring::Logger& logger, int64_t deadline_ms, const std::atomic<bool>& stopped) {
   const sigset_t signals = EndingSignals();
   constexpr int64_t kStepMs = 50;
   const timespec step{.tv_sec = 0, .tv_nsec = kStepMs * 1'000'000};
   for (int64_t waited_ms = 0; waited_ms < deadline_ms; waited_ms += kStepMs) {
     if (stopped) return;
     if (sigtimedwait(&signals, nullptr, &step) > 0) {
-      logger.Log(LogModule::kServer, LogLevel::kError,
+      logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
                  "second signal: ending without a clean stop");
       logger.Flush();
       _exit(1);
     }
   }
   if (stopped) return;
-  logger.Log(LogModule::kServer, LogLevel::kError,
+  logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
              "the stop took too long: ending without closing the logs cleanly");
   logger.Flush();
   _exit(1);
@@ -88,11 +88,11 @@ void Watch(Logger& logger, int64_t deadline_ms, const std::atomic<bool>& stopped
 // A check that fails ends the process: the log says which, and keeps what was logged before.
 class LogFailedCheck {
  public:
-  explicit LogFailedCheck(Logger& logger) {
+  explicit LogFailedCheck(monitoring::Logger& logger) {
     logger_ = &logger;
     base::SetCheckFailedHook([](const base::FailedCheck& failed) {
-      Logger& to = *logger_.load();
-      to.Log(LogModule::kServer, LogLevel::kError, "check failed",
+      monitoring::Logger& to = *logger_.load();
+      to.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError, "check failed",
              {{"error", failed.why},
               {"check", failed.condition},
               {"at", failed.at},
@@ -105,7 +105,7 @@ class LogFailedCheck {
   LogFailedCheck& operator=(const LogFailedCheck&) = delete;
 
  private:
-  static inline std::atomic<Logger*> logger_{nullptr};  // the hook has no argument
+  static inline std::atomic<monitoring::Logger*> logger_{nullptr};  // the hook has no argument
 };
 
 std::string NameOf(int signal_number) { return signal_number == SIGINT ? "SIGINT" : "SIGTERM"; }
@@ -113,7 +113,8 @@ std::string NameOf(int signal_number) { return signal_number == SIGINT ? "SIGINT
 // A start recovers logs, which may take long. Whoever does not want it any more does not wait for
 // it: what may have been acknowledged is on the disk, which is as after a crash.
 absl::StatusOr<std::unique_ptr<Server>> StartUnlessStopped(const ServerConfig& config,
-                                                           Logger& logger, ProcessEvents& events,
+                                                           monitoring::Logger& logger,
+                                                           ProcessEvents& events,
                                                            Server::EndCallback on_end) {
   absl::StatusOr<std::unique_ptr<Server>> server;
   std::atomic<bool> started{false};
@@ -127,8 +128,8 @@ absl::StatusOr<std::unique_ptr<Server>> StartUnlessStopped(const ServerConfig& c
     const int signal_number = events.Next();
     reload |= signal_number == SIGHUP;
     if (signal_number != SIGTERM && signal_number != SIGINT) continue;
-    logger.Log(LogModule::kServer, LogLevel::kInfo, "stopped before it served",
-               {{"signal", NameOf(signal_number)}});
+    logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo,
+               "stopped before it served", {{"signal", NameOf(signal_number)}});
     logger.Flush();
     _exit(0);
   }
@@ -139,33 +140,36 @@ absl::StatusOr<std::unique_ptr<Server>> StartUnlessStopped(const ServerConfig& c
 
 // What holds from now on: the configuration as it is now or, when that is broken, as it was.
 ServerConfig Reread(const std::function<absl::StatusOr<ServerConfig>()>& reread,
-                    ServerConfig before, Logger& logger) {
+                    ServerConfig before, monitoring::Logger& logger) {
   if (!reread) return before;
   absl::StatusOr<ServerConfig> config = reread();
   if (config.ok()) return *std::move(config);
-  logger.Log(LogModule::kServer, LogLevel::kError, "configuration refused, the last good one stays",
+  logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
+             "configuration refused, the last good one stays",
              {{"error", std::string(base::StdView(config.status().message()))}});
   return before;
 }
 
 // systemd waits until it hears that the server is ready. When it cannot be told, the log says why.
-void Tell(std::string_view state, Logger& logger) {
+void Tell(std::string_view state, monitoring::Logger& logger) {
   const absl::Status told = TellServiceManager(state);
   if (told.ok()) return;
   logger.Log(
-      LogModule::kServer, LogLevel::kWarn, "the service manager was not told",
+      monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
+      "the service manager was not told",
       {{"state", std::string(state)}, {"error", std::string(base::StdView(told.message()))}});
 }
 
 // Until a signal wants the server's end, whose name is returned, or the node has ended: "".
-std::string Serve(Server& server, ServerConfig config, Logger& logger, ProcessEvents& events,
+std::string Serve(Server& server, ServerConfig config, monitoring::Logger& logger,
+                  ProcessEvents& events,
                   const std::function<absl::StatusOr<ServerConfig>()>& reread,
                   const std::atomic<std::optional<cluster::NodeEnd>>& end) {
   while (!end.load()) {
     const int signal_number = events.Next();
     if (signal_number == SIGTERM || signal_number == SIGINT) return NameOf(signal_number);
     if (signal_number != SIGHUP) continue;
-    logger.Log(LogModule::kServer, LogLevel::kInfo, "reloading",
+    logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "reloading",
                {{"signal", std::string("SIGHUP")}});
     logger.Reopen();
     config = Reread(reread, std::move(config), logger);
@@ -175,7 +179,8 @@ std::string Serve(Server& server, ServerConfig config, Logger& logger, ProcessEv
 }
 
 // One life of the server. Returns the exit code, or nullopt when it has to be started again.
-std::optional<int> RunOnce(const ServerConfig& config, Logger& logger, ProcessEvents& events,
+std::optional<int> RunOnce(const ServerConfig& config, monitoring::Logger& logger,
+                           ProcessEvents& events,
                            const std::function<void(const std::string& address)>& ready,
                            const std::function<absl::StatusOr<ServerConfig>()>& reread) {
   std::atomic<std::optional<cluster::NodeEnd>> end{std::nullopt};
@@ -184,7 +189,7 @@ std::optional<int> RunOnce(const ServerConfig& config, Logger& logger, ProcessEv
     events.Wake();
   });
   if (!server.ok()) {
-    logger.Log(LogModule::kServer, LogLevel::kError, "cannot start",
+    logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError, "cannot start",
                {{"code", absl::StatusCodeToString(server.status().code())},
                 {"error", std::string(base::StdView(server.status().message()))}});
     return IsForGood(server.status()) ? kNeverServes : kFailed;
@@ -195,7 +200,8 @@ std::optional<int> RunOnce(const ServerConfig& config, Logger& logger, ProcessEv
     Tell(kReadyState, logger);
   }
   const std::string reason = Serve(**server, config, logger, events, reread, end);
-  logger.Log(LogModule::kServer, LogLevel::kInfo, "stopping", {{"signal", reason}});
+  logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "stopping",
+             {{"signal", reason}});
   // A node that gives way to another cluster starts again at once.
   const bool gives_way = reason.empty() && end.load() == cluster::NodeEnd::kGivesWay;
   if (!gives_way) Tell(kStoppingState, logger);
@@ -205,10 +211,11 @@ std::optional<int> RunOnce(const ServerConfig& config, Logger& logger, ProcessEv
   (*server)->Stop();
   bool again = false;
   if (gives_way) {
-    const absl::Status forgotten = (*server)->node().ForgetUnusedCluster();
+    const absl::Status forgotten = (*server)->node().standing().ForgetUnusedCluster();
     again = true;  // also when it has to go on as it is
     if (!forgotten.ok()) {
-      logger.Log(LogModule::kServer, LogLevel::kWarn, "not giving way to the other cluster",
+      logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
+                 "not giving way to the other cluster",
                  {{"error", std::string(base::StdView(forgotten.message()))}});
     }
   }
@@ -236,22 +243,23 @@ int RunServer(const ServerConfig& config,
 
   if (HasSecrets(config)) DenyCoreDumps();
 
-  auto opened = Logger::Open(
+  auto opened = monitoring::Logger::Open(
       {.levels = config.log_level, .format = config.log_format, .file = config.log_file});
   if (!opened.ok()) {
-    Logger::ToDescriptor(STDERR_FILENO, {.format = config.log_format})
-        ->Log(LogModule::kServer, LogLevel::kError, "cannot start",
+    monitoring::Logger::ToDescriptor(STDERR_FILENO, {.format = config.log_format})
+        ->Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError, "cannot start",
               {{"code", absl::StatusCodeToString(opened.status().code())},
                {"error", base::StrCat("--log-file: ", base::StdView(opened.status().message()))}});
     return 1;
   }
-  const std::unique_ptr<Logger> logger = *std::move(opened);
+  const std::unique_ptr<monitoring::Logger> logger = *std::move(opened);
   const LogFailedCheck log_failed_check(*logger);
   otel::SetGrpcLogSink([logger = logger.get()](const std::string& message) {
-    logger->Log(LogModule::kRpc, LogLevel::kWarn, "grpc", {{"error", message}});
+    logger->Log(monitoring::LogModule::kRpc, monitoring::LogLevel::kWarn, "grpc",
+                {{"error", message}});
   });
   otel::SetSdkLogSink([logger = logger.get()](const std::string& message, uint64_t suppressed) {
-    logger->Log(LogModule::kServer, LogLevel::kWarn, "opentelemetry",
+    logger->Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn, "opentelemetry",
                 {{"error", message}, {"suppressed", static_cast<int64_t>(suppressed)}});
   });
   const auto silence = absl::MakeCleanup([] {

@@ -136,7 +136,7 @@ void SecurityFiles::Take(Texts texts) {
   if (taken_.admin_password != before.admin_password) {
     users_.SetAdminPassword(taken_.admin_password);
     ++reloads_;
-    dependencies_.logger->Log(LogModule::kSecurity, LogLevel::kInfo,
+    dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
                               "the user admin has another password");
   }
   if (reloads_ != reloads && on_change_) on_change_();
@@ -185,7 +185,7 @@ void SecurityFiles::NoteEnded(const std::vector<security::OpenConnections::Ended
   }
   for (const auto& [about, connections] : ended) {
     dependencies_.logger->Log(
-        LogModule::kSecurity, LogLevel::kWarn,
+        monitoring::LogModule::kSecurity, monitoring::LogLevel::kWarn,
         base::StrCat("connections ended with their ", with_what),
         {{"subject", about.first}, {"error", about.second}, {"connections", connections}});
   }
@@ -198,14 +198,15 @@ void SecurityFiles::TakeTls(const Texts& texts) {
   }
   tls_->Set(*std::move(identity));
   ++reloads_;
-  dependencies_.logger->Log(LogModule::kSecurity, LogLevel::kInfo, "certificates reloaded");
+  dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
+                            "certificates reloaded");
   warned_ms_ = 0;
   WarnOfExpiry();
 }
 
 void SecurityFiles::WarnOfMisspelt(const std::string& misspelt) {
   if (misspelt.empty()) return;
-  dependencies_.logger->Log(LogModule::kSecurity, LogLevel::kWarn,
+  dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kWarn,
                             "a rule of the policy does nothing", {{"error", misspelt}});
 }
 
@@ -231,7 +232,7 @@ void SecurityFiles::TakeClusterPolicy(const cluster::AccessPolicy& policy) {
       return self->Failed("the cluster's policy refused, the last good one stays", loaded);
     }
     ++self->reloads_;
-    self->dependencies_.logger->Log(LogModule::kSecurity, LogLevel::kInfo,
+    self->dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
                                     "policy of the cluster in use",
                                     {{"version", static_cast<int64_t>(policy.version)}});
     const absl::Status kept =
@@ -248,13 +249,14 @@ void SecurityFiles::TakePolicy(const Texts& texts) {
       access_.Load(texts.model, options_.model_file, texts.policy, options_.policy_file);
   if (!loaded.ok()) return Failed("policy refused, the last good one stays", loaded);
   ++reloads_;
-  dependencies_.logger->Log(LogModule::kSecurity, LogLevel::kInfo, "policy reloaded",
+  dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
+                            "policy reloaded",
                             {{"version", static_cast<int64_t>(access_.version())}});
 }
 
 void SecurityFiles::Failed(std::string_view what, const absl::Status& why) {
   ++failures_;
-  dependencies_.logger->Log(LogModule::kSecurity, LogLevel::kError, what,
+  dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kError, what,
                             {{"error", std::string(base::StdView(why.message()))}});
 }
 
@@ -270,7 +272,8 @@ void SecurityFiles::WarnOfExpiry() {
     const int64_t days = (own.not_after_s * 1000 - now_ms) / kDayMs;
     if (days >= kExpiryWarningDays) return;
     const bool over = own.not_after_s * 1000 < now_ms;
-    dependencies_.logger->Log(LogModule::kSecurity, over ? LogLevel::kError : LogLevel::kWarn,
+    dependencies_.logger->Log(monitoring::LogModule::kSecurity,
+                              over ? monitoring::LogLevel::kError : monitoring::LogLevel::kWarn,
                               over ? "certificate has expired" : "certificate expires soon",
                               {{"file", file}, {"subject", own.common_name}, {"days", days}});
   };
@@ -280,7 +283,8 @@ void SecurityFiles::WarnOfExpiry() {
     const security::TlsFiles& files =
         warning.of == "peer" ? options_.tls.peer : options_.tls.server;
     dependencies_.logger->Log(
-        LogModule::kSecurity, warning.locks_out ? LogLevel::kError : LogLevel::kWarn,
+        monitoring::LogModule::kSecurity,
+        warning.locks_out ? monitoring::LogLevel::kError : monitoring::LogLevel::kWarn,
         "a revocation list is needed", {{"file", files.revocations}, {"error", warning.what}});
   }
 }

@@ -26,10 +26,10 @@
 #include "env/executor.h"
 #include "env/file_system.h"
 #include "env/posix.h"
+#include "monitoring/logger.h"
 #include "security/access.h"
 #include "security/tls/tls_identity.h"
 #include "security/users/logins.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -56,7 +56,7 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
     env::FileSystem* fs;
     const env::Clock* clock;
     env::Executor* executor;
-    Logger* logger;
+    monitoring::Logger* logger;
   };
 
   // Reads everything once. Errors: those of reading, naming the file; INVALID_ARGUMENT for what is

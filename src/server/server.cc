@@ -8,13 +8,13 @@
 #include "base/malloc_tuning.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "monitoring/process_metrics.h"
 #include "server/leave_cluster.h"
 #include "server/membership_options.h"
 #include "server/memory_limit.h"
 #include "server/process_tuning.h"
 #include "server/revocation_warnings.h"
 #include "server/server_impl.h"
-#include "server/telemetry/process_metrics.h"
 
 namespace cairn::server {
 namespace {
@@ -34,7 +34,7 @@ void StopAndWait(const Pointer& stopping) {
 
 }  // namespace
 
-Server::Impl::Impl(const ServerConfig& config, Logger& logger, EndCallback on_end)
+Server::Impl::Impl(const ServerConfig& config, monitoring::Logger& logger, EndCallback on_end)
     : config_(config),
       logger_(logger),
       on_end_(std::move(on_end)),
@@ -48,7 +48,7 @@ absl::Status Server::Impl::Start() {
   CAIRN_RETURN_IF_ERROR(ValidateConfig(config_));
   TuneProcess();
   base::GiveMemoryBackWithin(MemoryLimit());
-  UseOfProcess();  // opens what it reads while there are descriptors
+  monitoring::UseOfProcess();  // opens what it reads while there are descriptors
   const int64_t start_ns = env::SystemClock().MonotonicNs();
   CAIRN_RETURN_IF_ERROR(OpenSecurity());
   CAIRN_ASSIGN_OR_RETURN(auto listener, Listen());
@@ -74,7 +74,7 @@ absl::Status Server::Impl::Start() {
   CAIRN_RETURN_IF_ERROR(descriptors_.CheckStart());
   serving_ = true;
   StartHealth();
-  logger_.Log(LogModule::kServer, LogLevel::kInfo, "serving",
+  logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "serving",
               {{"address", address_},
                {"gossip_address", node_->membership().address()},
                {"node", node_name_},
@@ -112,7 +112,8 @@ void Server::Impl::Stop() {
     exporter_.StopTracing();
     StopAndWait(audit_);
     if (node_ != nullptr)
-      logger_.Log(LogModule::kServer, LogLevel::kInfo, "stopped", {{"node", node_name_}});
+      logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "stopped",
+                  {{"node", node_name_}});
   });
 }
 
@@ -125,7 +126,7 @@ void Server::Impl::Reload(const ServerConfig& config) {
 
 void Server::Impl::WaitWhenAlone() {
   // Without descriptors it would wait in vain.
-  for (int i = 0; i < kReadyPolls && !node_->ended() && !node_->Readiness().ok() &&
+  for (int i = 0; i < kReadyPolls && !node_->ended() && !node_->health().Readiness().ok() &&
                   node_->StandsAlone() && descriptors_.CheckStart().ok();
        ++i) {
     std::this_thread::sleep_for(kReadyPoll);
@@ -150,10 +151,10 @@ std::vector<http::HealthCheck> Server::Impl::Health() const {
 
 void Server::Impl::LogCheck(const http::HealthCheck& check) {
   if (check.status.ok()) {
-    logger_.Log(LogModule::kServer, LogLevel::kInfo, "a check passes again",
+    logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "a check passes again",
                 {{"check", std::string(check.name)}});
   } else {
-    logger_.Log(LogModule::kServer, LogLevel::kWarn, "a check fails",
+    logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn, "a check fails",
                 {{"check", std::string(check.name)},
                  {"error", std::string(base::StdView(check.status.message()))}});
   }
@@ -167,7 +168,8 @@ void Server::Impl::StartHealth() {
   health_->Start();
 }
 
-absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerConfig& config, Logger& logger,
+absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerConfig& config,
+                                                      monitoring::Logger& logger,
                                                       EndCallback on_end) {
   CAIRN_RETURN_IF_ERROR(Descriptors().CheckLimit());
   auto impl = std::make_unique<Impl>(config, logger, std::move(on_end));

@@ -13,8 +13,8 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/node/node.h"
+#include "monitoring/logger.h"
 #include "server/server_config.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -31,7 +31,8 @@ class Server {
   // most, on any thread, maybe before Start returns. Errors: those of ValidateConfig and
   // Node::Open; ALREADY_EXISTS when the port is taken, naming the flag.
   using EndCallback = std::function<void(cluster::NodeEnd)>;
-  static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerConfig& config, Logger& logger,
+  static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerConfig& config,
+                                                       monitoring::Logger& logger,
                                                        EndCallback on_end = {});
 
   // Stops, if that was not done.

@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "env/event_loop.h"
 #include "env/posix.h"
-#include "server/telemetry/node_events.h"
+#include "monitoring/node_events.h"
 
 namespace cairn::server {
 namespace {
@@ -34,7 +34,7 @@ struct ServerArchive::Parts {
   std::unique_ptr<env::ObjectStore> store;
   std::unique_ptr<archive::StoreMeter> meter;
   std::unique_ptr<archive::StoreGate> gate;
-  std::shared_ptr<cluster::ArchiveKeeper> keeper;
+  std::shared_ptr<cluster::ArchiveService> service;
 
   template <typename Task>
   void RunOnLoop(Task task) {
@@ -50,7 +50,7 @@ struct ServerArchive::Parts {
 absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const ServerConfig& config,
                                                                     env::FileSystem& fs,
                                                                     cluster::Node& node,
-                                                                    Logger& logger) {
+                                                                    monitoring::Logger& logger) {
   auto parts = std::make_unique<Parts>();
   archive::StoreSettings settings = config.archive;
   settings.insecure = config.insecure;
@@ -65,11 +65,11 @@ absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const Server
                                     .clock = &env::SystemClock(),
                                     .random = &env::SystemRandom(),
                                     .on_clock = [&node](int64_t ahead_ms, int64_t uncertainty_ms) {
-                                      node.TakeStoreClock(ahead_ms, uncertainty_ms);
+                                      node.clock_desk().TakeStoreClock(ahead_ms, uncertainty_ms);
                                     }}));
   parts->meter = std::make_unique<archive::StoreMeter>(*parts->store, env::SystemClock());
   parts->gate = std::make_unique<archive::StoreGate>(*parts->meter, parts->loop);
-  parts->keeper = std::make_shared<cluster::ArchiveKeeper>(cluster::ArchiveKeeper::Dependencies{
+  parts->service = std::make_shared<cluster::ArchiveService>(cluster::ArchiveService::Dependencies{
       .store = parts->gate.get(),
       .loop = &parts->loop,
       .clock = &node.clock(),
@@ -81,9 +81,9 @@ absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const Server
       .trim_every_ms = config.retention_interval_ms,
       .events = [&logger](cluster::EventLevel level, const std::string& event,
                           const cluster::EventFields& fields) {
-        LogEvent(logger, LogModule::kCluster, level, event, fields);
+        monitoring::LogEvent(logger, monitoring::LogModule::kCluster, level, event, fields);
       }});
-  parts->keeper->Start();
+  parts->service->Start();
   return std::unique_ptr<ServerArchive>(
       new ServerArchive(std::move(parts), config.archive_delay_ms));
 }
@@ -95,7 +95,7 @@ ServerArchive::~ServerArchive() { Stop(); }
 
 void ServerArchive::Stop() {
   parts_->RunOnLoop([this] {
-    parts_->keeper->Stop();
+    parts_->service->Stop();
     parts_->gate->Close();
   });
 }
@@ -104,7 +104,7 @@ void ServerArchive::Drain() {
   parts_->RunOnLoop([] {});
 }
 
-absl::Status ServerArchive::Check() const { return parts_->keeper->status().Check(delay_ms_); }
+absl::Status ServerArchive::Check() const { return parts_->service->status().Check(delay_ms_); }
 
 void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string>& names,
                            cluster::InquiryDone done) {
@@ -114,12 +114,12 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
   auto question = cluster::ReadArchiveQuestion(names);
   if (!question.ok()) return done(question.status());
   archive->parts_->loop.Post(
-      [keeper = archive->parts_->keeper, question = *question, done = std::move(done)]() mutable {
+      [service = archive->parts_->service, question = *question, done = std::move(done)]() mutable {
         using Deed = cluster::ArchiveQuestion::Deed;
         const Deed deed = question.deed;
         if (deed == Deed::kNothing || deed == Deed::kFlush) {
-          if (deed == Deed::kFlush) keeper->Flush();
-          return done(Encode(keeper->Report()));
+          if (deed == Deed::kFlush) service->Flush();
+          return done(Encode(service->Report()));
         }
         auto answer = [done = std::move(done)](const absl::Status& status) mutable {
           if (status.ok()) return done("");
@@ -128,14 +128,14 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
           done(base::MakeError(status.code(), base::StdView(status.message()),
                                base::reason::kArchiveUnreachable));
         };
-        if (deed == Deed::kNeed) return keeper->Need(question.topic, std::move(answer));
-        keeper->Repair(question.group, question.offset, std::move(answer));
+        if (deed == Deed::kNeed) return service->Need(question.topic, std::move(answer));
+        service->Repair(question.group, question.offset, std::move(answer));
       });
 }
 
 void ServerArchive::AddTo(telemetry::Samples& samples) const {
   using telemetry::Metric;
-  const cluster::ArchiveStatus status = parts_->keeper->status();
+  const cluster::ArchiveStatus status = parts_->service->status();
   samples.Add(Metric::kArchiveUsable, status.usable.ok() ? 1.0 : 0.0);
   samples.Add(Metric::kArchiveLag, static_cast<double>(status.lag_ms) / 1000);
   samples.Add(Metric::kArchivePending, status.waiting_bytes);
@@ -149,8 +149,8 @@ void ServerArchive::AddTo(telemetry::Samples& samples) const {
   parts_->meter->AddTo(samples);
 }
 
-std::shared_ptr<const cluster::ArchiveKeeper::Archived> ServerArchive::archived() const {
-  return parts_->keeper->archived();
+std::shared_ptr<const cluster::ArchiveService::Archived> ServerArchive::archived() const {
+  return parts_->service->archived();
 }
 
 }  // namespace cairn::server

@@ -1,5 +1,5 @@
 // ServerArchive: the archive of a server: the store that its flags name, the thread on which it
-// answers, and the keeper that writes there.
+// answers, and the service that writes there.
 #pragma once
 
 #include <memory>
@@ -8,11 +8,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cluster/archive/archive_keeper.h"
+#include "cluster/archive/archive_service.h"
 #include "cluster/node/node.h"
 #include "env/file_system.h"
+#include "monitoring/logger.h"
 #include "server/server_config.h"
-#include "server/telemetry/logger.h"
 #include "telemetry/samples.h"
 
 namespace cairn::server {
@@ -24,7 +24,8 @@ class ServerArchive {
   // Errors: INVALID_ARGUMENT naming the setting; of the credentials file.
   static absl::StatusOr<std::unique_ptr<ServerArchive>> Start(const ServerConfig& config,
                                                               env::FileSystem& fs,
-                                                              cluster::Node& node, Logger& logger);
+                                                              cluster::Node& node,
+                                                              monitoring::Logger& logger);
   ~ServerArchive();
 
   // Writes nothing more. Blocking. Before the node stops.
@@ -36,8 +37,8 @@ class ServerArchive {
   absl::Status Check() const;
   // What is not of one partition.
   void AddTo(telemetry::Samples& samples) const;
-  // As of cluster::ArchiveKeeper.
-  std::shared_ptr<const cluster::ArchiveKeeper::Archived> archived() const;
+  // As of cluster::ArchiveService.
+  std::shared_ptr<const cluster::ArchiveService::Archived> archived() const;
   // Answers an inquiry for cluster::Inquiry::What::kArchive; `archive` null: there is none.
   static void Answer(ServerArchive* archive, const std::vector<std::string>& names,
                      cluster::InquiryDone done);

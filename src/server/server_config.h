@@ -21,10 +21,10 @@
 #include "archive/store_url.h"
 #include "broker/topic.h"
 #include "consensus/raft/raft_timeouts.h"
+#include "monitoring/logger.h"
 #include "otel/options.h"
 #include "security/audit_log.h"
 #include "security/tls/tls_context.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -74,8 +74,8 @@ struct ServerConfig {
   otel::Settings otel;             // traces and metrics for a collector
   otel::Variables otel_variables;  // what the OTEL_* variables say beside it
 
-  LogLevels log_level = LogLevel::kInfo;
-  LogFormat log_format = LogFormat::kAuto;
+  monitoring::LogLevels log_level = monitoring::LogLevel::kInfo;
+  monitoring::LogFormat log_format = monitoring::LogFormat::kAuto;
   std::string log_file;  // "": stderr
 
   archive::StoreSettings archive;      // url "": no archive. Keys come from the environment

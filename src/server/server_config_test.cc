@@ -165,7 +165,7 @@ TEST(ServerConfigTest, ReadsListsNestedDefaultsAndSwitches) {
   EXPECT_THAT(config.start_join_addrs, testing::ElementsAre("a:1", "b:2"));
   EXPECT_TRUE(config.bootstrap);
   EXPECT_EQ(config.default_settings.retention_ms, 60000);
-  EXPECT_EQ(config.log_level, LogLevels(LogLevel::kDebug));
+  EXPECT_EQ(config.log_level, monitoring::LogLevels(monitoring::LogLevel::kDebug));
 }
 
 TEST(ServerConfigTest, NamesLineAndNearestKeyOfAWrongKey) {

@@ -9,7 +9,7 @@
 namespace cairn::server {
 
 ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
-                           env::EventLoop& reader, Logger& logger)
+                           env::EventLoop& reader, monitoring::Logger& logger)
     : coordinators_({.node = node,
                      .executor = loop,
                      .reader = reader,
@@ -17,7 +17,7 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
                      .random = env::SystemRandom(),
                      .on_failure =
                          [&logger](int32_t partition, const absl::Status& why) {
-                           logger.Log(LogModule::kServer, LogLevel::kError,
+                           logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
                                       "consumer groups cannot be read",
                                       {{"topic", std::string(broker::kGroupsTopic)},
                                        {"partition", int64_t{partition}},

@@ -8,8 +8,8 @@
 #include "groups/call_desk.h"
 #include "groups/coordinators.h"
 #include "groups/group_client.h"
+#include "monitoring/logger.h"
 #include "server/server_config.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -18,7 +18,7 @@ class ServerGroups {
  public:
   // The coordinators run on `loop`, and read their logs on `reader`. Everything outlives it.
   ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
-               env::EventLoop& reader, Logger& logger);
+               env::EventLoop& reader, monitoring::Logger& logger);
 
   // What other nodes ask about consumer groups; `here` is null while the server starts.
   static void AddMethods(cluster::PeerMethods& methods, const std::atomic<ServerGroups*>& here);

@@ -17,6 +17,7 @@
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/node/node.h"
 #include "consensus/peer/peer_transport.h"
+#include "console/console.h"
 #include "env/event_loop.h"
 #include "env/host_port.h"
 #include "env/limited_file_system.h"
@@ -26,34 +27,33 @@
 #include "http/http_server.h"
 #include "http2/server.h"
 #include "kafka_rpc/kafka_server.h"
+#include "monitoring/exporter.h"
+#include "monitoring/kafka_log.h"
+#include "monitoring/metrics_endpoint.h"
+#include "monitoring/metrics_history.h"
+#include "monitoring/refusal_log.h"
+#include "monitoring/rpc_log.h"
+#include "monitoring/rpc_metrics.h"
+#include "monitoring/tls_refusals.h"
 #include "rpc/services.h"
 #include "server/audit.h"
-#include "server/console/console.h"
 #include "server/descriptors.h"
+#include "server/health.h"
+#include "server/metric_sources.h"
 #include "server/port.h"
 #include "server/security_files.h"
+#include "server/self_report.h"
 #include "server/server.h"
 #include "server/server_archive.h"
 #include "server/server_groups.h"
 #include "server/server_logins.h"
-#include "server/telemetry/exporter.h"
-#include "server/telemetry/health.h"
-#include "server/telemetry/kafka_log.h"
-#include "server/telemetry/metric_sources.h"
-#include "server/telemetry/metrics_endpoint.h"
-#include "server/telemetry/metrics_history.h"
-#include "server/telemetry/refusal_log.h"
-#include "server/telemetry/rpc_log.h"
-#include "server/telemetry/rpc_metrics.h"
-#include "server/telemetry/self_report.h"
-#include "server/telemetry/tls_refusals.h"
 #include "telemetry/registry.h"
 
 namespace cairn::server {
 
 class Server::Impl {
  public:
-  Impl(const ServerConfig& config, Logger& logger, EndCallback on_end);
+  Impl(const ServerConfig& config, monitoring::Logger& logger, EndCallback on_end);
   ~Impl() { Stop(); }
   absl::Status Start();
   void Stop();
@@ -65,7 +65,8 @@ class Server::Impl {
  private:
   struct Shard {
     explicit Shard(size_t number)
-        : loop(base::StrCat("cairn-shard-", number)), disk(base::StrCat("cairn-disk-", number)) {}
+        : loop(base::StrCat("cairn-shard-", number), env::EventLoop::Lends::kAlways),
+          disk(base::StrCat("cairn-disk-", number), env::EventLoop::Lends::kAfterLastTask) {}
     env::EventLoop loop;
     env::EventLoop disk;
   };
@@ -108,21 +109,21 @@ class Server::Impl {
   std::function<void(const std::string& peer, const absl::Status& why)> TlsRefused();
 
   const ServerConfig config_;
-  Logger& logger_;
+  monitoring::Logger& logger_;
   const EndCallback on_end_;
-  RpcLog rpc_log_;
-  RpcMetrics rpc_metrics_{rpc_log_};
-  KafkaLog kafka_log_{logger_};
+  monitoring::RpcLog rpc_log_;
+  monitoring::RpcMetrics rpc_metrics_{rpc_log_};
+  monitoring::KafkaLog kafka_log_{logger_};
   telemetry::Registry registry_;
-  TlsRefusals tls_refusals_{logger_, rpc_log_};
-  RefusalLog refusals_{logger_, LogModule::kRpc, "a client was refused"};
+  monitoring::TlsRefusals tls_refusals_{logger_, rpc_log_};
+  monitoring::RefusalLog refusals_{logger_, monitoring::LogModule::kRpc, "a client was refused"};
   const Descriptors descriptors_;
   SelfReport report_{{.executor = &scrapes_,
                       .registry = &registry_,
                       .config = &config_,
                       .logger = &logger_,
                       .health = [this] { return Health(); }}};
-  MetricsHistory history_{scrapes_, registry_, env::SystemClock()};
+  monitoring::MetricsHistory history_{scrapes_, registry_, env::SystemClock()};
   const std::string node_name_;
   std::atomic<bool> serving_{false};
   std::once_flag stopped_;
@@ -130,7 +131,7 @@ class Server::Impl {
   // In the order of dependence: what stands below uses what stands above.
   std::unique_ptr<env::FileSystem> disk_;
   std::unique_ptr<env::LimitedFileSystem> fs_;
-  Exporter exporter_{logger_};
+  monitoring::Exporter exporter_{logger_};
   std::vector<std::unique_ptr<env::TaskThread>> openers_;
   std::vector<std::unique_ptr<Shard>> shards_;
   env::TaskThread prober_{"cairn-probe"};  // hangs with the disk
@@ -154,10 +155,11 @@ class Server::Impl {
   std::unique_ptr<rpc::Services> services_;
   std::unique_ptr<http2::Server> http2_;
   std::unique_ptr<HealthWatch> health_;
-  std::unique_ptr<MetricsEndpoint> metrics_;
-  std::unique_ptr<Console> console_;
+  std::unique_ptr<monitoring::MetricsEndpoint> metrics_;
+  std::unique_ptr<console::Console> console_;
   std::unique_ptr<http::HttpServer> http_;
-  env::EventLoop network_{"cairn-net"};  // last: its thread is gone before what its callbacks use
+  // Last: its thread is gone before what its callbacks use.
+  env::EventLoop network_{"cairn-net", env::EventLoop::Lends::kAlways};
   std::unique_ptr<consensus::PeerDialer> dialer_;
   std::unique_ptr<Port> port_;
   std::string address_;

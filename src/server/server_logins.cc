@@ -21,8 +21,9 @@ constexpr std::array<std::string_view, 3> kResults = {"ok", "wrong", "refused"};
 
 }  // namespace
 
-ServerLogins::ServerLogins(std::shared_ptr<SecurityFiles> files, Logger& logger)
-    : files_(std::move(files)), log_(logger, LogModule::kSecurity, "a login was refused") {
+ServerLogins::ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger)
+    : files_(std::move(files)),
+      log_(logger, monitoring::LogModule::kSecurity, "a login was refused") {
   const size_t checks = std::clamp<size_t>(std::thread::hardware_concurrency() / 2, 1, kMostChecks);
   workers_.emplace("cairn-password", checks, security::kMaxQueuedPasswords);
   timers_.emplace("cairn-login");

@@ -11,10 +11,10 @@
 #include "env/event_loop.h"
 #include "env/worker_pool.h"
 #include "http/http_server.h"
+#include "monitoring/logger.h"
+#include "monitoring/refusal_log.h"
 #include "security/users/logins.h"
 #include "server/security_files.h"
-#include "server/telemetry/logger.h"
-#include "server/telemetry/refusal_log.h"
 #include "telemetry/instruments.h"
 #include "telemetry/samples.h"
 
@@ -24,7 +24,7 @@ namespace cairn::server {
 class ServerLogins {
  public:
   // The referents outlive it. `files` has users.
-  ServerLogins(std::shared_ptr<SecurityFiles> files, Logger& logger);
+  ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger);
   // As Stop.
   ~ServerLogins() { Stop(); }
 
@@ -45,7 +45,7 @@ class ServerLogins {
   void Note(const security::LoginAttempt& attempt, const absl::Status& outcome);
 
   const std::shared_ptr<SecurityFiles> files_;
-  RefusalLog log_;
+  monitoring::RefusalLog log_;
   Counters counters_;
   std::optional<env::WorkerPool> workers_;
   std::optional<env::EventLoop> timers_;

@@ -8,12 +8,12 @@
 #include "env/files.h"
 #include "env/lmdb_store.h"
 #include "env/resolve.h"
+#include "monitoring/node_events.h"
 #include "server/kafka_gateway.h"
 #include "server/membership_options.h"
 #include "server/node_options.h"
 #include "server/secure_dialer.h"
 #include "server/server_impl.h"
-#include "server/telemetry/node_events.h"
 
 namespace cairn::server {
 namespace {
@@ -88,7 +88,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   node.description.gossip_address = membership->address();
   node.broker.on_recovery = [this](const std::string& topic, PartitionId partition,
                                    const log::RecoveryReport& report) {
-    LogRecovery(logger_, topic, partition, report);
+    monitoring::LogRecovery(logger_, topic, partition, report);
   };
   cluster::Node::Dependencies dependencies;
   dependencies.fs = fs_.get();
@@ -105,7 +105,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   dependencies.open_store = env::OpenLmdbStore;
   dependencies.events = [this](cluster::EventLevel level, const std::string& event,
                                const cluster::EventFields& fields) {
-    LogEvent(logger_, LogModule::kCluster, level, event, fields);
+    monitoring::LogEvent(logger_, monitoring::LogModule::kCluster, level, event, fields);
   };
   dependencies.membership = std::move(membership);
   dependencies.answer_inquiry = [this](cluster::Inquiry inquiry, cluster::InquiryDone done) {
@@ -153,7 +153,7 @@ absl::StatusOr<std::shared_ptr<cluster::GossipMembership>> Server::Impl::StartMe
   dependencies.resolve = env::ResolveHost;
   dependencies.events = [this](cluster::EventLevel level, const std::string& event,
                                const cluster::EventFields& fields) {
-    LogEvent(logger_, LogModule::kGossip, level, event, fields);
+    monitoring::LogEvent(logger_, monitoring::LogModule::kGossip, level, event, fields);
   };
   auto membership = cluster::GossipMembership::Start(std::move(dependencies), std::move(options));
   if (absl::IsAlreadyExists(membership.status())) {

@@ -5,9 +5,9 @@
 
 #include "api/status_codec.h"
 #include "base/strings.h"
+#include "monitoring/http_guard.h"
 #include "port/far_connection.h"
 #include "rpc/limits.h"
-#include "server/http_guard.h"
 #include "server/memory_limit.h"
 #include "server/server_impl.h"
 #include "server/stop_endpoint.h"
@@ -109,32 +109,33 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
 
 void Server::Impl::StartHttp() {
   http::RouteTable routes;
-  const HttpGuard guard(security_->access(), config_.health_without_certificate,
-                        security_->users());
-  const std::optional<OwnHosts> own_hosts = OwnHostsOf(config_, address_, node_name_);
+  const monitoring::HttpGuard guard(security_->access(), config_.health_without_certificate,
+                                    security_->users());
+  const std::optional<monitoring::OwnHosts> own_hosts = OwnHostsOf(config_, address_, node_name_);
   http::AddHealthRoutes(
       routes, [this] { return Health(); },
       [guard, own_hosts](const http::Request& request) {
         return guard.MaySeeCluster(request) &&
                (!own_hosts || own_hosts->CheckBrowser(request).ok());
       });
-  metrics_ = std::make_unique<MetricsEndpoint>(
+  metrics_ = std::make_unique<monitoring::MetricsEndpoint>(
       guard, own_hosts, [this](NodeId node, cluster::Inquiry inquiry, cluster::InquiryDone done) {
-        node_->Ask(node, std::move(inquiry), std::move(done));
+        node_->reports().Ask(node, std::move(inquiry), std::move(done));
       });
   metrics_->AddTo(routes);
   AddStopRoute(routes, *node_, guard, own_hosts);
-  console_ = std::make_unique<Console>(Console::Options{.node = node_.get(),
-                                                        .groups = &groups_->coordinators(),
-                                                        .executor = &console_loop_,
-                                                        .searcher = &search_loop_,
-                                                        .clock = &env::SystemClock(),
-                                                        .observer = &rpc_metrics_,
-                                                        .checks = [this] { return Health(); },
-                                                        .guard = guard,
-                                                        .node_name = node_name_,
-                                                        .own_hosts = own_hosts,
-                                                        .record_schemas = config_.record_schemas});
+  console_ = std::make_unique<console::Console>(
+      console::Console::Options{.node = node_.get(),
+                                .groups = &groups_->coordinators(),
+                                .executor = &console_loop_,
+                                .searcher = &search_loop_,
+                                .clock = &env::SystemClock(),
+                                .observer = &rpc_metrics_,
+                                .checks = [this] { return Health(); },
+                                .guard = guard,
+                                .node_name = node_name_,
+                                .own_hosts = own_hosts,
+                                .record_schemas = config_.record_schemas});
   console_->AddTo(routes);
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },
@@ -195,13 +196,14 @@ void Server::Impl::StartPort(std::unique_ptr<env::Listener> listener,
       std::move(options));
   if (gateway_listener != nullptr) {
     logger_.Log(
-        LogModule::kServer, LogLevel::kInfo, "clients of Kafka reach the whole cluster",
+        monitoring::LogModule::kServer, monitoring::LogLevel::kInfo,
+        "clients of Kafka reach the whole cluster",
         {{"address", gateway_listener->local_address()},
          {"advertised", env::FormatHostPort(gateway_address_->host, gateway_address_->port)}});
     port_->AddGateway(std::move(gateway_listener), *kafka_gateway_);
   }
   AddMetricSources(registry_, Sources());  // before anybody can ask
-  registry_.AddAnswer(std::string(kHistoryQuestion),
+  registry_.AddAnswer(std::string(monitoring::kHistoryQuestion),
                       [this](std::span<const std::string> /*names*/, cluster::InquiryDone done) {
                         done(history_.Text());
                       });

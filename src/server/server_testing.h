@@ -19,9 +19,9 @@
 #include "cairn/v1/admin.grpc.pb.h"
 #include "env/temporary_directory_testing.h"
 #include "log/v1/log.grpc.pb.h"
+#include "monitoring/log_lines_testing.h"
+#include "monitoring/logger.h"
 #include "server/server.h"
-#include "server/telemetry/log_lines_testing.h"
-#include "server/telemetry/logger.h"
 
 namespace cairn::server {
 
@@ -140,8 +140,9 @@ class ServerFixture : public testing::Test {
   }
 
   env::TemporaryDirectory directory_;
-  LogLines log_lines_;
-  std::unique_ptr<Logger> logger_ = Logger::ToStream(log_lines_, LogLevel::kInfo, LogFormat::kJson);
+  monitoring::LogLines log_lines_;
+  std::unique_ptr<monitoring::Logger> logger_ = monitoring::Logger::ToStream(
+      log_lines_, monitoring::LogLevel::kInfo, monitoring::LogFormat::kJson);
   std::unique_ptr<Server> server_;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<logapi::v1::Log::Stub> log_;

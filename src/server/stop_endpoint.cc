@@ -36,8 +36,8 @@ http::Response Judge(const cluster::Metadata& metadata, const cluster::ClusterRe
 
 }  // namespace
 
-void AddStopRoute(http::RouteTable& routes, cluster::Node& node, HttpGuard guard,
-                  std::optional<OwnHosts> own_hosts) {
+void AddStopRoute(http::RouteTable& routes, cluster::Node& node, monitoring::HttpGuard guard,
+                  std::optional<monitoring::OwnHosts> own_hosts) {
   routes.AddSlow(
       "GET", "/may-stop",
       [&node, guard, own_hosts = std::move(own_hosts)](const http::Request& request,
@@ -54,8 +54,8 @@ void AddStopRoute(http::RouteTable& routes, cluster::Node& node, HttpGuard guard
                                : absl::StatusOr<int64_t>(query.status());
         if (!asked.ok()) return respond(Answer(400, base::StdView(asked.status().message())));
         const NodeId about = *asked == 0 ? node.id() : NodeId(static_cast<int32_t>(*asked));
-        node.Report([&node, about, respond = std::move(respond)](
-                        const absl::StatusOr<cluster::ClusterReport>& report) mutable {
+        node.reports().Report([&node, about, respond = std::move(respond)](
+                                  const absl::StatusOr<cluster::ClusterReport>& report) mutable {
           if (!report.ok()) {
             return respond(
                 Answer(503, base::StrCat("no\n", base::StdView(report.status().message()))));

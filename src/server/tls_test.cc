@@ -236,7 +236,7 @@ TEST_F(RevocationTest, WhoIsRevokedIsLetInNoMoreAndItsOpenConnectionIsNotBelieve
 class OldListTest : public RevocationTest {
  protected:
   void SetUp() override {
-    logger_->SetLevels(LogLevel::kDebug);
+    logger_->SetLevels(monitoring::LogLevel::kDebug);
     Write("ca.pem", authority_.certificate + other_authority_.certificate);
     Replace("crl.pem", security::MakeRevocationList(authority_, {}, now_s_ - 2 * kDayS, 1).value());
     TlsTest::SetUp();

@@ -7,11 +7,11 @@
 #include "env/raw_client_testing.h"
 #include "kafka/big_endian.h"
 #include "kafka/messages.h"
+#include "monitoring/group_client_testing.h"
+#include "monitoring/scrape_testing.h"
 #include "security/users/password.h"
 #include "server/cluster_testing.h"
 #include "server/server_testing.h"
-#include "server/telemetry/group_client_testing.h"
-#include "server/telemetry/scrape_testing.h"
 
 namespace cairn::server {
 namespace {
@@ -38,7 +38,7 @@ absl::Status SetUserBy(Admin& admin, const std::string& name, const std::string&
 
 template <typename Response, typename Request>
 Response Ask(env::RawClient& client, const Request& request, int16_t version, std::string& bytes) {
-  client.Send(KafkaFrame(request, version, 1));
+  client.Send(monitoring::KafkaFrame(request, version, 1));
   bytes = client.Receive();
   Response response;
   const size_t header = 8 + (kafka::IsFlexible(Request::kApi, version) ? 1 : 0);
@@ -123,7 +123,7 @@ TEST_F(UsersTest, NobodyIsLetInWithoutAPassword) {
   EXPECT_THAT(Get("/livez"), HasSubstr("200 OK")) << "probes have no password";
   EXPECT_THAT(Get("/metrics"), HasSubstr("401 Unauthorized"));
   env::RawClient kafka(server_->address());
-  kafka.Send(KafkaFrame(kafka::MetadataRequest(), 8, 1));
+  kafka.Send(monitoring::KafkaFrame(kafka::MetadataRequest(), 8, 1));
   EXPECT_EQ(kafka.ReceiveAll(), "");
 }
 
@@ -169,7 +169,7 @@ TEST_F(UsersTest, WrongPasswordsAreRefusedCountedAndAudited) {
   env::RawClient kafka(server_->address());
   EXPECT_EQ(LogIn(kafka, "nobody", "wrong"), 58);
   EXPECT_EQ(kafka.ReceiveAll(), "") << "the connection ends";
-  const Scrape metrics(Get("/metrics", BasicOf("admin", kAdminPassword)));
+  const monitoring::Scrape metrics(Get("/metrics", BasicOf("admin", kAdminPassword)));
   EXPECT_GE(metrics["cairn_logins_total{protocol=\"grpc\",result=\"wrong\"}"], 1);
   EXPECT_EQ(metrics["cairn_logins_total{protocol=\"http\",result=\"wrong\"}"], 1);
   EXPECT_EQ(metrics["cairn_logins_total{protocol=\"kafka\",result=\"wrong\"}"], 1);

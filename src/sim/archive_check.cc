@@ -4,9 +4,11 @@
 #include <memory>
 #include <string_view>
 
+#include "archive/chain_base.h"
 #include "archive/object_check.h"
 #include "archive/object_names.h"
 #include "archive/topic_list.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/group_id.h"
 #include "env/waiting.h"
@@ -68,7 +70,61 @@ std::string Unlisted(SimCluster& cluster, const cluster::Metadata& metadata) {
   return listed == metadata.topics.size() ? "" : "a topic is not listed";
 }
 
+// As a restore reads it: the base, if there is one, and the chain from its end on.
+absl::StatusOr<LastValues::Table> ArchivedTable(const Objects& objects, const std::string& folder,
+                                                const archive::ChainBase* base,
+                                                LastValues& values) {
+  LastValues::Table seen;
+  Offset next;
+  const auto read = [&](const std::string& content) -> absl::Status {
+    std::vector<log::Entry> batches;
+    const auto keep = [&](const log::EntryHeader& header, std::string_view body) {
+      if (header.kind != log::EntryKind::kBatch) return;
+      batches.push_back({.header = header, .buffer = std::make_shared<const std::string>(body)});
+    };
+    CAIRN_RETURN_IF_ERROR(archive::CheckObject(content, keep).status());
+    for (const log::Entry& batch : batches) {
+      if (batch.header.base_offset > next) {
+        return absl::DataLossError(base::StrCat("nothing holds offset ", next.value()));
+      }
+      values.Apply(batch, next, seen);
+      next = std::max(next, batch.header.end_offset());
+    }
+    return absl::OkStatus();
+  };
+  for (size_t i = 0; base != nullptr && i < base->parts.size(); ++i) {
+    const auto part = objects.find(base->InfoOf(folder, base->parts[i]).name);
+    if (part == objects.end()) return absl::DataLossError("a part of the newest base is missing");
+    CAIRN_RETURN_IF_ERROR(read(part->second));
+  }
+  for (const auto& [name, content] : objects) {
+    if (name.starts_with(folder)) CAIRN_RETURN_IF_ERROR(read(content));
+  }
+  return seen;
+}
+
 }  // namespace
+
+void CompareArchivedTable(SimCluster& cluster, LastValues& values) {
+  World& world = cluster.world();
+  const auto view = cluster.Metadata();
+  const cluster::Topic* const topic = view->metadata.FindTopic(kTableTopic);
+  const Objects objects = world.store.Objects();
+  for (int32_t partition = 0; partition < kTablePartitions; ++partition) {
+    const std::string folder = archive::ChainFolder(
+        view->metadata.cluster_id, base::StrCat(topic->name, "~", topic->number.value()),
+        PartitionId(partition));
+    world.store.AnswerAtOnce(true);
+    const auto found = env::Await<absl::StatusOr<archive::FoundBases>>(
+        [&](auto done) { archive::FindBases(world.store, folder, std::move(done)); });
+    world.store.AnswerAtOnce(false);
+    if (!found.ok()) return world.Find(found.status().ToString());
+    const auto seen = ArchivedTable(objects, folder,
+                                    found->bases.empty() ? nullptr : &found->bases.back(), values);
+    if (!seen.ok()) return world.Find(base::StrCat(folder, ": ", seen.status().ToString()));
+    values.Compare("the archive " + folder, partition, values.Of(partition), *seen);
+  }
+}
 
 std::string Unarchived(SimCluster& cluster) {
   const auto view = cluster.Metadata();

@@ -209,7 +209,7 @@ bool Client::Fetch(const Access& access, Offset from, Offset& next) {
   Machine& machine = cluster_.machine(access.machine);
   const Machine::Calm calm(machine);
   const Offset before = access.partition->high_watermark();
-  const auto result = access.partition->Read(from, kFetchBytes, broker::ReadSource::kDisk);
+  const auto result = access.partition->ReadNow(from, kFetchBytes, broker::ReadSource::kDisk);
   workload_.CountRead();
   if (!result.ok()) {
     if (absl::IsDataLoss(result.status()) && !machine.rotten()) {
@@ -269,7 +269,7 @@ void Client::AllocateProducerId(absl::AnyInvocable<void(std::optional<int64_t>)>
     if (auto taken = std::exchange(waiting->done, nullptr)) taken(id);
   };
   world_.After(kTimeoutMs, [pending, finish] { finish(pending, std::nullopt); });
-  cluster_.machine(*number).node().RunCommand(
+  cluster_.machine(*number).node().commands().Run(
       cluster::AllocateProducerIds{.count = 1},
       [self = shared_from_this(), pending,
        finish](const absl::StatusOr<cluster::CommandResult>& result) {

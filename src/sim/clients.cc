@@ -293,8 +293,8 @@ class Administrator final : public Client {
     const auto partitions = static_cast<int32_t>(topic->second.partitions.size());
     if (topic->second.name == broker::kGroupsTopic || partitions >= kMostPartitions) return;
     world_.Note("a partition more: " + topic->second.name);
-    node.AddPartitions(topic->second.name, partitions + 1, {},
-                       [](const absl::StatusOr<broker::TopicInfo>&) {});
+    node.topics().AddPartitions(topic->second.name, partitions + 1, {},
+                                [](const absl::StatusOr<broker::TopicInfo>&) {});
   }
 
   void DeleteRecords() {
@@ -309,6 +309,7 @@ class Administrator final : public Client {
     cluster_.history().AskedToDelete(access->group, before);
     cluster_.machine(access->machine)
         .node()
+        .topics()
         .DeleteRecords({{.topic = cluster::TopicOf(access->group),
                          .partition = PartitionId(access->number),
                          .before = before}},

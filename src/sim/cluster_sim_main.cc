@@ -2,9 +2,10 @@
 // gRPC.
 //
 //   cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] [--faults LIST] [--for SECONDS]
-//               [--verbose]
+//               [--plant early-drop|half-pass|old-log] [--verbose]
 //
 // Prints one JSON object for each seed. Exit 1 after a finding.
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -20,7 +21,7 @@ namespace {
 int Usage() {
   std::fprintf(stderr,
                "usage: cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] "
-               "[--faults LIST] [--for REAL_SECONDS] [--verbose]\n");
+               "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--verbose]\n");
   return 2;
 }
 
@@ -46,6 +47,8 @@ int Main(int argc, char** argv) {
       options.duration_ms = static_cast<int64_t>(std::strtod(argv[i], nullptr) * 3'600'000);
     } else if (flag == "--for") {
       budget_s = std::strtod(argv[i], nullptr);
+    } else if (flag == "--plant" && std::ranges::count(kPlantedFaults, argv[i]) == 1) {
+      options.planted = argv[i];
     } else if (flag == "--faults") {
       const auto faults = FaultSet::Parse(argv[i]);
       if (!faults.ok()) {

@@ -96,7 +96,7 @@ class CompactionTest : public SimClusterTest {
     ASSERT_TRUE(RunUntil([&] {
       if (topic()->partitions[0].replicas == replicas) return true;
       const auto number = cluster_.AnyWorking();
-      cluster_.machine(*number).node().RunCommand(
+      cluster_.machine(*number).node().commands().Run(
           cluster::SetReplicas{topic()->number, PartitionId(0), replicas}, [](const auto&) {});
       return false;
     }));

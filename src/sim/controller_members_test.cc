@@ -24,7 +24,7 @@ class ControllerMembersTest : public SimClusterTest {
     ASSERT_TRUE(RunUntil([&] {
       const auto view = cluster_.Metadata();
       if (view->metadata.FindNode(node)->state == state) return true;
-      cluster_.machine(0).node().RunCommand(
+      cluster_.machine(0).node().commands().Run(
           cluster::SetNodeState{.node = node, .state = state, .time_ms = 0}, [](const auto&) {});
       return false;
     }));

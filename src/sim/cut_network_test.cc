@@ -18,7 +18,9 @@ class CutNetworkTest : public SimClusterTest {
       ASSERT_TRUE(RunUntil([&] { return HealthOf(i).leaders.ok() && HealthOf(i).replicas.ok(); }));
     }
   }
-  cluster::NodeHealth HealthOf(size_t machine) { return cluster_.machine(machine).node().Health(); }
+  cluster::NodeHealth HealthOf(size_t machine) {
+    return cluster_.machine(machine).node().health().Health();
+  }
   const std::string& HostOf(size_t machine) { return cluster_.machine(machine).host(); }
   void CutOff(size_t machine) {
     for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -131,7 +133,9 @@ TEST_F(SplitClusterTest, TheLargerPartStaysReady) {
     return cluster_.Metadata()->metadata.FindTopic("u") != nullptr &&
            cluster_.Unsettled(true).empty();
   }));
-  const auto health = [&](size_t machine) { return cluster_.machine(machine).node().Health(); };
+  const auto health = [&](size_t machine) {
+    return cluster_.machine(machine).node().health().Health();
+  };
   for (size_t i = 0; i < cluster_.size(); ++i) {
     ASSERT_TRUE(RunUntil([&] { return health(i).reaches_leaders; })) << i;
   }
@@ -170,7 +174,7 @@ TEST_F(SplitClusterTest, ANodeWithoutAReplicaServesReads) {
   EXPECT_EQ(end, Offset(3));
   uint64_t read = 0;
   for (Offset at; at < end;) {
-    const auto fetched = partition->Read(at, 1, broker::ReadSource::kDisk);
+    const auto fetched = partition->ReadNow(at, 1, broker::ReadSource::kDisk);
     ASSERT_TRUE(fetched.ok()) << fetched.status();
     if (fetched->entries.empty()) {
       std::optional<absl::Status> ready;

@@ -11,7 +11,7 @@ class DeletedRecordsTest : public SimClusterTest {
  protected:
   void DeleteBefore(uint64_t offset) {
     bool deleted = false;
-    cluster_.machine(0).node().DeleteRecords(
+    cluster_.machine(0).node().topics().DeleteRecords(
         {{topic()->number, PartitionId(0), Offset(offset)}},
         [&](const absl::Status& status) { deleted = status.ok(); });
     ASSERT_TRUE(RunUntil([&] { return deleted; }));
@@ -35,9 +35,9 @@ TEST_F(DeletedRecordsTest, AReplicaThatWasAwayShowsNoneOfThem) {
   cluster_.machine(2).Boot();
   ASSERT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
   EXPECT_EQ(On(2).partition->log_start(), Offset(18));
-  EXPECT_TRUE(
-      absl::IsOutOfRange(On(2).partition->Read(Offset(17), 1, broker::ReadSource::kDisk).status()));
-  EXPECT_EQ(On(2).partition->Read(Offset(18), 1, broker::ReadSource::kDisk)->entries.size(), 1u);
+  EXPECT_TRUE(absl::IsOutOfRange(
+      On(2).partition->ReadNow(Offset(17), 1, broker::ReadSource::kDisk).status()));
+  EXPECT_EQ(On(2).partition->ReadNow(Offset(18), 1, broker::ReadSource::kDisk)->entries.size(), 1u);
 }
 
 TEST_F(DeletedRecordsTest, ANodeThatComesBackShowsNoneOfThem) {

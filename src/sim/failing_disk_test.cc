@@ -34,13 +34,13 @@ class FailingDiskTest : public SimClusterTest {
     for (size_t asked = 0; asked < 3; ++asked) {
       EXPECT_TRUE(RunUntil([&] { return Says(asked, words); })) << asked;
     }
-    EXPECT_FALSE(cluster_.machine(failing).node().Health().disk.ok());
+    EXPECT_FALSE(cluster_.machine(failing).node().health().Health().disk.ok());
     world_.fabric.RunFor(40 * kSecond);
     EXPECT_TRUE(Leader(failing).has_value()) << "it was given back";
   }
   void ExpectComesBack(size_t machine) {
     EXPECT_TRUE(RunUntil([&] {
-      return cluster_.machine(machine).node().Health().disk.ok() && !Says(0, "its disk");
+      return cluster_.machine(machine).node().health().Health().disk.ok() && !Says(0, "its disk");
     }));
     ASSERT_NO_FATAL_FAILURE(Produce(1));
     for (int i = 0; i < 3 && !Settled(); ++i) RunUntil([&] { return Settled(); });

@@ -88,9 +88,9 @@ class Restoration {
     world_.store.AnswerAtOnce(false);
     CAIRN_RETURN_IF_ERROR(stored.status());
     for (const archive::ArchivedTopic& topic : stored->list.topics) {
-      // What was compacted before there was an archive is there as it is, with gaps.
-      const bool has_gaps = topic.name == kTableTopic;
-      if (topic.deleted_ms || topic.name == broker::kGroupsTopic || has_gaps) continue;
+      // A compacted topic is restored by a copy, not by a link: CompareArchivedTable.
+      const bool is_copied = topic.name == kTableTopic;
+      if (topic.deleted_ms || topic.name == broker::kGroupsTopic || is_copied) continue;
       CAIRN_RETURN_IF_ERROR(RestoreTopic(old_cluster, topic));
       ++topics_;
     }
@@ -156,7 +156,7 @@ class Restoration {
     std::optional<log::Entry> last;
     bool is_first = true;  // of the entries: the log may begin within it
     while (at < one.cut.end.offset && !world_.failed()) {
-      const auto fetched = partition.Read(at, kReadBackBytes, broker::ReadSource::kDisk);
+      const auto fetched = partition.ReadNow(at, kReadBackBytes, broker::ReadSource::kDisk);
       if (!fetched.ok()) {
         Find(one, base::StrCat("at offset ", at.value(), ": ", fetched.status().ToString()));
         break;

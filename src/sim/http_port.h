@@ -42,17 +42,6 @@ class HttpPort {
  private:
   class Call;
 
-  class Readers final : public env::Workers {
-   public:
-    explicit Readers(MachineExecutor& executor) : executor_(executor) {}
-    bool Submit(Job job) override {
-      executor_.Post(std::move(job));
-      return true;
-    }
-
-   private:
-    MachineExecutor& executor_;
-  };
   class Observer final : public rpc::RpcObserver {
    public:
     bool WantsRpc(absl::StatusCode /*code*/) const override { return false; }
@@ -64,7 +53,7 @@ class HttpPort {
   groups::CallDesk desk_;
   groups::GroupClient groups_;
   Observer observer_;
-  Readers readers_;
+  env::ExecutorWorkers readers_;
   rpc::StreamRegistry streams_;
   rpc::ConsumerPositions positions_;
   const rpc::Security security_;

@@ -1,7 +1,9 @@
 #include "sim/last_values.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "log/record_time.h"
 #include "log/records.h"
@@ -12,6 +14,8 @@ namespace {
 
 constexpr int kTableKeys = 50;
 constexpr int kTableWriters = 2;
+// A replica knows the age of a deletion to a second.
+constexpr int64_t kLongestReadMs = kTableDeleteMs / 2;
 constexpr size_t kTableReadBytes = 32 << 10;
 
 std::string TextOf(const LastValues::Value& value) {
@@ -57,10 +61,10 @@ class TableWriter final : public Client {
     log::BatchBuilder builder;
     const uint64_t records = 1 + world_.dice.Below(4);
     for (uint64_t i = 0; i < records; ++i) {
-      // Some keys are written seldom, so that an old record of theirs can come back.
-      const uint64_t range = world_.Chance(700) ? 6 : kTableKeys / kTableWriters;
-      const std::string key = base::StrCat(
-          "k", world_.dice.Below(range) * kTableWriters + static_cast<uint64_t>(number_));
+      // Some keys are written so seldom that their deletions are dropped.
+      int rank = 0;
+      while (rank + 1 < kTableKeys / kTableWriters && world_.Chance(780)) ++rank;
+      const std::string key = base::StrCat("k", rank * kTableWriters + number_);
       std::optional<std::string> value;
       if (!world_.Chance(250)) {
         value = base::StrCat(name_, "-", next_value_++, "-",
@@ -111,12 +115,12 @@ class TableReader final : public Client {
 
  private:
   void GoOn() {
-    if (!IsValid(*access_) || world_.now_ms() - began_ms_ >= kTableDeleteMs) return Restart();
+    if (!IsValid(*access_) || world_.now_ms() - began_ms_ >= kLongestReadMs) return Restart();
     Machine& machine = cluster_.machine(access_->machine);
     const Machine::Calm calm(machine);
     while (at_ < access_->partition->high_watermark()) {
       const auto fetched =
-          access_->partition->Read(at_, kTableReadBytes, broker::ReadSource::kDisk);
+          access_->partition->ReadNow(at_, kTableReadBytes, broker::ReadSource::kDisk);
       workload_.CountRead();
       if (!fetched.ok()) {
         if (absl::IsDataLoss(fetched.status()) && !machine.rotten()) {
@@ -125,7 +129,11 @@ class TableReader final : public Client {
         }
         return Restart();
       }
-      if (fetched->entries.empty()) return Restart();  // another node is asked
+      if (fetched->entries.empty()) {  // the leader is asked
+        at_ = std::max(at_, fetched->from);
+        access_->partition->AwaitRecords(at_, [](const absl::Status&) {});
+        return Again(1, 20);
+      }
       for (const log::Entry& batch : fetched->entries) {
         values_->Apply(batch, at_, seen_);
         at_ = batch.header.end_offset();
@@ -137,6 +145,7 @@ class TableReader final : public Client {
     Barrier(*access_, [this](const absl::Status& status) {
       if (!status.ok() || !IsValid(*access_)) return Restart();
       if (at_ < access_->partition->high_watermark()) return GoOn();
+      values_->CountReader();
       values_->Compare(
           base::StrCat(cluster_.machine(access_->machine).name(), ", table ", access_->number),
           access_->number, known_, seen_);
@@ -171,6 +180,7 @@ broker::TopicSettingsChange TableSettings() {
 
 void LastValues::Written(int32_t partition, const std::string& key, Value value) {
   open_.erase({partition, key});
+  if (!value.text) deleted_at_[{partition, key}] = value.offset;
   Value& known = tables_[partition][key];
   if (value.offset >= known.offset) known = std::move(value);
 }
@@ -203,12 +213,13 @@ void LastValues::Apply(const log::Entry& batch, Offset from, Table& seen) {
 
 void LastValues::Compare(const std::string& who, int32_t partition, const Table& known,
                          const Table& seen) {
-  ++compared_;
   for (const auto& [key, value] : known) {
     if (open_.contains({partition, key})) continue;
     const auto found = seen.find(key);
     if (found == seen.end()) {
-      if (!value.text) continue;  // its deletion is gone, too
+      // Its deletion is gone, too. It may have come after the reader began.
+      const auto deleted = deleted_at_.find({partition, key});
+      if (deleted != deleted_at_.end() && deleted->second >= value.offset) continue;
       return world_.Find(
           base::StrCat(who, ": ", key, " is missing, and should be ", TextOf(value)));
     }
@@ -221,36 +232,46 @@ void LastValues::Compare(const std::string& who, int32_t partition, const Table&
   }
 }
 
-std::string LastValues::WrongReplicas(SimCluster& cluster) {
+std::string LastValues::CompareReplicas(SimCluster& cluster) {
   const auto view = cluster.Metadata();
   const cluster::Topic* const topic =
       view == nullptr ? nullptr : view->metadata.FindTopic(std::string(kTableTopic));
   if (topic == nullptr) return "the table is not known";
+  std::string unread;
   for (const size_t number : cluster.InService()) {
     Machine& machine = cluster.machine(number);
     if (!machine.works()) continue;
     const Machine::Calm calm(machine);
     for (int32_t partition = 0; partition < kTablePartitions; ++partition) {
       const auto hosted = machine.node().host().Find(topic->group(static_cast<size_t>(partition)));
-      if (hosted == nullptr || hosted->partition == nullptr) continue;
+      if (hosted == nullptr || hosted->partition == nullptr || hosted->replica->closed()) continue;
       const auto log = hosted->replica->log();
-      Table seen;
-      Offset at = log->start_offset();
       const Offset end = hosted->partition->high_watermark();
-      while (at < end) {
-        const auto read = log->Read(at, end, kTableReadBytes);
-        if (!read.ok()) return machine.name() + ": " + read.status().ToString();
-        if (read->empty()) break;
-        for (const log::Entry& batch : *read) {
-          Apply(batch, at, seen);
-          at = batch.header.end_offset();
-        }
+      const auto seen = ReadTable(*log, end);
+      if (!seen.ok()) {
+        unread = machine.name() + ": " + seen.status().ToString();
+        continue;
       }
-      Compare(base::StrCat(machine.name(), "'s replica of table ", partition), partition,
-              Of(partition), seen);
+      Table known = Of(partition);
+      std::erase_if(known, [end](const auto& one) { return one.second.offset >= end; });
+      Compare(base::StrCat(machine.name(), "'s replica of table ", partition), partition, known,
+              *seen);
     }
   }
-  return "";
+  return unread;
+}
+
+absl::StatusOr<LastValues::Table> LastValues::ReadTable(const log::Log& log, Offset end) {
+  Table seen;
+  for (Offset at = log.start_offset(); at < end;) {
+    CAIRN_ASSIGN_OR_RETURN(const auto batches, log.Read(at, end, kTableReadBytes));
+    if (batches.empty()) break;
+    for (const log::Entry& batch : batches) {
+      Apply(batch, at, seen);
+      at = batch.header.end_offset();
+    }
+  }
+  return seen;
 }
 
 std::shared_ptr<Client> NewTableWriter(SimCluster& cluster, Workload& workload, std::string name,

@@ -2,8 +2,8 @@
 //
 // Writers set and delete 50 keys, each key by one writer, which waits for the answer before it
 // writes that key again. Readers read a partition from its beginning behind a barrier, and must end
-// with the last value of every key: no older one, and none that was deleted. In the end every
-// replica must show the same.
+// with the last value of every key: no older one, and none that was deleted. Every replica, at any
+// time, and the archive in the end must show the same.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +38,7 @@ class LastValues {
   // By key, of one partition.
   using Table = std::map<std::string, Value>;
 
-  // A write begins: until its answer comes, nobody knows the value of the key.
+  // A write begins: until its answer comes, the value of the key is unknown.
   void Writes(int32_t partition, const std::string& key) { open_.insert({partition, key}); }
   // It was acknowledged.
   void Written(int32_t partition, const std::string& key, Value value);
@@ -50,13 +50,19 @@ class LastValues {
   // Adds a batch to what a reader has seen.
   void Apply(const log::Entry& batch, Offset from, Table& seen);
 
-  // What the replicas of all machines show; empty when each is right.
-  std::string WrongReplicas(SimCluster& cluster);
+  // Compares the committed records of every open replica with the keys that were last written
+  // before their end. Returns why a replica could not be read; "": all were read.
+  std::string CompareReplicas(SimCluster& cluster);
 
+  // Counts the clients' reads of a whole table.
+  void CountReader() { ++compared_; }
   uint64_t compared() const { return compared_; }
 
  private:
+  absl::StatusOr<Table> ReadTable(const log::Log& log, Offset end);
+
   World& world_;
+  std::map<std::pair<int32_t, std::string>, Offset> deleted_at_;  // the last time
   std::map<int32_t, Table> tables_;
   std::set<std::pair<int32_t, std::string>> open_;
   uint64_t compared_ = 0;

@@ -142,6 +142,7 @@ void Machine::Boot() {
     for (const std::string& note : report.notes) world_.Note(log + note);
   };
   node.timeouts = options_.timeouts;
+  node.compaction.guards = world_.guards;
   node.metadata_log = options_.metadata_log;
   node.description = {.name = name(), .rpc_address = address(), .rack = "", .version = "sim"};
   if (founding_ != Founding::kNever) {
@@ -175,7 +176,7 @@ void Machine::Boot() {
 
 void Machine::StartArchive() {
   boot_->store = std::make_unique<archive::StoreGate>(world_.store, boot_->archive_loop);
-  boot_->archive = std::make_shared<cluster::ArchiveKeeper>(cluster::ArchiveKeeper::Dependencies{
+  boot_->archive = std::make_shared<cluster::ArchiveService>(cluster::ArchiveService::Dependencies{
       .store = boot_->store.get(),
       .loop = &boot_->archive_loop,
       .clock = &node().clock(),
@@ -185,6 +186,8 @@ void Machine::StartArchive() {
       .least_age_ms = kLeastArchivedMs,
       .cache_bytes = 256 << 10,
       .trim_every_ms = 1'000,
+      .bases =
+          {.least_bytes = 64 << 10, .every_ms = 10'000, .history_ms = 20'000, .pause_ms = 2'000},
       .events = [this](cluster::EventLevel, const std::string& event,
                        const cluster::EventFields& fields) {
         std::string text = base::StrCat(name(), ": ", event);
@@ -333,7 +336,7 @@ void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
   boot_->PowerOff();
   if (end == cluster::NodeEnd::kGivesWay) {
     const Calm calm(*this);
-    const absl::Status forgotten = node().ForgetUnusedCluster();
+    const absl::Status forgotten = node().standing().ForgetUnusedCluster();
     world_.Note(base::StrCat(name(), " gives way: ", forgotten.ToString()));
   }
   Disk left = CopyDisk();

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "archive/store_gate.h"
-#include "cluster/archive/archive_keeper.h"
+#include "cluster/archive/archive_service.h"
 #include "cluster/node/node.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/sim/sim_file_system.h"
@@ -109,7 +109,7 @@ class Machine {
   cluster::Node& node() const { return *boot_->node; }
   groups::Coordinators& groups() const { return *boot_->groups; }
   // Null: it does not archive.
-  const cluster::ArchiveKeeper* archive() const { return boot_->archive.get(); }
+  const cluster::ArchiveService* archive() const { return boot_->archive.get(); }
   // Those that are open, the controller's first.
   std::vector<std::shared_ptr<consensus::RaftReplica>> Replicas() const;
   // Counts starts: what belongs to an earlier one is void.
@@ -192,7 +192,7 @@ class Machine {
     std::unique_ptr<HttpPort> http;
     MachineExecutor archive_loop;
     std::unique_ptr<archive::StoreGate> store;
-    std::shared_ptr<cluster::ArchiveKeeper> archive;  // null: it does not archive
+    std::shared_ptr<cluster::ArchiveService> archive;  // null: it does not archive
     std::unique_ptr<env::Listener> listener;
     std::map<uint64_t, std::shared_ptr<broker::Partition>> held;
 

@@ -22,7 +22,7 @@ class MetadataLogTest : public SimClusterTest, public testing::WithParamInterfac
     for (int64_t i = 0; i < commands; ++i) {
       bool done = false;
       ASSERT_TRUE(RunUntil([&] {
-        cluster_.machine(0).node().RunCommand(
+        cluster_.machine(0).node().commands().Run(
             cluster::ChangeSettings{.default_replication_factor = {},
                                     .grace_ms = kFirstGraceMs + ++changes_,
                                     .controller_voters = {}},

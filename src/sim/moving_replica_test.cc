@@ -23,10 +23,11 @@ class MovingReplicaTest : public SimClusterTest {
     ASSERT_NO_FATAL_FAILURE(SimClusterTest::SetUp());
     size_t controllers = 0;  // of three voters any may go
     ASSERT_TRUE(RunUntil([&] {
-      cluster_.machine(0).node().Report([&](const absl::StatusOr<cluster::ClusterReport>& report) {
-        if (!report.ok() || !report->groups.contains(cluster::kControllerGroup)) return;
-        controllers = report->groups.at(cluster::kControllerGroup).configuration.voter_count();
-      });
+      cluster_.machine(0).node().reports().Report(
+          [&](const absl::StatusOr<cluster::ClusterReport>& report) {
+            if (!report.ok() || !report->groups.contains(cluster::kControllerGroup)) return;
+            controllers = report->groups.at(cluster::kControllerGroup).configuration.voter_count();
+          });
       return controllers == 3;
     }));
     cluster_.machine(0).node().CreateTopic("t", 2, 2, {}, [](const auto&) {});
@@ -47,7 +48,7 @@ class MovingReplicaTest : public SimClusterTest {
     const NodeId node = ids_.at(other);
     ASSERT_TRUE(RunUntil([&] {
       if (topic()->partitions[kPartition].replicas.back() == node) return true;
-      stays_->node().RunCommand(
+      stays_->node().commands().Run(
           cluster::SetReplicas{topic()->number, PartitionId(kPartition), {ids_.at(stays_), node}},
           [](const auto&) {});
       return false;

@@ -28,7 +28,7 @@ class OldMetadataTest : public SimClusterTest {
   }
   void Give(const std::vector<NodeId>& nodes) {
     // Once: with a few commands more there would be another snapshot.
-    cluster_.machine(0).node().RunCommand(
+    cluster_.machine(0).node().commands().Run(
         cluster::SetReplicas{topic(cluster_.machine(0))->number, PartitionId(0), nodes},
         [](const auto& result) { ASSERT_TRUE(result.ok()) << result.status(); });
     const auto wanted = consensus::Configuration::OfVoters(nodes);
@@ -86,13 +86,13 @@ TEST_F(OldMetadataTest, ARemovedNodeVotesForNobody) {
     world_.network.CutBoth(MachineOf(4).host(), MachineOf(node).host());
   }
   Give({NodeId(1), NodeId(2), NodeId(3)});
-  cluster_.machine(0).node().RunCommand(
+  cluster_.machine(0).node().commands().Run(
       cluster::SetNodeState{
           .node = NodeId(5), .state = cluster::NodeState::kDraining, .time_ms = 0},
       [](const auto&) {});
   ASSERT_TRUE(RunUntil([&] {
-    cluster_.machine(0).node().RunCommand(cluster::RemoveNode{.node = NodeId(5), .time_ms = 0},
-                                          [](const auto&) {});
+    cluster_.machine(0).node().commands().Run(cluster::RemoveNode{.node = NodeId(5), .time_ms = 0},
+                                              [](const auto&) {});
     return MachineOf(5).ended().has_value();
   }));
   MachineOf(5).Retire();

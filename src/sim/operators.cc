@@ -48,7 +48,7 @@ void Operators::Drain() {
     if (node.state != cluster::NodeState::kDraining) continue;
     if (!world_.Chance(500)) return;
     world_.Note(base::StrCat("take back node ", id.value()));
-    cluster_.machine(*through).node().RunCommand(
+    cluster_.machine(*through).node().commands().Run(
         cluster::SetNodeState{.node = id, .state = cluster::NodeState::kActive, .time_ms = 0},
         kIgnore);
     return;
@@ -57,7 +57,7 @@ void Operators::Drain() {
   const auto victim = cluster_.AnyWorking();
   const NodeId id = cluster_.machine(*victim).node().id();
   world_.Note(base::StrCat("drain node ", id.value()));
-  cluster_.machine(*through).node().RunCommand(
+  cluster_.machine(*through).node().commands().Run(
       cluster::SetNodeState{.node = id, .state = cluster::NodeState::kDraining, .time_ms = 0},
       kIgnore);
   if (faults_.set().Has(Fault::kScale)) Remove(id, kRemoveTries);
@@ -71,8 +71,8 @@ void Operators::Remove(NodeId node, int tries) {
     const bool over = info != nullptr && info->state != cluster::NodeState::kDraining;
     if (over || tries == 0) return;
     if (const auto through = cluster_.AnyWorking()) {
-      cluster_.machine(*through).node().RunCommand(cluster::RemoveNode{.node = node, .time_ms = 0},
-                                                   kIgnore);
+      cluster_.machine(*through).node().commands().Run(
+          cluster::RemoveNode{.node = node, .time_ms = 0}, kIgnore);
     }
     Remove(node, tries - 1);
   });

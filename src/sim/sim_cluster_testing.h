@@ -62,14 +62,15 @@ class SimClusterTest : public testing::Test {
   }
   std::string WhatIsSaidBy(size_t asked) {
     const auto said = std::make_shared<std::string>();  // the answer may come later
-    cluster_.machine(asked).node().Report([said](const absl::StatusOr<cluster::ClusterReport>& r) {
-      if (!r.ok()) {
-        *said = std::string(r.status().message());
-        return;
-      }
-      *said = "said:\n";
-      for (const cluster::Wait& wait : r->waits) *said += wait.about + ": " + wait.why + "\n";
-    });
+    cluster_.machine(asked).node().reports().Report(
+        [said](const absl::StatusOr<cluster::ClusterReport>& r) {
+          if (!r.ok()) {
+            *said = std::string(r.status().message());
+            return;
+          }
+          *said = "said:\n";
+          for (const cluster::Wait& wait : r->waits) *said += wait.about + ": " + wait.why + "\n";
+        });
     for (int i = 0; i < 100 && said->empty(); ++i) world_.fabric.RunFor(kSecond / 100);
     return *said;
   }

@@ -32,6 +32,7 @@ constexpr int64_t kWellMs = 30'000;
 constexpr int64_t kGraceMs = 20'000;
 // And to archive the rest: a node tries again a minute after its last failure.
 constexpr int64_t kArchiveMs = 130'000;
+constexpr int64_t kTableLookMs = 2'000;
 constexpr size_t kHeirs = 3;
 
 class Run {
@@ -44,6 +45,9 @@ class Run {
         faults_(cluster_, options.faults),
         why_(cluster_, workload_) {
     world_.archives = options.faults.Has(Fault::kStore);
+    world_.guards = {.waits_for_mark = options.planted != kPlantedFaults[0],
+                     .adopts_every_file = options.planted != kPlantedFaults[1],
+                     .admits_empty_logs = options.planted != kPlantedFaults[2]};
   }
 
   SimResult Go() {
@@ -79,6 +83,7 @@ class Run {
     workload_.Start();
     if (options_.faults.Has(Fault::kClient)) workload_.StartHttp();
     faults_.Start();
+    WatchTable();
     if (options_.faults.HasOperators()) why_.Start();
     world_.RunUntil(options_.duration_ms, [] { return std::string("not over"); });
     if (world_.failed()) return;
@@ -87,11 +92,20 @@ class Run {
     Settle();
   }
 
+  // A key that has come back is soon written again, and right.
+  void WatchTable() {
+    world_.After(kTableLookMs, [this] {
+      if (heirs_ != nullptr) return;
+      workload_.last_values().CompareReplicas(cluster_);  // a damaged one is read at the end
+      WatchTable();
+    });
+  }
+
   // A command through any node, again until it is carried out.
   void Order(const cluster::Command& command) {
     const auto number = cluster_.AnyWorking();
     if (!number) return world_.After(200, [this, command] { Order(command); });
-    cluster_.machine(*number).node().RunCommand(
+    cluster_.machine(*number).node().commands().Run(
         command, [this, command](const absl::StatusOr<cluster::CommandResult>& result) {
           if (!absl::IsUnavailable(result.status())) return;
           world_.After(500, [this, command] { Order(command); });
@@ -172,6 +186,7 @@ class Run {
       missing = Unarchived(cluster_);
     }
     if (!missing.empty()) world_.Find(base::StrCat("not all is archived: ", missing));
+    if (!world_.failed()) CompareArchivedTable(cluster_, workload_.last_values());
   }
 
   // From the disks, not from caches: what has rotted is met and repaired, and in the end every
@@ -198,7 +213,7 @@ class Run {
       if (!cluster_.machine(i).up()) continue;
       compacted_[i] = cluster_.machine(i).node().compaction().removed_records;
     }
-    if (const std::string why = workload_.last_values().WrongReplicas(cluster_); !why.empty()) {
+    if (const std::string why = workload_.last_values().CompareReplicas(cluster_); !why.empty()) {
       world_.Find(why);
     }
     world_.Expect(kWellMs, "not every node says that all is well", [this] {

@@ -65,6 +65,16 @@ TEST(SimTest, ClientsOfGrpcAreToldWhatIsTrue) {
   EXPECT_GT(streamed, 500U);
 }
 
+TEST(SimTest, FindsTheFaultsThatArePlantedInCompaction) {
+  for (const std::string_view planted : kPlantedFaults) {
+    SimOptions options = Options(1, "crash,cut,drain", 120'000);
+    options.planted = planted;
+    std::string finding;
+    for (; options.seed <= 40 && finding.empty(); ++options.seed) finding = RunSim(options).finding;
+    EXPECT_NE(finding.find(", and should be "), std::string::npos) << planted << ": " << finding;
+  }
+}
+
 TEST(SimTest, SurvivesAllFaultsTogether) {
   for (uint64_t seed = 1; seed <= 8; ++seed) ExpectNothing(Options(seed, "all"));
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/replicas/compaction_limits.h"
 #include "env/sim/sim_clock.h"
 #include "env/sim/sim_executor.h"
 #include "env/sim/sim_network.h"
@@ -89,6 +90,7 @@ class World {
   env::SimObjectStore store{fabric};
   bool archives = false;                // all machines archive there from their next start on
   telemetry::Tracer* tracer = nullptr;  // of all machines; null: they do not trace
+  cluster::CompactionGuards guards;     // of all machines from their next start on
   std::vector<std::string> callers;     // hosts of clients that call nodes over HTTP/2
 
  private:

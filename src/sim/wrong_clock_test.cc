@@ -95,8 +95,8 @@ TEST_F(LoneClockTest, IsBelievedWhenAnOperatorConfirmsIt) {
   RestartWithClockAt(400 * kDayMs);
   ASSERT_TRUE(RunUntil([&] { return Says(0, "confirm-clock"); }));
   std::optional<absl::Status> confirmed;
-  cluster_.machine(0).node().ConfirmClock(NodeId(1),
-                                          [&](const absl::Status& status) { confirmed = status; });
+  cluster_.machine(0).node().clock_desk().ConfirmClock(
+      NodeId(1), [&](const absl::Status& status) { confirmed = status; });
   EXPECT_TRUE(RunUntil([&] { return confirmed && confirmed->ok() && Trusts(0); }));
   EXPECT_TRUE(RunUntil([&] { return StartOn(0) > Offset(); })) << "the records are a year old";
   RestartWithClockAt(400 * kDayMs);
@@ -108,7 +108,7 @@ TEST_F(LoneClockTest, IsNotConfirmedBeforeTheDiskKnowsIt) {
   ASSERT_TRUE(RunUntil([&] { return Says(0, "confirm-clock"); }));
   const auto confirm = [&] {
     std::optional<absl::Status> confirmed;
-    cluster_.machine(0).node().ConfirmClock(
+    cluster_.machine(0).node().clock_desk().ConfirmClock(
         NodeId(1), [&](const absl::Status& status) { confirmed = status; });
     EXPECT_TRUE(RunUntil([&] { return confirmed.has_value(); }));
     return confirmed.value_or(absl::UnknownError("no answer"));

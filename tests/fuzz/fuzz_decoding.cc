@@ -4,14 +4,14 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "server/decoding/avro_schema.h"
-#include "server/decoding/self_described.h"
+#include "decoding/avro_schema.h"
+#include "decoding/self_described.h"
 
 namespace {
 
-using cairn::server::AvroSchema;
-using cairn::server::ByteReader;
-using cairn::server::JsonText;
+using cairn::decoding::AvroSchema;
+using cairn::decoding::ByteReader;
+using cairn::decoding::JsonText;
 
 constexpr char kSchema[] = R"({"type": "record", "name": "R", "fields": [
   {"name": "n", "type": "long"}, {"name": "s", "type": "string"}, {"name": "f", "type": "float"},
@@ -21,7 +21,7 @@ constexpr char kSchema[] = R"({"type": "record", "name": "R", "fields": [
   {"name": "next", "type": ["null", "R"]}]})";
 
 void Check(const absl::Status& status, const JsonText& json) {
-  CAIRN_CHECK(json.text().size() <= cairn::server::kMaxDecodedBytes + 128, "JSON has a limit");
+  CAIRN_CHECK(json.text().size() <= cairn::decoding::kMaxDecodedBytes + 128, "JSON has a limit");
   CAIRN_CHECK(!status.ok() || nlohmann::json::accept(json.text()), "what is read is JSON");
 }
 
@@ -30,7 +30,7 @@ void Check(const absl::Status& status, const JsonText& json) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static const AvroSchema* const schema = new AvroSchema(*AvroSchema::Parse(kSchema));
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  for (const auto decode : {cairn::server::DecodeCbor, cairn::server::DecodeMessagePack}) {
+  for (const auto decode : {cairn::decoding::DecodeCbor, cairn::decoding::DecodeMessagePack}) {
     ByteReader bytes(input);
     JsonText json;
     Check(decode(bytes, json), json);

@@ -14,6 +14,7 @@
 #include "cairn/admin.h"
 #include "process/await.h"
 #include "process/server_process.h"
+#include "process/table_records.h"
 
 namespace cairn::testing {
 namespace {
@@ -307,6 +308,24 @@ TEST_F(BackupTest, AClusterComesBackFromItsArchive) {
   target_.Start();
   Restore();
   EXPECT_EQ(Records(target_, "orders", 2), records);
+}
+
+TEST_F(BackupTest, ACompactedTopicComesBackWithItsLastValuesAtTheirOffsets) {
+  source_.Kill();
+  source_.Start({}, {"--retention-interval-ms", "50"});
+  Run(source_, {"topic", "create", "table", "--cleanup-policy", "compact", "--segment-ms", "100"});
+  for (const std::string mark : {"first-", "second-"}) {
+    Run(source_, {"produce", "table", "--jsonl"}, TableRecords(mark));
+    ASSERT_TRUE(Await([&] { return Run(source_, {"consume", "table"}) == mark + "9\n\n"; }));
+    BackUp({"--verify"});
+  }
+  target_.Start();
+  Restore();
+  // The first backup may still have the first values.
+  EXPECT_THAT(Records(target_, "table", 1), ::testing::EndsWith(Records(source_, "table", 1)));
+  EXPECT_THAT(Run(target_, {"topic", "describe", "table"}), HasSubstr("compact"));
+  EXPECT_THAT(Run(target_, {"topic", "describe", "table"}), HasSubstr("offsets [0, 42)"));
+  Restore();
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "process/await.h"
 #include "process/cluster_process.h"
 #include "process/server_process.h"
+#include "process/table_records.h"
 
 namespace cairn::testing {
 namespace {
@@ -240,6 +241,22 @@ TEST_F(RestoreTest, ThreeNewNodesGoOn) {
   }));
   EXPECT_EQ(answer["offset"], "1");
   EXPECT_EQ(Records(other, "orders"), records);
+}
+
+TEST_F(RestoreTest, ACompactedTopicIsCopiedAndCompactedAgain) {
+  std::vector<std::string> flags = ArchiveFlags();
+  flags.insert(flags.end(), {"--retention-interval-ms", "50"});
+  first_.Start({}, flags);
+  Run(first_, {"topic", "create", "table", "--cleanup-policy", "compact", "--segment-ms", "100"});
+  Run(first_, {"produce", "table", "--jsonl"}, TableRecords("v"));
+  ASSERT_TRUE(Await([&] { return Run(first_, {"consume", "table"}) == "v9\n\n"; }));
+  const std::string records = Records(first_, "table");
+  Lose(first_);
+
+  second_.Start({}, flags);
+  Restore(second_);
+  EXPECT_TRUE(Await([&] { return Records(second_, "table") == records; }));
+  EXPECT_THAT(Run(second_, {"topic", "describe", "table"}), HasSubstr("offsets [0, 21)"));
 }
 
 }  // namespace

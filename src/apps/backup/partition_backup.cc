@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "apps/store_verify.h"
+#include "archive/batch_objects.h"
+#include "archive/chain_base.h"
 #include "archive/chain_end.h"
 #include "archive/object_builder.h"
 #include "archive/object_names.h"
@@ -21,10 +23,9 @@ namespace {
 // How often the end of the chain is looked for again without having written anything since: another
 // backup of the same cluster may run, and retention may remove what is about to be read.
 constexpr int kMaxFruitlessTries = 5;
-// Entries of a backup have indexes and terms of their own: the API does not show those of the log.
-constexpr Term kTerm{1};
-// Of a batch that stands for removed ones: as many as a broker takes when it is restored.
-constexpr uint32_t kMaxHollowRecords = 1 << 20;
+// A record that compaction has removed may have its successor behind the end of what was read. So
+// the backup reads on until it has met no gap, so many times at most.
+constexpr int kMaxRounds = 5;
 
 class PartitionCopy {
  public:
@@ -33,9 +34,11 @@ class PartitionCopy {
       : client_(std::move(client)), target_(target), chain_(chain), progress_(progress) {}
 
   absl::StatusOr<PartitionBackup> Run() {
-    for (int tries = 0;;) {
+    for (int tries = 0, rounds = 0;;) {
       const uint64_t objects = done_.objects;
+      met_gap_ = false;
       const absl::Status status = GoOn();
+      if (status.ok() && met_gap_ && ++rounds < kMaxRounds) continue;
       if (status.ok()) return done_;
       tries = done_.objects > objects ? 0 : tries + 1;
       const bool moved = absl::IsAlreadyExists(status) || absl::IsOutOfRange(status);
@@ -72,9 +75,13 @@ class PartitionCopy {
   }
 
   absl::Status SkipTo(Offset start) {
+    done_.skipped += start - end_.offset;
+    return PutSkip(start);
+  }
+
+  absl::Status PutSkip(Offset start) {
     const archive::ChainEnd next{.offset = start, .index = end_.index, .term = end_.term};
     CAIRN_ASSIGN_OR_RETURN(const auto producers, broker::ContinueProducers(""));
-    done_.skipped += start - end_.offset;
     return Put(archive::BuildSkip(chain_, end_, next, Writer(), producers->Encode(start)));
   }
 
@@ -104,60 +111,87 @@ class PartitionCopy {
     } else {
       stored = reader.Next();
     }
-    std::unique_ptr<archive::ObjectBuilder> builder;
-    for (;; stored = reader.Next()) {
-      if (!stored.ok() || !*stored) {
-        if (builder != nullptr) CAIRN_RETURN_IF_ERROR(Put(builder->Finish()));
-        return stored.status();
-      }
-      if ((*stored)->removed_before > 0) {
-        CAIRN_RETURN_IF_ERROR(FillGap(**stored, builder));
-      }
-      if (builder == nullptr) {
+    // Only a chain that has records can have keys whose deletions are gone.
+    const bool has_older = end > range.log_start;
+    std::optional<archive::BatchObjects> objects;
+    for (; stored.ok() && *stored; stored = reader.Next()) {
+      const client::StoredBatch& batch = **stored;
+      const uint64_t first = batch.base_offset - batch.removed_before;
+      const bool lacks = batch.removed_before > 0 || batch.batch.removed > 0;
+      if (lacks && has_older && first < batch.deletions_before) return CopyAnew(range);
+      if (!objects) {
         // Retention removed what was between. A log may begin within a batch: that is kept whole.
-        const Offset base((*stored)->base_offset);
-        if (base > end_.offset) CAIRN_RETURN_IF_ERROR(SkipTo(base));
-        if (base < end_.offset)
-          return Conflict(base::StrCat("ends within the batch at ", base.value()));
-        CAIRN_ASSIGN_OR_RETURN(builder, NewBuilder());
+        if (Offset(first) > end_.offset) CAIRN_RETURN_IF_ERROR(SkipTo(Offset(first)));
+        if (Offset(first) < end_.offset) {
+          return Conflict(base::StrCat("ends within the batch at ", first));
+        }
+        objects.emplace(chain_, end_, Writer(), broker::ContinueProducers);
       }
-      CAIRN_RETURN_IF_ERROR(Add(*std::move(*stored), builder));
+      CAIRN_RETURN_IF_ERROR(Add(**std::move(stored), *objects, nullptr));
     }
+    if (!objects) return stored.status();
+    objects->Finish();
+    CAIRN_RETURN_IF_ERROR(PutEnded(*objects, nullptr));
+    return stored.status();
   }
 
-  // Compaction has removed all records right before the batch. Their offsets stay taken.
-  absl::Status FillGap(const client::StoredBatch& next,
-                       std::unique_ptr<archive::ObjectBuilder>& builder) {
-    uint64_t missing = next.removed_before;
-    if (builder == nullptr) {
-      CAIRN_ASSIGN_OR_RETURN(builder, NewBuilder());
+  // The backup has keys whose deletions it has missed. The whole partition becomes a base, and the
+  // chain goes on behind it.
+  absl::Status CopyAnew(const client::LogRange& range) {
+    client::BatchReader reader(client_, chain_.topic, partition(), range.log_start, range);
+    env::Random& random = env::SystemRandom();
+    auto base = archive::ChainBase::Begin(Offset(range.high_watermark),
+                                          base::Uuid::FromRandom(random.Next(), random.Next()));
+    base.written_ms = Writer().now_ms;
+    records_under_way_ = 0;
+    std::optional<archive::BatchObjects> objects;
+    while (true) {
+      CAIRN_ASSIGN_OR_RETURN(std::optional<client::StoredBatch> stored, reader.Next());
+      if (!stored) break;
+      if (!objects) {
+        const Offset first(stored->base_offset - stored->removed_before);
+        objects.emplace(chain_, archive::ChainEnd{.offset = first}, Writer(),
+                        broker::ContinueProducers);
+      }
+      base.records += stored->batch.record_count - stored->batch.removed;
+      base.as_of_ms = std::max(base.as_of_ms, stored->batch.max_timestamp_ms);
+      CAIRN_RETURN_IF_ERROR(Add(*std::move(stored), *objects, &base));
     }
-    while (missing > 0) {
-      const auto count = static_cast<uint32_t>(std::min<uint64_t>(missing, kMaxHollowRecords));
-      CAIRN_RETURN_IF_ERROR(Add({.batch = {.record_count = count,
-                                           .removed = count,
-                                           .base_timestamp_ms = next.batch.base_timestamp_ms,
-                                           .max_timestamp_ms = next.batch.base_timestamp_ms},
-                                 .base_offset = next.base_offset - missing},
-                                builder));
-      missing -= count;
-    }
+    if (!objects) return absl::OutOfRangeError("retention has removed all records meanwhile");
+    objects->Finish();
+    CAIRN_RETURN_IF_ERROR(PutEnded(*objects, &base));
+    const auto listed = env::Await<absl::Status>([&](auto done) {
+      archive::PutBase(*target_.store, target_.folder, base, std::move(done));
+    });
+    // A run that was interrupted here has written the same records.
+    if (!absl::IsAlreadyExists(listed)) CAIRN_RETURN_IF_ERROR(listed);
+    done_.copied_anew = true;
+    return base.end > end_.offset ? PutSkip(base.end) : absl::OkStatus();
+  }
+
+  // To the chain, or to `base` if that is not null.
+  absl::Status Add(client::StoredBatch stored, archive::BatchObjects& objects,
+                   archive::ChainBase* base) {
+    const uint32_t records = stored.batch.record_count - stored.batch.removed;
+    met_gap_ = met_gap_ || stored.removed_before > 0 || stored.batch.removed > 0;
+    progress_.records += records;
+    progress_.bytes += stored.batch.records.size();
+    CAIRN_RETURN_IF_ERROR(objects.Add(
+        log::MakeBatchEntry(std::move(stored.batch), Index(), Term(), Offset(stored.base_offset))));
+    CAIRN_RETURN_IF_ERROR(PutEnded(objects, base));
+    records_under_way_ += records;
     return absl::OkStatus();
   }
 
-  absl::Status Add(client::StoredBatch stored, std::unique_ptr<archive::ObjectBuilder>& builder) {
-    const uint32_t records = stored.batch.record_count - stored.batch.removed;
-    const size_t bytes = stored.batch.records.size();
-    const log::Entry entry = log::MakeBatchEntry(std::move(stored.batch), builder->next(), kTerm,
-                                                 Offset(stored.base_offset));
-    if (!builder->Add(entry)) {
-      CAIRN_RETURN_IF_ERROR(Put(builder->Finish()));
-      CAIRN_ASSIGN_OR_RETURN(builder, NewBuilder());
-      builder->Add(entry);
+  absl::Status PutEnded(archive::BatchObjects& objects, archive::ChainBase* base) {
+    for (archive::BuiltObject& object : objects.TakeEnded()) {
+      if (base == nullptr) {
+        CAIRN_RETURN_IF_ERROR(Put(std::move(object)));
+      } else {
+        const std::string name = base->AddPart(target_.folder, object);
+        CAIRN_RETURN_IF_ERROR(PutAs(name, object));
+      }
     }
-    records_under_way_ += records;
-    progress_.records += records;
-    progress_.bytes += bytes;
     return absl::OkStatus();
   }
 
@@ -165,24 +199,23 @@ class PartitionCopy {
     return {.node = NodeId(0), .now_ms = env::SystemClock().WallMs()};
   }
 
-  absl::StatusOr<std::unique_ptr<archive::ObjectBuilder>> NewBuilder() const {
-    // The API does not say who produced a batch.
-    CAIRN_ASSIGN_OR_RETURN(auto producers, broker::ContinueProducers(""));
-    return std::make_unique<archive::ObjectBuilder>(chain_, end_, end_.index, end_.term, Writer(),
-                                                    std::move(producers));
+  // The next object of the chain.
+  absl::Status Put(archive::BuiltObject object) {
+    CAIRN_RETURN_IF_ERROR(
+        PutAs(archive::ObjectName(target_.folder, object.summary.first_offset), object));
+    end_ = object.summary.end;
+    done_.end_offset = end_.offset.value();
+    return absl::OkStatus();
   }
 
-  absl::Status Put(archive::BuiltObject object) {
-    const env::ObjectInfo info{
-        .name = archive::ObjectName(target_.folder, object.summary.first_offset),
-        .size_bytes = object.size_bytes};
+  // Takes the content out of `object`.
+  absl::Status PutAs(const std::string& name, archive::BuiltObject& object) {
+    const env::ObjectInfo info{.name = name, .size_bytes = object.size_bytes};
     const auto put = env::Await<absl::StatusOr<env::PutResult>>([&](auto done) {
       target_.store->Put(info.name, std::move(object.content), env::PutMode::kCreate,
                          std::move(done));
     });
     CAIRN_RETURN_IF_ERROR(put.status());
-    end_ = object.summary.end;
-    done_.end_offset = end_.offset.value();
     done_.records += std::exchange(records_under_way_, 0);
     done_.bytes += object.size_bytes;
     ++done_.objects;
@@ -202,6 +235,7 @@ class PartitionCopy {
   CopyProgress& progress_;
   archive::ChainEnd end_;
   uint64_t records_under_way_ = 0;  // in the object that is being built
+  bool met_gap_ = false;            // in this round
   PartitionBackup done_;
 };
 

@@ -28,7 +28,8 @@ struct PartitionBackup {
   uint64_t records = 0;
   uint64_t objects = 0;
   uint64_t bytes = 0;
-  uint64_t skipped = 0;  // offsets whose records were removed before there was a backup of them
+  uint64_t skipped = 0;      // offsets whose records were removed before there was a backup of them
+  bool copied_anew = false;  // because compaction had dropped deletions that the backup lacked
 };
 
 // Blocking. Thread-safe, for different partitions. Errors: FAILED_PRECONDITION when the backup has

@@ -44,6 +44,17 @@ absl::StatusOr<client::StoredBatch> ToStored(const log::EntryHeader& header,
   return stored;
 }
 
+// Whether the partition has `stored`, or had it before compaction. `here` is its first batch that
+// ends behind the beginning of `stored`.
+bool IsSame(const client::StoredBatch& here, const client::StoredBatch& stored) {
+  if (here.base_offset >= stored.end_offset()) return here.removed_before > 0;
+  const bool whole = here.batch.removed == 0 && stored.batch.removed == 0;
+  return here.base_offset == stored.base_offset &&
+         here.batch.record_count == stored.batch.record_count &&
+         here.batch.base_timestamp_ms == stored.batch.base_timestamp_ms &&
+         (!whole || here.batch.records_crc == stored.batch.records_crc);
+}
+
 class PartitionWriting {
  public:
   PartitionWriting(std::shared_ptr<Client> client, env::ObjectStore& store,
@@ -78,13 +89,18 @@ class PartitionWriting {
     // Retention may have removed what was restored.
     position_ = std::max(position_, range.log_start);
     reader_.reset();
+    here_.reset();
     if (position_ < end_) {
       reader_.emplace(client_, target_.topic, target_.partition, position_, range);
     }
     client::BatchWriter writer(client_, target_.topic, target_.partition, end_);
     absl::Status status;
     for (size_t i = 0; i < chain_.objects.size() && status.ok(); ++i) {
-      if (chain_.object_ends[i] > position_) status = WriteObject(chain_.objects[i].name, writer);
+      // The object behind a base may begin within it.
+      const uint64_t from = i == 0 ? 0 : chain_.object_ends[i - 1];
+      if (chain_.object_ends[i] > position_) {
+        status = WriteObject(chain_.objects[i].name, from, writer);
+      }
     }
     if (status.ok()) status = writer.Flush();
     const uint64_t acknowledged = writer.acknowledged_end();
@@ -95,7 +111,7 @@ class PartitionWriting {
     return status;
   }
 
-  absl::Status WriteObject(const std::string& name, client::BatchWriter& writer) {
+  absl::Status WriteObject(const std::string& name, uint64_t from, client::BatchWriter& writer) {
     const auto content = env::GetObject(store_, name);
     store_failed_ = !content.ok();
     CAIRN_RETURN_IF_ERROR(content.status());
@@ -104,7 +120,8 @@ class PartitionWriting {
         archive::CheckObject(*content, [&](const log::EntryHeader& header, std::string_view body) {
           if (!status.ok() || header.kind != log::EntryKind::kBatch) return;
           if (header.base_offset.value() >= chain_.end_offset) return;
-          if (header.end_offset().value() > position_) status = WriteBatch(header, body, writer);
+          if (header.end_offset().value() > std::max(position_, from))
+            status = WriteBatch(header, body, writer);
         });
     CAIRN_RETURN_IF_ERROR(status);
     if (tail.ok()) return absl::OkStatus();
@@ -128,14 +145,12 @@ class PartitionWriting {
   }
 
   absl::Status Compare(const client::StoredBatch& stored) {
-    if (stored.batch.removed > 0) return absl::OkStatus();  // it may have lost more since
-    CAIRN_ASSIGN_OR_RETURN(const auto here, reader_->Next());
-    if (here && here->base_offset == stored.base_offset &&
-        here->batch.record_count == stored.batch.record_count &&
-        here->batch.records_crc == stored.batch.records_crc &&
-        here->batch.base_timestamp_ms == stored.batch.base_timestamp_ms) {
-      return absl::OkStatus();
+    const bool is_empty = stored.batch.removed == stored.batch.record_count;
+    while (!is_empty && (!here_ || here_->end_offset() <= stored.base_offset)) {
+      CAIRN_ASSIGN_OR_RETURN(here_, reader_->Next());
+      if (!here_) break;
     }
+    if (is_empty || (here_ && IsSame(*here_, stored))) return absl::OkStatus();
     return absl::AlreadyExistsError(
         base::StrCat("topic '", target_.topic, "' exists and has other records at offset ",
                      stored.base_offset, " of partition ", target_.partition,
@@ -150,6 +165,7 @@ class PartitionWriting {
   uint64_t position_;  // what is before is in the partition, as it was
   uint64_t end_ = 0;   // of the partition, when it was last asked
   std::optional<client::BatchReader> reader_;
+  std::optional<client::StoredBatch> here_;  // the last one that it has read
   uint64_t written_ = 0;
   bool store_failed_ = false;  // which has been patient already
 };

@@ -1,12 +1,17 @@
 #include "apps/backup/restore_plan.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "apps/store_verify.h"
+#include "archive/chain_base.h"
+#include "archive/chain_start.h"
 #include "archive/chain_verifier.h"
 #include "archive/listed_chain.h"
 #include "archive/object_check.h"
+#include "archive/object_names.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/chain_cut.h"
@@ -106,20 +111,25 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
   return part;
 }
 
-// The first object may have records that a client has deleted. Batches are restored whole.
+// The first objects may have records that a client has deleted. Batches are restored whole.
 absl::Status LeaveOutDeleted(env::ObjectStore& store, uint64_t deleted_before, ChainPlan& plan) {
   if (plan.objects.empty() || deleted_before <= plan.first_offset) return absl::OkStatus();
   uint64_t first = plan.end_offset;
   if (deleted_before < plan.end_offset) {
-    CAIRN_ASSIGN_OR_RETURN(first, BatchHolding(store, plan.objects.front().name, deleted_before));
+    const auto holder = std::ranges::upper_bound(plan.object_ends, deleted_before);
+    const env::ObjectInfo& object =
+        plan.objects[static_cast<size_t>(holder - plan.object_ends.begin())];
+    CAIRN_ASSIGN_OR_RETURN(first, BatchHolding(store, object.name, deleted_before));
   }
   plan.records -= std::min(plan.records, first - plan.first_offset);
   plan.first_offset = first;
   return absl::OkStatus();
 }
 
+// A backup has a gap where one of the `later` bases took the place of records: the plan ends there.
 absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::ListedChain& chain,
-                                      std::optional<int64_t> until_ms) {
+                                      std::optional<int64_t> until_ms,
+                                      std::span<const archive::ChainBase> later) {
   archive::ChainVerifier verifier;
   ChainPlan plan;
   if (!chain.objects.empty()) {
@@ -149,6 +159,10 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
         return plan;
       }
     }
+    if (summary.is_skip() &&
+        std::ranges::find(later, summary.end.offset, &archive::ChainBase::end) != later.end()) {
+      return plan;
+    }
     plan.end_offset = summary.end.offset.value();
     if (summary.is_skip()) {
       const uint64_t left_out = plan.left_out + plan.records;
@@ -163,13 +177,78 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
   return plan;
 }
 
+// The parts of `base`, and behind them the objects of `rest` as far as they go on from its end.
+ChainPlan JoinBase(const std::string& folder, const archive::ChainBase& base, ChainPlan rest) {
+  const uint64_t end = base.end.value();
+  if (rest.first_offset > end) {
+    rest.left_out += base.records;
+    return rest;
+  }
+  ChainPlan plan{.first_offset = base.first().value(),
+                 .end_offset = std::max(end, rest.end_offset),
+                 .records = base.records + std::max(end, rest.end_offset) - end};
+  for (size_t i = 0; i < base.parts.size(); ++i) {
+    plan.objects.push_back(base.InfoOf(folder, base.parts[i]));
+    plan.object_ends.push_back(i + 1 < base.parts.size() ? base.parts[i + 1].first.value() : end);
+  }
+  for (size_t i = 0; i < rest.objects.size(); ++i) {
+    if (rest.object_ends[i] <= end) continue;
+    plan.objects.push_back(std::move(rest.objects[i]));
+    plan.object_ends.push_back(rest.object_ends[i]);
+  }
+  for (const env::ObjectInfo& object : plan.objects) plan.bytes += object.size_bytes;
+  return plan;
+}
+
+// Whether the records before the chain's start are in a base, instead of being deleted.
+absl::StatusOr<bool> StartsBehindBase(env::ObjectStore& store, const std::string& folder,
+                                      Offset start) {
+  if (start == Offset()) return false;
+  CAIRN_ASSIGN_OR_RETURN(
+      const std::string note,
+      env::GetObject(store, archive::ObjectName(archive::StartFolder(folder), start)));
+  return !note.empty();
+}
+
+absl::Status NoBase(const std::string& folder, Offset start,
+                    std::span<const archive::ChainBase> later) {
+  if (later.empty() || later.front().end != start) {
+    return absl::DataLossError(
+        base::StrCat(archive::BaseListName(folder, start),
+                     " is missing: the last records of many keys were only in this base"));
+  }
+  return absl::FailedPreconditionError(base::StrCat(
+      folder, " is compacted, and can be restored only as it was at ",
+      absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(later.front().as_of_ms + 999),
+                       absl::UTCTimeZone()),
+      " or later"));
+}
+
 }  // namespace
 
 absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& folder,
                                     std::optional<int64_t> until_ms) {
-  CAIRN_ASSIGN_OR_RETURN(const broker::KeptChain kept, broker::ListKeptChain(store, folder));
-  CAIRN_ASSIGN_OR_RETURN(ChainPlan plan, PlanObjects(store, kept.chain, until_ms));
-  CAIRN_RETURN_IF_ERROR(LeaveOutDeleted(store, kept.deleted_before.value(), plan));
+  CAIRN_ASSIGN_OR_RETURN(broker::KeptChain kept, broker::ListKeptChain(store, folder));
+  const Offset start = kept.deleted_before;
+  CAIRN_ASSIGN_OR_RETURN(const bool behind_base, StartsBehindBase(store, folder, start));
+  CAIRN_ASSIGN_OR_RETURN(archive::FoundBases found,
+                         env::Await<absl::StatusOr<archive::FoundBases>>([&](auto done) {
+                           archive::FindBases(store, folder, std::move(done));
+                         }));
+  std::vector<archive::ChainBase>& bases = found.bases;
+  std::erase_if(bases, [&](const auto& base) { return base.end < start; });
+  const auto too_late = std::ranges::find_if(
+      bases, [&](const auto& base) { return until_ms && base.as_of_ms > *until_ms; });
+  const std::span<const archive::ChainBase> later(too_late, bases.end());
+  const archive::ChainBase* const base = too_late == bases.begin() ? nullptr : &too_late[-1];
+  if (base == nullptr && behind_base) return NoBase(folder, start, later);
+  if (base != nullptr) {
+    CAIRN_RETURN_IF_ERROR(CheckBase(store, folder, *base, /*deep=*/false));
+    kept.chain.DropBefore(base->end);
+  }
+  CAIRN_ASSIGN_OR_RETURN(ChainPlan plan, PlanObjects(store, kept.chain, until_ms, later));
+  if (base != nullptr) plan = JoinBase(folder, *base, std::move(plan));
+  if (!behind_base) CAIRN_RETURN_IF_ERROR(LeaveOutDeleted(store, start.value(), plan));
   return plan;
 }
 

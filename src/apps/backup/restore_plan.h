@@ -38,9 +38,11 @@ struct ChainPlan {
   uint64_t left_out = 0;  // records before the gap
 };
 
-// What a client has deleted is left out, but for the batch that holds the first record that is
-// kept. Reads the end of every object. With `until_ms` the plan ends before the first batch that
-// has a later record. Errors: DATA_LOSS naming the object when the chain is not whole.
+// A compacted partition begins with its newest base. What a client has deleted is left out, but for
+// the batch that holds the first record that is kept. Reads the end of every object. With
+// `until_ms` the plan ends before the first batch that has a later record. Errors: DATA_LOSS naming
+// the object when the chain is not whole; FAILED_PRECONDITION when the store has a compacted
+// partition only as it was after `until_ms`.
 absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& folder,
                                     std::optional<int64_t> until_ms);
 

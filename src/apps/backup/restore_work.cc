@@ -51,6 +51,11 @@ absl::StatusOr<std::vector<TopicWork>> Choose(const archive::TopicList& list,
   return chosen;
 }
 
+// Such an error keeps no other topic from being restored.
+bool ConcernsTopic(const absl::Status& status) {
+  return absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
+}
+
 absl::Status PlanPartition(env::ObjectStore& store, const std::string& folder, bool link,
                            std::optional<int64_t> until_ms, PartitionWork& partition) {
   if (!link) {
@@ -128,7 +133,8 @@ absl::Status RestorePartitions(const std::shared_ptr<Client>& client, env::Objec
                            PartitionWork& one = *copies[i];
                            const auto written =
                                RestorePartition(client, store, one.target, one.chain, progress);
-                           if (written.ok()) one.written = *written;
+                           // Offsets of removed records are written, too, and do not count.
+                           if (written.ok()) one.written = std::min(*written, one.chain.records);
                            one.refused = is_finding(written.status());
                            return written.status();
                          },
@@ -186,7 +192,7 @@ absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> unti
                                                     PartitionId(one.target.partition)),
                                topic.how != TopicWork::How::kCopy, until_ms, one);
     ++done;
-    return planned[i].ok() || absl::IsDataLoss(planned[i]);
+    return planned[i].ok() || ConcernsTopic(planned[i]);
   };
   const auto show = [&] {
     if (!progress.due()) return;
@@ -196,7 +202,7 @@ absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> unti
   WorkOn(planned.size(), kPlansAtATime, plan, show);
   std::map<size_t, absl::Status> refused;
   for (size_t i = 0; i < planned.size(); ++i) {
-    if (absl::IsDataLoss(planned[i])) {
+    if (ConcernsTopic(planned[i])) {
       refused.emplace(work.partitions[i].topic, planned[i]);
     } else if (!planned[i].ok()) {
       return planned[i];

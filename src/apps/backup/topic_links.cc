@@ -107,6 +107,8 @@ class Linking {
 
 absl::Status ChooseLinked(Admin& admin, RestoreWork& work) {
   for (TopicWork& topic : work.topics) {
+    // Compaction needs all records on the disks.
+    if (topic.archived.MayLackRecords()) continue;
     const auto here = admin.DescribeTopic(topic.name);
     if (absl::IsNotFound(here.status())) {
       topic.how = How::kLink;

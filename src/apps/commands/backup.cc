@@ -196,7 +196,8 @@ void PrintJson(const base::Uuid& cluster, const BackupResult& result) {
                     {"records", row.done.records},
                     {"objects", row.done.objects},
                     {"bytes", row.done.bytes},
-                    {"skipped", row.done.skipped}});
+                    {"skipped", row.done.skipped},
+                    {"copied_anew", row.done.copied_anew}});
   }
   std::cout << Json{{"cluster", cluster.ToString()},
                     {"new", result.is_new},
@@ -213,6 +214,10 @@ void PrintText(const std::string& place, const BackupResult& result) {
   for (const PartitionRow& row : result.partitions) {
     records += row.done.records;
     bytes += row.done.bytes;
+    if (row.done.copied_anew) {
+      std::cout << row.topic << '/' << row.chain.partition
+                << "  copied anew: compaction may have dropped deletions since the last backup\n";
+    }
     if (row.done.skipped > 0) {
       std::cout << row.topic << '/' << row.chain.partition << "  " << WithCommas(row.done.skipped)
                 << " offsets skipped: retention removed them before\n";

@@ -135,7 +135,7 @@ class PartitionsReader {
   const std::shared_ptr<Client> client_;
   const StartPosition start_;
   const RecordPrinter printer_;
-  const server::RecordDecoder decoder_;
+  const decoding::RecordDecoder decoder_;
   const bool show_partition_;
   // Nobody follows while these are used, so one thread reads.
   FileProgress progress_;

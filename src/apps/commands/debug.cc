@@ -12,10 +12,10 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "apps/admin_command.h"
-#include "apps/archive_writer.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
 #include "apps/report.h"
+#include "apps/tar_writer.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -134,8 +134,8 @@ absl::StatusOr<Bundle> Gather(Admin& admin) {
 absl::Status Write(const Bundle& bundle, const DebugFlags& flags, const std::string& file,
                    absl::Time now) {
   CAIRN_ASSIGN_OR_RETURN(auto archive,
-                         ArchiveWriter::Create(file, flags.force ? ArchiveWriter::Existing::kReplace
-                                                                 : ArchiveWriter::Existing::kKeep));
+                         TarWriter::Create(file, flags.force ? TarWriter::Existing::kReplace
+                                                             : TarWriter::Existing::kKeep));
   Json manifest = {{"made_at", Rfc3339(absl::ToUnixMillis(now))},
                    {"made_by", "cairn " CAIRN_VERSION},
                    {"asked", flags.client.address},

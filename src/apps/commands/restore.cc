@@ -132,8 +132,9 @@ absl::StatusOr<RestoreWork> PlanOnly(env::ObjectStore& store, const RestoreFlags
   CAIRN_ASSIGN_OR_RETURN(RestoreWork work, ChooseTopics(store, flags.choice));
   if (!flags.copy) {
     CAIRN_ASSIGN_OR_RETURN(const bool is_archive, IsArchive(store, work.cluster));
-    const auto how = is_archive ? TopicWork::How::kLink : TopicWork::How::kCopy;
-    for (TopicWork& topic : work.topics) topic.how = how;
+    for (TopicWork& topic : work.topics) {
+      if (is_archive && !topic.archived.MayLackRecords()) topic.how = TopicWork::How::kLink;
+    }
   }
   CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice.until_ms, work));
   return work;

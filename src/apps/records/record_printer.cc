@@ -10,7 +10,8 @@ namespace cairn::apps {
 namespace {
 
 // `what`: "key" or "value".
-void AppendDecoded(std::string_view what, const server::DecodedRecord& decoded, std::string& out) {
+void AppendDecoded(std::string_view what, const decoding::DecodedRecord& decoded,
+                   std::string& out) {
   for (const auto& [name, text] : {std::pair("_json", &decoded.json), {"_note", &decoded.note}}) {
     if (text->empty()) continue;
     out += ',';
@@ -27,9 +28,9 @@ RecordPrinter::RecordPrinter(std::string_view format, std::string key_separator)
       key_separator_(std::move(key_separator)) {}
 
 void RecordPrinter::Append(const ConsumedRecord& record, std::string_view topic, int32_t partition,
-                           const server::RecordDecoder& decoder, std::string& out) const {
-  server::DecodedRecord key;
-  server::DecodedRecord value;
+                           const decoding::RecordDecoder& decoder, std::string& out) const {
+  decoding::DecodedRecord key;
+  decoding::DecodedRecord value;
   if (format_ != Format::kRaw && decoder.may_decode()) {
     if (record.key) key = decoder.Key(*record.key);
     if (record.value) value = decoder.Value(*record.value);

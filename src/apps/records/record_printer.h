@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "cairn/record.h"
-#include "server/decoding/record_decoder.h"
+#include "decoding/record_decoder.h"
 
 namespace cairn::apps {
 
@@ -18,7 +18,7 @@ class RecordPrinter {
   // JSON says from where it is: `partition` unless it is negative, `topic` unless it is empty. What
   // `decoder` reads is printed as JSON, but with "raw"; with "json" beside the bytes.
   void Append(const ConsumedRecord& record, std::string_view topic, int32_t partition,
-              const server::RecordDecoder& decoder, std::string& out) const;
+              const decoding::RecordDecoder& decoder, std::string& out) const;
 
  private:
   enum class Format { kValue, kJson, kRaw };

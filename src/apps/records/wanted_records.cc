@@ -7,15 +7,16 @@
 namespace cairn::apps {
 
 absl::StatusOr<WantedRecords> WantedRecords::Make(std::string_view text, std::string_view field) {
-  CAIRN_ASSIGN_OR_RETURN(server::RecordFilter filter, server::RecordFilter::Make(text, field));
+  CAIRN_ASSIGN_OR_RETURN(console::RecordFilter filter, console::RecordFilter::Make(text, field));
   return WantedRecords(std::move(filter));
 }
 
-bool WantedRecords::Has(const ConsumedRecord& record, const server::RecordDecoder& decoder) const {
+bool WantedRecords::Has(const ConsumedRecord& record,
+                        const decoding::RecordDecoder& decoder) const {
   if (filter_.takes_all()) return true;
   log::RecordView view{.key = record.key, .value = record.value};
   for (const Header& header : record.headers) view.headers.push_back({header.name, header.value});
-  return server::MatchesDecoded(filter_, view, decoder);
+  return console::MatchesDecoded(filter_, view, decoder);
 }
 
 }  // namespace cairn::apps

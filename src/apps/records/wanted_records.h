@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "cairn/record.h"
-#include "server/console/record_filter.h"
+#include "console/record_filter.h"
 
 namespace cairn::apps {
 
@@ -17,12 +17,12 @@ class WantedRecords {
   static absl::StatusOr<WantedRecords> Make(std::string_view text, std::string_view field);
 
   // As it is, or as `decoder` reads it.
-  bool Has(const ConsumedRecord& record, const server::RecordDecoder& decoder) const;
+  bool Has(const ConsumedRecord& record, const decoding::RecordDecoder& decoder) const;
 
  private:
-  explicit WantedRecords(server::RecordFilter filter) : filter_(std::move(filter)) {}
+  explicit WantedRecords(console::RecordFilter filter) : filter_(std::move(filter)) {}
 
-  server::RecordFilter filter_;
+  console::RecordFilter filter_;
 };
 
 }  // namespace cairn::apps

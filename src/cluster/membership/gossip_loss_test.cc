@@ -26,7 +26,7 @@ namespace {
 constexpr size_t kNodes = 100;
 constexpr double kLoss = 0.3;
 constexpr int64_t kNsPerMs = 1'000'000;
-// As the keeper and the peers' transport have them.
+// As the supervisor and the peers' transport have them.
 constexpr int64_t kPingMs = 1000;
 constexpr int64_t kRedialMs = 5000;
 

@@ -188,7 +188,7 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
   std::map<NodeId, GossipObservation> observed_ CAIRN_GUARDED_BY(mutex_);
 };
 
-// The tags that cairn's nodes carry; rpc_addr is that of cairn's ancestor.
+// The tags that cairn's nodes carry; rpc_addr is that of Proglog.
 inline constexpr char kRpcAddressTag[] = "rpc_addr";
 inline constexpr char kClusterTag[] = "cluster";
 inline constexpr char kNodeIdTag[] = "id";

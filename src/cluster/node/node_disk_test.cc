@@ -50,7 +50,7 @@ class NodeDiskTest : public ::testing::Test {
   NodeDiskTest() {
     clock_.SetWallMs(1'700'000'000'000);
     node_ = Open({{loop_.get(), &disk_}}, opener_, dialer_);
-    while (!node_->Readiness().ok()) loop_->RunFor(kMomentNs);
+    while (!node_->health().Readiness().ok()) loop_->RunFor(kMomentNs);
     partition_ = *node_->FindPartition(kDefaultTopic, PartitionId(0));
     const GroupId group = node_->metadata()->metadata.FindTopic(kDefaultTopic)->group(0);
     replica_ = node_->host().Find(group)->replica;
@@ -168,11 +168,11 @@ TEST_F(NodeDiskTest, ANodeThatIsReadyAfterARestartTakesCommands) {
   NoDialer dialer(loop);
   const auto node = Open(shards, opener, dialer);
   const env::Executor* controllers = node->host().executors(kControllerGroup).disk;
-  while (!node->Readiness().ok()) {
+  while (!node->health().Readiness().ok()) {
     bool others = false;
     for (HeldDisk& disk : disks) others |= &disk != controllers && disk.RunOne();
     loop.RunFor(kMomentNs);
-    if (others || node->Readiness().ok()) continue;
+    if (others || node->health().Readiness().ok()) continue;
     for (HeldDisk& disk : disks) disk.RunOne();
     loop.RunFor(kMomentNs);
   }
@@ -189,11 +189,11 @@ TEST_F(NodeDiskTest, APartitionTakesRecordsWhileTheLogsOfOthersAreMade) {
   ASSERT_TRUE(stored->has_value());
   EXPECT_TRUE((*stored)->ok()) << **stored;
   EXPECT_FALSE(created);
-  EXPECT_TRUE(node_->Readiness().ok()) << "clients of other topics are served";
+  EXPECT_TRUE(node_->health().Readiness().ok()) << "clients of other topics are served";
   opener_.Release();
   loop_->RunFor(kMinuteNs);
   EXPECT_TRUE(created);
-  EXPECT_TRUE(node_->Readiness().ok()) << node_->Readiness();
+  EXPECT_TRUE(node_->health().Readiness().ok()) << node_->health().Readiness();
 }
 
 TEST_F(NodeDiskTest, ANewTopicWaitsForFewRemovalsOfALargeOne) {

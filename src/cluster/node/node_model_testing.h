@@ -203,7 +203,7 @@ struct StoredBatch {
 inline absl::StatusOr<std::vector<StoredBatch>> ReadAll(Partition& partition) {
   std::vector<StoredBatch> found;
   for (Offset at = partition.log_start(); at < partition.high_watermark();) {
-    auto fetched = partition.Read(at, 64 << 10, broker::ReadSource::kDisk);
+    auto fetched = partition.ReadNow(at, 64 << 10, broker::ReadSource::kDisk);
     if (!fetched.ok()) return fetched.status();
     if (fetched->entries.empty()) return absl::InternalError("nothing below the high watermark");
     for (const log::Entry& entry : fetched->entries) {

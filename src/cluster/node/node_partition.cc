@@ -8,6 +8,8 @@
 #include "base/strings.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
+#include "cluster/node/repair_desk.h"
+#include "cluster/plan/known_by_all.h"
 
 namespace cairn::cluster {
 namespace {
@@ -29,44 +31,53 @@ absl::Status LeaderNotAsked() {
 
 }  // namespace
 
-NodePartition::NodePartition(Node& node, std::string name, GroupId group, ReadsFrom reads)
-    : node_(node),
+NodePartition::NodePartition(NodeCore& core, PartitionRoutes& routes, std::string name,
+                             GroupId group, ReadsFrom reads)
+    : core_(core),
+      routes_(routes),
       name_(std::move(name)),
       group_(group),
       reads_(reads),
-      local_(node.host_->Find(group)),
+      local_(core.host->Find(group)),
       has_caught_up_(local_ != nullptr) {}
 
 std::shared_ptr<const broker::HostedReplica> NodePartition::Local() const {
   base::MutexLock lock(mutex_);
-  if (local_ == nullptr) local_ = node_.host_->Find(group_);
+  if (local_ == nullptr) local_ = core_.host->Find(group_);
   if (local_ != nullptr && local_->partition == nullptr) return nullptr;
   return local_;
 }
 
 std::shared_ptr<RemoteLog> NodePartition::Remote(
     const std::shared_ptr<const broker::HostedReplica>& local) const {
-  switch (reads_) {
-    case ReadsFrom::kHere:
+  if (reads_ == ReadsFrom::kHere) return nullptr;
+  const bool of_leader = NeedsLeader(local);
+  if (of_leader && local != nullptr) {
+    if (local->replica->serves()) return nullptr;
+    if (reads_ != ReadsFrom::kLeader && IsAuthority(*local, core_.id(), core_.metadata()->metadata))
       return nullptr;
-    case ReadsFrom::kLeader:
-      if (local != nullptr && local->replica->serves()) return nullptr;
-      break;
-    case ReadsFrom::kAnyReplica:
-      if (local != nullptr && HasCaughtUp(*local)) return nullptr;
-      if (base::MutexLock lock(mutex_); remote_ != nullptr) return remote_;
-      if (node_.WhoHasRecords(group_, false).value() == 0) return nullptr;
-      break;
   }
+  if (!of_leader && local != nullptr && HasCaughtUp(*local)) return nullptr;
+  if (base::MutexLock lock(mutex_); remote_ != nullptr && remote_is_leader_ == of_leader) {
+    return remote_;
+  }
+  if (!of_leader && routes_.NodeWithRecords(group_, false).value() == 0) return nullptr;
   base::MutexLock lock(mutex_);
-  if (remote_ == nullptr) remote_ = node_.RemoteLogOf(group_, reads_ == ReadsFrom::kLeader);
+  remote_ = routes_.RemoteLogOf(group_, of_leader);
+  remote_is_leader_ = of_leader;
   return remote_;
+}
+
+bool NodePartition::NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const {
+  if (reads_ == ReadsFrom::kLeader) return true;
+  if (local != nullptr) return local->partition->is_compacted();
+  const auto view = core_.metadata();
+  const Topic* const topic = view->metadata.FindTopic(TopicOf(group_));
+  return topic != nullptr && broker::IsCompacted(topic->settings);
 }
 
 // A replica that came here later is behind the one that readers were given records of until now.
 bool NodePartition::HasCaughtUp(const broker::HostedReplica& local) const {
-  // Of a compacted topic, a new replica lacks records whose successors have not come yet.
-  if (broker::IsCompacted(local.spec.topic.settings) && !local.replica->knows_end()) return false;
   if (has_caught_up_.load(std::memory_order_acquire)) return true;
   if (!local.partition->Find(LogPlace::End()).ok()) return false;
   {
@@ -96,16 +107,16 @@ void NodePartition::AskRemote(const std::shared_ptr<RemoteLog>& remote, const Re
 
 absl::Status NodePartition::NoReplica(
     const std::shared_ptr<const broker::HostedReplica>& local) const {
-  if (const auto found = node_.host_->Find(group_); found != nullptr && !found->status.ok()) {
-    if (found->damaged_log == nullptr || node_.SourcesOf(group_).empty()) return found->status;
-    // Others have what is damaged here: whoever asks is sent to them, when one of them leads.
+  if (const auto found = core_.host->Find(group_); found != nullptr && !found->status.ok()) {
+    if (found->damaged_log == nullptr || SourcesOf(core_, group_).empty()) return found->status;
+    // Other nodes have the damaged records: the client is sent to them, when one of them leads.
     const auto damages = found->damaged_log->damages();
-    if (node_.LeaderOf(group_).value() == 0 && !damages.empty()) {
+    if (core_.LeaderOf(group_).value() == 0 && !damages.empty()) {
       return log::DamagedWithoutLeader(damages.front());
     }
   }
   if (local != nullptr) return absl::OkStatus();
-  const NodeId leader = node_.LeaderOf(group_);
+  const NodeId leader = core_.LeaderOf(group_);
   return WithLeader(base::MakeError(
       absl::StatusCode::kUnavailable,
       base::StrCat("this node holds no replica of ", name_,
@@ -119,8 +130,8 @@ absl::Status NodePartition::NoReplica(
 absl::Status NodePartition::WithLeader(const absl::Status& error) const {
   auto info = base::GetErrorInfo(error);
   if (!info || info->reason != base::reason::kNotLeader) return error;
-  const NodeId leader = node_.LeaderOf(group_);
-  const std::string address = node_.AddressOf(leader);
+  const NodeId leader = core_.LeaderOf(group_);
+  const std::string address = core_.AddressOf(leader);
   if (address.empty()) return error;
   info->metadata["leader_id"] = base::StrCat(leader.value());
   info->metadata["leader_addr"] = address;
@@ -129,17 +140,24 @@ absl::Status NodePartition::WithLeader(const absl::Status& error) const {
 
 void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_offset,
                             ProduceCallback done) {
-  if (absl::Status goes_on = node_.CheckNotEnded(); !goes_on.ok()) {
+  absl::Status goes_on = core_.CheckNotEnded();
+  if (goes_on.ok() && batch.removed > 0 && !KnowCompaction(core_.metadata()->metadata)) {
+    goes_on =
+        base::MakeError(absl::StatusCode::kFailedPrecondition,
+                        "a batch with gaps needs version 0.3 on every node; finish the upgrade",
+                        base::reason::kMixedVersions);
+  }
+  if (!goes_on.ok()) {
     return PostBehindAnswers([status = std::move(goes_on), done = std::move(done)]() mutable {
       done(std::move(status));
     });
   }
   const auto local = Local();
-  const NodeId leader = node_.LeaderOf(group_);
+  const NodeId leader = core_.LeaderOf(group_);
   const bool leads = local != nullptr && local->replica->is_leader();
   const bool may_forward = reads_ != ReadsFrom::kHere;
-  if (!leads && may_forward && leader.value() != 0 && leader != node_.id()) {
-    return node_.Forward(leader, group_, std::move(batch), expected_offset, std::move(done));
+  if (!leads && may_forward && leader.value() != 0 && leader != core_.id()) {
+    return routes_.Forward(leader, group_, std::move(batch), expected_offset, std::move(done));
   }
   if (local != nullptr) {
     return local->partition->Produce(std::move(batch), expected_offset,
@@ -154,7 +172,7 @@ void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_off
 }
 
 void NodePartition::PostBehindAnswers(absl::AnyInvocable<void()> task) {
-  node_.host_->executors(group_).loop->Post(std::move(task));
+  core_.host->executors(group_).loop->Post(std::move(task));
 }
 
 absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
@@ -165,20 +183,21 @@ absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
   // Then a client has deleted all that the disk does not have.
   const bool deleted = disk_start == local.partition->deleted_before();
   // The groups' own topic is read from the disk alone: it says everything again and again.
-  if (deleted || (disk_start <= local.spec.first_offset && !restored) ||
-      topic.name == broker::kGroupsTopic) {
+  // The archive of a compacted topic has keys whose deletions the disk has dropped.
+  if (deleted || local.partition->is_compacted() ||
+      (disk_start <= local.spec.first_offset && !restored) || topic.name == broker::kGroupsTopic) {
     return nullptr;
   }
   base::MutexLock lock(mutex_);
   if (archive_ == nullptr) {
-    if (const auto reads = node_.archive_reads()) {
-      archive_ = reads->Find(group_, ArchiveFolder(node_.cluster_id(), local.spec));
+    if (const auto reads = core_.archive_reads()) {
+      archive_ = reads->Find(group_, ArchiveFolder(core_.cluster_id(), local.spec));
     }
   }
   if (archive_ != nullptr) return archive_;
   // Where the disks of a cluster keep only what is new, the log does not begin there.
-  if (restored || !node_.metadata()->metadata.archive_store.is_nil()) return NoArchive(topic.name);
-  const auto controller = node_.controller_replica();
+  if (restored || !core_.metadata()->metadata.archive_store.is_nil()) return NoArchive(topic.name);
+  const auto controller = core_.controller->shared_replica();
   if (controller == nullptr || !controller->CheckCommitKnown().ok()) {
     return base::MakeError(absl::StatusCode::kUnavailable,
                            "this node has just started, and does not know yet whether there are "
@@ -208,26 +227,26 @@ Offset NodePartition::high_watermark() const {
   const auto local = Local();
   if (const auto remote = Remote(local)) return remote->high_watermark();
   if (local == nullptr) return {};
-  // A replica that is behind may not have what was deleted, which is committed.
+  // A replica that is behind may lack the deleted records, which are committed.
   return std::max(local->partition->high_watermark(), local->partition->deleted_before());
 }
 
-absl::StatusOr<broker::FetchResult> NodePartition::Read(Offset from, size_t max_bytes,
-                                                        broker::ReadSource source) {
-  CAIRN_RETURN_IF_ERROR(node_.CheckNotEnded());
+absl::StatusOr<broker::FetchResult> NodePartition::ReadNow(Offset from, size_t max_bytes,
+                                                           broker::ReadSource source) {
+  CAIRN_RETURN_IF_ERROR(core_.CheckNotEnded());
   const auto local = Local();
   if (const auto remote = Remote(local)) return remote->Fetch(from, max_bytes);
   if (local == nullptr) return NoReplica(local);
   const auto is_on_disk = [&] { return from >= local->partition->log_start(); };
   if (is_on_disk()) {
-    auto read = local->partition->Read(from, max_bytes, source);
+    auto read = local->partition->ReadNow(from, max_bytes, source);
     // Retention may have been faster.
     if (!absl::IsOutOfRange(read.status()) || is_on_disk()) return read;
   }
   CAIRN_RETURN_IF_ERROR(local->partition->CheckOpen());
   CAIRN_ASSIGN_OR_RETURN(const auto archive, Archive(*local));
   // Without an archive the replica says where the log begins.
-  return archive == nullptr ? local->partition->Read(from, max_bytes, source)
+  return archive == nullptr ? local->partition->ReadNow(from, max_bytes, source)
                             : ReadArchived(*local, *archive, from, max_bytes);
 }
 
@@ -237,6 +256,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
                                                                 size_t max_bytes) const {
   const Offset disk_start = local.partition->log_start();
   broker::FetchResult result;
+  result.from = from;
   result.log_start = disk_start;
   result.high_watermark = std::max(local.partition->high_watermark(), disk_start);
   CAIRN_ASSIGN_OR_RETURN(const auto start, archive.Start(disk_start));
@@ -247,7 +267,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
   CAIRN_ASSIGN_OR_RETURN(auto batches, archive.Read(from, max_bytes));
   if (!batches) return result;
   result.entries = *std::move(batches);
-  // What is archived is committed, whether this replica knows it by now or not.
+  // Archived records are committed, whether this replica knows it by now or not.
   result.high_watermark =
       std::max(result.high_watermark, result.entries.back().header.end_offset());
   return result;
@@ -255,7 +275,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
 
 void NodePartition::CountConsumed(uint64_t records, uint64_t bytes) {
   const auto local = Local();
-  // What another node has read for this one is counted there.
+  // Records that another node has read for this one are counted there.
   if (local != nullptr && Remote(local) == nullptr) local->partition->CountConsumed(records, bytes);
 }
 
@@ -297,6 +317,8 @@ absl::StatusOr<Offset> NodePartition::Find(LogPlace place) const {
     }
     case LogPlace::Kind::kTime:
       return FindTime(*local, place.timestamp_ms);
+    case LogPlace::Kind::kOffset:
+      return place.offset;
   }
   return absl::InternalError("no such place");
 }
@@ -356,7 +378,7 @@ void NodePartition::AwaitPlace(LogPlace place, EndIs end, Ready ready) {
   };
   const bool asks_leader = end == EndIs::kProven && reads_ != ReadsFrom::kHere &&
                            !local->replica->is_leader() &&
-                           node_.WhoHasRecords(group_, true).value() != 0;
+                           routes_.NodeWithRecords(group_, true).value() != 0;
   if (asks_leader) return BarrierOfLeader(local, std::move(then));
   local->partition->AwaitPlace(place, end, std::move(then));
 }
@@ -364,7 +386,7 @@ void NodePartition::AwaitPlace(LogPlace place, EndIs end, Ready ready) {
 // The leader names the end of what is committed, and the replica here has to reach it.
 void NodePartition::BarrierOfLeader(const std::shared_ptr<const broker::HostedReplica>& local,
                                     Ready done) {
-  node_.RemoteLogOf(group_, true)
+  routes_.RemoteLogOf(group_, true)
       ->Ask({.barrier = true}, [self = shared_from_this(), local, done = std::move(done)](
                                    const absl::StatusOr<ReadAnswer>& answer) mutable {
         if (!answer.ok()) return done(answer.status());

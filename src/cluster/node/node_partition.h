@@ -10,7 +10,7 @@
 
 #include "archive/chain_reader.h"
 #include "broker/partition.h"
-#include "cluster/node/node.h"
+#include "cluster/node/partition_routes.h"
 #include "cluster/reads/remote_log.h"
 
 namespace cairn::cluster {
@@ -18,17 +18,18 @@ namespace cairn::cluster {
 class NodePartition final : public broker::Partition,
                             public std::enable_shared_from_this<NodePartition> {
  public:
-  // Lives in a shared_ptr: answers come after whoever asked may have let go of it. `node` outlives
+  // Lives in a shared_ptr: answers may come after the caller has let go of it. The node outlives
   // it: streams are drained before a node stops.
-  NodePartition(Node& node, std::string name, GroupId group, ReadsFrom reads);
+  NodePartition(NodeCore& core, PartitionRoutes& routes, std::string name, GroupId group,
+                ReadsFrom reads);
 
   void Produce(log::Batch batch, std::optional<Offset> expected_offset,
                ProduceCallback done) override;
   void PostBehindAnswers(absl::AnyInvocable<void()> task) override;
   Offset log_start() const override;
   Offset high_watermark() const override;
-  absl::StatusOr<broker::FetchResult> Read(Offset from, size_t max_bytes,
-                                           broker::ReadSource source) override;
+  absl::StatusOr<broker::FetchResult> ReadNow(Offset from, size_t max_bytes,
+                                              broker::ReadSource source) override;
   broker::RecordWait AwaitRecords(Offset from, Ready ready) override;
   absl::StatusOr<Offset> Find(broker::LogPlace place) const override;
   void AwaitPlace(broker::LogPlace place, broker::EndIs end, Ready ready) override;
@@ -54,6 +55,8 @@ class NodePartition final : public broker::Partition,
   // them.
   std::shared_ptr<RemoteLog> Remote(
       const std::shared_ptr<const broker::HostedReplica>& local) const;
+  // Whether only the leader has the right records: for Kafka, and of compacted topics.
+  bool NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const;
   // Whether readers may go on with the replica here.
   bool HasCaughtUp(const broker::HostedReplica& local) const;
   // Asks there, and remembers what was learned; then `done`, on the shard's loop.
@@ -66,7 +69,8 @@ class NodePartition final : public broker::Partition,
   // `error`, with the leader's address when it says that this node does not lead.
   absl::Status WithLeader(const absl::Status& error) const;
 
-  Node& node_;
+  NodeCore& core_;
+  PartitionRoutes& routes_;
   const std::string name_;  // "orders/2"
   const GroupId group_;
   const ReadsFrom reads_;
@@ -75,6 +79,7 @@ class NodePartition final : public broker::Partition,
   mutable std::shared_ptr<archive::ChainReader> archive_ CAIRN_GUARDED_BY(mutex_);
   // Shared with other readers of the partition.
   mutable std::shared_ptr<RemoteLog> remote_ CAIRN_GUARDED_BY(mutex_);
+  mutable bool remote_is_leader_ CAIRN_GUARDED_BY(mutex_) = false;
   mutable std::atomic<bool> has_caught_up_{false};      // it stays so
   bool asked_remote_ CAIRN_GUARDED_BY(mutex_) = false;  // so where the log begins and ends is known
   std::optional<std::pair<int64_t, Offset>> found_time_ CAIRN_GUARDED_BY(mutex_);  // there

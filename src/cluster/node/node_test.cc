@@ -74,7 +74,7 @@ class NodeTest : public ::testing::Test {
     auto broker = OpenNode(options_);
     ASSERT_TRUE(broker.ok()) << broker.status();
     broker_ = *std::move(broker);
-    while (!broker_->Readiness().ok()) std::this_thread::yield();
+    while (!broker_->health().Readiness().ok()) std::this_thread::yield();
   }
   void Close() {
     if (broker_ != nullptr) broker_->Stop();
@@ -123,7 +123,7 @@ class NodeTest : public ::testing::Test {
   static std::vector<std::string> Values(Partition& partition, uint64_t from = 0) {
     std::vector<std::string> values;
     for (Offset at(from); at < partition.high_watermark();) {
-      const auto fetched = partition.Read(at, 1 << 20, broker::ReadSource::kDisk);
+      const auto fetched = partition.ReadNow(at, 1 << 20, broker::ReadSource::kDisk);
       EXPECT_TRUE(fetched.ok()) << fetched.status();
       if (!fetched.ok()) break;
       for (const log::Entry& entry : fetched->entries) {
@@ -277,10 +277,10 @@ TEST_F(NodeTest, AWaitEndsWhenItIsCancelledOrTheTopicDeleted) {
 TEST_F(NodeTest, AReadOutsideTheLogNamesTheValidRange) {
   auto partition = Find();
   EXPECT_TRUE(Produce(*partition, MakeBatch({"a"})).ok());
-  const auto beyond = partition->Read(Offset(2), 100, broker::ReadSource::kDisk);
+  const auto beyond = partition->ReadNow(Offset(2), 100, broker::ReadSource::kDisk);
   EXPECT_EQ(beyond.status().code(), absl::StatusCode::kOutOfRange);
   EXPECT_EQ(base::GetErrorInfo(beyond.status())->metadata.at("high_watermark"), "1");
-  EXPECT_TRUE(partition->Read(Offset(1), 100, broker::ReadSource::kDisk)->entries.empty());
+  EXPECT_TRUE(partition->ReadNow(Offset(1), 100, broker::ReadSource::kDisk)->entries.empty());
 }
 
 TEST_F(NodeTest, TopicsAreCreatedAlteredDeletedAndSurviveARestart) {
@@ -324,7 +324,7 @@ TEST_F(NodeTest, ACommandThatCouldNotBeReadAgainIsRefused) {
     command.node = NodeId(node);
     command.state = NodeState::kDraining;
     std::promise<absl::StatusCode> answered;
-    broker_->RunCommand(command, [&](const absl::StatusOr<CommandResult>& result) {
+    broker_->commands().Run(command, [&](const absl::StatusOr<CommandResult>& result) {
       answered.set_value(result.status().code());
     });
     EXPECT_EQ(answered.get_future().get(), absl::StatusCode::kInvalidArgument) << node;
@@ -341,7 +341,7 @@ TEST_F(NodeTest, RetentionRunsInTheBackground) {
   while (partition->log_start() == Offset(0)) {
     ASSERT_TRUE(Produce(*partition, MakeBatch({std::string(10'000, 'x')})).ok());
   }
-  const auto early = partition->Read(Offset(0), 1, broker::ReadSource::kDisk);
+  const auto early = partition->ReadNow(Offset(0), 1, broker::ReadSource::kDisk);
   EXPECT_EQ(early.status().code(), absl::StatusCode::kOutOfRange);
 }
 
@@ -382,10 +382,10 @@ TEST_F(NodeTest, ANodeAloneServesWhatIsIntactOfADamagedLogAndTakesMore) {
     SCOPED_TRACE(known_before);
     Open();
     auto partition = Find();
-    EXPECT_EQ(WhyNot(partition->Read(Offset(1), 1, broker::ReadSource::kDisk).status()),
+    EXPECT_EQ(WhyNot(partition->ReadNow(Offset(1), 1, broker::ReadSource::kDisk).status()),
               "DAMAGED_LOG");
-    EXPECT_TRUE(partition->Read(Offset(0), 1, broker::ReadSource::kDisk).ok());
-    EXPECT_TRUE(partition->Read(Offset(2), 1, broker::ReadSource::kDisk).ok());
+    EXPECT_TRUE(partition->ReadNow(Offset(0), 1, broker::ReadSource::kDisk).ok());
+    EXPECT_TRUE(partition->ReadNow(Offset(2), 1, broker::ReadSource::kDisk).ok());
     const auto more = Produce(*partition, MakeBatch({"more"}));
     EXPECT_TRUE(more.ok()) << more.status();
     // Also when it was looked for damage.
@@ -425,7 +425,7 @@ TEST_F(NodeTest, APartitionThatCountsOnARemovedNodeComesBackByRecovery) {
   ASSERT_TRUE(Produce(*Find(), MakeBatch({"acknowledged"})).ok());
   const auto run = [&](const Command& command) {
     std::promise<absl::StatusOr<CommandResult>> result;
-    broker_->RunCommand(command, [&](auto done) { result.set_value(std::move(done)); });
+    broker_->commands().Run(command, [&](auto done) { result.set_value(std::move(done)); });
     return result.get_future().get();
   };
   const NodeDescription second = {

@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/command.h"
+#include "cluster/plan/known_by_all.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
@@ -74,12 +75,28 @@ absl::Status CheckRoom(const Metadata& metadata, size_t new_partitions) {
       "the cluster has ", count, " partitions; the limit is ", kMaxPartitionsPerCluster));
 }
 
-// The disks of a restored topic may lack its oldest records, and compaction needs them all.
+// Compaction needs all records on the disks. Those of a topic that was restored without a copy, or
+// had local retention, may lack the oldest ones.
 absl::Status CheckCompactable(const broker::TopicSettings& settings,
                               std::string_view restored_from) {
-  if (!broker::IsCompacted(settings) || restored_from.empty()) return absl::OkStatus();
+  const bool all_on_disks = restored_from.empty() && !settings.was_trimmed;
+  if (!broker::IsCompacted(settings) || all_on_disks) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "the older records of this topic are in the archive only, so that it cannot be compacted");
+      "the older records of this topic are in the archive only, so that it cannot be compacted; "
+      "`cairn restore --copy --as` makes a topic that has them on its disks");
+}
+
+// Notes in `now` what a change of settings ends. Not while nodes are there that know no such note;
+// no topic is compacted before they are gone.
+void NotePast(const Metadata& metadata, const broker::TopicSettings& before,
+              broker::TopicSettings& now) {
+  if (!KnowCompaction(metadata)) return;
+  if (broker::IsCompacted(before) && !broker::IsCompacted(now)) now.was_compacted = true;
+  // Disks are trimmed only when the cluster has named its store.
+  if (broker::HasLocalRetention(before) && !broker::HasLocalRetention(now) &&
+      !metadata.archive_store.is_nil()) {
+    now.was_trimmed = true;
+  }
 }
 
 absl::StatusOr<PartitionInfo*> FindPartition(Topic& topic, PartitionId partition) {
@@ -282,6 +299,7 @@ Result ApplyTo(Metadata& metadata, const AlterTopic& c) {
   if (old == nullptr) return UnknownTopic(c.name);
   broker::TopicSettings settings = broker::Apply(old->settings, c.settings);
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicSettings(settings));
+  NotePast(metadata, old->settings, settings);
   CAIRN_RETURN_IF_ERROR(CheckCompactable(settings, old->restored_from));
   if (c.replication_factor) CAIRN_RETURN_IF_ERROR(ValidateFactor(metadata, *c.replication_factor));
   Topic topic = *old;

@@ -320,5 +320,32 @@ TEST(ApplyTest, WhatIsOnNoDiskIsInOneStore) {
   EXPECT_EQ(*Metadata::Decode(metadata.Encode()), metadata);
 }
 
+TEST(ApplyTest, ATopicRemembersThatItWasCompacted) {
+  Metadata metadata = TestCluster(1);
+  Create(metadata, "orders", {Ids({1})});
+  EXPECT_FALSE(broker::MayLackRecords(metadata.FindTopic("orders")->settings));
+  AlterTopic alter{.name = "orders"};
+  alter.settings.cleanup_policy = broker::kCleanupCompact;
+  Do(metadata, alter);
+  alter.settings.cleanup_policy = broker::kCleanupDelete;
+  Do(metadata, alter);
+  EXPECT_TRUE(broker::MayLackRecords(metadata.FindTopic("orders")->settings));
+}
+
+// Compaction would not see the records that only the archive has.
+TEST(ApplyTest, ATopicThatHadLocalRetentionIsNeverCompacted) {
+  Metadata metadata = TestCluster(1);
+  metadata.archive_store = base::Uuid::FromRandom(1, 2);
+  Create(metadata, "orders", {Ids({1})});
+  for (const int64_t bytes : {int64_t{1} << 20, int64_t{-1}}) {
+    AlterTopic alter{.name = "orders"};
+    alter.settings.local_retention_bytes = bytes;
+    Do(metadata, alter);
+  }
+  AlterTopic alter{.name = "orders"};
+  alter.settings.cleanup_policy = broker::kCleanupCompact;
+  EXPECT_FALSE(Refused(metadata, alter).ok());
+}
+
 }  // namespace
 }  // namespace cairn::cluster

@@ -55,6 +55,8 @@ Json ToJson(const broker::TopicSettings& settings) {
   }
   if (settings.own != 0) json["own"] = NamesOf(settings.own);
   if (!settings.kept.empty()) json["kept"] = settings.kept;
+  if (settings.was_compacted) json["was_compacted"] = 1;
+  if (settings.was_trimmed) json["was_trimmed"] = 1;
   return json;
 }
 
@@ -93,6 +95,9 @@ broker::TopicSettings ReadTopicSettings(FieldReader reader) {
     }
   }
   settings.own = ReadNames(reader, "own");
+  settings.was_compacted =
+      reader.Has("was_compacted") && reader.Integer("was_compacted", 1, 1) == 1;
+  settings.was_trimmed = reader.Has("was_trimmed") && reader.Integer("was_trimmed", 1, 1) == 1;
   if (reader.Has("kept")) {
     for (auto& [name, text] : reader.NullableTexts("kept", broker::kMaxKeptSettings)) {
       if (!text) reader.Fail("kept", "expected texts");

@@ -2,8 +2,7 @@
 // asked answers: PeerMethod::kRead.
 //
 // The request is a list of fields. The answer, little-endian: where the log begins and ends (8
-// each), the offset that a timestamp was looked up for (8), and the batches, as those of
-// entries_codec.h.
+// each), ReadAnswer::found (8), and the batches, as those of entries_codec.h.
 #pragma once
 
 #include <cstdint>
@@ -53,7 +52,8 @@ struct ReadRequest {
 struct ReadAnswer {
   Offset log_start;
   Offset high_watermark;
-  Offset found;  // of find_time
+  // With find_time, the first record that is as late. With batches, FetchResult::deletions_before.
+  Offset found;
   std::vector<log::Entry> entries = {};
 };
 

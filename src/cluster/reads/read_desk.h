@@ -1,25 +1,27 @@
-// Answers what other nodes ask about the records of a partition here, for their clients.
+// Answers what another node asks about the records of a partition (PeerMethod::kRead).
 #pragma once
 
 #include <functional>
 #include <memory>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "broker/partition.h"
 #include "cluster/reads/read_codec.h"
-#include "consensus/peer/peer_transport.h"
 #include "env/executor.h"
 
 namespace cairn::cluster {
 
+// The executors outlive the answer.
 struct ReadPlace {
-  std::shared_ptr<broker::Partition> partition;  // shared with what waits for it
-  env::Executor* loop;                           // of its shard
-  env::Executor* reader;                         // for what reads the disk
-  // Behind the last record, committed or not.
-  std::function<Offset()> log_end;
+  std::shared_ptr<broker::Partition> partition;  // reads here only
+  env::Executor* loop;
+  env::Executor* reader;            // may block
+  std::function<Offset()> log_end;  // with the entries that are not committed yet
 };
 
-// Any thread; blocks nowhere but on the reader.
-void AnswerRead(ReadPlace place, const ReadRequest& request, consensus::PeerResponder responder);
+// `done` runs once, on some thread.
+void AnswerRead(ReadPlace place, const ReadRequest& request,
+                absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>)> done);
 
 }  // namespace cairn::cluster

@@ -5,6 +5,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "log/record_time.h"
 
 namespace cairn::cluster {
 namespace {
@@ -51,7 +52,7 @@ bool RemoteLog::KnowsEnds() {
     if (told_ms_ >= 0 && NowMs() - told_ms_ <= kFreshMs) return true;
     if (std::exchange(asks_for_ends_, true)) return false;
   }
-  // It lives until whoever asked asks again.
+  // It lives until its reader asks again.
   Ask({.await_end = true}, [self = shared_from_this()](const absl::StatusOr<ReadAnswer>&) {
     {
       const base::MutexLock lock(self->mutex_);
@@ -65,19 +66,20 @@ bool RemoteLog::KnowsEnds() {
 absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_bytes) {
   const base::MutexLock lock(mutex_);
   broker::FetchResult result;
+  result.from = from;
   result.log_start = log_start_;
   result.high_watermark = high_watermark_;
   for (size_t i = held_.size(); i-- > 0;) {  // the newest first
     Held& held = held_[i];
+    if (held.from > from || NowMs() - held.at_ms > kHeldMs) continue;
     if (!held.entries.ok()) {
-      if (held.from != from || NowMs() - held.at_ms > kErrorMs) continue;
+      if (held.from != from) continue;
       return held.entries.status();
     }
     size_t bytes = 0;
     for (const log::Entry& entry : *held.entries) {
-      if (entry.header.end_offset() <= from) continue;
+      if (entry.header.end_offset() <= from || !log::HoldsRecordFrom(entry, from)) continue;
       const bool first = result.entries.empty();
-      if (first && entry.header.base_offset > from) break;
       if (!first && bytes + entry.size_bytes() > max_bytes) break;
       bytes += entry.size_bytes();
       result.entries.push_back(entry);
@@ -86,6 +88,7 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
     const Offset end = result.entries.back().header.end_offset();
     held.taken = held.taken || end == held.entries->back().header.end_offset();
     result.high_watermark = std::max(result.high_watermark, end);
+    result.deletions_before = deletions_before_;
     return result;
   }
   return result;
@@ -164,13 +167,13 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
   {
     const base::MutexLock lock(mutex_);
     const auto wait = waits_.find(id);
+    const bool found = answer.ok() && !answer->entries.empty();
     if (answer.ok()) {
       Note(*answer);
-      if (!answer->entries.empty()) Hold(from, std::move(answer->entries));
+      deletions_before_ = std::max(deletions_before_, answer->found);
+      if (found) Hold(from, std::move(answer->entries));
     }
     if (wait == waits_.end()) return;
-    const bool found =
-        answer.ok() && !held_.empty() && held_.back().from == from && held_.back().entries.ok();
     if (answer.ok() && !found) {
       wait->second.silent_since_ms = -1;
       return AskLater(id, from, now_ms - asked_ms < kPauseMs ? kPauseMs : 0);

@@ -50,7 +50,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   // Whether these were told a moment ago. If not it asks, so that they are soon.
   bool KnowsEnds();
 
-  // What it holds from `from` on, as broker::Partition::Read. Empty when it holds nothing: then
+  // What it holds from `from` on, as broker::Partition::ReadNow. Empty when it holds nothing: then
   // Await tells when there is something.
   absl::StatusOr<broker::FetchResult> Fetch(Offset from, size_t max_bytes);
 
@@ -63,7 +63,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   // Asks for what is no record; the group is filled in. `answered` runs on the loop.
   void Ask(ReadRequest request, Answered answered);
 
-  // Who waits is gone, and not told.
+  // Drops the waiting readers without an answer.
   void DropWaiting();
 
  private:
@@ -81,8 +81,9 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   };
   // Readers that are further apart than this many take each other's records away, and ask again.
   static constexpr size_t kMaxHeld = 16;
-  // So long an error is told: the next question may find it otherwise.
-  static constexpr int64_t kErrorMs = 1'000;
+  // So long an answer is used. After that an error may have passed, and compaction may have dropped
+  // a deletion whose key is in the answer.
+  static constexpr int64_t kHeldMs = 1'000;
   // So long the ends of the log are taken for known.
   static constexpr int64_t kFreshMs = 1'000;
 
@@ -99,6 +100,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   mutable base::Mutex mutex_;
   Offset log_start_ CAIRN_GUARDED_BY(mutex_);
   Offset high_watermark_ CAIRN_GUARDED_BY(mutex_);
+  Offset deletions_before_ CAIRN_GUARDED_BY(mutex_);
   int64_t told_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // when; -1: never
   bool asks_for_ends_ CAIRN_GUARDED_BY(mutex_) = false;
   std::deque<Held> held_ CAIRN_GUARDED_BY(mutex_);  // the newest last

@@ -151,5 +151,21 @@ TEST(ReadAnswerTest, ComesBackAsItWas) {
   }
 }
 
+TEST_F(RemoteLogTest, AnOffsetThatCompactionRemovedLeadsToTheNextRecord) {
+  Await(3);
+  Answer(Entries(7, 9));
+  const auto fetched = log_->Fetch(Offset(3), 1 << 20);
+  ASSERT_TRUE(fetched.ok());
+  ASSERT_EQ(fetched->entries.size(), 2u);
+  EXPECT_EQ(fetched->entries[0].header.base_offset, Offset(7));
+}
+
+TEST_F(RemoteLogTest, OldRecordsAreAskedForAgain) {
+  Await(3);
+  Answer(Entries(3, 6));
+  executor_.RunFor(2'000'000'000);
+  EXPECT_TRUE(log_->Fetch(Offset(3), 1 << 20)->entries.empty());
+}
+
 }  // namespace
 }  // namespace cairn::cluster

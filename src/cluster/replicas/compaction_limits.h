@@ -7,9 +7,18 @@
 
 namespace cairn::cluster {
 
+// Rules that keep deleted keys from coming back. Only tests switch one off, to show that the
+// simulator notices.
+struct CompactionGuards {
+  bool waits_for_mark = true;     // a deletion stays until all members have lost its older records
+  bool adopts_every_file = true;  // a log is clean only when it has taken in all files of the pass
+  bool admits_empty_logs = true;  // a replica that joins its Raft group brings no old records
+};
+
 struct CompactionLimits {
   size_t memory_bytes = 128 << 20;        // for keys
   uint64_t bytes_per_second = 100 << 20;  // read; 0: as fast as the disk
+  CompactionGuards guards = {};
 };
 
 // Of all passes since the start, but for the last one. Thread-safe.

@@ -35,13 +35,13 @@ bool TakeLine(std::string_view& text, std::string_view name, std::vector<uint64_
 
 }  // namespace
 
-bool CompactionState::NoteMark(Offset before, int64_t retention_ms) {
+bool CompactionState::NoteMark(Offset before, int64_t retention_ms, int64_t age_ms) {
   if (!marks.empty()) {
     const Mark& last = marks.back();
     if (before <= last.before || last.age_ms < retention_ms / kMarksPerRetention) return false;
   }
-  marks.push_back({.before = before});
-  // Of those that are old enough the newest says all.
+  marks.push_back({.before = before, .age_ms = age_ms});
+  // Of the marks that are old enough, only the newest matters.
   const auto young = std::find_if(marks.begin(), marks.end(),
                                   [&](const Mark& mark) { return mark.age_ms < retention_ms; });
   if (young - marks.begin() > 1) marks.erase(marks.begin(), young - 1);
@@ -66,7 +66,8 @@ std::string Encode(const CompactionState& state) {
   if (state.last_record) text += base::StrCat("last ", state.last_record->value(), "\n");
   text += base::StrCat("used ", state.used_mark.value(), "\n");
   for (const CompactionState::Mark& mark : state.marks) {
-    text += base::StrCat("mark ", mark.before.value(), " ", mark.age_ms, "\n");
+    text +=
+        base::StrCat("mark ", mark.before.value(), " ", std::max<int64_t>(mark.age_ms, 0), "\n");
   }
   return text;
 }
@@ -103,7 +104,7 @@ absl::StatusOr<CompactionState> LoadCompactionState(env::FileSystem& fs,
   if (!text.ok() && !absent) return text.status();
   if (text.ok()) {
     auto state = DecodeCompactionState(*text);
-    // Of another life of the log, nothing holds.
+    // A state from before the log was reset is void.
     if (state.ok() && state->generation == generation) return state;
   }
   return CompactionState{.generation = generation};

@@ -37,8 +37,9 @@ struct CompactionState {
   std::vector<Mark> marks;  // ascending, the oldest first
 
   // The leader named a mark. Keeps as few of them as tell `retention_ms` apart well enough.
-  // Returns whether there is a new row.
-  bool NoteMark(Offset before, int64_t retention_ms);
+  // `age_ms` is negative when the next call of Age covers time before the mark. Returns whether
+  // there is a new row.
+  bool NoteMark(Offset before, int64_t retention_ms, int64_t age_ms = 0);
   void Age(int64_t ms);
   // Deletions before this offset have been readable for long enough.
   Offset DeletionsBefore(int64_t retention_ms) const;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_methods.h"
 #include "cluster/plan/group_id.h"
@@ -17,7 +18,7 @@ constexpr int64_t kCleanReportEveryMs = 5'000;
 constexpr int64_t kCleanReportTimeoutNs = 10'000'000'000;
 // After a failure the log is left alone for a while.
 constexpr int64_t kFailedPassPauseMs = 60'000;
-// When it was the log that changed, a shorter one.
+// A shorter pause when the pass failed because the log changed.
 constexpr int64_t kChangedLogPauseMs = 2'000;
 // A pass writes a segment anew beside the old one, and others write meanwhile.
 constexpr uint64_t kFreeSegments = 2;
@@ -69,8 +70,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
       case log::LogCleaning::Progress::kMore:
         return OnReader(pause_ns, [self = shared_from_this()] { self->Step(); });
       case log::LogCleaning::Progress::kAdopt:
-        return RunOnLog([self = shared_from_this()](
-                            log::Log& log) { return log.AdoptCleaned(self->cleaning_->file()); },
+        return RunOnLog([self = shared_from_this()](log::Log& log) { return self->Adopt(log); },
                         [self = shared_from_this(), pause_ns](const absl::Status& status) {
                           if (!status.ok()) return self->Finish(status);
                           self->OnReader(pause_ns, [self] { self->Step(); });
@@ -80,14 +80,20 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
     }
   }
 
-  // Peers are given the entries as they are now from here on, and then others hear of it.
+  absl::Status Adopt(log::Log& log) {
+    const bool left_out =
+        !owner_->dependencies_.limits.guards.adopts_every_file && cleaning_->end().value() % 2 == 0;
+    return left_out ? absl::OkStatus() : log.AdoptCleaned(cleaning_->file());
+  }
+
+  // Peers get the cleaned entries from here on. Only then the leader hears of the pass.
   void Remember() {
     state_.clean = cleaning_->end();
     state_.last_record = cleaning_->last_record();
     state_.used_mark = std::max(state_.used_mark, plan_.deletions_before);
     RunOnLog(
         [self = shared_from_this()](log::Log& log) {
-          if (&log != self->log_.get()) return absl::AbortedError("the log was opened again");
+          CAIRN_RETURN_IF_ERROR(self->cleaning_->CheckClean(log));
           log.ForgetCached(self->state_.clean);
           return StoreCompactionState(*self->owner_->dependencies_.fs, log.options().directory,
                                       self->state_);
@@ -106,7 +112,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
     }
     owner_->dependencies_.loop->Post([self = shared_from_this(), status] {
       if (!self->owner_->stopped_) {
-        self->owner_->OnPassDone(self->hosted_->spec.group, status, self->state_);
+        self->owner_->OnPassDone(self->hosted_->spec.group, self->log_.get(), status, self->state_);
       }
     });
   }
@@ -157,10 +163,10 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
   for (const auto& hosted : dependencies_.host->All()) {
     const GroupId group = hosted->spec.group;
     const Topic* const topic = metadata.FindTopic(TopicOf(group));
-    if (topic == nullptr || !broker::IsCompacted(topic->settings) || hosted->replica == nullptr) {
-      continue;
-    }
-    const auto log = hosted->replica->log();
+    if (topic == nullptr || !broker::MayLackRecords(topic->settings)) continue;
+    const std::shared_ptr<const log::Log> log =
+        hosted->replica != nullptr ? hosted->replica->log() : hosted->damaged_log;
+    if (log == nullptr) continue;
     Place& place = places[group];
     if (const auto known = places_.find(group); known != places_.end()) {
       place = std::move(known->second);
@@ -171,6 +177,8 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
       LoadState(group, log);
     }
     if (place.state) place.state->Age(passed_ms);
+    // A repair brings entries from a replica that may have used later marks.
+    TellDeletions(*hosted, place, place.state && log->damaged() ? place.state->clean : Offset());
     compacted.emplace_back(hosted, topic);
   }
   places_ = std::move(places);
@@ -180,8 +188,8 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
   }
   if (now_ms - reported_ms_ >= kCleanReportEveryMs) Report();
   NoteWaiting();
-  if (pass_ != nullptr || !may_clean) return;
-  // In turn, so that a busy one does not keep the others waiting for ever.
+  if (has_pass_ || !may_clean) return;
+  // In turn, so that a busy partition does not keep the others waiting for ever.
   std::rotate(compacted.begin(),
               std::find_if(compacted.begin(), compacted.end(),
                            [&](const auto& one) { return one.first->spec.group > last_; }),
@@ -196,7 +204,7 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
       continue;
     }
     if (!place.due_ms) place.due_ms = now_ms;
-    if (pass_ != nullptr || place.next_ms > now_ms) continue;
+    if (has_pass_ || place.next_ms > now_ms) continue;
     const auto free = dependencies_.fs->FreeBytes(hosted->replica->log()->options().directory);
     if (free.ok() && *free < kFreeSegments * plan->segment_bytes) {
       no_room_ = true;
@@ -204,6 +212,17 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
       Begin(hosted, *plan);
     }
   }
+}
+
+// The replica does not know which marks were used before it was opened, here or where its entries
+// came from. All of them lie below the high watermark that it has when it has caught up.
+void Compactor::TellDeletions(const broker::HostedReplica& hosted, Place& place, Offset dropped) {
+  if (hosted.replica == nullptr) return;
+  if (!place.deletions_before && hosted.replica->knows_end()) {
+    place.deletions_before = hosted.partition->high_watermark();
+  }
+  if (place.deletions_before) place.deletions_before = std::max(*place.deletions_before, dropped);
+  hosted.partition->SetDeletionsBefore(place.deletions_before.value_or(Offset(UINT64_MAX)));
 }
 
 void Compactor::NoteWaiting() {
@@ -231,7 +250,7 @@ void Compactor::LoadState(GroupId group, const std::shared_ptr<const log::Log>& 
   });
 }
 
-// ---- what leaders are told, and say ----
+// ---- reports to leaders, and their answers ----
 
 void Compactor::Report() {
   reported_ms_ = looked_ms_;
@@ -240,10 +259,11 @@ void Compactor::Report() {
     const auto log = place.log.lock();
     const NodeId leader = dependencies_.leader(group);
     if (!place.state || log == nullptr || leader.value() == 0) continue;
-    reports[leader].logs.push_back({.group = static_cast<int64_t>(group.value()),
-                                    .clean = static_cast<int64_t>(place.state->clean.value()),
-                                    .empty = IsEmpty(*log),
-                                    .configuration = place.configuration});
+    reports[leader].logs.push_back(
+        {.group = static_cast<int64_t>(group.value()),
+         .clean = static_cast<int64_t>(place.state->clean.value()),
+         .empty = IsEmpty(*log) || !dependencies_.limits.guards.admits_empty_logs,
+         .configuration = place.configuration});
   }
   for (const auto& [leader, report] : reports) {
     if (leader == dependencies_.self) {
@@ -277,17 +297,20 @@ void Compactor::TakeAnswer(const CleanAnswer& answer) {
     }
     place->second.archived = Offset(static_cast<uint64_t>(log.archived));
     if (!log.member) {
-      if (here != nullptr && !IsEmpty(*here)) dependencies_.begin_anew(group);
+      if (here != nullptr && !IsEmpty(*here) && dependencies_.limits.guards.admits_empty_logs) {
+        dependencies_.begin_anew(group);
+      }
       continue;
     }
-    place->second.state->NoteMark(Offset(static_cast<uint64_t>(log.mark)),
-                                  settings_[group].delete_retention_ms);
+    CompactionState& state = *place->second.state;
+    const Offset mark = dependencies_.limits.guards.waits_for_mark
+                            ? Offset(static_cast<uint64_t>(log.mark))
+                            : state.clean;
+    state.NoteMark(mark, settings_[group].delete_retention_ms, looked_ms_ - NowMs());
   }
 }
 
-std::optional<Offset> Compactor::CleanOf(const Metadata& metadata, GroupId group) const {
-  const Topic* const topic = metadata.FindTopic(TopicOf(group));
-  if (topic == nullptr || !broker::IsCompacted(topic->settings)) return Offset();
+std::optional<Offset> Compactor::CleanOf(GroupId group) const {
   const auto place = places_.find(group);
   if (place == places_.end() || !place->second.state) return std::nullopt;
   return place->second.state->clean;
@@ -317,11 +340,13 @@ std::string Compactor::trouble() const {
 std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
                                                     const broker::TopicSettings& topic,
                                                     const Place& place) const {
+  if (hosted->replica == nullptr) return std::nullopt;
   const auto log = hosted->replica->log();
   if (hosted->replica->closed() || log->damaged()) return std::nullopt;
   const broker::CompactionSettings settings = broker::CompactionOf(topic);
   const CompactionState& state = *place.state;
-  const Offset committed = std::min(hosted->partition->high_watermark(), place.archived);
+  const Offset high_watermark = hosted->partition->high_watermark();
+  const Offset committed = std::min(high_watermark, place.archived);
   const int64_t now_ms = dependencies_.clock->WallMs();
   log::CleaningPlan plan{.clean = state.clean,
                          .last_record = state.last_record,
@@ -342,11 +367,17 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
     is_old = is_old || now_ms - segment->header().created_ms > settings.max_lag_ms;
     plan.limit = segment->end_offset();
   }
-  if (all == 0) return std::nullopt;
-  const bool has_new = plan.limit > state.clean;
-  const bool due = has_new && (is_old || place.wanted > state.clean ||
-                               static_cast<double>(dirty) >=
-                                   settings.min_dirty_ratio * static_cast<double>(all));
+  // Another replica has cleaned that far, so the records are archived and old enough.
+  const auto sealed = log->sealed_segments();
+  if (place.wanted > state.clean && place.wanted <= high_watermark && !sealed.empty() &&
+      place.wanted <= sealed.back()->end_offset()) {
+    plan.limit = place.wanted;
+    return plan;
+  }
+  if (all == 0 || !broker::IsCompacted(topic)) return std::nullopt;
+  const bool due =
+      plan.limit > state.clean &&
+      (is_old || static_cast<double>(dirty) >= settings.min_dirty_ratio * static_cast<double>(all));
   // Deletions that may go now. Without new records, one pass in a while is enough for them.
   const bool has_mark =
       plan.deletions_before > state.used_mark &&
@@ -356,16 +387,21 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
 
 void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan) {
   last_ = hosted->spec.group;
-  if (plan.deletions_before > places_[last_].state->used_mark)
-    places_[last_].marked_ms = looked_ms_;
-  pass_ = std::make_shared<Pass>(shared_from_this(), hosted, plan, *places_[last_].state);
-  pass_->Start();
+  Place& place = places_[last_];
+  if (plan.deletions_before > place.state->used_mark) place.marked_ms = looked_ms_;
+  TellDeletions(*hosted, place, plan.deletions_before);
+  has_pass_ = true;
+  std::make_shared<Pass>(shared_from_this(), hosted, plan, *place.state)->Start();
 }
 
-void Compactor::OnPassDone(GroupId group, const absl::Status& status, CompactionState state) {
-  pass_.reset();
+void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Status& status,
+                           CompactionState state) {
+  has_pass_ = false;
   const auto place = places_.find(group);
-  if (place == places_.end() || !place->second.state) return;
+  // The replica may have been opened again, or made anew.
+  if (place == places_.end() || !place->second.state || place->second.log.lock().get() != log) {
+    return;
+  }
   if (!status.ok()) {
     // The log was closed or removed, or begins later by now.
     const bool passing = absl::IsAborted(status) || absl::IsUnavailable(status) ||

@@ -44,7 +44,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     std::shared_ptr<CompactionMarks> marks;
     NodeId self;
     std::function<NodeId(GroupId)> leader;
-    // The group has let go this node, which is to hold it again: it has to begin with an empty log.
+    // This node is no member of the Raft group, and has to give up its log before it joins again.
     std::function<void(GroupId)> begin_anew;
     std::function<void(GroupId, const absl::Status&)> on_failure;
     CompactionLimits limits;
@@ -57,8 +57,8 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   void Look(const Metadata& metadata, bool may_clean);
   void Stop() { stopped_ = true; }
 
-  // Up to where the log here is clean; nullopt: not known yet. 0 for topics that are not compacted.
-  std::optional<Offset> CleanOf(const Metadata& metadata, GroupId group) const;
+  // Up to where the log here is clean; nullopt: that is not known yet.
+  std::optional<Offset> CleanOf(GroupId group) const;
   // Another replica, which is clean up to `offset`, needs entries of this one.
   void CleanUpTo(GroupId group, Offset offset);
   // Why a log waits for its pass, in words, when that lasts; "": none does.
@@ -77,12 +77,15 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     int64_t next_ms = 0;            // after a failure
     int64_t marked_ms = 0;          // when a pass used a new mark
     std::optional<int64_t> due_ms;  // since when a pass is due
+    // As of broker::FetchResult; nullopt: the replica has not caught up yet.
+    std::optional<Offset> deletions_before;
   };
   using Hosted = std::shared_ptr<const broker::HostedReplica>;
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   env::Executor& ReaderOf(GroupId group) const;
   void LoadState(GroupId group, const std::shared_ptr<const log::Log>& log);
+  static void TellDeletions(const broker::HostedReplica& hosted, Place& place, Offset dropped);
   void Report();
   void TakeAnswer(const CleanAnswer& answer);
   // The pass that is due for the replica; nullopt: none.
@@ -90,14 +93,15 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
                                            const Place& place) const;
   void NoteWaiting();
   void Begin(const Hosted& hosted, const log::CleaningPlan& plan);
-  void OnPassDone(GroupId group, const absl::Status& status, CompactionState state);
+  void OnPassDone(GroupId group, const log::Log* log, const absl::Status& status,
+                  CompactionState state);
 
   const Dependencies dependencies_;
   std::atomic<bool> stopped_{false};
   std::map<GroupId, Place> places_;
   std::map<GroupId, broker::CompactionSettings> settings_;
-  std::shared_ptr<Pass> pass_;  // shared with the executors that it hops between
-  GroupId last_;                // that had a pass: the others come first
+  bool has_pass_ = false;  // one is under way
+  GroupId last_;           // that had a pass: the others come first
   int64_t looked_ms_ = 0;
   int64_t reported_ms_ = 0;
   bool no_room_ = false;  // in the last look

@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "cluster/peers/peer_methods.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/replicas/compaction_state.h"
 #include "cluster/replicas/entries_codec.h"
 #include "log/segment_repair.h"
 
@@ -38,6 +39,26 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   std::string words() const { return base::StrCat("being refetched from ", SourceName()); }
   GroupId group() const { return patient_.group; }
 
+  // A node that was let go may still have an old log, with keys whose deletions are gone.
+  void Start() {
+    if (patient_.replica == nullptr || !owner_->dependencies_.may_lack_records(patient_.group)) {
+      return Prepare();
+    }
+    patient_.loop->Post([self = shared_from_this()] {
+      self->OnLoop([self, members = self->patient_.replica->Status().configuration] {
+        // The first one is the leader, if one is known. This replica may be late to hear of it.
+        std::vector<NodeId>& sources = self->sources_;
+        const auto is_no_member = [&](NodeId node) {
+          return !members.members().empty() && !members.Contains(node);
+        };
+        sources.erase(std::remove_if(sources.begin() + 1, sources.end(), is_no_member),
+                      sources.end());
+        self->Prepare();
+      });
+    });
+  }
+
+ private:
   void Prepare() {
     if (owner_->stopped_) return;
     if (++preparations_ > kMostPreparations) {
@@ -58,17 +79,21 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
         });
   }
 
- private:
   // ---- on the reader ----
 
   void Begin(log::RepairTarget target) {
+    // No pass moves it while the log is damaged.
+    const auto state = LoadCompactionState(*owner_->dependencies_.fs, target.directory,
+                                           patient_.log->generation());
+    if (!state.ok()) return FinishFromReader(state.status());
+    clean_ = state->clean;
     auto begun = log::SegmentRepair::Begin(*owner_->dependencies_.fs, std::move(target));
     if (!begun.ok()) return FinishFromReader(begun.status());
     repair_ = *std::move(begun);
     Step();
   }
 
-  // One step at a time, so that whoever else reads gets its turn.
+  // One step at a time, so that other reads get their turn.
   void Step() {
     const auto progress = repair_->Step();
     if (!progress.ok()) return FinishFromReader(progress.status());
@@ -144,12 +169,8 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
             });
           });
     }
-    const auto clean = owner_->dependencies_.clean(patient_.group);
-    if (!clean) {
-      return Finish(absl::UnavailableError("how far the log is clean is not known yet"));
-    }
     EntriesRequest request;
-    request.clean = *clean;
+    request.clean = clean_;
     request.group = patient_.group;
     request.from = repair_->next_index();
     request.limit = repair_->wanted_limit();
@@ -163,7 +184,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
         });
   }
 
-  // That one does not have what is needed: the next, until all were asked in a row.
+  // The source lacks the entries. Asks the next one, until all were asked in a row.
   void AskAnother(const absl::Status& why) {
     why_ +=
         base::StrCat(why_.empty() ? "" : "; ", SourceName(), ": ", base::StdView(why.message()));
@@ -244,10 +265,11 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
 
   const std::shared_ptr<Repairer> owner_;
   const Patient patient_;
-  const std::vector<NodeId> sources_;
+  std::vector<NodeId> sources_;
+  Offset clean_;  // of the log here: a source has to be clean as far
   size_t source_ = 0;
   int preparations_ = 0;
-  std::string why_;  // what those said that were asked in vain
+  std::string why_;  // the answers of the sources that were asked in vain
   std::unique_ptr<log::SegmentRepair> repair_;
   uint64_t segments_ = 0;
   uint64_t fetched_ = 0;
@@ -259,6 +281,7 @@ Repairer::Patient Repairer::OfReplica(GroupId group,
   Patient patient;
   patient.group = group;
   patient.log = replica->log();
+  patient.replica = replica;
   patient.loop = shard.loop;
   patient.reader = shard.reader != nullptr ? shard.reader : shard.disk;
   patient.run_on_log = [loop = shard.loop, replica = std::move(replica)](
@@ -271,7 +294,7 @@ Repairer::Patient Repairer::OfReplica(GroupId group,
   return patient;
 }
 
-// What was closed or removed meanwhile may have been made anew, in the same place.
+// A log that was closed or removed meanwhile may have been made anew, in the same place.
 Repairer::Patient Repairer::OfClosedLog(GroupId group, std::shared_ptr<log::Log> log,
                                         std::function<std::shared_ptr<log::Log>()> here) const {
   const broker::ShardExecutors& shard = dependencies_.host->executors(group);
@@ -357,7 +380,7 @@ void Repairer::Look() {
                                        "; ", job->words()));
     }
     job_ = job;
-    job->Prepare();
+    job->Start();
   }
   Report(patients);
 }

@@ -1,5 +1,5 @@
 // Repairer: has the damaged logs of this node repaired from the other replicas, one at a time, and
-// tells everybody which are.
+// tells all nodes which logs are damaged.
 //
 // Sits between the logs, which know what was found damaged (log::Log::damages), the other nodes,
 // which have the entries (PeerMethod::kEntries), and the archive, which may have them, too. While
@@ -43,10 +43,11 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     std::shared_ptr<Controller> controller;
     consensus::PeerTransport* transport;
     NodeId self;
-    // Whom to ask for a group's entries, the most likely to have them first. kArchive: the archive.
+    // The nodes to ask for a Raft group's entries, the most likely one first. kArchive: the
+    // archive.
     std::function<std::vector<NodeId>(GroupId)> sources;
-    // Up to where the group's log here is clean; nullopt: not known yet.
-    std::function<std::optional<Offset>(GroupId)> clean;
+    // Whether compaction may have removed records of the group.
+    std::function<bool(GroupId)> may_lack_records;
     std::function<void(GroupId, const archive::EntryRange&, archive::EntriesDone)> read_archive;
     // Which logs are damaged here; as often as Look while there are some, and once when there are
     // none any more.
@@ -73,11 +74,12 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     std::shared_ptr<const log::Log> log;
     env::Executor* loop = nullptr;  // the replica's
     env::Executor* reader = nullptr;
+    std::shared_ptr<consensus::RaftReplica> replica;  // null: the log is too damaged for one
     // In the writer's place; `done` on any thread.
     std::function<void(consensus::Replica::LogOperation, absl::AnyInvocable<void(absl::Status)>)>
         run_on_log;
   };
-  // Of what was tried before.
+  // Of the repairs of one log that have failed.
   struct Attempts {
     int64_t next_ms = 0;
     int64_t pause_ms = 0;

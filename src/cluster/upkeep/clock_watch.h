@@ -50,7 +50,7 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   // An operator says that the clock is right now. `done` is called on the loop when the disk has
   // the time. Errors: FAILED_PRECONDITION when other clocks say that it is not; the disk's.
   void Confirm(absl::AnyInvocable<void(absl::Status)> done);
-  // As Node::TakeStoreClock.
+  // As ClockDesk::TakeStoreClock.
   void TakeStoreClock(int64_t ahead_ms, int64_t uncertainty_ms);
   // In words; empty: the clock is right, or nobody can say anything yet.
   const std::string& trouble() const { return trouble_; }

@@ -67,7 +67,7 @@ bool FrameChannel::Append(absl::FunctionRef<absl::Status(env::SliceBuffer&)> enc
     });
     return true;
   }
-  options_.loop->Post([self = shared_from_this()] { self->Flush(); });
+  options_.loop->Relay([self = shared_from_this()] { self->Flush(); });
   return true;
 }
 

@@ -79,7 +79,7 @@ void GroupCommit::Schedule(std::shared_ptr<Source> source) {
   if (busy_ || start_posted_) return;
   // Behind what the loop already has to do, so that requests which came together go together.
   start_posted_ = true;
-  loop_.Post([this] {
+  loop_.Relay([this] {
     start_posted_ = false;
     StartIfIdle();
   });
@@ -98,7 +98,7 @@ void GroupCommit::StartIfIdle() {
   busy_ = true;
   disk_.Post([this, group = std::move(group)]() mutable {
     Persist(*group);
-    loop_.Post([this, group = std::move(group)]() mutable { Finish(std::move(group)); });
+    loop_.Relay([this, group = std::move(group)]() mutable { Finish(std::move(group)); });
   });
 }
 

@@ -54,6 +54,9 @@ void RaftReplica::StartCore(const CoreState& state) {
   ends_.clear();
   next_offset_ = log_->end_offset();
   stored_last_ = log_->end_index() - 1;
+  ends_.push_back({stored_last_, next_offset_});
+  reads_end_ = false;
+  read_end_.reset();
   // What was known to be committed beyond what this disk held of it may differ from what the log
   // holds when it is opened again: a cut that failed has left there what never was committed.
   commit_index_ = std::min(commit_index_, persisted_);
@@ -375,14 +378,33 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
 
 // ---- commit ----
 
-absl::StatusOr<Offset> RaftReplica::EndOffsetOf(Index index) const {
+std::optional<Offset> RaftReplica::KnownEndOf(Index index) const {
   if (!ends_.empty() && index >= ends_.front().index) {
     return ends_[index - ends_.front().index].end;
   }
+  if (read_end_ && read_end_->index == index) return read_end_->end;
   const log::LogStart first = log_->first();
-  if (index < first.index) return first.offset;
-  CAIRN_ASSIGN_OR_RETURN(const auto entries, log_->ReadByIndex(index, index + 1, 1));
-  return entries.front().header.end_offset();
+  return index < first.index ? std::optional(first.offset) : std::nullopt;
+}
+
+// On the reader: the loop may be running on the thread of a client or of the network, and a disk
+// that hangs must not stop these.
+void RaftReplica::ReadEndOf(Index index) {
+  if (std::exchange(reads_end_, true)) return;
+  ReadEntries(index, index + 1, 1,
+              [self = shared_from_this(), epoch = epoch_,
+               index](const absl::StatusOr<std::vector<log::Entry>>& entries) {
+                if (epoch != self->epoch_) return;
+                self->reads_end_ = false;
+                if (entries.ok() && !entries->empty()) {
+                  self->read_end_ = {index, entries->front().header.end_offset()};
+                } else if (index == self->committed_here()) {
+                  // Damage is met by the reads that it concerns. Other faults may pass.
+                  if (!absl::IsDataLoss(entries.status())) self->PublishLater();
+                  return;
+                }
+                self->PublishCommitted();
+              });
 }
 
 void RaftReplica::AdvanceCommit(Index index) {
@@ -396,12 +418,8 @@ void RaftReplica::AdvanceCommit(Index index) {
 void RaftReplica::PublishCommitted() {
   const Index readable = std::min(commit_index_, persisted_);
   if (readable.value() == 0 || resetting_) return;
-  const auto end = EndOffsetOf(readable);
-  if (!end.ok()) {
-    // Damage is met by the reads that it concerns; a disk that fails may do so no more soon.
-    if (!absl::IsDataLoss(end.status())) PublishLater();
-    return;
-  }
+  const std::optional<Offset> end = KnownEndOf(readable);
+  if (!end) return ReadEndOf(readable);
   while (!ends_.empty() && ends_.front().index < readable) ends_.pop_front();
   if (*end > high_watermark_ || !has_published_) {
     has_published_ = true;

@@ -178,8 +178,10 @@ class RaftReplica final : public Replica,
   void AdvanceCommit(Index index);
   void PublishCommitted();
   void PublishLater();
-  // The offset behind the entry at `index`, which is in the log.
-  absl::StatusOr<Offset> EndOffsetOf(Index index) const;
+  // The offset behind the entry at `index`, which is in the log; nullopt: only the disk knows.
+  std::optional<Offset> KnownEndOf(Index index) const;
+  // Reads it from the disk, and publishes what is committed then.
+  void ReadEndOf(Index index);
   void SetInflightLimit(const std::vector<log::Entry>& entries);
   void TellFollowersOfCommit();
 
@@ -221,7 +223,9 @@ class RaftReplica final : public Replica,
 
   // Of the log as the core sees it, and of what is proposed together.
   Offset next_offset_;
-  base::LazyDeque<EntryEnd> ends_;         // of entries not committed, appended since the start
+  base::LazyDeque<EntryEnd> ends_;    // of the newest entries, from the committed one on
+  std::optional<EntryEnd> read_end_;  // of an older one
+  bool reads_end_ = false;
   base::LazyDeque<log::Entry> unwritten_;  // entries not known to be durable
   WriteTraces traces_;
 

@@ -38,7 +38,7 @@ void RaftReplica::Send(SendMessage send) {
 }
 
 void RaftReplica::TellFollowersOfCommit() {
-  if (commit_notice_) return;
+  if (commit_notice_ || outboxes_.empty()) return;
   commit_notice_ = true;
   dependencies_.loop->PostAfter(kCommitNoticeNs, [self = shared_from_this()] {
     self->commit_notice_ = false;

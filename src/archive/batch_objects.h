@@ -1,0 +1,50 @@
+// BatchObjects: batches as objects that have indexes and terms of their own. Backups and bases
+// consist of such objects. One empty batch stands for many that compaction has removed.
+//
+// Thread-compatible.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "archive/log_object.h"
+#include "archive/object_builder.h"
+#include "log/entry.h"
+
+namespace cairn::archive {
+
+class BatchObjects {
+ public:
+  // The objects continue `chain` behind `end`. They know no producers: `producers` makes the empty
+  // list of them.
+  BatchObjects(ChainIdentity chain, const ChainEnd& end, const ObjectBuilder::Writer& writer,
+               ProducerSource producers);
+
+  // The offset behind what was added.
+  Offset next_offset() const { return next_offset_; }
+
+  // Takes a batch that begins at next_offset(), or later: then the records in between are gone.
+  // Errors: of `producers`.
+  absl::Status Add(log::Entry batch);
+  // The records from next_offset() to `end` are gone. Errors: as Add.
+  absl::Status AddGap(Offset end, int64_t timestamp_ms);
+  // Ends the object that is being filled, if there is one.
+  void Finish();
+  // The objects that were ended since the last call, in order.
+  std::vector<BuiltObject> TakeEnded();
+
+ private:
+  absl::Status Append(log::Entry batch);
+
+  const ChainIdentity chain_;
+  const ObjectBuilder::Writer writer_;
+  const ProducerSource producers_;
+  ChainEnd end_;  // of the last object that was ended
+  Offset next_offset_;
+  std::unique_ptr<ObjectBuilder> builder_;
+  std::vector<BuiltObject> ended_;
+};
+
+}  // namespace cairn::archive

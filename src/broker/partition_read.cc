@@ -1,0 +1,171 @@
+// Partition::Read: one read, from its place in the log to its records.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/mutex.h"
+#include "base/status_macros.h"
+#include "broker/partition.h"
+
+namespace cairn::broker {
+namespace {
+
+// The disk may let go of records while the archive is asked where they begin. Then it is asked
+// again, so many times.
+constexpr int kMaxPlaceSearches = 4;
+
+}  // namespace
+
+// Has one step under way at a time, which keeps it alive. Cancel comes from any thread.
+class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
+ public:
+  PartitionRead(Partition& partition, LogPlace where, size_t max_bytes, ReadUntil until,
+                env::Workers& workers, Partition::ReadDone done)
+      : partition_(partition),
+        where_(where),
+        max_bytes_(max_bytes),
+        until_(std::move(until)),
+        workers_(workers),
+        done_(std::move(done)) {}
+
+  void Start() {
+    if (where_.kind != LogPlace::Kind::kOffset) {
+      return partition_.AwaitPlace(where_, until_.end, ThenLook());
+    }
+    if (until_.end == EndIs::kAny && max_bytes_ > 0) return LookSoon();
+    partition_.AwaitPlace(LogPlace::End(), until_.end, ThenLook());
+  }
+
+  void Cancel() {
+    RecordWait wait;
+    {
+      const base::MutexLock lock(mutex_);
+      cancelled_ = true;
+      wait = std::move(wait_);
+    }
+    wait.Cancel();
+  }
+
+ private:
+  bool IsCancelled() {
+    const base::MutexLock lock(mutex_);
+    return cancelled_;
+  }
+
+  Partition::Ready ThenLook() {
+    return [self = shared_from_this()](absl::Status status) {
+      if (!status.ok()) return self->Finish(std::move(status));
+      self->LookSoon();
+    };
+  }
+
+  void LookSoon() {
+    if (workers_.Submit([self = shared_from_this()] { self->Look(); })) return;
+    Finish(TooManyReads());
+  }
+
+  // ---- on a worker ----
+
+  void Look() {
+    if (IsCancelled()) return Finish(absl::CancelledError("the read was cancelled"));
+    // Before the read: the end that it meets must be the one that was told.
+    const bool end_is_open = until_.at_end == ReadUntil::AtEnd::kConfirm && !end_confirmed_ &&
+                             !partition_.Find(LogPlace::End()).ok();
+    auto place = FindPlace();
+    if (absl::IsUnavailable(place.status()) && ++place_searches_ < kMaxPlaceSearches) {
+      return partition_.AwaitPlace(where_, EndIs::kAny, ThenLook());
+    }
+    if (!place.ok() || max_bytes_ == 0) return Finish(std::move(place));
+    const Offset from = place->from;
+    const bool waits = until_.at_end == ReadUntil::AtEnd::kWait;
+    where_ = LogPlace::At(from);
+    if (waits && from > place->high_watermark) return AwaitRecords(from);
+
+    auto read = partition_.ReadNow(from, max_bytes_, ReadSource::kDisk);
+    const bool at_end = read.ok() && read->entries.empty();
+    // Records that are in the archive or on another node are always waited for.
+    if (at_end && (waits || read->from < read->high_watermark)) return AwaitRecords(read->from);
+    if (end_is_open && (at_end || absl::IsOutOfRange(read.status()))) {
+      end_confirmed_ = true;
+      return partition_.AwaitPlace(LogPlace::End(), EndIs::kKnown, ThenLook());
+    }
+    Finish(std::move(read));
+  }
+
+  // A result without entries.
+  absl::StatusOr<FetchResult> FindPlace() const {
+    FetchResult place{.from = where_.offset};
+    if (where_.kind == LogPlace::Kind::kStart || where_.kind == LogPlace::Kind::kTime) {
+      CAIRN_ASSIGN_OR_RETURN(place.log_start, partition_.Find(LogPlace::Start()));
+      place.from = place.log_start;
+    } else if (max_bytes_ == 0) {
+      place.log_start = partition_.log_start();
+    }
+    if (where_.kind == LogPlace::Kind::kTime) {
+      CAIRN_ASSIGN_OR_RETURN(place.from, partition_.Find(where_));
+    }
+    place.high_watermark = partition_.high_watermark();
+    if (where_.kind == LogPlace::Kind::kEnd) place.from = place.high_watermark;
+    return place;
+  }
+
+  void AwaitRecords(Offset from) {
+    if (until_.on_wait) std::exchange(until_.on_wait, nullptr)();
+    uint64_t number = 0;
+    {
+      const base::MutexLock lock(mutex_);
+      number = ++waits_;
+    }
+    // From here on another worker may have the next step.
+    RecordWait wait = partition_.AwaitRecords(from, ThenLook());
+    {
+      const base::MutexLock lock(mutex_);
+      if (!cancelled_) {
+        if (number == waits_) wait_ = std::move(wait);
+        return;
+      }
+    }
+    wait.Cancel();
+  }
+
+  void Finish(absl::StatusOr<FetchResult> result) {
+    until_.on_wait = nullptr;
+    std::exchange(done_, nullptr)(std::move(result));
+  }
+
+  Partition& partition_;
+  LogPlace where_;  // an offset once it is found
+  const size_t max_bytes_;
+  ReadUntil until_;
+  env::Workers& workers_;
+  Partition::ReadDone done_;
+  int place_searches_ = 0;
+  bool end_confirmed_ = false;
+
+  base::Mutex mutex_;
+  bool cancelled_ CAIRN_GUARDED_BY(mutex_) = false;
+  uint64_t waits_ CAIRN_GUARDED_BY(mutex_) = 0;
+  RecordWait wait_ CAIRN_GUARDED_BY(mutex_);  // the last of them
+};
+
+absl::Status TooManyReads() {
+  return base::MakeError(absl::StatusCode::kResourceExhausted,
+                         "the queue of reads that wait for the disk is full; try again later",
+                         base::reason::kOverloaded);
+}
+
+void Reading::Cancel() const {
+  if (const auto read = read_.lock()) read->Cancel();
+}
+
+Reading Partition::Read(LogPlace where, size_t max_bytes, ReadUntil until, env::Workers& workers,
+                        ReadDone done) {
+  const auto read = std::make_shared<PartitionRead>(*this, where, max_bytes, std::move(until),
+                                                    workers, std::move(done));
+  read->Start();
+  return Reading(read);
+}
+
+}  // namespace cairn::broker

@@ -1,0 +1,545 @@
+#include "cluster/archive/archive_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/tree_owner.h"
+#include "base/error_info.h"
+#include "base/strings.h"
+#include "broker/producer_trail.h"
+#include "cluster/archive/archive_folder.h"
+#include "cluster/node/node.h"
+#include "env/by_executor.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kLookEveryMs = 1'000;
+constexpr int64_t kCheckEveryMs = 3'600'000;
+constexpr int64_t kCheckAgainMs = 10'000;  // a store that was not usable
+
+// "t/0: from offset 0 to 3000".
+std::string InWords(const archive::ChainRetention::Missing& missing, const std::string& partition) {
+  return base::StrCat(partition, ": from offset ", missing.from.value(),
+                      missing.to ? base::StrCat(" to ", missing.to->value()) : " on");
+}
+
+// Objects under way at a time: 256 MiB of memory, and as many as the client of S3 has connections
+// for.
+constexpr size_t kMaxWrites = 4;
+constexpr size_t kMaxRemovals = 2;
+
+// Requests that wait for the first look at the store.
+constexpr size_t kMaxAfterCheck = 1'000;
+
+}  // namespace
+
+ArchiveService::ArchiveService(Dependencies dependencies)
+    : dependencies_(std::move(dependencies)),
+      topics_(std::make_shared<TopicListWriter>(TopicListWriter::Dependencies{
+          .store = dependencies_.store,
+          .clock = dependencies_.clock,
+          .metadata = [node = dependencies_.node]() -> std::shared_ptr<const MetadataView> {
+            const NodeId self = node->id();
+            if (self == NodeId() || node->LeaderOf(kControllerGroup) != self) return nullptr;
+            return node->metadata();
+          },
+          .on_failure =
+              [events = dependencies_.events](const absl::Status& status) {
+                if (!events) return;
+                events(EventLevel::kWarn, "archive's topics not up to date",
+                       {{"error", std::string(status.message())}});
+              }})),
+      trimmer_(std::make_shared<DiskTrimmer>(
+          DiskTrimmer::Dependencies{.store = dependencies_.store,
+                                    .clock = dependencies_.clock,
+                                    .loop = dependencies_.loop,
+                                    .node = dependencies_.node,
+                                    .interval_ms = dependencies_.trim_every_ms,
+                                    .is_named = [this] { return IsNamed(); }})),
+      reads_(std::make_shared<ArchiveReads>(
+          ArchiveReads::Dependencies{.store = dependencies_.store,
+                                     .clock = dependencies_.clock,
+                                     .loop = dependencies_.loop,
+                                     .cache_bytes = dependencies_.cache_bytes,
+                                     .check_store = [this] { return CheckStore(); }})) {}
+
+void ArchiveService::Start() {
+  dependencies_.node->SetArchiveReads(reads_);
+  dependencies_.loop->Post([self = shared_from_this()] { self->Tick(); });
+}
+
+void ArchiveService::Stop() {
+  stopped_ = true;
+  reads_->Stop();
+  trimmer_->Stop();
+  dependencies_.loop->Cancel(timer_);
+  for (auto& [group, work] : work_) work.Stop();
+  work_.clear();
+  for (auto& go_on : std::exchange(after_check_, {})) go_on();
+}
+
+ArchiveStatus ArchiveService::status() const {
+  const base::MutexLock lock(mutex_);
+  return published_;
+}
+
+std::shared_ptr<const ArchiveService::Archived> ArchiveService::archived() const {
+  const base::MutexLock lock(mutex_);
+  return archived_;
+}
+
+archive::ChainRetention::Behind ArchiveService::Work::BehindOldest() const {
+  const archive::ArchiverStatus status = archiver->status();
+  return {.chain_end = status.archived_end,
+          .chain_bytes = status.chain_bytes,
+          .waiting_bytes = status.waiting_bytes};
+}
+
+ArchivedRange ArchiveService::Work::Range() const {
+  const archive::ChainRetention::Behind behind = BehindOldest();
+  ArchivedRange range{.end = behind.chain_end};
+  if (const auto kept = retention->kept(behind)) {
+    range.start = kept->start;
+    range.bytes = kept->bytes;
+  }
+  return range;
+}
+
+ArchiveReport ArchiveService::Report() const {
+  ArchiveReport report;
+  if (!IsReady()) {
+    report.unusable = checked_ ? std::string(totals_.usable.message()) : "the store is being tried";
+  }
+  for (const auto& [group, work] : work_) {
+    const auto hosted = work.hosted.lock();
+    if (hosted == nullptr) continue;
+    const archive::ArchiverStatus status = work.archiver->status();
+    std::string trouble(status.trouble.message());
+    if (const auto& missing = work.retention->missing(); missing && trouble.empty()) {
+      trouble = base::StrCat(
+          "the archive has lost the oldest records of ",
+          InWords(*missing, dependencies_.node->metadata()->metadata.GroupText(group)));
+    }
+    report.partitions.push_back(
+        {.group = group,
+         .log_start = hosted->partition->log_start(),
+         .archived = work.Range(),
+         .end = hosted->partition->high_watermark(),  // the archiver may not know it yet
+         .waiting_ms = status.waiting_ms,
+         .waiting_bytes = status.waiting_bytes,
+         .trouble = std::move(trouble)});
+  }
+  return report;
+}
+
+void ArchiveService::Flush() {
+  for (const auto& [group, work] : work_) work.archiver->Flush();
+  topics_->Flush();
+  WriteDue();
+}
+
+void ArchiveService::Repair(GroupId group, Offset first,
+                            absl::AnyInvocable<void(absl::Status)> done) {
+  const auto found = work_.find(group);
+  if (found == work_.end()) {
+    return done(base::MakeError(absl::StatusCode::kUnavailable,
+                                "this node does not lead the partition, or not for long enough",
+                                base::reason::kNotLeader));
+  }
+  if (std::exchange(repairing_, true)) {
+    return done(absl::AbortedError("this node repairs another object; try again"));
+  }
+  found->second.archiver->Repair(
+      first, [self = shared_from_this(), done = std::move(done)](absl::Status status) mutable {
+        self->repairing_ = false;
+        done(std::move(status));
+      });
+}
+
+void ArchiveService::Need(const std::string& topic_directory,
+                          absl::AnyInvocable<void(absl::Status)> done) {
+  if (stopped_) return done(absl::UnavailableError("the node stops"));
+  if (!checked_) {
+    if (after_check_.size() >= kMaxAfterCheck) {
+      return done(absl::UnavailableError("the store is being tried; try again"));
+    }
+    after_check_.emplace_back([this, topic_directory, done = std::move(done)]() mutable {
+      Need(topic_directory, std::move(done));
+    });
+    return;
+  }
+  if (!IsReady()) return done(totals_.usable);
+  std::string folder = archive::TopicFolder(dependencies_.node->cluster_id(), topic_directory);
+  dependencies_.store->List(
+      folder, "", 1,
+      [self = shared_from_this(), folder,
+       done = std::move(done)](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) mutable {
+        if (!listed.ok()) return done(listed.status());
+        if (listed->empty()) {
+          return done(absl::NotFoundError(
+              base::StrCat("the archive of this cluster has nothing in ", folder)));
+        }
+        self->dependencies_.node->commands().Run(
+            NameArchive{*self->store_id_},
+            [done = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+              done(result.status());
+            });
+      });
+}
+
+void ArchiveService::Tick() {
+  if (stopped_) return;
+  // A node without a cluster has nothing to archive, and no name for it.
+  if (dependencies_.node->cluster_id().is_nil()) return TickLater();
+  if (!checking_ && NowMs() >= next_check_ms_) Check();
+  if (const auto store = CheckStore(); IsReady() && store && !store->ok()) SetUsable(*store);
+  if (IsReady()) {
+    topics_->Look();
+    Look();
+    WriteDue();
+    RemoveDue();
+    KeepBases();
+    trimmer_->Look();
+  }
+  Publish();
+  TickLater();
+}
+
+void ArchiveService::TickLater() {
+  timer_ = dependencies_.loop->PostAfter(kLookEveryMs * 1'000'000,
+                                         [self = shared_from_this()] { self->Tick(); });
+}
+
+void ArchiveService::CheckSoon() {
+  check_pause_ms_ = std::clamp(2 * check_pause_ms_, kCheckAgainMs, kCheckEveryMs);
+  next_check_ms_ = std::min(next_check_ms_, checked_ms_ + check_pause_ms_);
+}
+
+void ArchiveService::Check() {
+  checking_ = true;
+  checked_ms_ = NowMs();
+  const std::string id =
+      base::Uuid::FromRandom(dependencies_.random->Next(), dependencies_.random->Next()).ToString();
+  archive::CheckStore(
+      *dependencies_.store, id,
+      [self = shared_from_this()](const std::vector<archive::CheckedRequest>& requests) {
+        self->OnChecked(requests);
+      });
+}
+
+void ArchiveService::OnChecked(const std::vector<archive::CheckedRequest>& requests) {
+  for (const archive::CheckedRequest& request : requests) {
+    if (request.status.ok() || !request.needed) continue;
+    return ReadName(
+        absl::Status(request.status.code(), base::StrCat("the store does not ", request.what, ": ",
+                                                         base::StdView(request.status.message()))));
+  }
+  Claim();
+}
+
+// Nothing is written there, but it may still be read.
+void ArchiveService::ReadName(const absl::Status& failure) {
+  archive::ReadTree(*dependencies_.store, dependencies_.node->cluster_id(),
+                    archive::TreeOwner::kArchive,
+                    [self = shared_from_this(), failure](const absl::StatusOr<base::Uuid>& store) {
+                      if (store.ok()) self->store_id_ = *store;
+                      self->SetUsable(failure);
+                    });
+}
+
+// Notes in the bucket which cluster's archive this is.
+void ArchiveService::Claim() {
+  const base::Uuid fresh =
+      base::Uuid::FromRandom(dependencies_.random->Next(), dependencies_.random->Next());
+  archive::ClaimTree(*dependencies_.store, dependencies_.node->cluster_id(),
+                     archive::TreeOwner::kArchive, fresh,
+                     [self = shared_from_this()](const absl::StatusOr<base::Uuid>& store) {
+                       if (!store.ok()) return self->SetUsable(store.status());
+                       self->store_id_ = *store;
+                       self->LookForHeir();
+                     });
+}
+
+void ArchiveService::LookForHeir() {
+  archive::ReadHeir(*dependencies_.store, dependencies_.node->cluster_id(),
+                    [self = shared_from_this()](const absl::StatusOr<base::Uuid>& heir) {
+                      if (!heir.ok()) return self->SetUsable(heir.status());
+                      if (heir->is_nil())
+                        return self->SetUsable(self->CheckStore().value_or(absl::OkStatus()));
+                      self->SetUsable(absl::FailedPreconditionError(base::StrCat(
+                          "cluster ", heir->ToString(), " has inherited the archive of this one")));
+                    });
+}
+
+std::optional<absl::Status> ArchiveService::CheckStore() const {
+  const base::Uuid known = dependencies_.node->metadata()->metadata.archive_store;
+  if (known.is_nil() || store_id_ == known) return absl::OkStatus();
+  if (store_id_) {
+    return absl::UnavailableError(base::StrCat(
+        "old records are in the store ", known.ToString(), ", and this one is ",
+        store_id_->ToString(), "; is --archive-url right, and was the bucket emptied?"));
+  }
+  if (!checked_) return std::nullopt;
+  return totals_.usable.ok() ? absl::UnavailableError("the store does not say which one it is")
+                             : totals_.usable;
+}
+
+bool ArchiveService::IsNamed() {
+  const base::Uuid known = dependencies_.node->metadata()->metadata.archive_store;
+  if (!store_id_ || !known.is_nil()) return store_id_ == known;
+  if (std::exchange(naming_, true)) return false;
+  dependencies_.node->commands().Run(NameArchive{*store_id_},
+                                     [weak = weak_from_this(), loop = dependencies_.loop](
+                                         const absl::StatusOr<CommandResult>& /*result*/) {
+                                       // In vain: the next round tries again.
+                                       loop->Post([weak] {
+                                         if (const auto self = weak.lock()) self->naming_ = false;
+                                       });
+                                     });
+  return false;
+}
+
+void ArchiveService::SetUsable(absl::Status usable) {
+  checking_ = false;
+  next_check_ms_ = NowMs() + (usable.ok() ? kCheckEveryMs : kCheckAgainMs);
+  if (stopped_) return;
+  if (usable.ok() && !IsReady()) Event(EventLevel::kInfo, "archive ready", {});
+  // Once: each check names another object.
+  if (!usable.ok() && usable.code() != totals_.usable.code()) {
+    Event(EventLevel::kError, "archive unusable", {{"error", std::string(usable.message())}});
+  }
+  totals_.usable = std::move(usable);
+  checked_ = true;
+  Publish();
+  for (auto& go_on : std::exchange(after_check_, {})) go_on();
+}
+
+void ArchiveService::Look() {
+  env::ByExecutor<Led> led;
+  for (const auto& hosted : dependencies_.node->host().All()) {
+    if (hosted->replica != nullptr && hosted->replica->serves())
+      led[hosted->loop].push_back({hosted, {}});
+  }
+  // A partition that is not led here any more is in no answer.
+  const auto all = std::make_shared<std::vector<Led>>();
+  const auto loops = std::make_shared<size_t>(led.size());
+  if (led.empty()) return TakeLook({});
+  for (auto& [loop, groups] : led) {
+    loop->Post([self = shared_from_this(), groups = std::move(groups), all, loops]() mutable {
+      for (Led& one : groups) {
+        consensus::RaftReplica& replica = *one.hosted->replica;
+        one.committed = {.log = replica.log(),
+                         .end_index = replica.committed_here() + 1,
+                         .end_offset = one.hosted->partition->high_watermark()};
+      }
+      self->dependencies_.loop->Post([self, groups = std::move(groups), all, loops] {
+        all->insert(all->end(), groups.begin(), groups.end());
+        if (--*loops == 0) self->TakeLook(*all);
+      });
+    });
+  }
+}
+
+void ArchiveService::TakeLook(const std::vector<Led>& led) {
+  if (stopped_) return;
+  std::map<GroupId, Work> work;
+  for (const Led& one : led) {
+    if (one.committed.log == nullptr) continue;  // being opened again after a fault of the disk
+    const GroupId group = one.hosted->spec.group;
+    const auto before = work_.find(group);
+    // A replica that was opened again is another one.
+    Work now = before != work_.end() && before->second.hosted.lock() == one.hosted
+                   ? before->second
+                   : MakeWork(one.hosted);
+    now.archiver->Note(one.committed);
+    work.emplace(group, std::move(now));
+  }
+  for (const auto& [group, before] : work_) {
+    const auto still = work.find(group);
+    if (still == work.end() || still->second.archiver != before.archiver) before.Stop();
+  }
+  work_ = std::move(work);
+}
+
+ArchiveService::Work ArchiveService::MakeWork(
+    const std::shared_ptr<const broker::HostedReplica>& hosted) const {
+  const broker::ReplicaSpec& spec = hosted->spec;
+  const broker::ShardExecutors& shard = dependencies_.node->host().executors(spec.group);
+  env::Executor* const loop = dependencies_.loop;
+  const base::Uuid cluster = dependencies_.node->cluster_id();
+  const std::string folder = ArchiveFolder(cluster, spec);
+  const auto prove_lead =
+      [loop, replica = std::weak_ptr(hosted)](absl::AnyInvocable<void(absl::Status)> done) {
+        const auto here = replica.lock();
+        if (here == nullptr) return done(absl::UnavailableError("the replica is closed"));
+        here->partition->AwaitPlace(
+            broker::LogPlace::End(), broker::EndIs::kProven,
+            [loop, done = std::move(done)](absl::Status status) mutable {
+              loop->Post([done = std::move(done), status = std::move(status)]() mutable {
+                done(std::move(status));
+              });
+            });
+      };
+  const archive::Archiver::Dependencies with{
+      .store = dependencies_.store,
+      .clock = dependencies_.clock,
+      .loop = loop,
+      .reader = shard.reader != nullptr ? shard.reader : shard.disk,
+      .producers = broker::ContinueProducers,
+      .prove_lead = prove_lead};
+  const archive::Archiver::Options chain{.chain = {.cluster = cluster,
+                                                   .topic = spec.topic.name,
+                                                   .topic_id = spec.topic.id,
+                                                   .partition = spec.partition},
+                                         .folder = folder,
+                                         .node = dependencies_.node->id(),
+                                         .delay_ms = dependencies_.delay_ms};
+  return {.hosted = hosted,
+          .archiver = std::make_shared<archive::Archiver>(with, chain),
+          .retention = std::make_shared<archive::ChainRetention>(
+              archive::ChainRetention::Dependencies{.store = dependencies_.store,
+                                                    .clock = dependencies_.clock,
+                                                    .prove_lead = prove_lead,
+                                                    .least_age_ms = dependencies_.least_age_ms},
+              folder),
+          .bases = std::make_shared<archive::BaseWriter>(with, chain, dependencies_.bases,
+                                                         *dependencies_.random)};
+}
+
+// One task at a time on a node: a base holds an object in memory.
+void ArchiveService::KeepBases() {
+  if (stopped_ || !IsReady() || keeps_base_) return;
+  const auto view = dependencies_.node->metadata();
+  for (const auto& [group, work] : work_) {
+    const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
+    const PartitionInfo* const partition = view->metadata.FindPartition(group);
+    const auto hosted = work.hosted.lock();
+    if (partition == nullptr || hosted == nullptr || !broker::MayLackRecords(topic->settings)) {
+      continue;
+    }
+    const log::RetentionPolicy retention = broker::RetentionOf(topic->settings);
+    const archive::BaseWriter::Facts facts{.log = hosted->replica->log(),
+                                           .chain = work.archiver->status(),
+                                           .compacted = broker::IsCompacted(topic->settings),
+                                           .deletes = retention.ms >= 0 || retention.bytes >= 0,
+                                           .deleted_before = partition->deleted_before,
+                                           .chain_start = work.Range().start.value_or(Offset())};
+    if (!work.bases->IsDue(facts)) continue;
+    keeps_base_ = true;
+    return work.bases->Work(facts, [weak = weak_from_this(),
+                                    id = group](const absl::Status& status) {
+      const auto self = weak.lock();
+      if (self == nullptr || self->stopped_) return;
+      self->keeps_base_ = false;
+      if (!status.ok()) {
+        self->Event(EventLevel::kWarn, "archive's base not kept, to be tried again",
+                    {{"partition", self->dependencies_.node->metadata()->metadata.GroupText(id)},
+                     {"error", std::string(status.message())}});
+      }
+      self->dependencies_.loop->Post([self] { self->KeepBases(); });
+    });
+  }
+}
+
+void ArchiveService::RemoveDue() {
+  if (stopped_ || !IsReady()) return;
+  const auto view = dependencies_.node->metadata();
+  for (const auto& [group, work] : work_) {
+    if (removing_ >= kMaxRemovals) return;
+    const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
+    if (topic == nullptr) continue;
+    const PartitionInfo* const partition = view->metadata.FindPartition(group);
+    log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
+    if (partition != nullptr) policy.deleted_before = partition->deleted_before;
+    policy.deleted_before = std::max(policy.deleted_before, work.bases->needless_before());
+    const archive::ChainRetention::Behind behind = work.BehindOldest();
+    if (!work.retention->IsDue(policy, behind)) continue;
+    ++removing_;
+    // A store that refuses is asked again a minute later: until then there is more than need be.
+    work.retention->Work(policy, behind, [weak = weak_from_this()](const absl::Status& /*status*/) {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      --self->removing_;
+      self->dependencies_.loop->Post([self] { self->RemoveDue(); });
+    });
+  }
+}
+
+void ArchiveService::WriteDue() {
+  if (stopped_ || !IsReady()) return;
+  std::vector<std::pair<int64_t, GroupId>> due;
+  for (const auto& [group, work] : work_) {
+    if (work.archiver->IsDue()) due.emplace_back(work.archiver->waiting_since_ms(), group);
+  }
+  std::ranges::sort(due);
+  for (const auto& [since_ms, group] : due) {
+    if (writing_ >= kMaxWrites) return;
+    ++writing_;
+    archive::Archiver& archiver = *work_.at(group).archiver;
+    // Weak, because an answer that never comes must not keep both alive.
+    archiver.Write([weak = weak_from_this(), &archiver, group = group, before = archiver.status()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      --self->writing_;
+      self->Count(before, archiver.status(), group);
+      self->dependencies_.loop->Post([self] { self->WriteDue(); });
+    });
+  }
+}
+
+void ArchiveService::Count(const archive::ArchiverStatus& before,
+                           const archive::ArchiverStatus& after, GroupId group) {
+  totals_.objects += after.objects - before.objects;
+  totals_.bytes += after.bytes - before.bytes;
+  if (stopped_) return;
+  if (!after.trouble.ok() && !after.conflict) CheckSoon();
+  if (after.objects > before.objects) check_pause_ms_ = 0;
+  const std::string words(after.trouble.message());
+  if (after.conflict && !before.conflict) {
+    Event(EventLevel::kError, "archive conflict",
+          {{"partition", dependencies_.node->metadata()->metadata.GroupText(group)},
+           {"error", words}});
+  } else if (!after.trouble.ok() && totals_.trouble.ok()) {
+    Event(EventLevel::kWarn, "archive not written",
+          {{"partition", dependencies_.node->metadata()->metadata.GroupText(group)},
+           {"error", words}});
+  }
+  if (!after.trouble.ok() || after.objects > before.objects) totals_.trouble = after.trouble;
+}
+
+void ArchiveService::Publish() {
+  totals_.lag_ms = totals_.failing_ms = 0;
+  totals_.waiting_bytes = totals_.conflicts = totals_.missing = 0;
+  totals_.removal = topics_->removal();
+  auto archived = std::make_shared<Archived>();
+  std::map<GroupId, Offset> ends;
+  for (const auto& [group, work] : work_) {
+    const archive::ArchiverStatus status = work.archiver->status();
+    ends.emplace_hint(ends.end(), group, status.archived_end.value_or(Offset()));
+    totals_.lag_ms = std::max(totals_.lag_ms, status.waiting_ms);
+    if (!status.trouble.ok()) totals_.failing_ms = std::max(totals_.failing_ms, status.waiting_ms);
+    totals_.waiting_bytes += status.waiting_bytes;
+    totals_.conflicts += status.conflict ? 1 : 0;
+    if (const auto& missing = work.retention->missing(); missing && totals_.missing++ == 0) {
+      totals_.lost = InWords(*missing, dependencies_.node->metadata()->metadata.GroupText(group));
+    }
+    if (totals_.removal.ok()) totals_.removal = work.retention->removal();
+    archived->emplace_hint(archived->end(), group, work.Range());
+  }
+  totals_.read_bytes = reads_->read_bytes();
+  totals_.read_blocks = reads_->read_blocks();
+  totals_.cache_hits = reads_->cache_hits();
+  reads_->SetArchivedEnds(std::move(ends));
+  reads_->SetTrouble(std::string(totals_.Check(dependencies_.delay_ms).message()));
+  const base::MutexLock lock(mutex_);
+  published_ = totals_;
+  archived_ = std::move(archived);
+}
+
+void ArchiveService::Event(EventLevel level, const std::string& event,
+                           const EventFields& fields) const {
+  if (dependencies_.events) dependencies_.events(level, event, fields);
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,166 @@
+#include "cluster/archive/topic_list_writer.h"
+
+#include <utility>
+#include <vector>
+
+#include "archive/chain_base.h"
+#include "archive/object_names.h"
+#include "broker/topic_setting_table.h"
+#include "cluster/plan/metadata.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kWriteEveryMs = 60'000;
+// So long a deleted topic can be restored.
+constexpr int64_t kKeepDeletedMs = 7 * 86'400'000LL;
+constexpr size_t kRemovedAtATime = 100;
+constexpr int64_t kRemoveAgainMs = 3'600'000;  // when the store refuses
+
+// The folders of a deleted topic go in this order: its chains, their bases, the notes of where they
+// began. "": that was the last one.
+std::string FolderBehind(std::string_view folder) {
+  std::string bases = archive::BaseFolder(folder);
+  if (!bases.empty()) return bases;
+  return archive::MovedName(folder, archive::kBasesFolder, archive::kStartsFolder);
+}
+
+archive::ArchivedTopic ToArchived(const Topic& topic) {
+  archive::ArchivedTopic archived{.number = topic.number.value(),
+                                  .name = topic.name,
+                                  .id = topic.id,
+                                  .partition_count = static_cast<int32_t>(topic.partitions.size()),
+                                  .replication_factor = topic.replication_factor,
+                                  .settings = {},
+                                  .created_ms = topic.created_ms,
+                                  .restored_from = topic.restored_from};
+  const broker::TopicSettings defaults;
+  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
+    const int64_t value = topic.settings.*setting.value;
+    if (!setting.from_the_beginning && value == defaults.*setting.value) continue;
+    archived.settings[std::string(setting.name)] = value;
+  }
+  if (topic.settings.was_compacted) archived.settings["was_compacted"] = 1;
+  return archived;
+}
+
+}  // namespace
+
+void TopicListWriter::Look() {
+  auto view = dependencies_.metadata();
+  if (view == nullptr) {
+    last_.reset();  // another node goes on
+    written_.reset();
+    removal_ = absl::OkStatus();
+    return;
+  }
+  if (busy_ || (NowMs() < next_ms_ && !flushes_next_)) return;
+  flushes_next_ = false;
+  if (view == written_) return RemoveDeleted();
+  busy_ = true;
+  if (last_) return Write(std::move(view));
+  archive::FindTopicList(
+      *dependencies_.store, view->metadata.cluster_id,
+      [self = shared_from_this(), view](absl::StatusOr<archive::StoredTopicList> found) mutable {
+        if (!found.ok()) return self->Fail(found.status());
+        self->last_ = *std::move(found);
+        self->Write(std::move(view));
+      });
+}
+
+void TopicListWriter::Write(std::shared_ptr<const MetadataView> view) {
+  archive::StoredTopicList next = *last_;
+  ++next.number;
+  std::vector<archive::ArchivedTopic> topics;
+  for (const auto& [number, topic] : view->metadata.topics) topics.push_back(ToArchived(topic));
+  const int64_t now_ms = dependencies_.clock->WallMs();
+  next.list.Update(std::move(topics), archive::TopicList::Given::kAll, now_ms);
+  if (next.list == last_->list) {
+    written_ = std::move(view);
+    busy_ = false;
+    return;
+  }
+  Put(std::move(next), std::move(view));
+}
+
+void TopicListWriter::Put(archive::StoredTopicList next, std::shared_ptr<const MetadataView> view) {
+  archive::PutTopicList(
+      *dependencies_.store, view->metadata.cluster_id, next, dependencies_.clock->WallMs(),
+      [self = shared_from_this(), next, view](const absl::StatusOr<env::PutResult>& put) mutable {
+        if (!put.ok()) return self->Fail(put.status());
+        self->last_ = std::move(next);
+        self->written_ = std::move(view);
+        self->next_ms_ = self->NowMs() + kWriteEveryMs;
+        self->busy_ = false;
+      });
+}
+
+void TopicListWriter::RemoveDeleted() {
+  const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
+  if (!now_ms || NowMs() < next_removal_ms_) return;
+  const archive::ArchivedTopic* const topic =
+      last_->list.FindDeletedBefore(*now_ms - kKeepDeletedMs, written_->metadata.cluster_id);
+  if (topic == nullptr) return;
+  busy_ = true;
+  RemoveFolder(archive::TopicFolder(written_->metadata.cluster_id, topic->folder()), topic->id);
+}
+
+void TopicListWriter::RemoveFolder(std::string folder, const base::Uuid& topic) {
+  std::string listed = folder;
+  dependencies_.store->List(std::move(listed), "", kRemovedAtATime,
+                            [self = shared_from_this(), folder = std::move(folder),
+                             topic](absl::StatusOr<std::vector<env::ObjectInfo>> objects) {
+                              if (!objects.ok()) return self->FailToRemove(objects.status());
+                              if (!objects->empty())
+                                return self->RemoveObjects(*std::move(objects));
+                              std::string next = FolderBehind(folder);
+                              next.empty() ? self->Forget(topic)
+                                           : self->RemoveFolder(std::move(next), topic);
+                            });
+}
+
+void TopicListWriter::Forget(const base::Uuid& topic) {
+  if (!last_ || written_ == nullptr) {  // another node goes on
+    busy_ = false;
+    return;
+  }
+  archive::StoredTopicList next = *last_;
+  ++next.number;
+  std::erase_if(next.list.topics, [&](const auto& one) { return one.id == topic; });
+  Put(std::move(next), written_);
+}
+
+// One after the other. The others are for the next Look.
+void TopicListWriter::RemoveObjects(std::vector<env::ObjectInfo> objects) {
+  if (objects.empty()) {
+    busy_ = false;
+    return;
+  }
+  std::string name = std::move(objects.back().name);
+  objects.pop_back();
+  dependencies_.store->Delete(std::move(name),
+                              [self = shared_from_this(),
+                               objects = std::move(objects)](const absl::Status& status) mutable {
+                                if (!status.ok()) return self->FailToRemove(status);
+                                self->removal_ = absl::OkStatus();
+                                self->RemoveObjects(std::move(objects));
+                              });
+}
+
+void TopicListWriter::FailToRemove(const absl::Status& status) {
+  busy_ = false;
+  next_removal_ms_ = NowMs() + kRemoveAgainMs;
+  removal_ = absl::IsUnavailable(status) ? absl::OkStatus() : status;
+  dependencies_.on_failure(status);
+}
+
+void TopicListWriter::Fail(const absl::Status& status) {
+  busy_ = false;
+  last_.reset();  // it may be there, or another node has written one
+  written_.reset();
+  if (absl::IsAlreadyExists(status)) return;
+  next_ms_ = NowMs() + kWriteEveryMs;
+  dependencies_.on_failure(status);
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,156 @@
+#include "cluster/archive/topic_list_writer.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "archive/object_names.h"
+#include "env/sim/sim_executor.h"
+#include "env/sim/sim_object_store.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kSecondNs = 1'000'000'000;
+
+class TopicListWriterTest : public testing::Test {
+ protected:
+  // The metadata with one topic more.
+  void AddTopic(const std::string& name) {
+    auto next = std::make_shared<MetadataView>(*view_);
+    const uint64_t number = next->metadata.topics.size() + 1;
+    next->metadata.topics.Set(TopicNumber(number), {.number = TopicNumber(number),
+                                                    .name = name,
+                                                    .id = base::Uuid::FromRandom(number, 1),
+                                                    .partitions = {{}, {}}});
+    view_ = std::move(next);
+  }
+  void LookFor(int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      writer_->Look();
+      executor_.RunFor(kSecondNs);
+    }
+  }
+  archive::StoredTopicList Stored() {
+    archive::StoredTopicList stored;
+    archive::FindTopicList(store_, view_->metadata.cluster_id, [&](auto found) {
+      ASSERT_TRUE(found.ok()) << found.status();
+      stored = *std::move(found);
+    });
+    executor_.RunFor(kSecondNs);
+    return stored;
+  }
+
+  env::SimClock clock_;
+  env::SimExecutor executor_{clock_};
+  env::SimObjectStore store_{executor_};
+  std::shared_ptr<const MetadataView> view_ = std::make_shared<MetadataView>(
+      MetadataView{.metadata = {.cluster_id = base::Uuid::FromRandom(7, 7)}, .applied = {}});
+  bool leads_ = true;
+  int failures_ = 0;
+  const std::shared_ptr<TopicListWriter> writer_ = std::make_shared<TopicListWriter>(
+      TopicListWriter::Dependencies{.store = &store_,
+                                    .clock = &clock_,
+                                    .metadata = [this] { return leads_ ? view_ : nullptr; },
+                                    .on_failure = [this](const absl::Status&) { ++failures_; }});
+};
+
+TEST_F(TopicListWriterTest, WritesTheListWhenItHasChangedAtMostOnceAMinute) {
+  AddTopic("orders");
+  LookFor(1);
+  EXPECT_EQ(Stored().number, 1);
+  EXPECT_EQ(Stored().list.Find("orders")->folder(), "orders~1");
+  EXPECT_EQ(Stored().list.Find("orders")->partition_count, 2);
+
+  AddTopic("logs");
+  AddTopic("events");
+  LookFor(30);
+  EXPECT_EQ(Stored().number, 1);
+  LookFor(30);
+  EXPECT_EQ(Stored().number, 2);
+  EXPECT_NE(Stored().list.Find("events"), nullptr);
+
+  // The same topics in other metadata.
+  view_ = std::make_shared<MetadataView>(*view_);
+  LookFor(200);
+  EXPECT_EQ(Stored().number, 2);
+  EXPECT_EQ(failures_, 0);
+}
+
+TEST_F(TopicListWriterTest, AFlushDoesNotWaitForTheMinute) {
+  AddTopic("orders");
+  LookFor(1);
+  AddTopic("logs");
+  writer_->Flush();
+  AddTopic("events");
+  writer_->Flush();  // while the first one is under way
+  LookFor(2);
+  EXPECT_NE(Stored().list.Find("logs"), nullptr);
+  EXPECT_NE(Stored().list.Find("events"), nullptr);
+}
+
+TEST_F(TopicListWriterTest, GoesOnBehindWhatAnotherControllerWrote) {
+  AddTopic("orders");
+  LookFor(1);
+  archive::StoredTopicList others = Stored();
+  others.number = 2;
+  others.list.Update({{.name = "lost", .id = base::Uuid::FromRandom(9, 9), .partition_count = 1}},
+                     archive::TopicList::Given::kSome, 1);
+  archive::PutTopicList(store_, view_->metadata.cluster_id, others, 1, [](const auto&) {});
+  AddTopic("logs");
+  LookFor(120);
+  EXPECT_EQ(Stored().number, 3);
+  EXPECT_TRUE(Stored().list.Find("lost")->deleted_ms.has_value());
+  EXPECT_NE(Stored().list.Find("logs"), nullptr);
+}
+
+TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
+  AddTopic("orders");
+  AddTopic("logs");
+  LookFor(1);
+  const base::Uuid cluster = view_->metadata.cluster_id;
+  constexpr size_t kObjects = 250;  // more than are removed at a time
+  for (size_t i = 0; i < kObjects; ++i) {
+    for (const char* topic : {"orders~1", "logs~2", "orders~11"}) {
+      store_.Put(
+          archive::ObjectName(archive::ChainFolder(cluster, topic, PartitionId(1)), Offset(i)), {},
+          env::PutMode::kCreate, [](const auto&) {});
+    }
+  }
+  auto without = std::make_shared<MetadataView>(*view_);
+  without->metadata.topics.erase(TopicNumber(1));
+  view_ = std::move(without);
+  constexpr int64_t kDayMs = 86'400'000;
+  LookFor(70);
+  clock_.SetWallMs(clock_.WallMs() + 6 * kDayMs);
+  LookFor(70);
+  const size_t lists = Stored().number;
+  EXPECT_EQ(store_.Objects().size(), 3 * kObjects + lists);
+  EXPECT_TRUE(Stored().list.Find("orders")->deleted_ms.has_value());
+
+  clock_.SetWallMs(clock_.WallMs() + kDayMs);
+  LookFor(70);
+  EXPECT_EQ(Stored().list.Find("orders"), nullptr);
+  EXPECT_EQ(store_.Objects().size(), 2 * kObjects + Stored().number);
+  EXPECT_EQ(failures_, 0);
+}
+
+TEST_F(TopicListWriterTest, WhoIsNotTheControllerWritesNothing) {
+  leads_ = false;
+  AddTopic("orders");
+  LookFor(3);
+  EXPECT_EQ(Stored().number, 0);
+}
+
+TEST_F(TopicListWriterTest, TriesAgainWhenTheStoreIsAway) {
+  AddTopic("orders");
+  store_.SetFailure(absl::UnavailableError("no route"));
+  LookFor(2);
+  EXPECT_EQ(failures_, 1);
+  store_.SetFailure(absl::OkStatus());
+  LookFor(60);
+  EXPECT_EQ(Stored().number, 1);
+}
+
+}  // namespace
+}  // namespace cairn::cluster

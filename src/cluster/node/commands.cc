@@ -1,0 +1,212 @@
+#include "cluster/node/commands.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_split.h"
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "cluster/plan/known_by_all.h"
+#include "cluster/plan/placement.h"
+#include "cluster/upkeep/supervisor.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kCommandTimeoutNs = 15'000'000'000;
+constexpr int64_t kSpreadPollNs = 2'000'000;
+constexpr int kSpreadPolls = 1'000;  // two seconds
+
+}  // namespace
+
+Commands::Commands(NodeCore& core) : core_(core) {
+  core.methods.Add(PeerMethod::kCommand, PeerMethods::Callers::kMembers,
+                   [this](PeerRequest request) { OnCommand(std::move(request)); });
+}
+
+void Commands::Run(Command command, Done done) {
+  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
+  if (!core_.member) return done(core_.CheckMember());
+  if (absl::Status status = FitToAllNodes(core_.metadata()->metadata, command); !status.ok()) {
+    return done(std::move(status));
+  }
+  core_.loop().Post([this, command = std::move(command), done = std::move(done)]() mutable {
+    if (core_.controller->replica().is_leader()) {
+      return RunHere(std::move(command),
+                     [done = std::move(done)](absl::StatusOr<CommandResult> result,
+                                              Offset) mutable { done(std::move(result)); });
+    }
+    const NodeId leader = core_.controller->replica().leader();
+    if (leader.value() == 0) {
+      return done(NoController());
+    }
+    core_.transport->Call(
+        leader, static_cast<uint16_t>(PeerMethod::kCommand), Encode(command), kCommandTimeoutNs,
+        [this, done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
+          const auto response =
+              answer.ok() ? DecodeCommandResponse(*answer)
+                          : absl::StatusOr<CommandResponse>(AsNoController(answer.status()));
+          if (!response.ok()) return done(response.status());
+          // The next request to this node has to see the change.
+          core_.controller->WhenApplied(
+              response->applied,
+              [done = std::move(done), result = response->result]() mutable { done(result); });
+        });
+  });
+}
+
+absl::Status Commands::NoController() const {
+  if (core_.member) {
+    const auto damages = core_.controller->replica().log()->damages();
+    if (!damages.empty()) return log::DamagedWithoutLeader(damages.front());
+  }
+  std::string why;
+  for (const auto& [node, what] : core_.shortages.Now(core_.NowMs())) {
+    for (const absl::string_view cause : absl::StrSplit(what, '\n')) {
+      why +=
+          base::StrCat("; ", core_.metadata()->metadata.NodeText(node), ": ", base::StdView(cause));
+    }
+  }
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         base::StrCat("the cluster has no controller now; try again", why),
+                         base::reason::kNotLeader);
+}
+
+void Commands::RunHere(Command command, Controller::Done done) {
+  if (absl::Status status = Complete(command); !status.ok()) {
+    return done(std::move(status), Offset());
+  }
+  if (std::holds_alternative<cluster::CreateTopic>(command) ||
+      std::holds_alternative<cluster::AddPartitions>(command) ||
+      std::holds_alternative<cluster::DeleteRecords>(command)) {
+    done = [this, done = std::move(done)](absl::StatusOr<CommandResult> result,
+                                          Offset applied) mutable {
+      if (!result.ok()) return done(std::move(result), applied);
+      WhenSpread(core_.controller->replica().Status().commit_index, kSpreadPolls,
+                 [result = std::move(result), applied, done = std::move(done)]() mutable {
+                   done(std::move(result), applied);
+                 });
+    };
+  }
+  core_.controller->Propose(command, std::move(done));
+}
+
+void Commands::OnControllerLeader(NodeId leader) {
+  core_.Event(EventLevel::kInfo, "controller", {{"leader", base::StrCat(leader.value())}});
+  if (leader != core_.id()) return;
+  // On the loop, but not from within the replica's call.
+  core_.loop().Post([this] {
+    const auto view = core_.metadata();
+    if (!core_.controller->replica().is_leader()) return;
+    const auto ignore = [](const absl::StatusOr<CommandResult>&, Offset) {};
+    if (view->metadata.cluster_id.is_nil()) {
+      InitCluster init;
+      init.cluster_id = core_.directory->identity().cluster_id;
+      init.node_uuid = core_.directory->identity().node_uuid;
+      init.node = core_.options.description;
+      init.time_ms = core_.dependencies.clock->WallMs();
+      RunHere(std::move(init), ignore);
+    }
+    if (view->metadata.next_topic == TopicNumber(1)) {
+      cluster::CreateTopic topic;
+      topic.name = std::string(broker::kDefaultTopic);
+      topic.settings = core_.options.broker.default_settings;
+      topic.partitions.resize(static_cast<size_t>(core_.options.broker.default_partitions));
+      RunHere(std::move(topic), ignore);
+    }
+  });
+}
+
+void Commands::OnCommand(PeerRequest request) {
+  auto command = DecodeCommand(request.payload);
+  if (!command.ok()) return request.responder.Respond(command.status());
+  core_.loop().Post([this, command = *std::move(command),
+                     responder = std::move(request.responder)]() mutable {
+    RunHere(std::move(command), [responder = std::move(responder)](
+                                    absl::StatusOr<CommandResult> result, Offset applied) mutable {
+      if (!result.ok()) return responder.Respond(result.status());
+      responder.Respond(Encode(CommandResponse{*result, applied}));
+    });
+  });
+}
+
+absl::Status Commands::Complete(Command& command) const {
+  const Metadata& metadata = core_.metadata()->metadata;
+  const int64_t now = core_.dependencies.clock->WallMs();
+  const auto answers = [this](NodeId node) {
+    const auto& seen = core_.supervisor->observed().nodes;
+    const auto found = seen.find(node);
+    return node == core_.id() || (found != seen.end() && found->second.reachable);
+  };
+  const auto ready_nodes = [&] {
+    std::set<NodeId> candidates;
+    for (const auto& [node, info] : metadata.nodes) {
+      if (info.state == NodeState::kActive && answers(node)) candidates.insert(node);
+    }
+    return candidates;
+  };
+  if (auto* topic = std::get_if<cluster::CreateTopic>(&command)) {
+    topic->time_ms = now;
+    if (topic->restored_from.empty()) {
+      topic->id = base::Uuid::FromRandom(core_.dependencies.random->Next(),
+                                         core_.dependencies.random->Next());
+    }
+    // The very first topic is made behind the command that makes the first node.
+    if (metadata.cluster_id.is_nil()) {
+      for (auto& replicas : topic->partitions) replicas = {core_.id()};
+      return absl::OkStatus();
+    }
+    if (!topic->partitions.empty() && !topic->partitions[0].empty()) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(
+        topic->partitions,
+        PlaceTopic(metadata, ready_nodes(), static_cast<int32_t>(topic->partitions.size()),
+                   topic->replication_factor));
+  } else if (auto* more = std::get_if<cluster::AddPartitions>(&command)) {
+    const Topic* const old = metadata.FindTopic(more->name);
+    const bool placed = !more->partitions.empty() && !more->partitions[0].empty();
+    if (old == nullptr || placed) return absl::OkStatus();  // Apply says what is wrong
+    CAIRN_ASSIGN_OR_RETURN(
+        more->partitions,
+        PlaceMore(metadata, ready_nodes(), *old, static_cast<int32_t>(more->partitions.size())));
+  } else if (auto* node = std::get_if<RegisterNode>(&command)) {
+    node->time_ms = now;
+    const NodeInfo* holder = metadata.FindNodeByName(node->node.name);
+    if (holder != nullptr && holder->uuid != node->uuid && !answers(holder->id)) {
+      node->replaces = holder->id;
+    }
+  } else if (auto* state = std::get_if<SetNodeState>(&command)) {
+    if (state->time_ms == 0) state->time_ms = now;
+  } else if (auto* removal = std::get_if<RemoveNode>(&command)) {
+    CAIRN_RETURN_IF_ERROR(core_.supervisor->CheckLetGo(removal->node));
+    if (removal->time_ms == 0) removal->time_ms = now;
+  } else if (auto* policy = std::get_if<SetAccessPolicy>(&command)) {
+    policy->time_ms = now;
+  } else if (auto* user = std::get_if<SetUser>(&command)) {
+    user->time_ms = now;
+    user->decoy_key = security::RandomBytes(*core_.dependencies.random, security::kDecoyKeyBytes);
+  }
+  return absl::OkStatus();
+}
+
+// The client of a new topic may ask any node next. One whose disk is slow would say that there is
+// no such topic, or show records that were deleted.
+void Commands::WhenSpread(Index index, int polls, absl::AnyInvocable<void()> done) {
+  const auto status = core_.controller->replica().Status();
+  const bool spread =
+      std::all_of(status.match.begin(), status.match.end(), [&](const auto& member) {
+        const auto seen = core_.supervisor->observed().nodes.find(member.first);
+        const bool answers =
+            seen != core_.supervisor->observed().nodes.end() && seen->second.reachable;
+        return member.first == core_.id() || !answers || member.second >= index;
+      });
+  if (spread || polls == 0 || core_.stopping) return done();
+  core_.loop().PostAfter(
+      kSpreadPollNs, [this, alive = core_.alive, index, polls, done = std::move(done)]() mutable {
+        if (!*alive) return;  // the RPCs ended before the node
+        WhenSpread(index, polls - 1, std::move(done));
+      });
+}
+
+}  // namespace cairn::cluster

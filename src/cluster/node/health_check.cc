@@ -1,0 +1,130 @@
+#include "cluster/node/health_check.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+
+namespace cairn::cluster {
+namespace {
+
+// A replica that is made while the node serves has so long to be opened and find its leader: the
+// others are served meanwhile.
+constexpr int64_t kNewReplicaMs = 10'000;
+
+}  // namespace
+
+NodeHealth HealthCheck::Health() const {
+  NodeHealth health{.member = core_.CheckMember(), .logs = CheckLogs()};
+  health.disk = core_.host->disk_full() ? absl::ResourceExhaustedError("the disk is full")
+                                        : core_.disk_watch->state().status;
+  if (!health.member.ok()) {
+    health.replicas = health.leaders = health.active =
+        absl::UnavailableError("not known before the node is a member");
+    return health;
+  }
+  const auto view = core_.metadata();
+  if (view->metadata.next_topic == TopicNumber(1)) {
+    health.replicas = absl::UnavailableError("the topic \"default\" is being made");
+  }
+  for (const auto& [number, topic] : view->metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const auto& replicas = topic.partitions[i].replicas;
+      if (std::find(replicas.begin(), replicas.end(), core_.id()) == replicas.end()) continue;
+      CheckReplica(view->metadata, topic.group(i), /*alone=*/replicas.size() == 1, health);
+    }
+  }
+  // A node alone in its cluster is its controller: it takes commands once that has begun its term.
+  const auto& nodes = view->metadata.nodes;
+  const auto members = std::count_if(nodes.begin(), nodes.end(),
+                                     [](const auto& node) { return node.second.is_member(); });
+  if (members == 1 && health.replicas.ok() && !core_.controller->replica().serves()) {
+    health.replicas = absl::UnavailableError("the cluster's controller is being started");
+  }
+  if (health.replicas.ok() && health.leaders.ok()) started_well_ = true;
+  health.reaches_leaders = started_well_ && ReachesLeaders(view->metadata);
+  const auto self = view->metadata.nodes.find(core_.id());
+  if (self != view->metadata.nodes.end() && self->second.state == NodeState::kDraining) {
+    health.active = absl::UnavailableError("the node is being drained");
+  }
+  return health;
+}
+
+absl::Status HealthCheck::Readiness() const {
+  const NodeHealth health = Health();
+  CAIRN_RETURN_IF_ERROR(health.member);
+  CAIRN_RETURN_IF_ERROR(health.replicas);
+  return health.leaders;
+}
+
+// The leader of any partition answers, and so does a majority of its replicas: a leader that is cut
+// off does not know that it leads no more. Partitions of one replica do not count: when a node is
+// cut off from all others, clients do better elsewhere.
+bool HealthCheck::ReachesLeaders(const Metadata& metadata) const {
+  const auto answers = [this](NodeId node) {
+    return node == core_.id() || core_.answering.Hears(node);
+  };
+  bool replicated = false;
+  for (const auto& [number, topic] : metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const auto& replicas = topic.partitions[i].replicas;
+      if (replicas.size() < 2) continue;
+      replicated = true;
+      const auto answering = static_cast<size_t>(std::ranges::count_if(replicas, answers));
+      const NodeId leader = core_.LeaderOf(topic.group(i));
+      if (leader.value() != 0 && answers(leader) && 2 * answering > replicas.size()) return true;
+    }
+  }
+  if (replicated) return false;
+  const NodeId controller = core_.LeaderOf(kControllerGroup);
+  return controller.value() != 0 && answers(controller);
+}
+
+bool HealthCheck::IsNew(const Metadata& metadata, GroupId group,
+                        const broker::HostedReplica* hosted) const {
+  if (!started_well_) return false;  // it is the node that is new
+  const int64_t now_ms = core_.NowMs();
+  if (hosted != nullptr) return now_ms - hosted->opened_ms < kNewReplicaMs;
+  const base::MutexLock lock(opening_mutex_);
+  std::erase_if(opening_since_ms_, [&](const auto& one) {
+    return core_.host->Find(one.first) != nullptr || metadata.FindPartition(one.first) == nullptr;
+  });
+  return now_ms - opening_since_ms_.emplace(group, now_ms).first->second < kNewReplicaMs;
+}
+
+// Each answer names the first partition that is at fault.
+void HealthCheck::CheckReplica(const Metadata& metadata, GroupId group, bool alone,
+                               NodeHealth& health) const {
+  const auto hosted = core_.host->Find(group);
+  const auto fail = [&](absl::Status& status, std::string_view why) {
+    if (status.ok() && !IsNew(metadata, group, hosted.get())) {
+      status = absl::UnavailableError(base::StrCat(metadata.GroupText(group), why));
+    }
+  };
+  if (hosted == nullptr) return fail(health.replicas, " is being opened");
+  if (hosted->replica == nullptr) return;  // damaged: it will not come
+  if (hosted->replica->leader().value() == 0) return fail(health.leaders, " has no leader");
+  // A sole voter serves what it has as soon as it has begun its term.
+  if (alone && !hosted->replica->serves()) fail(health.replicas, " is being started");
+}
+
+absl::Status HealthCheck::CheckLogs() const {
+  size_t damaged = 0;
+  std::string first;
+  const auto all = core_.host->All();
+  for (const auto& hosted : all) {
+    if (hosted->status.ok() && !hosted->damaged()) continue;
+    if (damaged++ == 0) {
+      first = base::StrCat(hosted->spec.topic.name, "/", hosted->spec.partition.value());
+    }
+  }
+  if (damaged == 0) return absl::OkStatus();
+  return absl::DataLossError(base::StrCat(damaged, " of ", all.size(),
+                                          " partitions here are damaged or closed: ", first,
+                                          damaged > 1 ? " and others" : ""));
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,241 @@
+#include "cluster/node/joining.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "cluster/membership/joiner.h"
+#include "cluster/peers/greeter.h"
+#include "cluster/plan/validate.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr NodeId kFirstNode{1};
+
+// Whether the cluster will say the same however often it is asked.
+bool IsRefusedForGood(const absl::Status& why) {
+  const auto info = base::GetErrorInfo(why);
+  return absl::IsInvalidArgument(why) || (info && info->reason == base::reason::kNodeRemoved);
+}
+
+}  // namespace
+
+Joining::Joining(NodeCore& core, Commands& commands, Standing& standing, Steps steps)
+    : core_(core), commands_(commands), standing_(standing), steps_(std::move(steps)) {
+  core.methods.Add(PeerMethod::kJoin, PeerMethods::Callers::kNewNodes,
+                   [this](PeerRequest request) { OnJoin(std::move(request)); });
+  core.methods.Add(PeerMethod::kGreeting, PeerMethods::Callers::kWhoever,
+                   [this](PeerRequest request) { OnGreeting(std::move(request)); });
+}
+
+void Joining::Stop() {
+  if (joiner_ != nullptr) joiner_->Stop();
+}
+
+consensus::PeerIdentity Joining::Identity() const {
+  const auto& identity = core_.directory->identity();
+  return {.cluster = identity.cluster_id,
+          .node_uuid = identity.node_uuid,
+          .node = identity.node,
+          .name = core_.options.description.name,
+          .address = core_.options.description.rpc_address,
+          .run = core_.run,
+          .run_started_ms = core_.started_ms};
+}
+
+absl::Status Joining::EnterCluster() {
+  const absl::Status described = ValidateDescription(core_.options.description);
+  if (core_.directory->identity().has_joined()) {
+    // The cluster keeps its description of the node.
+    if (!described.ok()) {
+      core_.Event(EventLevel::kError, "the cluster refuses how this node describes itself",
+                  {{"error", std::string(described.message())}});
+    }
+    steps_.start_transport(Identity());
+    return steps_.start_member(core_.directory->identity().node == kFirstNode ? kFirstNode
+                                                                              : NodeId());
+  }
+  CAIRN_RETURN_IF_ERROR(described);
+  const base::Uuid awaited = core_.directory->identity().awaited;
+  const bool may_found =
+      awaited.is_nil() && (core_.options.bootstrap || core_.options.join_addresses.empty());
+  if (may_found && core_.options.found_after_ms == 0) {
+    CAIRN_RETURN_IF_ERROR(JoinFreshCluster());
+    steps_.start_transport(Identity());
+    return steps_.start_member(kFirstNode);
+  }
+  steps_.start_transport(Identity());
+  Joiner::Dependencies with;
+  with.transport = core_.transport.get();
+  with.executor = &core_.host->opener(kControllerGroup);
+  with.random = core_.dependencies.random;
+  with.addresses = [this] { return core_.JoinCandidates(); };
+  with.request = {core_.directory->identity().node_uuid, core_.options.description};
+  with.joined = [this](const JoinResponse& response) { return OnLetIn(response); };
+  with.refused = [this](const std::string& address, const absl::Status& why) {
+    if (IsRefusedForGood(why)) {
+      return core_.End(NodeEnd::kRefused,
+                       base::StrCat("the cluster at ", address,
+                                    " refuses this node: ", base::StdView(why.message())));
+    }
+    core_.Event(EventLevel::kWarn, "not joined yet",
+                {{"address", address}, {"error", std::string(why.message())}});
+  };
+  with.heard = [this](const base::Uuid& cluster) { OnClusterHeard(cluster); };
+  if (!awaited.is_nil()) {
+    core_.Event(EventLevel::kInfo, "waiting to be let into the cluster that was heard before",
+                {{"cluster", awaited.ToString()},
+                 {"hint", "with an empty --data-dir, the node may form a cluster of its own"}});
+  }
+  if (may_found) {
+    founding_ = true;
+    with.found = [this] { return FoundCluster(); };
+    with.found_after_ns = core_.options.found_after_ms * 1'000'000;
+  }
+  joiner_ = std::make_shared<Joiner>(std::move(with));
+  joiner_->Start();
+  return absl::OkStatus();
+}
+
+absl::Status Joining::JoinFreshCluster() {
+  return core_.directory->Join(
+      base::Uuid::FromRandom(core_.dependencies.random->Next(), core_.dependencies.random->Next()),
+      kFirstNode);
+}
+
+absl::Status Joining::FoundCluster() {
+  absl::Status status = absl::OkStatus();
+  if (!core_.directory->identity().has_joined()) status = JoinFreshCluster();
+  if (status.ok()) status = steps_.start_member(kFirstNode);
+  if (!status.ok()) {
+    core_.Event(EventLevel::kError, "forming a cluster failed, to be tried again",
+                {{"error", std::string(status.message())}});
+    return status;
+  }
+  core_.transport->UpdateIdentity(Identity());
+  core_.Event(EventLevel::kInfo, "formed a cluster",
+              {{"cluster", core_.directory->identity().cluster_id.ToString()}});
+  founding_ = false;
+  return absl::OkStatus();
+}
+
+void Joining::OnClusterHeard(const base::Uuid& cluster) {
+  const absl::Status kept = core_.directory->Await(cluster);
+  if (kept.ok()) return;
+  core_.Event(EventLevel::kWarn, "cannot keep in mind that there is a cluster to join",
+              {{"cluster", cluster.ToString()}, {"error", std::string(kept.message())}});
+}
+
+absl::Status Joining::OnLetIn(const JoinResponse& response) {
+  absl::Status status = core_.directory->Join(response.cluster_id, response.node);
+  if (status.ok()) status = steps_.start_member(NodeId());
+  if (!status.ok()) {
+    core_.Event(EventLevel::kError, "joining failed, to be tried again",
+                {{"error", std::string(status.message())}});
+    return status;
+  }
+  core_.transport->UpdateIdentity(Identity());
+  core_.Event(EventLevel::kInfo, "joined",
+              {{"cluster", response.cluster_id.ToString()},
+               {"node_id", base::StrCat(response.node.value())}});
+  return absl::OkStatus();
+}
+
+// On the network's executor, before the peer is judged.
+void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
+                           const std::string& dialled) {
+  if (peer.node_uuid == core_.directory->identity().node_uuid) return OnSameDirectory(peer);
+  if (peer.cluster.is_nil()) return;
+  if (joiner_ != nullptr && !core_.member) {
+    // Any member of a cluster that calls here, or is asked, can let this node in.
+    if (peer.address.empty()) return;
+    founding_ = false;
+    return joiner_->HeardMember(peer.cluster, peer.address);
+  }
+  if (peer.cluster != core_.directory->identity().cluster_id) {
+    if (target.value() != 0) standing_.OnExpectedElsewhere(peer, target);
+    if (!dialled.empty()) standing_.OnOtherClusterFound(dialled, peer.cluster);
+    return;
+  }
+  const auto view = core_.metadata();
+  const NodeInfo* known = view->metadata.FindNode(peer.node);
+  // The metadata here may be older than the node. One that has just joined, or was restarted, knows
+  // nobody, and has to answer the leader of group 0 before it can learn of anybody.
+  const bool member = known == nullptr ? peer.node.value() != 0 && peer.node != core_.id()
+                                       : known->uuid == peer.node_uuid && known->is_member();
+  if (member && !peer.address.empty()) {
+    core_.transport->SetPeer(peer.node, core_.addresses.Introduced(peer.node, peer.address));
+  }
+}
+
+// Two processes with copies of one data directory are one node to everybody, and each would
+// acknowledge what the other never gets. The one that started later ends: both come to the same
+// answer, in whichever order they hear of it.
+void Joining::OnSameDirectory(const consensus::PeerIdentity& other) {
+  if (other.run.is_nil() || other.run == core_.run) return;  // this process has called itself
+  const auto age = [](int64_t started_ms, const base::Uuid& run) {
+    return std::tuple(started_ms, run.ToString());
+  };
+  const std::string both =
+      base::StrCat("one at ", other.address, " and one at ", core_.options.description.rpc_address);
+  if (age(other.run_started_ms, other.run) < age(core_.started_ms, core_.run)) {
+    return core_.End(
+        NodeEnd::kCopied,
+        base::StrCat("two processes run with copies of one data directory, ", both,
+                     "; this one, which started later, ends: give it an empty --data-dir"));
+  }
+  core_.Event(EventLevel::kError, "two processes run with copies of one data directory",
+              {{"error", base::StrCat(both, "; the other one, which started later, has to end")}});
+}
+
+void Joining::GreetOthers() {
+  if (greeter_ == nullptr) {
+    greeter_ =
+        std::make_shared<Greeter>(Greeter::Dependencies{.transport = core_.transport.get(),
+                                                        .executor = &core_.loop(),
+                                                        .clock = core_.dependencies.clock,
+                                                        .random = core_.dependencies.random});
+  }
+  std::set<std::string> strange;
+  for (std::string& address : core_.JoinCandidates()) strange.insert(std::move(address));
+  if (!standing_.former_address().empty()) strange.insert(standing_.former_address());
+  const auto view = core_.metadata();
+  for (const auto& [node, info] : view->metadata.nodes) {
+    if (node != core_.id() && core_.transport->Trouble(node).empty()) {
+      strange.erase(info.description.rpc_address);
+    }
+  }
+  const bool alone = core_.LeaderOf(kControllerGroup).value() == 0;
+  if (alone) {
+    // A node that was met may know where the leader is.
+    for (std::string& address : core_.addresses.Met()) strange.insert(std::move(address));
+  }
+  strange.erase(core_.options.description.rpc_address);
+  greeter_->Look(std::move(strange), alone);
+}
+
+void Joining::OnJoin(PeerRequest request) {
+  const auto join = DecodeJoinRequest(request.payload);
+  if (!join.ok()) return request.responder.Respond(join.status());
+  RegisterNode command;
+  command.uuid = join->node_uuid;
+  command.node = join->node;
+  commands_.Run(std::move(command), [this, responder = std::move(request.responder)](
+                                        const absl::StatusOr<CommandResult>& result) mutable {
+    if (!result.ok()) return responder.Respond(result.status());
+    responder.Respond(Encode(JoinResponse{core_.metadata()->metadata.cluster_id, result->node}));
+  });
+}
+
+void Joining::OnGreeting(PeerRequest request) {
+  std::string met;
+  for (const std::string& address : core_.addresses.Met()) met += address + "\n";
+  request.responder.Respond(std::move(met));
+}
+
+}  // namespace cairn::cluster

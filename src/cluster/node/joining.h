@@ -1,0 +1,58 @@
+// Joining: brings a node into its cluster, finds the other members under new addresses, and lets
+// new nodes in.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "cluster/node/commands.h"
+#include "cluster/node/node_core.h"
+#include "cluster/node/standing.h"
+
+namespace cairn::cluster {
+
+class Greeter;
+class Joiner;
+
+class Joining {
+ public:
+  // The steps of a start that Node takes when Joining says so.
+  struct Steps {
+    std::function<void(consensus::PeerIdentity)> start_transport;
+    std::function<absl::Status(NodeId first_voter)> start_member;
+  };
+  Joining(NodeCore& core, Commands& commands, Standing& standing, Steps steps);
+
+  // Starts as a member, founds a cluster, or begins to ask for one. Blocking for the disk.
+  absl::Status EnterCluster();
+  // On the controller's opener.
+  void Stop();
+  // Whether the node waits to found a cluster. Any thread.
+  bool founding() const { return founding_; }
+  // As PeerTransport::Handler::OnIntroduced.
+  void OnIntroduced(const consensus::PeerIdentity& peer, NodeId target, const std::string& dialled);
+  // On the controller's loop, every second.
+  void GreetOthers();
+
+ private:
+  consensus::PeerIdentity Identity() const;
+  absl::Status JoinFreshCluster();
+  absl::Status FoundCluster();
+  void OnClusterHeard(const base::Uuid& cluster);
+  absl::Status OnLetIn(const JoinResponse& response);
+  void OnSameDirectory(const consensus::PeerIdentity& other);
+  void OnJoin(PeerRequest request);
+  void OnGreeting(PeerRequest request);
+
+  NodeCore& core_;
+  Commands& commands_;
+  Standing& standing_;
+  const Steps steps_;
+  std::atomic<bool> founding_{false};
+  std::shared_ptr<Joiner> joiner_;
+  std::shared_ptr<Greeter> greeter_;
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,42 @@
+// Leadership: learns which nodes lead the Raft groups of partitions, answers for the groups that
+// this node leads, and moves a lead when an operator asks.
+//
+// Thread-safe.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/node/commands.h"
+#include "cluster/node/node_core.h"
+#include "cluster/node/topics.h"
+
+namespace cairn::cluster {
+
+class Leadership {
+ public:
+  Leadership(NodeCore& core, Commands& commands, const Topics& topics);
+
+  // Makes `to`, or another replica for 0, the preferred leader and the leader. `done` runs on some
+  // thread, with the leader. Errors: NOT_FOUND as Topics::FindGroup; FAILED_PRECONDITION with
+  // NOT_A_REPLICA, or when `to` cannot lead; UNAVAILABLE with NOT_LEADER while no node leads;
+  // ABORTED when `to` did not take over.
+  using LeaderDone = absl::AnyInvocable<void(absl::StatusOr<NodeId>)>;
+  void Transfer(std::string_view topic, PartitionId partition, NodeId to, LeaderDone done);
+  // As broker::ReplicaHost::Dependencies::on_leader.
+  void OnGroupLeader(GroupId group, NodeId leader);
+
+ private:
+  NodeId OtherReplica(GroupId group, const std::vector<NodeId>& replicas) const;
+  void TransferGroup(GroupId group, NodeId to, LeaderDone done);
+  void TransferGroupHere(GroupId group, NodeId to, LeaderDone done);
+  void OnTransfer(PeerRequest request);
+  void OnLeads(PeerRequest request);
+  void OnMembers(PeerRequest request);
+
+  NodeCore& core_;
+  Commands& commands_;
+  const Topics& topics_;
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,155 @@
+#include "cluster/node/node_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "cluster/membership/gossip_membership.h"
+#include "cluster/upkeep/supervisor.h"
+
+namespace cairn::cluster {
+namespace {
+
+// How long a stop waits for the other nodes to hear of it. Only nodes that hang take so long.
+constexpr int64_t kFarewellTimeoutNs = 200'000'000;
+
+NodeDependencies WithClock(NodeDependencies dependencies, env::Clock& clock) {
+  dependencies.clock = &clock;
+  return dependencies;
+}
+
+// The node that the client asked is there. The client has to hear that the other one is not.
+absl::Status AsUnreachable(NodeId node, absl::Status unanswered) {
+  const bool silent = absl::IsUnavailable(unanswered) || absl::IsDeadlineExceeded(unanswered);
+  const auto info = base::GetErrorInfo(unanswered);
+  // Its archive does not answer it.
+  if (!silent || (info && info->reason == base::reason::kArchiveUnreachable)) return unanswered;
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         base::StrCat("node ", node.value(),
+                                      " does not answer: ", base::StdView(unanswered.message())),
+                         base::reason::kNodeUnreachable, {{"node_id", base::StrCat(node.value())}});
+}
+
+}  // namespace
+
+NodeCore::NodeCore(NodeDependencies given, NodeOptions node_options)
+    : clock(*given.clock),
+      dependencies(WithClock(std::move(given), clock)),
+      options(std::move(node_options)),
+      run(base::Uuid::FromRandom(dependencies.random->Next(), dependencies.random->Next())) {}
+
+NodeId NodeCore::LeaderOf(GroupId group) const {
+  if (group == kControllerGroup) {
+    return member ? controller->replica().leader() : NodeId();
+  }
+  const auto hosted = host->Find(group);
+  if (hosted != nullptr && hosted->replica != nullptr) {
+    const NodeId leader = hosted->replica->leader();
+    if (leader.value() != 0) return leader;
+  }
+  return leaders.Find(group).leader;
+}
+
+void NodeCore::Wake() {
+  if (!member || stopping) return;
+  loop().Post([this, running = alive] {
+    if (*running) supervisor->Wake();
+  });
+}
+
+GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
+  const auto hosted = host->Find(group);
+  if (hosted != nullptr && hosted->replica != nullptr) {
+    const consensus::RaftReplica& replica = *hosted->replica;
+    // The term first: a leader is never given a term before its own.
+    const Term term = replica.published_term();
+    const NodeId leader = replica.leader();
+    if (leader.value() != 0) return {leader, term, replica.is_leader(), replica.serves()};
+  }
+  const LeaderTable::Entry told = leaders.Find(group);
+  return {.leader = told.leader, .term = told.term};
+}
+
+std::string NodeCore::AddressOf(NodeId node) const {
+  const auto view = metadata();
+  const NodeInfo* info = view->metadata.FindNode(node);
+  return info == nullptr ? "" : info->description.rpc_address;
+}
+
+std::vector<NodeId> NodeCore::OtherMembers() const {
+  std::vector<NodeId> others;
+  const auto view = metadata();
+  for (const auto& [node, info] : view->metadata.nodes) {
+    if (node != id() && info.is_member()) others.push_back(node);
+  }
+  return others;
+}
+
+std::vector<std::string> NodeCore::JoinCandidates() const {
+  return dependencies.membership == nullptr ? options.join_addresses
+                                            : dependencies.membership->JoinCandidates();
+}
+
+absl::Status NodeCore::CheckRunning() const {
+  if (!stopping && !ended) return absl::OkStatus();
+  return base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",
+                         base::reason::kShuttingDown);
+}
+
+absl::Status NodeCore::CheckMember() const {
+  CAIRN_RETURN_IF_ERROR(CheckRunning());
+  if (!member && controller != nullptr && controller->damaged_log() != nullptr) {
+    return absl::UnavailableError(
+        "the log of the controller's group is damaged here, and being repaired from other nodes");
+  }
+  // Clients try again when there is a reason with it.
+  const auto not_yet = [](std::string_view why) {
+    return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
+  };
+  if (!member) return not_yet("the node has not joined its cluster yet");
+  if (metadata()->metadata.cluster_id.is_nil()) {
+    return not_yet("the node waits for the cluster's metadata");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status NodeCore::CheckMemberNode(NodeId node) const {
+  const auto view = metadata();
+  const NodeInfo* found = view->metadata.FindNode(node);
+  if (found != nullptr && found->is_member()) return absl::OkStatus();
+  std::string known;
+  for (const auto& [number, info] : view->metadata.nodes) {
+    if (info.is_member()) known += base::StrCat(known.empty() ? "" : ", ", number.value());
+  }
+  return base::MakeError(
+      absl::StatusCode::kNotFound,
+      base::StrCat("the cluster has no node ", node.value(), "; there are: ", known),
+      base::reason::kUnknownNode, {{"node_id", base::StrCat(node.value())}});
+}
+
+void NodeCore::CallNode(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
+                        InquiryDone done) {
+  transport->Call(node, static_cast<uint16_t>(method), std::move(payload), timeout_ns,
+                  [node, done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
+                    if (!answer.ok()) return done(AsUnreachable(node, answer.status()));
+                    done(std::move(answer));
+                  });
+}
+
+// The next leader would otherwise give the lead back to a preferred leader that is still there.
+void NodeCore::SayFarewell(NodeId to, absl::AnyInvocable<void()> heard) {
+  transport->Call(
+      to, static_cast<uint16_t>(PeerMethod::kFarewell), "", kFarewellTimeoutNs,
+      [heard = std::move(heard)](const absl::StatusOr<std::string>&) mutable { heard(); });
+}
+
+void NodeCore::End(NodeEnd end, const std::string& why) {
+  if (ended.exchange(true) || stopping) return;
+  Event(end == NodeEnd::kRemoved ? EventLevel::kInfo : EventLevel::kError, "this node ends",
+        {{"error", why}});
+  if (dependencies.on_end) dependencies.on_end(end);
+}
+
+}  // namespace cairn::cluster

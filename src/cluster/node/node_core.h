@@ -1,0 +1,148 @@
+// NodeCore: the parts that the components of a node share, and the questions that all of them ask.
+//
+// Node makes the parts when it starts, and the ones marked so when it becomes a member. A component
+// uses those only after it has seen `member`. The functions are thread-safe.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "broker/data_directory.h"
+#include "cluster/membership/gossip_owner.h"
+#include "cluster/node/node_options.h"
+#include "cluster/peers/answering_nodes.h"
+#include "cluster/peers/peer_addresses.h"
+#include "cluster/plan/group_id.h"
+#include "cluster/replicas/leader_table.h"
+#include "cluster/upkeep/disk_watch.h"
+#include "cluster/upkeep/node_clock.h"
+#include "cluster/upkeep/shortages.h"
+#include "consensus/peer/peer_link.h"
+#include "consensus/raft/stable_store.h"
+
+namespace cairn::cluster {
+
+class ArchiveReads;
+class Arranger;
+class ClockWatch;
+class Compactor;
+class Supervisor;
+
+// The leader of a Raft group, as far as a node knows.
+struct GroupLeadership {
+  NodeId leader;  // 0: unknown
+  Term term;
+  bool leads_here = false;
+  bool serves_here = false;  // this node leads, and knows everything that was ever committed
+};
+
+class NodeCore final : public GossipOwner, public consensus::PeerLink {
+ public:
+  NodeCore(NodeDependencies given, NodeOptions node_options);
+
+  // ---- GossipOwner ----
+  base::Uuid cluster_id() const override {
+    return member ? directory->identity().cluster_id : base::Uuid();
+  }
+  NodeId id() const override { return NodeId(self.load()); }
+  std::shared_ptr<const MetadataView> metadata() const override { return controller->view(); }
+  NodeId LeaderOf(GroupId group) const override;  // 0: unknown
+  void Wake() override;
+
+  // ---- PeerLink ----
+  bool Send(NodeId to, GroupId group, const consensus::Message& message,
+            consensus::Urgency urgency) override {
+    return ended || transport->Send(to, group, message, urgency);  // lost, when the node has ended
+  }
+  void NotifyWritable(NodeId to, absl::AnyInvocable<void()> ready) override {
+    transport->NotifyWritable(to, std::move(ready));
+  }
+
+  // The controller's loop.
+  env::Executor& loop() const { return *host->executors(kControllerGroup).loop; }
+  int64_t NowMs() const { return dependencies.clock->MonotonicNs() / 1'000'000; }
+  void Event(EventLevel level, const std::string& event, const EventFields& fields) const {
+    if (dependencies.events) dependencies.events(level, event, fields);
+  }
+
+  // Of a partition's Raft group.
+  GroupLeadership LeadershipOf(GroupId group) const;
+  std::string AddressOf(NodeId node) const;
+  std::vector<NodeId> OtherMembers() const;
+  // The addresses where this node may ask to be let in.
+  std::vector<std::string> JoinCandidates() const;
+
+  // Errors: UNAVAILABLE with SHUTTING_DOWN.
+  absl::Status CheckRunning() const;
+  // As CheckRunning, but a node that was asked to stop still answers the requests that it accepted.
+  absl::Status CheckNotEnded() const { return ended ? CheckRunning() : absl::OkStatus(); }
+  // OK when the node runs and has the metadata of its cluster.
+  absl::Status CheckMember() const;
+  // Errors: NOT_FOUND with UNKNOWN_NODE, naming the members.
+  absl::Status CheckMemberNode(NodeId node) const;
+
+  // As PeerTransport::Call, for a node that an operator named: a silent one is NODE_UNREACHABLE.
+  void CallNode(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
+                InquiryDone done);
+  // Asks a node not to give leadership back to this one.
+  void SayFarewell(NodeId to, absl::AnyInvocable<void()> heard);
+  // The node takes no part any more, and tells NodeDependencies::on_end.
+  void End(NodeEnd end, const std::string& why);
+
+  // Reads the records that the disks here have let go. Null: there is no archive.
+  void SetArchiveReads(std::shared_ptr<ArchiveReads> reads) {
+    const base::MutexLock lock(archive_mutex_);
+    archive_reads_ = std::move(reads);
+  }
+  std::shared_ptr<ArchiveReads> archive_reads() const {
+    const base::MutexLock lock(archive_mutex_);
+    return archive_reads_;
+  }
+
+  NodeClock clock;
+  const NodeDependencies dependencies;  // with `clock` as its clock
+  const NodeOptions options;
+  // This process: another one with the same data directory has a copy of it.
+  const base::Uuid run;
+  int64_t started_ms = 0;   // later than any start that the data directory remembers
+  int64_t last_run_ms = 0;  // the start of the process before this one
+  std::atomic<int32_t> self{0};
+  std::atomic<bool> stopping{false};
+  std::atomic<bool> member{false};  // the replica of the controller's Raft group runs
+  std::atomic<bool> ended{false};   // by End
+  // On the controller's loop: false once the node is stopped. Timers look at it first.
+  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+
+  std::unique_ptr<broker::DataDirectory> directory;
+  std::unique_ptr<env::KeyValueStore> store;
+  std::unique_ptr<consensus::StableStore> stable;
+  std::unique_ptr<broker::ReplicaHost> host;
+  std::shared_ptr<Controller> controller;
+  PeerMethods methods;
+  std::unique_ptr<consensus::PeerTransport> transport;
+  LeaderTable leaders;
+  PeerAddresses addresses;
+  AnsweringNodes answering;
+  Shortages shortages;
+  std::shared_ptr<DiskWatch> disk_watch;
+  std::vector<GroupId> held;  // the replicas that were on the disk at the start
+
+  // ---- of a member ----
+  int64_t member_since_ms = 0;
+  std::set<NodeId> lost;  // StableStore::LostNodes
+  std::shared_ptr<Arranger> arranger;
+  std::shared_ptr<ClockWatch> clock_watch;
+  std::shared_ptr<Supervisor> supervisor;
+  std::shared_ptr<Compactor> compactor;
+
+ private:
+  mutable base::Mutex archive_mutex_;
+  // Shared with the ArchiveService, which stops it.
+  std::shared_ptr<ArchiveReads> archive_reads_ CAIRN_GUARDED_BY(archive_mutex_);
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,92 @@
+#include "cluster/node/peer_handler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kSayAgainMs = 60'000;
+// Different errors in that time: a peer that sends garbage does not fill the log. All are counted.
+constexpr size_t kMaxRejectionsSaid = 100;
+
+}  // namespace
+
+// A node that the cluster has removed is not let in again.
+absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
+                                       consensus::PeerPurpose /*purpose*/) {
+  if (peer.node.value() == 0) return absl::OkStatus();
+  const auto view = core_.metadata();
+  const NodeInfo* known = view->metadata.FindNode(peer.node);
+  if (known == nullptr) return absl::OkStatus();  // registered after what we have seen
+  if (known->uuid != peer.node_uuid) {
+    return absl::FailedPreconditionError(base::StrCat(
+        "node ", peer.node.value(), " has the data directory ", known->uuid.ToString(), ", not ",
+        peer.node_uuid.ToString(), "; a directory that was wiped joins as a new node"));
+  }
+  if (!known->is_member() || (core_.member && core_.lost.contains(peer.node))) {
+    return base::MakeError(absl::StatusCode::kFailedPrecondition,
+                           base::StrCat("node ", peer.node.value(), " was removed"),
+                           base::reason::kNodeRemoved,
+                           {{"node_id", base::StrCat(peer.node.value())}});
+  }
+  return absl::OkStatus();
+}
+
+void PeerHandler::OnMessage(NodeId from, GroupId group, consensus::Message message) {
+  // A node that was removed, or is a copy, may remember the members of long ago: two such nodes
+  // would be a majority of them.
+  if (!core_.member || core_.ended) return;
+  if (const absl::Status sane = consensus::CheckMessage(message); !sane.ok()) {
+    return core_.Event(EventLevel::kError, "impossible message",
+                       {{"from", base::StrCat(from.value())},
+                        {"group", base::StrCat(group.value())},
+                        {"error", std::string(sane.message())}});
+  }
+  if (group != kControllerGroup) return core_.host->Deliver(from, group, std::move(message));
+  core_.loop().Post([this, from, message = std::move(message)]() mutable {
+    core_.controller->replica().Receive(from, std::move(message));
+  });
+}
+
+void PeerHandler::OnRequest(const consensus::PeerIdentity& from, uint16_t method,
+                            std::string payload, consensus::PeerResponder responder) {
+  core_.methods.Answer(method, {from.node, std::move(payload), std::move(responder)}, core_.member);
+}
+
+void PeerHandler::OnPeerUp(const consensus::PeerIdentity& peer) {
+  core_.Event(EventLevel::kInfo, "peer up",
+              {{"node_id", base::StrCat(peer.node.value())},
+               {"name", peer.name},
+               {"address", peer.address}});
+}
+
+void PeerHandler::OnPeerDown(NodeId peer, const absl::Status& why) {
+  core_.Event(EventLevel::kWarn, "peer down",
+              {{"node_id", base::StrCat(peer.value())}, {"error", std::string(why.message())}});
+}
+
+void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& address,
+                             const absl::Status& why) {
+  const auto info = base::GetErrorInfo(why);
+  const bool removed = info && info->reason == base::reason::kNodeRemoved;
+  if (removed && kind == consensus::PeerRejection::kRefusedByPeer) return standing_.OnRemoved();
+  // The same peer calls again every second.
+  const int64_t now_ms = core_.NowMs();
+  std::erase_if(rejections_said_ms_,
+                [&](const auto& said) { return now_ms - said.second > kSayAgainMs; });
+  if (rejections_said_ms_.size() >= kMaxRejectionsSaid ||
+      !rejections_said_ms_.emplace(std::string(why.message()), now_ms).second) {
+    return;
+  }
+  core_.Event(EventLevel::kWarn, "peer connection rejected",
+              {{"kind", std::string(consensus::ToString(kind))},
+               {"address", address},
+               {"error", std::string(why.message())}});
+}
+
+}  // namespace cairn::cluster

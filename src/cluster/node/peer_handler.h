@@ -1,0 +1,43 @@
+// PeerHandler: decides which peers may connect, and hands their messages to the Raft groups and
+// their calls to PeerMethods.
+//
+// Runs on the network's executor; nothing here blocks.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "cluster/node/joining.h"
+#include "cluster/node/node_core.h"
+#include "cluster/node/standing.h"
+
+namespace cairn::cluster {
+
+class PeerHandler final : public consensus::PeerTransport::Handler {
+ public:
+  PeerHandler(NodeCore& core, Joining& joining, Standing& standing)
+      : core_(core), joining_(joining), standing_(standing) {}
+
+  void OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
+                    const std::string& dialled) override {
+    joining_.OnIntroduced(peer, target, dialled);
+  }
+  absl::Status ValidatePeer(const consensus::PeerIdentity& peer,
+                            consensus::PeerPurpose purpose) override;
+  void OnMessage(NodeId from, GroupId group, consensus::Message message) override;
+  void OnMessagesEnd() override { core_.host->DeliverGathered(); }
+  void OnRequest(const consensus::PeerIdentity& from, uint16_t method, std::string payload,
+                 consensus::PeerResponder responder) override;
+  void OnPeerUp(const consensus::PeerIdentity& peer) override;
+  void OnPeerDown(NodeId peer, const absl::Status& why) override;
+  void OnRejected(consensus::PeerRejection kind, const std::string& address,
+                  const absl::Status& why) override;
+
+ private:
+  NodeCore& core_;
+  Joining& joining_;
+  Standing& standing_;
+  std::map<std::string, int64_t> rejections_said_ms_;  // by error
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,191 @@
+#include "cluster/node/repair_desk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+#include "cluster/archive/archive_folder.h"
+#include "cluster/archive/archive_reads.h"
+#include "cluster/replicas/arranger.h"
+#include "cluster/replicas/compactor.h"
+#include "cluster/replicas/repairer.h"
+#include "cluster/upkeep/supervisor.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kDamageTimeoutNs = 5'000'000'000;
+constexpr int64_t kLookPauseNs = 1'000'000'000;
+
+bool MayLackRecords(const NodeCore& core, GroupId group) {
+  const auto view = core.metadata();
+  const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
+  return topic != nullptr && broker::MayLackRecords(topic->settings);
+}
+
+}  // namespace
+
+// The leader has all committed entries, the other replicas have most, and the archive has the old
+// ones.
+std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
+  const auto view = core.metadata();
+  std::vector<NodeId> nodes = {core.LeaderOf(group)};
+  if (group == kControllerGroup) {
+    for (const auto& [node, info] : view->metadata.nodes) {
+      if (info.is_member()) nodes.push_back(node);
+    }
+  } else if (const PartitionInfo* partition = view->metadata.FindPartition(group)) {
+    nodes.insert(nodes.end(), partition->replicas.begin(), partition->replicas.end());
+  }
+  std::vector<NodeId> sources;
+  for (const NodeId node : nodes) {
+    const bool asked = std::find(sources.begin(), sources.end(), node) != sources.end();
+    if (node.value() != 0 && node != core.id() && !asked) sources.push_back(node);
+  }
+  // The archive has records that compaction has removed from all replicas.
+  if (group != kControllerGroup && !MayLackRecords(core, group) &&
+      core.archive_reads() != nullptr) {
+    sources.push_back(Repairer::kArchive);
+  }
+  return sources;
+}
+
+RepairDesk::RepairDesk(NodeCore& core, std::function<absl::Status()> start_member)
+    : core_(core), start_member_(std::move(start_member)) {
+  core.methods.Add(PeerMethod::kEntries, PeerMethods::Callers::kMembers,
+                   [this](PeerRequest request) { OnEntries(std::move(request)); });
+}
+
+void RepairDesk::Start() {
+  if (repairer_ == nullptr) repairer_ = MakeRepairer();
+}
+
+void RepairDesk::Look() { repairer_->Look(); }
+
+void RepairDesk::Stop() {
+  if (repairer_ != nullptr) repairer_->Stop();
+}
+
+void RepairDesk::RepairController(std::shared_ptr<log::Log> log) {
+  core_.controller->SetDamagedLog(log);
+  Start();
+  LookAtDamaged(std::move(log));
+}
+
+void RepairDesk::LookAtDamaged(std::shared_ptr<log::Log> log) {
+  core_.loop().PostAfter(kLookPauseNs, [this, alive = core_.alive, log = std::move(log)]() mutable {
+    if (!*alive || core_.controller->damaged_log() != log) return;
+    repairer_->Look();
+    LookAtDamaged(std::move(log));
+  });
+}
+
+std::shared_ptr<Repairer> RepairDesk::MakeRepairer() {
+  using RepairEvent = Repairer::Dependencies::Event;
+  return std::make_shared<Repairer>(Repairer::Dependencies{
+      .fs = core_.dependencies.fs,
+      .clock = core_.dependencies.clock,
+      .loop = &core_.loop(),
+      .host = core_.host.get(),
+      .controller = core_.controller,
+      .transport = core_.transport.get(),
+      .self = core_.id(),
+      .sources = [this](GroupId group) { return SourcesOf(core_, group); },
+      .may_lack_records = [this](GroupId group) { return MayLackRecords(core_, group); },
+      .read_archive =
+          [this](GroupId group, const archive::EntryRange& range, archive::EntriesDone done) {
+            const auto reads = core_.archive_reads();
+            const auto hosted = core_.host->Find(group);
+            if (reads == nullptr || hosted == nullptr) {
+              return done(absl::UnavailableError("it is not read any more"));
+            }
+            reads->ReadEntries(ArchiveFolder(core_.cluster_id(), hosted->spec), range,
+                               std::move(done));
+          },
+      .report = [this](const DamageReport& report) { ReportDamage(report); },
+      .reopen = [this](GroupId group) { ReopenReplica(group); },
+      .event =
+          [this](RepairEvent event, GroupId group, const std::string& words) {
+            const bool begun = event == RepairEvent::kBegun;
+            const bool failed = event == RepairEvent::kFailed;
+            core_.Event(begun    ? EventLevel::kWarn
+                        : failed ? EventLevel::kError
+                                 : EventLevel::kInfo,
+                        begun    ? "damaged log, being repaired"
+                        : failed ? "damaged log not repaired yet"
+                                 : "damaged log repaired",
+                        {{"group", core_.metadata()->metadata.GroupText(group)},
+                         {failed ? "error" : "what", words}});
+          }});
+}
+
+void RepairDesk::ReportDamage(const DamageReport& report) {
+  if (core_.member) core_.supervisor->TakeDamage(core_.id(), report);
+  const std::string payload = Encode(report);
+  const auto view = core_.metadata();
+  for (const auto& [node, info] : view->metadata.nodes) {
+    if (node == core_.id() || !info.is_member()) continue;
+    core_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kDamage), payload,
+                          kDamageTimeoutNs,
+                          [](const absl::StatusOr<std::string>&) {});  // the next one comes
+  }
+}
+
+void RepairDesk::ReopenReplica(GroupId group) {
+  if (group != kControllerGroup) return core_.arranger->Reopen(group);
+  core_.host->opener(group).Post([this, group] {
+    if (core_.stopping) return;
+    core_.controller->SetDamagedLog(nullptr);
+    const absl::Status started = start_member_();
+    if (started.ok()) return;
+    core_.Event(EventLevel::kError, "repaired log of the controller not opened, to be tried again",
+                {{"error", std::string(started.message())}});
+    core_.loop().PostAfter(kLookPauseNs, [this, alive = core_.alive, group] {
+      if (*alive) ReopenReplica(group);
+    });
+  });
+}
+
+void RepairDesk::OnEntries(PeerRequest asked) {
+  const auto request = DecodeEntriesRequest(asked.payload);
+  if (!request.ok()) return asked.responder.Respond(request.status());
+  if (request->clean.value() == 0) return GiveEntries(*request, std::move(asked.responder));
+  // The log that asks has lost records which may still be here, and maybe the deletions behind
+  // them.
+  core_.loop().Post([this, request = *request, responder = std::move(asked.responder)]() mutable {
+    const auto clean = core_.compactor->CleanOf(request.group);
+    if (clean && *clean >= request.clean) return GiveEntries(request, std::move(responder));
+    core_.compactor->CleanUpTo(request.group, request.clean);
+    responder.Respond(absl::UnavailableError("the log here is compacted first"));
+  });
+}
+
+void RepairDesk::GiveEntries(const EntriesRequest& request, consensus::PeerResponder responder) {
+  std::shared_ptr<consensus::RaftReplica> replica;
+  if (request.group == kControllerGroup) {
+    replica = core_.controller->shared_replica();
+  } else if (const auto hosted = core_.host->Find(request.group); hosted != nullptr) {
+    replica = hosted->replica;
+  }
+  if (replica == nullptr) {
+    return responder.Respond(
+        absl::NotFoundError("no replica of this group here that could answer"));
+  }
+  const broker::ShardExecutors& shard = core_.host->executors(request.group);
+  env::Executor* const reader = shard.reader != nullptr ? shard.reader : shard.disk;
+  shard.loop->Post([this, replica, reader, request, responder = std::move(responder)]() mutable {
+    std::string state;
+    if (request.group == kControllerGroup && request.from < replica->log()->first_index()) {
+      state = core_.controller->SnapshotState();
+    }
+    reader->Post([log = replica->log(), committed = replica->committed_here(), request,
+                  state = std::move(state), responder = std::move(responder)]() mutable {
+      auto response = AnswerEntries(*log, committed, request);
+      if (!response.ok()) return responder.Respond(response.status());
+      response->state = std::move(state);
+      responder.Respond(Encode(*response));
+    });
+  });
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,128 @@
+#include "cluster/node/reports.h"
+
+#include <utility>
+
+#include "base/strings.h"
+#include "cluster/upkeep/supervisor.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kExplainTimeoutNs = 10'000'000'000;
+
+}  // namespace
+
+Reports::Reports(NodeCore& core, Commands& commands, const Standing& standing)
+    : core_(core), commands_(commands), standing_(standing) {
+  core.methods.Add(PeerMethod::kExplain, PeerMethods::Callers::kMembers,
+                   [this](PeerRequest request) { OnExplain(std::move(request)); });
+  core.methods.Add(PeerMethod::kInquiry, PeerMethods::Callers::kMembers,
+                   [this](PeerRequest request) { OnInquiry(std::move(request)); });
+}
+
+std::vector<ServerView> Reports::Servers() const {
+  const auto view = core_.metadata();
+  NodeId leader;
+  if (const Topic* topic = view->metadata.FindTopic(broker::kDefaultTopic)) {
+    leader = core_.LeaderOf(topic->group(0));
+  }
+  std::vector<ServerView> servers;
+  for (const auto& [id, node] : view->metadata.nodes) {
+    if (!node.is_member()) continue;
+    servers.push_back({.name = node.description.name,
+                       .rpc_address = node.description.rpc_address,
+                       .leads_default = id == leader});
+  }
+  return servers;
+}
+
+void Reports::Report(ReportDone done) {
+  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
+  if (!core_.member) return done(commands_.NoController());
+  core_.loop().Post([this, done = std::move(done)]() mutable {
+    if (core_.controller->replica().is_leader()) {
+      return core_.supervisor->WhenLooked(
+          [this, done = std::move(done)]() mutable { done(ReportHere()); });
+    }
+    const NodeId leader = core_.controller->replica().leader();
+    if (leader.value() == 0) return done(commands_.NoController());
+    core_.transport->Call(leader, static_cast<uint16_t>(PeerMethod::kExplain), "",
+                          kExplainTimeoutNs,
+                          [done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
+                            if (!answer.ok()) return done(AsNoController(answer.status()));
+                            done(DecodeClusterReport(*answer));
+                          });
+  });
+}
+
+absl::StatusOr<ClusterReport> Reports::ReportHere() const {
+  if (!core_.controller->replica().is_leader()) return commands_.NoController();
+  const Observed& observed = core_.supervisor->observed();
+  const int64_t now_ms = core_.NowMs();
+  ClusterReport report;
+  report.controller = core_.id();
+  for (const auto& [node, seen] : observed.nodes) {
+    if (node == core_.id() || seen.reachable) report.reachable.push_back(node);
+  }
+  for (const auto& [group, view] : observed.groups) {
+    if (report.groups.size() == kMaxGroupsInClusterReport) break;
+    if (view.leader.value() == 0 || now_ms - view.reported_ms > kReportFreshMs) continue;
+    report.groups.emplace(group, view);
+  }
+  // As of now: the last round of the reconcile loop may not have seen the latest change.
+  ReconcilePlan plan = Reconcile(core_.metadata()->metadata, observed, now_ms);
+  report.waits = std::move(plan.waits);
+  if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are about to be made"});
+  for (const auto& [cluster, claim] : standing_.claims()) {
+    report.waits.push_back({"cluster", base::StrCat(claim, "; clients may write to either")});
+  }
+  return report;
+}
+
+void Reports::OnExplain(PeerRequest request) {
+  core_.loop().Post([this, responder = std::move(request.responder)]() mutable {
+    core_.supervisor->WhenLooked([this, responder = std::move(responder)]() mutable {
+      const auto report = ReportHere();
+      if (!report.ok()) return responder.Respond(report.status());
+      responder.Respond(Encode(*report));
+    });
+  });
+}
+
+void Reports::Ask(NodeId node, Inquiry inquiry, InquiryDone done, int64_t timeout_ns) {
+  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
+  if (absl::Status status = CheckInquiry(inquiry); !status.ok()) return done(std::move(status));
+  if (node.value() == 0 || node == core_.id())
+    return AnswerInquiry(std::move(inquiry), std::move(done));
+  if (absl::Status status = core_.CheckMemberNode(node); !status.ok())
+    return done(std::move(status));
+  core_.CallNode(node, PeerMethod::kInquiry, Encode(inquiry), timeout_ns, std::move(done));
+}
+
+void Reports::AnswerInquiry(Inquiry inquiry, InquiryDone done) {
+  if (!core_.dependencies.answer_inquiry) {
+    return done(absl::UnimplementedError("this node says nothing of itself"));
+  }
+  core_.dependencies.answer_inquiry(
+      std::move(inquiry),
+      [self = core_.id(), done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
+        if (answer.ok() && answer->size() > kMaxInquiryAnswerBytes) {
+          return done(absl::ResourceExhaustedError(base::StrCat(
+              "what node ", self.value(), " says of itself takes ", answer->size(),
+              " bytes, more than ", kMaxInquiryAnswerBytes,
+              "; ask for fewer metrics by name, or lower --metrics-max-partitions there")));
+        }
+        done(std::move(answer));
+      });
+}
+
+void Reports::OnInquiry(PeerRequest request) {
+  auto inquiry = DecodeInquiry(request.payload);
+  if (!inquiry.ok()) return request.responder.Respond(inquiry.status());
+  AnswerInquiry(*std::move(inquiry), [responder = std::move(request.responder)](
+                                         absl::StatusOr<std::string> answer) mutable {
+    responder.Respond(std::move(answer));
+  });
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,58 @@
+// Reports: tells operators how the cluster and its nodes are. Every node answers, by asking the
+// node that knows.
+//
+// Thread-safe. Callbacks run on some thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/node/commands.h"
+#include "cluster/node/node_core.h"
+#include "cluster/node/standing.h"
+#include "cluster/plan/cluster_report.h"
+
+namespace cairn::cluster {
+
+// Of 1,000 partitions the metrics are 2 MB. A frame between nodes has more room; the calls of
+// clients usually do not.
+inline constexpr size_t kMaxInquiryAnswerBytes = 32u << 20;
+
+// A node gathers its metrics in milliseconds, and a stopped one is known as silent after five
+// seconds.
+inline constexpr int64_t kInquiryTimeoutNs = 5'000'000'000;
+
+// A node of the cluster, as Proglog's clients see it.
+struct ServerView {
+  std::string name;
+  std::string rpc_address;
+  bool leads_default = false;  // leads partition 0 of the topic `default`
+};
+
+class Reports {
+ public:
+  Reports(NodeCore& core, Commands& commands, const Standing& standing);
+
+  std::vector<ServerView> Servers() const;
+  // The cluster as the controller sees it. Errors: UNAVAILABLE with NOT_LEADER when there is no
+  // controller; of the call to it.
+  using ReportDone = absl::AnyInvocable<void(absl::StatusOr<ClusterReport>)>;
+  void Report(ReportDone done);
+  // Asks a node about itself; 0: this one. The caller has checked the client's rights: the other
+  // node does not. Errors: INVALID_ARGUMENT as CheckInquiry; NOT_FOUND (UNKNOWN_NODE) naming the
+  // members; UNAVAILABLE with NODE_UNREACHABLE; RESOURCE_EXHAUSTED for an answer over
+  // kMaxInquiryAnswerBytes.
+  void Ask(NodeId node, Inquiry inquiry, InquiryDone done, int64_t timeout_ns = kInquiryTimeoutNs);
+
+ private:
+  absl::StatusOr<ClusterReport> ReportHere() const;  // on the controller's loop
+  void AnswerInquiry(Inquiry inquiry, InquiryDone done);
+  void OnExplain(PeerRequest request);
+  void OnInquiry(PeerRequest request);
+
+  NodeCore& core_;
+  Commands& commands_;
+  const Standing& standing_;
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,108 @@
+#include "cluster/node/shortage_teller.h"
+
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/strings.h"
+#include "cluster/archive/archive_reads.h"
+#include "cluster/replicas/arranger.h"
+#include "cluster/replicas/compactor.h"
+#include "cluster/upkeep/clock_watch.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kShortageTimeoutNs = 5'000'000'000;
+
+// `reads` null: there is no archive.
+std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
+  const std::string words = reads == nullptr ? "" : reads->trouble();
+  return words.empty() ? "" : base::StrCat("its archive: ", words);
+}
+
+}  // namespace
+
+ShortageTeller::ShortageTeller(NodeCore& core) : core_(core) {
+  core.methods.Add(PeerMethod::kShortage, PeerMethods::Callers::kMembers,
+                   [this](PeerRequest request) { OnShortage(std::move(request)); });
+}
+
+// A node whose disk takes no writes leads nothing: others can store what it cannot.
+void ShortageTeller::LookAtDisk() {
+  core_.disk_watch->Look();
+  const absl::Status disk = core_.disk_watch->state().status;
+  if (!absl::IsUnavailable(disk)) return;
+  core_.host->GiveUpLeads(
+      base::MakeError(absl::StatusCode::kUnavailable,
+                      base::StrCat(core_.metadata()->metadata.NodeText(core_.id()), ": ",
+                                   base::StdView(disk.message())),
+                      base::reason::kDiskFailed));
+  if (core_.controller->replica().is_leader()) {
+    core_.controller->replica()
+        .Transfer(NodeId())
+        .IgnoreError();  // nobody may be there to take over
+  }
+  // So that none is given back because this node should lead it.
+  for (const NodeId other : core_.OtherMembers()) core_.SayFarewell(other, [] {});
+}
+
+// To every other node: any of them may be asked how the cluster is.
+void ShortageTeller::TellShortage() {
+  const std::string words = Shortage();
+  if (words.empty() && !std::exchange(told_shortage_, false)) return;
+  told_shortage_ = !words.empty();
+  core_.shortages.Take(core_.id(), words, core_.NowMs());
+  for (const NodeId node : core_.OtherMembers()) {
+    core_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kShortage), words,
+                          kShortageTimeoutNs,
+                          [](const absl::StatusOr<std::string>&) {});  // the next one comes
+  }
+}
+
+// In words, a line for each cause; empty: it lacks nothing.
+std::string ShortageTeller::Shortage() const {
+  std::string shortage = core_.clock_watch->trouble();
+  const auto add = [&shortage](const std::string& one) {
+    if (!one.empty()) shortage += base::StrCat(shortage.empty() ? "" : "\n", one);
+  };
+  if (core_.host->disk_full()) {
+    add(base::StrCat("its disk is full: ", core_.options.broker.data_dir,
+                     " has no room for records"));
+    return shortage;
+  }
+  if (const absl::Status disk = core_.disk_watch->state().status; !disk.ok()) {
+    add(std::string(disk.message()));
+    return shortage;
+  }
+  if (const auto group = core_.arranger->WaitsForArchive()) {
+    add(base::StrCat("it waits for the archive to open ",
+                     core_.metadata()->metadata.GroupText(*group)));
+    return shortage;
+  }
+  if (const std::string compaction = core_.compactor->trouble(); !compaction.empty()) {
+    add(compaction);
+    return shortage;
+  }
+  // The repairer tells of damage.
+  for (const auto& hosted : core_.host->All()) {
+    const bool opened = hosted->replica != nullptr;
+    if (opened ? !hosted->replica->closed() : absl::IsDataLoss(hosted->status)) continue;
+    if (hosted->damaged()) continue;
+    const std::string group = core_.metadata()->metadata.GroupText(hosted->spec.group);
+    add(opened ? base::StrCat("it has closed ", group,
+                              " after a fault of its disk, and will open it again; its log has the "
+                              "cause")
+               : base::StrCat("it cannot open ", group, ": ",
+                              base::StdView(hosted->status.message())));
+    return shortage;
+  }
+  add(ArchiveTrouble(core_.archive_reads()));
+  return shortage;
+}
+
+void ShortageTeller::OnShortage(PeerRequest request) {
+  core_.shortages.Take(request.from, std::move(request.payload), core_.NowMs());
+  request.responder.Respond("");
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,196 @@
+#include "cluster/node/standing.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "cluster/plan/validate.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr size_t kMaxClaims = 16;
+// When machines start together, some are later than others.
+constexpr int64_t kOthersStartMs = 60'000;
+
+}  // namespace
+
+absl::Status Standing::Load() {
+  CAIRN_ASSIGN_OR_RETURN(leaving_, core_.stable->IsLeaving());
+  return absl::OkStatus();
+}
+
+void Standing::Look() {
+  CheckClusterToJoin();
+  ComeBack(core_.metadata()->metadata);
+}
+
+// Tells the cluster when this node's address or version differs from the metadata.
+void Standing::DescribeSelf(const Metadata& metadata) {
+  const NodeInfo* self = metadata.FindNode(core_.id());
+  if (self == nullptr || described_ || core_.stopping) return;
+  if (self->state == NodeState::kRemoved) {
+    described_ = true;
+    return OnRemoved();
+  }
+  NodeDescription wanted = core_.options.description;
+  const auto is_taken = [&](std::string_view name) {
+    const NodeInfo* holder = metadata.FindNodeByName(name);
+    return holder != nullptr && holder->id != self->id;
+  };
+  // The node that has the name may want this node's, as after their disks were swapped. So this
+  // node gives its former name up, and takes the right one when it is free.
+  if (is_taken(wanted.name)) wanted.name = NameWithId(wanted.name, self->id);
+  // Better under its former name than without its new address.
+  if (is_taken(wanted.name)) wanted.name = self->description.name;
+  if (self->description == wanted) return;
+  if (self->description.rpc_address != wanted.rpc_address) {
+    former_address_ = self->description.rpc_address;
+  }
+  described_ = true;
+  UpdateNode update;
+  update.node = core_.id();
+  update.name = wanted.name;
+  update.rpc_address = wanted.rpc_address;
+  update.rack = wanted.rack;
+  update.version = wanted.version;
+  if (self->description.gossip_address != wanted.gossip_address) {
+    update.gossip_address = wanted.gossip_address;
+  }
+  core_.loop().Post([this, update = std::move(update)]() mutable {
+    commands_.Run(std::move(update), [this](const absl::StatusOr<CommandResult>& result) {
+      core_.loop().Post([this, failed = !result.ok()] {
+        if (!failed || core_.stopping) return void(described_ = false);
+        // Tried again with the next change, or when there is a controller.
+        core_.loop().PostAfter(1'000'000'000, [this, alive = core_.alive] {
+          if (!*alive) return;
+          described_ = false;
+          if (!core_.stopping) DescribeSelf(core_.metadata()->metadata);
+        });
+      });
+    });
+  });
+}
+
+// A node of another cluster looks for one of its own at this address: clients may do so, too. This
+// node lost its disk, and founded a cluster while the others were not there to let it in.
+void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId as) {
+  core_.loop().Post([this, peer, as] {
+    if (core_.stopping || core_.ended) return;
+    const std::string claim =
+        base::StrCat("cluster ", peer.cluster.ToString(), " expects its node ", as.value(),
+                     " at this address, says ", peer.address);
+    if (IsUnused(core_.metadata()->metadata)) {
+      claimed_by_ = peer.cluster;
+      return core_.End(NodeEnd::kGivesWay,
+                       base::StrCat(claim, "; this cluster holds nothing and gives way"));
+    }
+    if (claims_.size() >= kMaxClaims || !claims_.emplace(peer.cluster, claim).second) return;
+    core_.Event(EventLevel::kError, "two clusters at one address",
+                {{"error", claim},
+                 {"hint",
+                  "this one holds records: copy what is needed, and start the node with an empty "
+                  "--data-dir"}});
+  });
+}
+
+void Standing::OnOtherClusterFound(const std::string& address, const base::Uuid& cluster) {
+  core_.loop().Post([this, address, cluster] {
+    if (elsewhere_.size() >= kMaxClaims || core_.stopping || core_.ended) return;
+    if (elsewhere_.emplace(address, cluster).second) CheckClusterToJoin();
+  });
+}
+
+// A node that got the volume of an earlier installation would serve that one alone, and take
+// records that the cluster which it was told to join never gets. While others of its own cluster
+// answer, or may only be slow to start, the address may just as well be wrong.
+void Standing::CheckClusterToJoin() {
+  if (elsewhere_.empty() || !core_.member || core_.ended) return;
+  const std::vector<NodeId> others = core_.OtherMembers();
+  const bool heard = std::ranges::any_of(
+      others, [this](NodeId other) { return core_.transport->LastHeardMs(other).has_value(); });
+  const int64_t running_ms = core_.NowMs() - core_.member_since_ms;
+  if (heard || (!others.empty() && running_ms < kOthersStartMs)) return;
+  for (const std::string& address : core_.JoinCandidates()) {
+    const auto found = elsewhere_.find(address);
+    if (found == elsewhere_.end()) continue;
+    if (others.empty() && IsUnused(core_.metadata()->metadata)) {
+      claimed_by_ = found->second;
+      return core_.End(NodeEnd::kGivesWay,
+                       base::StrCat("this node is told to join ", address,
+                                    "; its own cluster holds nothing and gives way"));
+    }
+    return core_.End(NodeEnd::kOtherCluster,
+                     base::StrCat("this node is told to join ", address,
+                                  ", which belongs to cluster ", found->second.ToString(), ", but ",
+                                  core_.options.broker.data_dir, " holds node ", core_.id().value(),
+                                  " of cluster ", core_.directory->identity().cluster_id.ToString(),
+                                  ": give it an empty --data-dir, or do not tell it to join"));
+  }
+}
+
+// No other node was ever let in, and no client has left anything.
+bool Standing::IsUnused(const Metadata& metadata) const {
+  if (metadata.nodes.size() != 1 || metadata.access_policy.version != 0 ||
+      metadata.users.changes != 0) {
+    return false;
+  }
+  const Topic* topic = metadata.FindTopic(broker::kDefaultTopic);
+  if (metadata.next_topic > TopicNumber(2) || topic == nullptr) return false;
+  const auto all = core_.host->All();
+  return std::all_of(all.begin(), all.end(), [](const auto& hosted) {
+    return hosted->replica != nullptr && hosted->replica->log()->end_offset() == Offset();
+  });
+}
+
+absl::Status Standing::ForgetUnusedCluster() {
+  if (!left_ && !IsUnused(core_.metadata()->metadata)) {
+    return absl::FailedPreconditionError("the cluster holds something by now");
+  }
+  return core_.directory->Leave(claimed_by_);
+}
+
+absl::Status Standing::BeginToLeave() {
+  leaving_ = false;  // it is the next run that comes back
+  return core_.stable->SetLeaving(true);
+}
+
+// All nodes may have stopped at once, and none could leave: each takes its wish back.
+void Standing::ComeBack(const Metadata& metadata) {
+  if (!leaving_ || comes_back_ || core_.stopping || !core_.controller->informed()) return;
+  const NodeInfo* const self = metadata.FindNode(core_.id());
+  if (self == nullptr) return;
+  if (self->state != NodeState::kDraining) {
+    leaving_ = false;
+    core_.host->opener(kControllerGroup).Post([stable = core_.stable.get()] {
+      stable->SetLeaving(false).IgnoreError();  // then the next start looks again
+    });
+    return;
+  }
+  comes_back_ = true;
+  commands_.Run(SetNodeState{.node = core_.id(), .state = NodeState::kActive, .time_ms = 0},
+                [this, alive = core_.alive](const absl::StatusOr<CommandResult>&) {
+                  core_.loop().Post([this, alive] {
+                    if (*alive) comes_back_ = false;  // the next look sees what came of it
+                  });
+                });
+}
+
+void Standing::OnRemoved() {
+  if (leaving_ && !core_.stopping) {
+    left_ = true;
+    claimed_by_ = core_.directory->identity().cluster_id;
+    return core_.End(
+        NodeEnd::kGivesWay,
+        base::StrCat("node ", core_.id().value(),
+                     " left the cluster when it stopped, and joins it again as a new one"));
+  }
+  core_.End(NodeEnd::kRemoved,
+            base::StrCat("node ", core_.id().value(),
+                         " was removed from the cluster; with an empty --data-dir "
+                         "it joins as a new node"));
+}
+
+}  // namespace cairn::cluster

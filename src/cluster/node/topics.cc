@@ -1,0 +1,256 @@
+#include "cluster/node/topics.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "broker/topic_setting_table.h"
+#include "cluster/plan/placement.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kServedPollNs = 5'000'000;
+constexpr int kServedPolls = 2'000;  // ten seconds: a busy disk takes some of them
+// A node that has just started has so long to open its replicas and to find their leaders.
+constexpr int64_t kStartMs = 5'000;
+// Producer ids a node takes at once. The rest of a block is lost when the node stops.
+constexpr int64_t kProducerIdBlock = 1000;
+
+// A node that has just started knows the topics of its last snapshot: it does not say of others
+// that there are none, which would be final for the client.
+absl::Status UnknownTopic(std::string_view name, bool informed) {
+  if (!informed) {
+    return base::MakeError(absl::StatusCode::kUnavailable,
+                           "the node waits for the cluster's metadata", base::reason::kNotLeader);
+  }
+  return base::MakeError(
+      absl::StatusCode::kNotFound,
+      base::StrCat("there is no topic \"", name, "\"; create it with: cairn topic create NAME"),
+      base::reason::kUnknownTopic, {{"topic", std::string(name)}});
+}
+
+}  // namespace
+
+absl::StatusOr<broker::TopicInfo> Topics::DescribeTopic(std::string_view name) const {
+  const auto view = core_.metadata();
+  const Topic* topic = view->metadata.FindTopic(name);
+  if (topic == nullptr) return UnknownTopic(name, core_.controller->informed());
+  return ToTopicInfo(view->metadata, *topic);
+}
+
+std::vector<broker::TopicInfo> Topics::ListTopics() const {
+  const auto view = core_.metadata();
+  std::vector<broker::TopicInfo> topics;
+  for (const auto& [name, number] : view->metadata.topic_names) {
+    topics.push_back(ToTopicInfo(view->metadata, view->metadata.topics.at(number)));
+  }
+  return topics;
+}
+
+absl::StatusOr<GroupId> Topics::FindGroup(std::string_view name, PartitionId partition) const {
+  CAIRN_RETURN_IF_ERROR(core_.CheckRunning());
+  const auto view = core_.metadata();
+  const Topic* topic = view->metadata.FindTopic(name);
+  if (topic == nullptr) return UnknownTopic(name, core_.controller->informed());
+  const auto count = static_cast<int32_t>(topic->partitions.size());
+  if (partition < PartitionId(0) || partition >= PartitionId(count)) {
+    return base::MakeError(absl::StatusCode::kNotFound,
+                           base::StrCat("topic \"", name, "\" has partitions 0 to ", count - 1,
+                                        ", not ", partition.value()),
+                           base::reason::kUnknownPartition,
+                           {{"partition_count", base::StrCat(count)}});
+  }
+  return topic->group(static_cast<size_t>(partition.value()));
+}
+
+void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,
+                         broker::TopicSettingsChange settings, TopicCallback done) {
+  const int32_t partitions =
+      partition_count == 0 ? core_.options.broker.default_partitions : partition_count;
+  if (partitions < 1 || partitions > broker::kMaxPartitionsPerTopic) {
+    return done(
+        absl::InvalidArgumentError(base::StrCat("a topic has 1 to ", broker::kMaxPartitionsPerTopic,
+                                                " partitions, not ", partition_count)));
+  }
+  RestoreTopic(std::move(name),
+               {.first_offsets = std::vector<Offset>(static_cast<size_t>(partitions))},
+               replication_factor, settings, std::move(done));
+}
+
+void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
+                          broker::TopicSettingsChange settings, TopicCallback done) {
+  cluster::CreateTopic command;
+  command.name = std::move(name);
+  command.replication_factor = replication_factor;
+  command.partitions.resize(past.first_offsets.size());
+  const bool all_at_0 =
+      std::ranges::all_of(past.first_offsets, [](Offset o) { return o == Offset(); });
+  if (!all_at_0) command.first_offsets = std::move(past.first_offsets);
+  command.id = past.id;
+  command.restored_from = std::move(past.restored_from);
+  const bool none_deleted =
+      std::ranges::all_of(past.deleted_before, [](Offset o) { return o == Offset(); });
+  if (!none_deleted) command.deleted_before = std::move(past.deleted_before);
+  command.foreign_producers_end = past.foreign_producers_end;
+  MakeTopic(std::move(command), std::move(settings), std::move(done));
+}
+
+void Topics::CreateTopicOn(std::string name, std::vector<std::vector<NodeId>> replicas,
+                           broker::TopicSettingsChange settings, TopicCallback done) {
+  cluster::CreateTopic command;
+  command.name = std::move(name);
+  command.replication_factor = replicas.empty() ? 0 : static_cast<int32_t>(replicas[0].size());
+  command.partitions = std::move(replicas);
+  MakeTopic(std::move(command), std::move(settings), std::move(done));
+}
+
+void Topics::MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange settings,
+                       TopicCallback done) {
+  settings.own = SetBy(settings);
+  command.settings = broker::NewTopicSettings(core_.options.broker.default_settings, settings);
+  std::string name = command.name;
+  commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
+                                        const absl::StatusOr<CommandResult>& result) mutable {
+    if (!result.ok()) return done(result.status());
+    WhenServed(name, [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
+  });
+}
+
+void Topics::AlterTopic(std::string name, broker::TopicSettingsChange settings,
+                        std::optional<int32_t> replication_factor, TopicCallback done) {
+  cluster::AlterTopic command;
+  command.name = name;
+  settings.own = SetBy(settings);
+  command.settings = FillResets(std::move(settings), core_.options.broker.default_settings);
+  command.replication_factor = replication_factor;
+  commands_.Run(std::move(command), [this, name, done = std::move(done)](
+                                        const absl::StatusOr<CommandResult>& result) mutable {
+    AfterArranging([this, name, status = result.status(), done = std::move(done)]() mutable {
+      if (!status.ok()) return done(std::move(status));
+      done(DescribeTopic(name));
+    });
+  });
+}
+
+void Topics::AddPartitions(std::string name, int32_t count,
+                           std::vector<std::vector<NodeId>> replicas, TopicCallback done) {
+  const auto topic = DescribeTopic(name);
+  if (!topic.ok()) return done(topic.status());
+  if (count <= topic->partition_count || count > broker::kMaxPartitionsPerTopic) {
+    return done(absl::InvalidArgumentError(
+        base::StrCat("topic \"", name, "\" has ", topic->partition_count,
+                     " partitions; it can have more, up to ", broker::kMaxPartitionsPerTopic,
+                     ", but not ", count)));
+  }
+  cluster::AddPartitions command;
+  command.name = name;
+  command.first = topic->partition_count;
+  command.partitions = std::move(replicas);
+  command.partitions.resize(static_cast<size_t>(count - topic->partition_count));
+  commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
+                                        const absl::StatusOr<CommandResult>& result) mutable {
+    if (!result.ok()) return done(result.status());
+    WhenServed(name, [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
+  });
+}
+
+void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done) {
+  if (places.size() > kMaxDeletionsAtOnce) {
+    return done(absl::InvalidArgumentError(base::StrCat("the records of ", places.size(),
+                                                        " partitions cannot be deleted at once; ",
+                                                        kMaxDeletionsAtOnce, " can")));
+  }
+  const auto view = core_.metadata();
+  std::erase_if(places, [&](const cluster::DeleteRecords::Place& place) {
+    const PartitionInfo* const partition =
+        view->metadata.FindPartition(GroupOf(place.topic, place.partition));
+    return partition != nullptr && place.before <= partition->deleted_before;
+  });
+  if (places.empty()) return done(absl::OkStatus());
+  commands_.Run(
+      cluster::DeleteRecords{std::move(places)},
+      [this, done = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+        AfterArranging([status = result.status(), done = std::move(done)]() mutable {
+          done(std::move(status));
+        });
+      });
+}
+
+void Topics::DeleteTopic(std::string name, DoneCallback done) {
+  cluster::DeleteTopic command;
+  command.name = std::move(name);
+  commands_.Run(std::move(command), [this, done = std::move(done)](
+                                        const absl::StatusOr<CommandResult>& result) mutable {
+    AfterArranging(
+        [status = result.status(), done = std::move(done)]() mutable { done(std::move(status)); });
+  });
+}
+
+void Topics::WhenServed(std::string topic, absl::AnyInvocable<void()> done) {
+  core_.loop().Post([this, topic = std::move(topic), done = std::move(done)]() mutable {
+    PollServed(std::move(topic), 0, kServedPolls, std::move(done));
+  });
+}
+
+void Topics::AfterStart(std::string topic, absl::AnyInvocable<void()> done) {
+  if (!core_.member) return done();
+  const int64_t age_ms = core_.NowMs() - core_.member_since_ms;
+  if (age_ms >= kStartMs) return done();
+  const auto polls = static_cast<int>((kStartMs - age_ms) * 1'000'000 / kServedPollNs);
+  core_.loop().Post([this, topic = std::move(topic), polls, done = std::move(done)]() mutable {
+    PollServed(std::move(topic), 0, polls, std::move(done));
+  });
+}
+
+bool Topics::IsServed(GroupId group, const std::vector<NodeId>& replicas) const {
+  const auto hosted = core_.host->Find(group);
+  const bool is_here = std::find(replicas.begin(), replicas.end(), core_.id()) != replicas.end();
+  if (core_.LeaderOf(group).value() == 0 || (hosted == nullptr && is_here)) return false;
+  const bool leads =
+      hosted != nullptr && hosted->replica != nullptr && hosted->replica->is_leader();
+  return !leads || hosted->replica->serves();
+}
+
+void Topics::PollServed(std::string topic, size_t served, int polls,
+                        absl::AnyInvocable<void()> done) {
+  const auto view = core_.metadata();
+  const Topic* found = view->metadata.FindTopic(topic);
+  const size_t partitions = found == nullptr ? 0 : found->partitions.size();
+  while (served < partitions &&
+         IsServed(found->group(served), found->partitions[served].replicas)) {
+    ++served;
+  }
+  if (served >= partitions || polls == 0 || core_.stopping) return done();
+  core_.loop().PostAfter(kServedPollNs, [this, alive = core_.alive, topic = std::move(topic),
+                                         served, polls, done = std::move(done)]() mutable {
+    if (!*alive) return;  // the RPCs ended before the node
+    PollServed(std::move(topic), served, polls - 1, std::move(done));
+  });
+}
+
+void Topics::AllocateProducerId(ProducerIdCallback done) {
+  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
+  if (const auto id = TakeProducerId()) return done(*id);
+  commands_.Run(AllocateProducerIds{.count = kProducerIdBlock},
+                [this, done = std::move(done)](absl::StatusOr<CommandResult> block) mutable {
+                  if (!block.ok()) return done(block.status());
+                  {
+                    // Another call may have brought a block, too: this one is then used first.
+                    base::MutexLock lock(producer_ids_mutex_);
+                    next_producer_id_ = block->producer_ids;
+                    end_producer_id_ = block->producer_ids + kProducerIdBlock;
+                  }
+                  done(*TakeProducerId());
+                });
+}
+
+std::optional<int64_t> Topics::TakeProducerId() {
+  base::MutexLock lock(producer_ids_mutex_);
+  if (next_producer_id_ == end_producer_id_) return std::nullopt;
+  return next_producer_id_++;
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,73 @@
+// Topics: makes, changes, describes and deletes topics for clients, and gives out producer ids.
+//
+// Thread-safe. Functions without a comment are those of broker::Broker.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/node/commands.h"
+#include "cluster/node/node_core.h"
+
+namespace cairn::cluster {
+
+class Topics {
+ public:
+  using TopicCallback = broker::Broker::TopicCallback;
+  using DoneCallback = broker::Broker::DoneCallback;
+  using ProducerIdCallback = broker::Broker::ProducerIdCallback;
+
+  Topics(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {}
+
+  void CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,
+                   broker::TopicSettingsChange settings, TopicCallback done);
+  void RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
+                    broker::TopicSettingsChange settings, TopicCallback done);
+  // As CreateTopic, with the replicas of each partition on these nodes, the preferred leader first.
+  // Errors: INVALID_ARGUMENT also when the lists differ in length, or name a node twice.
+  void CreateTopicOn(std::string name, std::vector<std::vector<NodeId>> replicas,
+                     broker::TopicSettingsChange settings, TopicCallback done);
+  // Makes the topic have `count` partitions, which are more than it has; the new ones are empty.
+  // `replicas`: as of CreateTopicOn, for the new ones; empty: the cluster chooses. `done` gets OK
+  // when they have leaders. Errors: INVALID_ARGUMENT for another count; FAILED_PRECONDITION with
+  // MIXED_VERSIONS.
+  void AddPartitions(std::string name, int32_t count, std::vector<std::vector<NodeId>> replicas,
+                     TopicCallback done);
+  // Hides the records before these offsets from readers: in all these partitions, or in none.
+  // The caller has seen that the records are committed. `done` runs on some thread, when they
+  // cannot be read here. Errors: INVALID_ARGUMENT for more than kMaxDeletionsAtOnce;
+  // FAILED_PRECONDITION with MIXED_VERSIONS.
+  void DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done);
+  void DeleteTopic(std::string name, DoneCallback done);
+  void AlterTopic(std::string name, broker::TopicSettingsChange settings,
+                  std::optional<int32_t> replication_factor, TopicCallback done);
+  absl::StatusOr<broker::TopicInfo> DescribeTopic(std::string_view name) const;
+  std::vector<broker::TopicInfo> ListTopics() const;
+  // The Raft group of a partition. Errors: as broker::Broker::FindPartition.
+  absl::StatusOr<GroupId> FindGroup(std::string_view name, PartitionId partition) const;
+  // Runs `done` at once, or, on a node that has just started, when the partitions of the topic are
+  // open here and have leaders, at most 5 s after the start.
+  void AfterStart(std::string topic, absl::AnyInvocable<void()> done);
+  void AllocateProducerId(ProducerIdCallback done);
+
+ private:
+  void MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange settings,
+                 TopicCallback done);
+  // Runs `done` on the controller's loop when the arranger follows the present metadata.
+  void AfterArranging(absl::AnyInvocable<void()> done) { core_.loop().Post(std::move(done)); }
+  // Calls `done` once every partition of the topic has a leader, or after ten seconds.
+  void WhenServed(std::string topic, absl::AnyInvocable<void()> done);
+  // The partitions before `served` have had a leader.
+  void PollServed(std::string topic, size_t served, int polls, absl::AnyInvocable<void()> done);
+  bool IsServed(GroupId group, const std::vector<NodeId>& replicas) const;
+  std::optional<int64_t> TakeProducerId();  // of the block that is here
+
+  NodeCore& core_;
+  Commands& commands_;
+  base::Mutex producer_ids_mutex_;
+  int64_t next_producer_id_ CAIRN_GUARDED_BY(producer_ids_mutex_) = 0;
+  int64_t end_producer_id_ CAIRN_GUARDED_BY(producer_ids_mutex_) = 0;
+};
+
+}  // namespace cairn::cluster

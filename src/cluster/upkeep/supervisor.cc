@@ -1,0 +1,456 @@
+#include "cluster/upkeep/supervisor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/strings.h"
+#include "cluster/plan/bonds.h"
+#include "cluster/plan/controller_target.h"
+#include "cluster/plan/group_id.h"
+#include "cluster/plan/next_step.h"
+#include "env/by_executor.h"
+#include "kafka/field_codec.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kTickMs = 250;
+constexpr int64_t kReportEveryMs = 1'000;
+constexpr int64_t kReconcileEveryMs = 1'000;
+// A deleted topic's group that nobody reports for this long is gone.
+constexpr int64_t kForgetMs = 5'000;
+constexpr int64_t kTidyEveryMs = 1'000;
+constexpr int64_t kAnnounceEveryMs = 10'000;
+// A node that said it has damaged logs, and says nothing any more.
+constexpr int64_t kDamageFreshMs = 5'000;
+// A node that said whom it does not reach, and says nothing any more.
+constexpr int64_t kReachFreshMs = 5'000;
+constexpr int64_t kRoomEveryMs = 5'000;
+constexpr int64_t kReportTimeoutNs = 5'000'000'000;
+
+}  // namespace
+
+MemberView Supervisor::Reachability::ViewOf(NodeId node, int64_t now_ms) const {
+  MemberView member;
+  const auto since = since_ms.find(node);
+  member.reachable = since != since_ms.end();
+  if (member.reachable) member.reachable_for_ms = now_ms - since->second;
+  return member;
+}
+
+Supervisor::Supervisor(Dependencies dependencies)
+    : dependencies_(std::move(dependencies)),
+      reach_watch_(std::make_shared<ReachWatch>(
+          ReachWatch::Dependencies{.clock = dependencies_.clock,
+                                   .loop = dependencies_.loop,
+                                   .transport = dependencies_.transport,
+                                   .self = dependencies_.self})) {}
+
+void Supervisor::Start() {
+  dependencies_.loop->Post([self = shared_from_this()] {
+    self->observed_.since_ms = self->NowMs();
+    self->Tick();
+  });
+}
+
+void Supervisor::Stop() {
+  stopped_ = true;
+  dependencies_.loop->Cancel(timer_);
+  OnLooked();
+}
+
+void Supervisor::AddMethods(PeerMethods& methods) {
+  env::Executor& loop = *dependencies_.loop;
+  const auto self = shared_from_this();
+  methods.AddReport(
+      PeerMethod::kReport, loop, DecodeGroupReport,
+      [self](NodeId from, GroupReport report) { self->TakeReport(from, std::move(report)); });
+  methods.AddReport(
+      PeerMethod::kDamage, loop, DecodeDamageReport,
+      [self](NodeId from, const DamageReport& report) { self->TakeDamage(from, report); });
+  methods.AddReport(
+      PeerMethod::kRoom, loop, kafka::DecodeFields<RoomReport>,
+      [self](NodeId from, const RoomReport& report) { self->TakeRoom(from, report); });
+  methods.AddReport(
+      PeerMethod::kReach, loop, kafka::DecodeFields<ReachReport>,
+      [self](NodeId from, ReachReport report) { self->TakeReach(from, std::move(report)); });
+  methods.Add(PeerMethod::kProbe, PeerMethods::Callers::kMembers,
+              [](PeerRequest request) { request.responder.Respond(""); });
+  // Answered when it is taken in.
+  methods.Add(PeerMethod::kFarewell, PeerMethods::Callers::kMembers, [self](PeerRequest request) {
+    self->dependencies_.loop->Post(
+        [self, from = request.from, responder = std::move(request.responder)]() mutable {
+          self->TakeFarewell(from);
+          responder.Respond("");
+        });
+  });
+}
+
+void Supervisor::WhenLooked(absl::AnyInvocable<void()> done) {
+  if (stopped_ || !IsController() || (was_controller_ && looked_)) return done();
+  when_looked_.push_back(std::move(done));
+  if (was_controller_) return;  // the look is under way
+  dependencies_.loop->Cancel(timer_);
+  Tick();
+}
+
+void Supervisor::OnLooked() {
+  looked_ = true;
+  for (auto& done : std::exchange(when_looked_, {})) done();
+}
+
+bool Supervisor::IsController() const { return dependencies_.controller->replica().is_leader(); }
+
+void Supervisor::Tick() {
+  if (stopped_) return;
+  const int64_t now_ms = NowMs();
+  const auto view = dependencies_.controller->view();
+  const bool controller = IsController();
+  if (controller && !was_controller_) {
+    observed_ = {};
+    observed_.since_ms = now_ms;
+    observed_.lost = dependencies_.lost;
+    looked_ = false;
+  }
+  was_controller_ = controller;
+  LookWhoAnswers(view->metadata, now_ms);
+  if (controller) {
+    std::erase_if(observed_.groups, [&](const auto& group) {
+      return group.first != kControllerGroup && now_ms - group.second.reported_ms > kForgetMs &&
+             view->metadata.FindPartition(group.first) == nullptr;
+    });
+    std::erase_if(observed_.log_bytes, [&](const auto& log) {
+      return view->metadata.FindPartition(log.first) == nullptr;
+    });
+    KeepController(view->metadata, now_ms);
+    LookWhoIsUnwanted(view->metadata, now_ms);
+    Reconcile(view->metadata, now_ms);
+  } else {
+    SendReport();
+  }
+  SendRoom(now_ms);
+  // Behind the report: it drops what the last look has found, and the next comes from other loops.
+  KeepPartitions(view, now_ms);
+  AnnounceLeads(view->metadata, now_ms);
+  if (now_ms - tidied_ms_ >= kTidyEveryMs) {
+    tidied_ms_ = now_ms;
+    SendReach(view->metadata);
+    dependencies_.tidy();
+  }
+  timer_ = dependencies_.loop->PostAfter(kTickMs * 1'000'000,
+                                         [self = shared_from_this()] { self->Tick(); });
+}
+
+void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
+  auto looked = std::make_shared<Reachability>();
+  const auto gossip =
+      dependencies_.gossip ? dependencies_.gossip() : std::map<NodeId, GossipObservation>();
+  const auto shortages = dependencies_.shortages->Now(now_ms);
+  // What was seen of one that was removed is nobody's concern any more.
+  std::erase_if(observed_.nodes, [&](const auto& seen) {
+    const NodeInfo* const node = metadata.FindNode(seen.first);
+    return node != nullptr && !node->is_member();
+  });
+  size_t members = 0;  // without those that are known to be gone
+  std::set<NodeId> answering;
+  for (const auto& [id, node] : metadata.nodes) {
+    if (!node.is_member()) continue;
+    if (node.state != NodeState::kDead) ++members;
+    std::optional<int64_t> heard =
+        id == dependencies_.self ? now_ms : dependencies_.transport->LastHeardMs(id);
+    NodeObservation& seen = observed_.nodes[id];
+    if (heard) seen.last_heard_ms = *heard;
+    seen.reachable = heard && now_ms - *heard <= kSilentMs;
+    const auto said = gossip.find(id);
+    seen.gossip = said == gossip.end() ? GossipObservation() : said->second;
+    seen.trouble = dependencies_.transport->Trouble(id);
+    const auto shortage = shortages.find(id);
+    seen.shortage = shortage == shortages.end() ? "" : shortage->second;
+    if (!seen.reachable) continue;
+    if (!dependencies_.transport->IsGone(id)) answering.insert(id);
+    const auto before = reachability_->since_ms.find(id);
+    looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
+  }
+  dependencies_.answering->Update(members, std::move(answering));
+  ForgetDamage(now_ms);
+  std::erase_if(observed_.unreached, [&](const auto& said) {
+    return said.second.empty() || now_ms - reach_said_ms_[said.first] > kReachFreshMs;
+  });
+  for (const auto& [group, nodes] : observed_.damaged) {
+    for (const auto& [node, words] : nodes) looked->damaged[group].insert(node);
+  }
+  looked->empty = dependencies_.empty_nodes();
+  reachability_ = std::move(looked);
+}
+
+// One step at most of one group, and how it is. On the group's loop.
+GroupView Supervisor::Keep(consensus::RaftReplica& replica, const GroupTarget& target,
+                           bool informed, bool compacted, const Reachability& reachability,
+                           NodeId self, int64_t now_ms) {
+  const consensus::ReplicaStatus status = replica.Status();
+  GroupView view;
+  view.leader = self;
+  view.reported_ms = now_ms;
+  view.configuration = status.configuration;
+  view.may_change = informed && status.own_term_committed && status.configuration_committed;
+  const auto damaged = reachability.damaged.find(replica.group());
+  const auto add = [&](NodeId node) {
+    if (view.members.contains(node)) return;
+    MemberView member = reachability.ViewOf(node, now_ms);
+    member.damaged = damaged != reachability.damaged.end() && damaged->second.contains(node);
+    member.may_hold_old_log =
+        compacted && !reachability.empty.Has(replica.group(), status.configuration_index, node);
+    if (node == self) {
+      member.lag_entries = 0;
+    } else if (const auto match = status.match.find(node); match != status.match.end()) {
+      member.lag_entries = status.last_index - std::min(match->second, status.last_index);
+    }
+    view.members[node] = member;
+  };
+  for (const consensus::Member& member : status.configuration.members()) add(member.node);
+  for (const NodeId node : target.voters) add(node);
+  for (const NodeId node : target.standbys) add(node);
+  const StepPlan plan = NextStep(view, target);
+  if (!plan.step) return view;
+  // A step that the core refuses now is planned again in the next round.
+  if (plan.step->kind == MembershipStep::Kind::kTransfer) {
+    replica.Transfer(plan.step->node).IgnoreError();
+  } else {
+    replica.ChangeConfiguration(plan.step->to).IgnoreError();
+  }
+  return view;
+}
+
+void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
+  env::ByExecutor<std::shared_ptr<const broker::HostedReplica>> led;
+  for (const auto& hosted : dependencies_.host->All()) {
+    if (hosted->replica != nullptr && hosted->replica->is_leader()) {
+      led[hosted->loop].push_back(hosted);
+    }
+  }
+  GroupReport gone;
+  views_.swap(gone);
+  if (led.empty()) return OnLooked();
+  const auto loops = std::make_shared<size_t>(led.size());  // to come; on this loop
+  // Until then the metadata may be of long ago, and ask for members that are gone for good.
+  const auto controller = dependencies_.controller->shared_replica();
+  const bool informed =
+      controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
+  for (auto& [loop, groups] : led) {
+    loop->Post([self = shared_from_this(), view, informed, now_ms, groups = std::move(groups),
+                reachability = reachability_, loops] {
+      GroupReport views;
+      for (const auto& hosted : groups) {
+        const GroupId group = hosted->spec.group;
+        const PartitionInfo* partition = view->metadata.FindPartition(group);
+        if (partition == nullptr || !hosted->replica->is_leader()) continue;
+        const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
+        views[group] = Keep(*hosted->replica, TargetOf(*partition), informed,
+                            broker::MayLackRecords(topic.settings), *reachability,
+                            self->dependencies_.self, now_ms);
+      }
+      self->dependencies_.loop->Post([self, loops, views = std::move(views)]() mutable {
+        self->TakeViews(std::move(views));
+        if (--*loops == 0) self->OnLooked();
+      });
+    });
+  }
+}
+
+void Supervisor::TakeViews(GroupReport views) {
+  if (IsController()) {
+    for (const auto& [group, view] : views) observed_.groups[group] = view;
+  }
+  views_.merge(views);
+}
+
+void Supervisor::KeepController(const Metadata& metadata, int64_t now_ms) {
+  if (metadata.cluster_id.is_nil()) return;
+  consensus::RaftReplica& replica = dependencies_.controller->replica();
+  GroupView& view = observed_.groups[kControllerGroup];
+  // The target follows from who votes now. By the last look, the last step would be taken back, and
+  // made again, for ever.
+  view.leader = dependencies_.self;
+  view.configuration = replica.Status().configuration;
+  view = Keep(replica, ControllerTarget(metadata, observed_), /*informed=*/true,
+              /*compacted=*/false, *reachability_, dependencies_.self, now_ms);
+}
+
+void Supervisor::LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms) {
+  for (const auto& [id, node] : metadata.nodes) {
+    const bool goes = node.state == NodeState::kDraining || node.state == NodeState::kDead;
+    if (goes && metadata.ReplicasOn(id) == 0) {
+      observed_.unwanted_since_ms.emplace(id, now_ms);
+    } else {
+      observed_.unwanted_since_ms.erase(id);
+    }
+  }
+}
+
+absl::Status Supervisor::CheckLetGo(NodeId node) {
+  const auto view = dependencies_.controller->view();
+  const NodeInfo* const info = view->metadata.FindNode(node);
+  // What the command itself is refused for comes first.
+  if (info == nullptr || !info->is_member() || info->state == NodeState::kActive) {
+    return absl::OkStatus();
+  }
+  LookWhoIsUnwanted(view->metadata, NowMs());
+  if (!observed_.unwanted_since_ms.contains(node)) return absl::OkStatus();
+  const Bonds bonds = BondsOf(view->metadata, observed_, node);
+  if (bonds.none()) return absl::OkStatus();
+  return base::MakeError(absl::StatusCode::kFailedPrecondition,
+                         base::StrCat(view->metadata.NodeText(node), " cannot be removed yet: ",
+                                      Describe(view->metadata, bonds), "; try again in a moment"),
+                         base::reason::kNodeInUse, {{"node_id", base::StrCat(node.value())}});
+}
+
+void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
+  if (metadata.cluster_id.is_nil() || commands_under_way_ > 0 ||
+      now_ms - reconciled_ms_ < kReconcileEveryMs) {
+    return;
+  }
+  reconciled_ms_ = now_ms;
+  observed_.wall_ms = dependencies_.clock->WallMs();
+  ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms);
+  for (Command& command : plan.commands) {
+    ++commands_under_way_;
+    // What fails is planned again from what is then known.
+    dependencies_.run(std::move(command),
+                      [self = shared_from_this()](const absl::StatusOr<CommandResult>&, Offset) {
+                        --self->commands_under_way_;
+                      });
+  }
+}
+
+void Supervisor::SendReport() {
+  const int64_t now_ms = NowMs();
+  const NodeId controller = dependencies_.controller->replica().leader();
+  if (views_.empty() || controller.value() == 0) return;
+  // A new controller knows nothing yet.
+  if (controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
+  reported_to_ = controller;
+  reported_ms_ = now_ms;
+  for (auto next = views_.begin(); next != views_.end();) {
+    GroupReport report;
+    for (; next != views_.end() && report.size() < kMaxGroupsPerReport; ++next) {
+      report.insert(report.end(), *next);
+    }
+    dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kReport),
+                                  Encode(report), kReportTimeoutNs,
+                                  [](const absl::StatusOr<std::string>&) {});  // the next ones come
+  }
+}
+
+void Supervisor::TakeReport(NodeId from, GroupReport report) {
+  if (!IsController()) return;
+  const int64_t now_ms = NowMs();
+  for (auto& [group, view] : report) {
+    view.leader = from;
+    view.reported_ms = now_ms;
+    observed_.groups[group] = std::move(view);
+  }
+}
+
+void Supervisor::SendRoom(int64_t now_ms) {
+  const NodeId controller = dependencies_.controller->replica().leader();
+  const std::optional<uint64_t> free_bytes = dependencies_.free_bytes();
+  if (controller.value() == 0 || !free_bytes) return;
+  // A new controller knows nothing yet.
+  if (controller == told_room_to_ && now_ms - told_room_ms_ < kRoomEveryMs) return;
+  told_room_to_ = controller;
+  told_room_ms_ = now_ms;
+  RoomReport report{.free_bytes = static_cast<int64_t>(*free_bytes)};
+  for (const auto& hosted : dependencies_.host->All()) {
+    if (hosted->replica == nullptr || !hosted->replica->is_leader()) continue;
+    report.logs.push_back({.group = static_cast<int64_t>(hosted->spec.group.value()),
+                           .bytes = static_cast<int64_t>(hosted->replica->log()->size_bytes())});
+  }
+  if (controller == dependencies_.self) return TakeRoom(dependencies_.self, report);
+  dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kRoom),
+                                kafka::EncodeFields(report), kReportTimeoutNs,
+                                [](const absl::StatusOr<std::string>&) {});  // the next ones come
+}
+
+void Supervisor::TakeRoom(NodeId from, const RoomReport& report) {
+  if (!IsController()) return;
+  observed_.nodes[from].free_bytes = static_cast<uint64_t>(report.free_bytes);
+  for (const RoomReport::Log& log : report.logs) {
+    observed_.log_bytes[GroupId(static_cast<uint64_t>(log.group))] =
+        static_cast<uint64_t>(log.bytes);
+  }
+}
+
+void Supervisor::SendReach(const Metadata& metadata) {
+  // A node that does not hear the controller any more may still reach it.
+  const NodeId leader = dependencies_.controller->replica().leader();
+  if (leader.value() != 0) last_controller_ = leader;
+  const NodeId controller = last_controller_;
+  ReachReport report =
+      reach_watch_->Look(metadata, dependencies_.gossip ? dependencies_.gossip()
+                                                        : std::map<NodeId, GossipObservation>());
+  if (report.links.empty() && !std::exchange(told_unreached_, false)) return;
+  told_unreached_ = !report.links.empty();
+  if (controller == dependencies_.self) return TakeReach(controller, std::move(report));
+  if (controller.value() == 0) return;
+  dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kReach),
+                                kafka::EncodeFields(report), kReportTimeoutNs,
+                                [](const absl::StatusOr<std::string>&) {});  // the next ones come
+}
+
+void Supervisor::TakeReach(NodeId from, ReachReport report) {
+  if (!IsController()) return;
+  if (report.links.size() > kMaxLinksPerReport) report.links.resize(kMaxLinksPerReport);
+  reach_said_ms_[from] = NowMs();
+  observed_.unreached[from] = std::move(report.links);
+}
+
+void Supervisor::TakeDamage(NodeId from, const DamageReport& report) {
+  if (report.empty()) {
+    damage_.erase(from);
+  } else {
+    damage_[from] = {NowMs(), report};
+  }
+}
+
+void Supervisor::TakeFarewell(NodeId from) {
+  auto looked = std::make_shared<Reachability>(*reachability_);
+  if (const auto since = looked->since_ms.find(from); since != looked->since_ms.end()) {
+    since->second = NowMs();
+  }
+  reachability_ = std::move(looked);
+}
+
+void Supervisor::ForgetDamage(int64_t now_ms) {
+  std::erase_if(damage_,
+                [&](const auto& said) { return now_ms - said.second.at_ms > kDamageFreshMs; });
+  observed_.damaged.clear();
+  for (const auto& [node, said] : damage_) {
+    for (const auto& [group, words] : said.report) observed_.damaged[group][node] = words;
+  }
+}
+
+void Supervisor::OnLeading(GroupId group, Term term) { led_.push_back({group, term}); }
+
+// Nodes without a replica learn from the leaders which node leads a group: when it changes, and
+// again now and then, for nodes that missed it.
+void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
+  if (now_ms - announced_ms_ >= kAnnounceEveryMs) {
+    announced_ms_ = now_ms;
+    led_.clear();
+    for (const auto& hosted : dependencies_.host->All()) {
+      if (hosted->replica != nullptr && hosted->replica->is_leader()) {
+        led_.push_back({hosted->spec.group, hosted->replica->published_term()});
+      }
+    }
+  }
+  if (led_.empty()) return;
+  const std::string payload = Encode(std::exchange(led_, {}));
+  for (const auto& [id, node] : metadata.nodes) {
+    if (id == dependencies_.self || !reachability_->since_ms.contains(id)) continue;
+    dependencies_.transport->Call(id, static_cast<uint16_t>(PeerMethod::kLeads), payload,
+                                  kReportTimeoutNs, [](const absl::StatusOr<std::string>&) {});
+  }
+}
+
+}  // namespace cairn::cluster

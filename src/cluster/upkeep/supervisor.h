@@ -1,0 +1,151 @@
+// Supervisor: what this node does for the groups it leads: brings their members and leaders to what
+// the metadata wants, tells the controller how they are, and, when it is the controller itself,
+// brings the metadata to what the cluster needs.
+//
+// Looks again every kTickMs, whatever happened or was missed meanwhile. Belongs to the controller's
+// loop; looks at groups on their own loops.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "broker/replica_host.h"
+#include "cluster/metadata/controller.h"
+#include "cluster/peers/answering_nodes.h"
+#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_payloads.h"
+#include "cluster/peers/reach_watch.h"
+#include "cluster/plan/group_report.h"
+#include "cluster/plan/next_step.h"
+#include "cluster/plan/observed.h"
+#include "cluster/plan/reconcile.h"
+#include "cluster/plan/room_report.h"
+#include "cluster/replicas/compaction_marks.h"
+#include "cluster/upkeep/shortages.h"
+#include "consensus/peer/peer_transport.h"
+#include "env/clock.h"
+#include "env/executor.h"
+
+namespace cairn::cluster {
+
+class Supervisor : public std::enable_shared_from_this<Supervisor> {
+ public:
+  // All of it outlives the supervisor's Stop.
+  struct Dependencies {
+    env::Clock* clock;
+    env::Executor* loop;
+    broker::ReplicaHost* host;
+    std::shared_ptr<Controller> controller;
+    consensus::PeerTransport* transport;
+    NodeId self;
+    // Fills in what a command of the reconcile loop leaves open, and proposes it.
+    std::function<void(Command, Controller::Done)> run;
+    // What gossip says of the nodes; empty: there is no gossip.
+    std::function<std::map<NodeId, GossipObservation>()> gossip;
+    std::set<NodeId> lost;  // Observed::lost
+    // What nodes have run out of.
+    const Shortages* shortages;
+    AnsweringNodes* answering;  // told who answers
+    // Of the disk that holds the logs; nullopt: not known.
+    std::function<std::optional<uint64_t>()> free_bytes;
+    // Nodes that may be added to the groups of compacted topics: CompactionMarks::empty_nodes.
+    std::function<EmptyNodes()> empty_nodes;
+    // Every second, for what is to be tried again.
+    std::function<void()> tidy;
+  };
+  explicit Supervisor(Dependencies dependencies);
+
+  void Start();
+  void Stop();
+  // What other nodes tell the controller.
+  void AddMethods(PeerMethods& methods);
+
+  // Which logs a node, this one included, finds damaged. On the loop.
+  void TakeDamage(NodeId from, const DamageReport& report);
+  // This node has begun to lead a group. On the loop.
+  void OnLeading(GroupId group, Term term);
+  // Something has changed that the reconcile loop should see with the next look, instead of within
+  // a second. Cheap, however often it is called. On the loop.
+  void Wake() { reconciled_ms_ = 0; }
+  // Whether no group counts on the node any more, so that it can be removed. On the controller's
+  // node. Errors: FAILED_PRECONDITION with NODE_IN_USE.
+  absl::Status CheckLetGo(NodeId node);
+  // Calls `done` when all groups led here have been looked at since this node became the
+  // controller; at once when it is not. On the loop.
+  void WhenLooked(absl::AnyInvocable<void()> done);
+  // What this node has seen of the cluster. On the loop.
+  const Observed& observed() const { return observed_; }
+
+ private:
+  // Nodes that answer, and since when.
+  struct Reachability {
+    std::map<NodeId, int64_t> since_ms;  // absent: does not answer
+    std::map<GroupId, std::set<NodeId>> damaged;
+    EmptyNodes empty;
+    MemberView ViewOf(NodeId node, int64_t now_ms) const;
+  };
+
+  int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  bool IsController() const;
+  void ForgetDamage(int64_t now_ms);
+  void LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms);
+  void Tick();
+  void LookWhoAnswers(const Metadata& metadata, int64_t now_ms);
+  void KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms);
+  void KeepController(const Metadata& metadata, int64_t now_ms);
+  // `informed`: the target is known to be no older than what was followed before a restart.
+  // `compacted`: of a compacted topic.
+  static GroupView Keep(consensus::RaftReplica& replica, const GroupTarget& target, bool informed,
+                        bool compacted, const Reachability& reachability, NodeId self,
+                        int64_t now_ms);
+  void TakeViews(GroupReport views);
+  void OnLooked();
+  // A report of another node about the groups that it leads.
+  void TakeReport(NodeId from, GroupReport report);
+  // How much room a node has, this one included.
+  void TakeRoom(NodeId from, const RoomReport& report);
+  // Which nodes another one, or this, does not reach.
+  void TakeReach(NodeId from, ReachReport report);
+  // A node is about to stop: it is given no lead before it has answered for long enough again.
+  void TakeFarewell(NodeId from);
+  void SendReport();
+  void SendRoom(int64_t now_ms);
+  void SendReach(const Metadata& metadata);
+  void Reconcile(const Metadata& metadata, int64_t now_ms);
+  void AnnounceLeads(const Metadata& metadata, int64_t now_ms);
+
+  Dependencies dependencies_;
+  bool stopped_ = false;
+  env::Executor::TimerId timer_ = 0;
+  std::shared_ptr<const Reachability> reachability_ = std::make_shared<Reachability>();
+  GroupReport views_;    // of the groups led here, as of the last look
+  bool looked_ = false;  // as controller
+  std::vector<absl::AnyInvocable<void()>> when_looked_;
+  NodeId reported_to_;
+  int64_t reported_ms_ = 0;
+  NodeId told_room_to_;
+  int64_t told_room_ms_ = 0;
+  int64_t reconciled_ms_ = 0;
+  int64_t tidied_ms_ = 0;
+  size_t commands_under_way_ = 0;
+  bool was_controller_ = false;
+  Observed observed_;
+  struct DamageSaid {
+    int64_t at_ms;
+    DamageReport report;
+  };
+  std::map<NodeId, DamageSaid> damage_;
+  const std::shared_ptr<ReachWatch> reach_watch_;
+  bool told_unreached_ = false;
+  NodeId last_controller_;
+  std::map<NodeId, int64_t> reach_said_ms_;  // of Observed::unreached
+  std::vector<LedGroup> led_;                // to be announced
+  int64_t announced_ms_ = 0;
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,92 @@
+#include "console/groups_endpoint.h"
+
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "console/json_answer.h"
+#include "groups/groups_topic.h"
+#include "http/query.h"
+#include "monitoring/group_report.h"
+
+namespace cairn::console {
+namespace {
+
+constexpr std::array<std::string_view, 1> kGroupsParameters = {"group"};
+
+}  // namespace
+
+void GroupsEndpoint::AddTo(http::RouteTable& routes) {
+  routes.AddSlow(
+      "GET", "/groups.json",
+      [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
+        const auto group = self->Admit(request);
+        if (!group.ok()) return respond(JsonError(group.status()));
+        self->Ask(*group, request, std::move(respond));
+      });
+}
+
+absl::StatusOr<std::string> GroupsEndpoint::Admit(const http::Request& request) const {
+  CAIRN_RETURN_IF_ERROR(dependencies_.guard.CheckIdentity(request));
+  if (dependencies_.own_hosts != nullptr) {
+    CAIRN_RETURN_IF_ERROR(dependencies_.own_hosts->Check(request.host));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const http::Query query,
+                         http::Query::Parse(request.query, kGroupsParameters));
+  const std::string* group = query.Find("group");
+  if (group == nullptr || group->empty()) {
+    return absl::InvalidArgumentError("which group? ?group=NAME is expected");
+  }
+  const std::string object = base::StrCat("group:", *group);
+  CAIRN_RETURN_IF_ERROR(
+      dependencies_.guard.Check(request, security::Action::kDescribe, {.topic = object}));
+  if (stopped_) return ShuttingDown();
+  return *group;
+}
+
+absl::StatusOr<NodeId> GroupsEndpoint::CoordinatorOf(const std::string& group) const {
+  const auto view = dependencies_.node->metadata();
+  const cluster::Topic* topic = view->metadata.FindTopic(broker::kGroupsTopic);
+  const auto partition = static_cast<size_t>(groups::PartitionOfGroup(group));
+  if (topic == nullptr || partition >= topic->partitions.size()) {
+    return absl::NotFoundError("there is no such consumer group");
+  }
+  const NodeId leader = dependencies_.node->LeaderOf(topic->group(partition));
+  if (leader.value() != 0) return leader;
+  return base::MakeError(absl::StatusCode::kUnavailable, "no node coordinates this group now",
+                         base::reason::kNotLeader);
+}
+
+void GroupsEndpoint::Ask(const std::string& group, const http::Request& request,
+                         http::RouteTable::Respond respond) const {
+  const auto coordinator = CoordinatorOf(group);
+  if (!coordinator.ok()) return respond(JsonError(coordinator.status()));
+  auto answer = [self = shared_from_this(), request,
+                 respond = std::move(respond)](absl::StatusOr<std::string> json) mutable {
+    // An older node answers with its diagnostics, which are not for whoever asks here.
+    if (json.ok() && !monitoring::IsGroupReport(*json)) {
+      json = absl::UnimplementedError("the node that coordinates this group is too old to say");
+    }
+    if (!json.ok()) return respond(JsonError(json.status()));
+    const monitoring::HttpGuard& guard = self->dependencies_.guard;
+    respond(JsonAnswer(monitoring::HideTopics(*json,
+                                              [&](const std::string& topic) {
+                                                return guard.May(request,
+                                                                 security::Action::kDescribe,
+                                                                 {.topic = topic});
+                                              }) +
+                       "\n"));
+  };
+  if (*coordinator == dependencies_.node->id()) {
+    return monitoring::ReportGroup(*dependencies_.groups, *dependencies_.node, group,
+                                   std::move(answer));
+  }
+  auto inquiry = monitoring::InquiryAboutGroup(group);
+  if (!inquiry.ok()) return answer(inquiry.status());
+  dependencies_.node->reports().Ask(*coordinator, *std::move(inquiry), std::move(answer));
+}
+
+}  // namespace cairn::console

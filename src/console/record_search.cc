@@ -1,0 +1,219 @@
+#include "console/record_search.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/json_bytes.h"
+#include "base/mutex.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "console/records_json.h"
+#include "log/records.h"
+
+namespace cairn::console {
+namespace {
+
+// Read at a time from all partitions together, and from one of them.
+constexpr size_t kReadBytes = 32 << 20;
+constexpr size_t kMostReadBytes = 1 << 20;
+constexpr size_t kLeastReadBytes = 64 << 10;
+constexpr size_t kMaxFoundBytes = 8 << 20;  // of an answer, about
+
+// The thread of a search, as the worker of one read.
+class SearchWorker final : public env::Workers {
+ public:
+  using Result = absl::StatusOr<broker::FetchResult>;
+
+  bool Submit(Job job) override {
+    const base::MutexLock lock(mutex_);
+    if (gone_) return false;
+    job_ = std::move(job);
+    changed_.NotifyOne();
+    return true;
+  }
+
+  void Finish(Result result) {
+    const base::MutexLock lock(mutex_);
+    result_ = std::move(result);
+    changed_.NotifyOne();
+  }
+
+  // Runs the steps of the read until it has a result, or has to wait beyond the deadline.
+  Result Work(const env::Clock& clock, int64_t deadline_ns) {
+    while (true) {
+      Job job;
+      {
+        const base::MutexLock lock(mutex_);
+        while (!job_ && !result_ && clock.MonotonicNs() < deadline_ns) {
+          changed_.WaitFor(mutex_, std::chrono::nanoseconds(deadline_ns - clock.MonotonicNs()));
+        }
+        if (result_) return *std::move(result_);
+        gone_ = !job_;
+        if (gone_)
+          return absl::DeadlineExceededError("its records did not come in time; search again");
+        job = std::exchange(job_, nullptr);
+      }
+      job();
+    }
+  }
+
+ private:
+  base::Mutex mutex_;
+  base::CondVar changed_;
+  Job job_ CAIRN_GUARDED_BY(mutex_);  // a read has one step at a time
+  std::optional<Result> result_ CAIRN_GUARDED_BY(mutex_);
+  bool gone_ CAIRN_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace
+
+absl::StatusOr<broker::FetchResult> RecordSearch::Read(const Place& place, broker::LogPlace where,
+                                                       size_t max_bytes,
+                                                       broker::ReadUntil until) const {
+  const auto worker = std::make_shared<SearchWorker>();  // shared with a read that ends later
+  const broker::Reading reading =
+      place.partition->Read(where, max_bytes, std::move(until), *worker,
+                            [worker, kept = place.partition](SearchWorker::Result read) {
+                              worker->Finish(std::move(read));
+                            });
+  auto result = worker->Work(clock_, deadline_ns_);
+  reading.Cancel();
+  return result;
+}
+
+void RecordSearch::Add(PartitionId number, std::shared_ptr<broker::Partition> partition) {
+  places_[number].partition = std::move(partition);
+}
+
+// Another node may have the records, and has to tell where they begin and end.
+absl::Status RecordSearch::FindEnds(PartitionId number, Place& place) const {
+  auto start = query_.from_ms ? broker::LogPlace::Time(*query_.from_ms) : broker::LogPlace::Start();
+  if (const auto earlier = query_.at.find(number); earlier != query_.at.end()) {
+    start = broker::LogPlace::At(earlier->second);
+  }
+  CAIRN_ASSIGN_OR_RETURN(const auto found, Read(place, start, 0, {.end = broker::EndIs::kKnown}));
+  place.next = found.from;
+  place.end = found.high_watermark;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> RecordSearch::Fill(Place& place, size_t bytes) const {
+  auto at_end = broker::ReadUntil::AtEnd::kAnswer;
+  while (place.at == place.entries.size()) {
+    if (place.next >= place.end) return true;
+    if (IsLate()) return false;
+    // Retention may have removed records meanwhile.
+    place.next = std::max(place.next, place.partition->log_start());
+    auto fetched = Read(place, broker::LogPlace::At(place.next), bytes, {.at_end = at_end});
+    if (absl::IsDeadlineExceeded(fetched.status())) return false;
+    CAIRN_RETURN_IF_ERROR(fetched.status());
+    place.entries = std::move(fetched->entries);
+    place.at = 0;
+    place.next = fetched->from;
+    at_end = broker::ReadUntil::AtEnd::kWait;  // a replica that is behind gets the rest soon
+  }
+  return true;
+}
+
+absl::Status RecordSearch::Scan(PartitionId number, Place& place) {
+  const log::Entry& entry = place.entries[place.at];
+  const log::EntryHeader& header = entry.header;
+  const int64_t from_ms = query_.from_ms.value_or(header.base_timestamp_ms);
+  const bool too_old = query_.from_ms && header.max_timestamp_ms < from_ms;
+  std::string scratch;
+  std::string_view section;
+  if (!too_old) {
+    CAIRN_ASSIGN_OR_RETURN(section, log::UncompressedRecords(entry, scratch));
+  }
+  if (too_old || (!decoder_.may_decode() && !query_.filter.MayMatch(section))) {
+    scanned_ += header.end_offset().value() - std::max(place.next, header.base_offset).value();
+    place.next = header.end_offset();
+    ++place.at;
+    return absl::OkStatus();
+  }
+  log::RecordsReader reader(section, header.base_timestamp_ms);
+  log::RecordView record;
+  while (found_ < query_.limit) {
+    CAIRN_ASSIGN_OR_RETURN(const bool more, reader.Next(record));
+    if (!more) {
+      place.next = std::max(place.next, header.end_offset());
+      ++place.at;
+      return absl::OkStatus();
+    }
+    const Offset offset = header.base_offset + reader.offset_delta();
+    if (offset < place.next) continue;
+    place.next = offset + 1;
+    ++scanned_;
+    if (query_.from_ms && record.timestamp_ms < *query_.from_ms) continue;
+    if (query_.until_ms && record.timestamp_ms >= *query_.until_ms) continue;
+    if (!MatchesDecoded(query_.filter, record, decoder_)) continue;
+    rows_ += base::StrCat(found_++ == 0 ? "\n" : ",\n", "{\"partition\":", number.value(), ",");
+    std::string row;
+    AppendRecord(record, offset, query_.cut_bytes, decoder_, row);
+    rows_ += std::string_view(row).substr(1);
+  }
+  return absl::OkStatus();
+}
+
+void RecordSearch::Run() {
+  const size_t bytes =
+      std::clamp(kReadBytes / std::max<size_t>(places_.size(), 1), kLeastReadBytes, kMostReadBytes);
+  // By the time of the next batch.
+  std::multimap<int64_t, PartitionId> order;
+  const auto line_up = [&](PartitionId number, Place& place) {
+    const auto filled = Fill(place, bytes);
+    if (!filled.ok()) {
+      errors_[number] = filled.status();
+    } else if (!*filled) {
+      left_[number] = place.next;
+    } else if (place.at < place.entries.size() && place.next < place.end) {
+      order.emplace(place.entries[place.at].header.base_timestamp_ms, number);
+    }
+  };
+  for (auto& [number, place] : places_) {
+    if (absl::Status known = FindEnds(number, place); !known.ok()) {
+      errors_[number] = std::move(known);
+      continue;
+    }
+    line_up(number, place);
+  }
+  while (!order.empty() && found_ < query_.limit && rows_.size() < kMaxFoundBytes && !IsLate()) {
+    const PartitionId number = order.begin()->second;
+    order.erase(order.begin());
+    Place& place = places_[number];
+    if (absl::Status scanned = Scan(number, place); !scanned.ok()) {
+      errors_[number] = std::move(scanned);
+      continue;
+    }
+    line_up(number, place);
+  }
+  for (const auto& [time, number] : order) left_[number] = places_[number].next;
+  for (const auto& [number, next] : left_) {
+    unseen_ += places_[number].end.value() - next.value();
+  }
+}
+
+std::string RecordSearch::Json() const {
+  std::string errors;
+  for (const auto& [number, status] : errors_) {
+    errors += base::StrCat(errors.empty() ? "" : ",", "{\"partition\":", number.value(), ",");
+    base::AppendJsonBytes("error", base::StdView(status.message()), errors);
+    const auto info = base::GetErrorInfo(status);
+    const auto leader = info ? info->metadata.find("leader_addr")
+                             : std::map<std::string, std::string>::const_iterator();
+    if (info && leader != info->metadata.end()) {
+      errors += ',';
+      base::AppendJsonBytes("leader_addr", leader->second, errors);
+    }
+    errors += '}';
+  }
+  return base::StrCat(R"({"topic":")", query_.topic, R"(","done":)",
+                      left_.empty() ? "true" : "false", R"(,"at":")", WritePlaces(left_),
+                      R"(","scanned":)", scanned_, ",\"left\":", unseen_, ",\"errors\":[", errors,
+                      "],\"records\":[", rows_, "]}\n");
+}
+
+}  // namespace cairn::console

@@ -1,0 +1,203 @@
+#include "console/records_endpoint.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "console/json_answer.h"
+
+namespace cairn::console {
+namespace {
+
+// What is read for one answer, about: a few milliseconds of the disk.
+constexpr size_t kMaxReadBytes = 4 << 20;
+// So long records that are there are waited for, whatever the query says.
+constexpr int64_t kArchiveWaitNs = 20'000'000'000;
+
+}  // namespace
+
+struct RecordsEndpoint::Poll {
+  http::Request request;
+  http::RouteTable::Respond respond;
+  int64_t start_ns = 0;
+  // What Admit has found.
+  RecordsQuery query;
+  uint64_t guard_version = 0;
+  std::shared_ptr<broker::Partition> partition;
+  bool counted = false;  // in admitted_
+
+  // On the executor.
+  std::optional<decoding::RecordDecoder> decoder;
+  std::optional<RecordsWriter> writer;  // once the first read has found where to begin
+  size_t read_bytes = 0;
+  bool finished = false;
+  broker::Reading reading;
+  env::Executor::TimerId timer = 0;  // cancels it
+};
+
+RecordsEndpoint::RecordsEndpoint(Dependencies dependencies)
+    : dependencies_(std::move(dependencies)), workers_(*dependencies_.executor) {}
+
+RecordsEndpoint::~RecordsEndpoint() = default;
+
+void RecordsEndpoint::AddTo(http::RouteTable& routes) {
+  routes.AddWaiting(
+      "GET", "/records.json",
+      [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
+        return self->Ask(request, std::move(respond));
+      });
+}
+
+http::RouteTable::Abandon RecordsEndpoint::Ask(const http::Request& request,
+                                               http::RouteTable::Respond respond) {
+  auto poll = std::make_shared<Poll>();
+  poll->request = request;
+  poll->respond = std::move(respond);
+  poll->start_ns = dependencies_.clock->MonotonicNs();
+  const absl::Status admitted = Admit(*poll);
+  if (!admitted.ok()) {
+    if (poll->counted) --admitted_;
+    Report(*poll, admitted);
+    poll->respond(JsonError(admitted));
+    return [] {};
+  }
+  env::Executor& executor = *dependencies_.executor;
+  executor.Post([self = shared_from_this(), poll] { self->Begin(poll); });
+  return [self = shared_from_this(), poll] {
+    self->dependencies_.executor->Post(
+        [self, poll] { self->Release(poll, absl::CancelledError("the client went away")); });
+  };
+}
+
+absl::Status RecordsEndpoint::Admit(Poll& poll) {
+  CAIRN_RETURN_IF_ERROR(dependencies_.guard.CheckIdentity(poll.request));
+  if (dependencies_.own_hosts != nullptr) {
+    CAIRN_RETURN_IF_ERROR(dependencies_.own_hosts->Check(poll.request.host));
+  }
+  CAIRN_ASSIGN_OR_RETURN(poll.query, RecordsQuery::Parse(poll.request.query));
+  poll.guard_version = dependencies_.guard.version();
+  CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(poll.request, security::Action::kConsume,
+                                                  {.topic = poll.query.topic}));
+  CAIRN_ASSIGN_OR_RETURN(
+      poll.partition, dependencies_.broker->FindPartition(poll.query.topic, poll.query.partition));
+  // Given back by Release.
+  poll.counted = true;
+  if (++admitted_ <= kMaxPolls) return absl::OkStatus();
+  return base::MakeError(absl::StatusCode::kResourceExhausted,
+                         base::StrCat("more than ", kMaxPolls, " requests for records are waiting"),
+                         base::reason::kOverloaded);
+}
+
+void RecordsEndpoint::Begin(const PollPtr& poll) {
+  if (poll->finished) return;
+  if (stopped_) return Finish(poll, ShuttingDown());
+  polls_.insert(poll);
+  const RecordsQuery& query = poll->query;
+  auto where = broker::LogPlace::At(query.offset);
+  if (query.from == RecordsFrom::kEarliest) where = broker::LogPlace::Start();
+  if (query.from == RecordsFrom::kLatest) where = broker::LogPlace::End();
+  // When another node has the records, it has to tell where they end.
+  const bool knows_ends = poll->partition->Find(broker::LogPlace::Start()).ok();
+  const bool asks = !knows_ends && query.from != RecordsFrom::kEarliest;
+  Read(poll, where, 0, {.end = asks ? broker::EndIs::kKnown : broker::EndIs::kAny});
+}
+
+void RecordsEndpoint::Read(const PollPtr& poll, broker::LogPlace where, size_t max_bytes,
+                           broker::ReadUntil until) {
+  env::Executor& executor = *dependencies_.executor;
+  const bool follows = until.at_end == broker::ReadUntil::AtEnd::kWait;
+  const int64_t wait_ns = std::max(poll->query.wait_ns, follows ? 0 : kArchiveWaitNs);
+  poll->timer = executor.PostAfter(poll->start_ns + wait_ns - dependencies_.clock->MonotonicNs(),
+                                   [poll] { poll->reading.Cancel(); });
+  poll->reading = poll->partition->Read(
+      where, max_bytes, std::move(until), workers_,
+      [self = shared_from_this(), poll, &executor,
+       kept = poll->partition](absl::StatusOr<broker::FetchResult> fetched) {
+        executor.Post([self, poll, fetched = std::move(fetched)] { self->OnRead(poll, fetched); });
+      });
+}
+
+void RecordsEndpoint::OnRead(const PollPtr& poll,
+                             const absl::StatusOr<broker::FetchResult>& fetched) {
+  if (poll->finished) return;
+  dependencies_.executor->Cancel(poll->timer);
+  if (absl::IsCancelled(fetched.status()) && poll->writer) return Answer(poll);  // its time is over
+  absl::Status status = fetched.ok() ? CheckAgain(*poll) : fetched.status();
+  const bool is_first = !poll->writer;
+  if (status.ok() && is_first) {
+    poll->decoder.emplace(dependencies_.record_schemas, poll->query.topic);
+    poll->writer.emplace(poll->query, *poll->decoder, fetched->from);
+  }
+  if (status.ok()) status = poll->writer->Add(*fetched);
+  if (!status.ok()) return Finish(poll, status);
+  const RecordsWriter& writer = *poll->writer;
+  for (const log::Entry& entry : fetched->entries) poll->read_bytes += entry.size_bytes();
+  // It reads more than once, because values that will be cut may be many times what is shown.
+  const bool has_more = !fetched->entries.empty() && !writer.full() &&
+                        writer.next() < fetched->high_watermark && poll->read_bytes < kMaxReadBytes;
+  const auto next = broker::LogPlace::At(writer.next());
+  if (is_first || has_more) return Read(poll, next, poll->query.max_bytes, {});
+  const int64_t waited_ns = dependencies_.clock->MonotonicNs() - poll->start_ns;
+  if (writer.records() > 0 || waited_ns >= poll->query.wait_ns) return Answer(poll);
+  Read(poll, next, poll->query.max_bytes, {.at_end = broker::ReadUntil::AtEnd::kWait});
+}
+
+absl::Status RecordsEndpoint::CheckAgain(Poll& poll) const {
+  const monitoring::HttpGuard& guard = dependencies_.guard;
+  if (guard.version() == poll.guard_version) return absl::OkStatus();
+  poll.guard_version = guard.version();
+  return guard.Check(poll.request, security::Action::kConsume, {.topic = poll.query.topic});
+}
+
+void RecordsEndpoint::Answer(const PollPtr& poll) {
+  poll->partition->CountConsumed(poll->writer->records(), poll->writer->bytes());
+  Finish(poll, absl::OkStatus(), poll->writer->Json());
+}
+
+void RecordsEndpoint::Finish(const PollPtr& poll, const absl::Status& status, std::string json) {
+  if (poll->finished) return;
+  auto respond = std::move(poll->respond);
+  Release(poll, status);
+  respond(status.ok() ? JsonAnswer(std::move(json)) : JsonError(status));
+}
+
+void RecordsEndpoint::Release(const PollPtr& poll, const absl::Status& status) {
+  if (std::exchange(poll->finished, true)) return;
+  --admitted_;
+  poll->reading.Cancel();
+  dependencies_.executor->Cancel(poll->timer);
+  poll->partition = nullptr;
+  polls_.erase(poll);
+  Report(*poll, status);
+}
+
+void RecordsEndpoint::Report(const Poll& poll, const absl::Status& status) const {
+  rpc::RpcObserver& observer = *dependencies_.observer;
+  if (!observer.WantsRpc(status.code())) return;
+  observer.OnRpc({.method = "GET /records.json",
+                  .peer = poll.request.address,
+                  .subject = poll.request.subject,
+                  .topic = poll.query.topic,
+                  .partition = poll.query.partition.value(),
+                  .status = status,
+                  .duration_ns = dependencies_.clock->MonotonicNs() - poll.start_ns,
+                  .requests = 1,
+                  .responses = status.ok() ? 1u : 0u});
+}
+
+void RecordsEndpoint::Stop(absl::AnyInvocable<void()> done) {
+  dependencies_.executor->Post([self = shared_from_this(), done = std::move(done)]() mutable {
+    self->stopped_ = true;
+    while (!self->polls_.empty()) {
+      const PollPtr poll = *self->polls_.begin();
+      self->Finish(poll, ShuttingDown());
+    }
+    done();
+  });
+}
+
+}  // namespace cairn::console

@@ -1,0 +1,129 @@
+#include "console/status_endpoint.h"
+
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "broker/topic.h"
+#include "console/json_answer.h"
+#include "console/status_json.h"
+#include "http/query.h"
+
+namespace cairn::console {
+namespace {
+
+constexpr std::array<std::string_view, 5> kStatusParameters = {"topic", "find", "unwell", "skip",
+                                                               "limit"};
+
+absl::StatusOr<TopicPage> ReadPage(const http::Query& query) {
+  TopicPage page;
+  if (const std::string* find = query.Find("find")) page.find = *find;
+  CAIRN_ASSIGN_OR_RETURN(const int64_t unwell, query.Number("unwell", 0, 0, 1));
+  CAIRN_ASSIGN_OR_RETURN(const int64_t skip, query.Number("skip", 0, 0, INT32_MAX));
+  CAIRN_ASSIGN_OR_RETURN(const int64_t limit,
+                         query.Number("limit", kMaxTopicsShown, 0, kMaxTopicsShown));
+  page.unwell = unwell == 1;
+  page.skip = static_cast<size_t>(skip);
+  page.limit = static_cast<size_t>(limit);
+  return page;
+}
+
+}  // namespace
+
+struct StatusEndpoint::Question {
+  std::string topic;  // "": all
+  TopicPage page;
+  bool with_checks = false;  // the caller may see why the node is not ready
+  http::RouteTable::Respond respond;
+  env::Executor::TimerId timer = 0;
+  std::optional<absl::StatusOr<cluster::ClusterReport>> report;
+  std::optional<absl::StatusOr<std::vector<cluster::GossipMember>>> members;
+  bool answered = false;
+};
+
+void StatusEndpoint::AddTo(http::RouteTable& routes) {
+  routes.AddSlow(
+      "GET", "/status.json",
+      [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
+        auto question = std::make_shared<Question>();
+        const absl::Status admitted = self->Admit(request, *question);
+        if (!admitted.ok()) return respond(JsonError(admitted));
+        question->with_checks = self->dependencies_.guard.MaySeeCluster(request);
+        question->respond = std::move(respond);
+        self->dependencies_.executor->Post([self, question] { self->Ask(question); });
+      });
+}
+
+absl::Status StatusEndpoint::Admit(const http::Request& request, Question& question) const {
+  CAIRN_RETURN_IF_ERROR(dependencies_.guard.CheckIdentity(request));
+  if (dependencies_.own_hosts != nullptr) {
+    CAIRN_RETURN_IF_ERROR(dependencies_.own_hosts->Check(request.host));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const http::Query query,
+                         http::Query::Parse(request.query, kStatusParameters));
+  const std::string* topic = query.Find("topic");
+  if (topic == nullptr) {
+    CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, security::Action::kDescribe, {}));
+    CAIRN_ASSIGN_OR_RETURN(question.page, ReadPage(query));
+    return absl::OkStatus();
+  }
+  CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(*topic));
+  CAIRN_RETURN_IF_ERROR(
+      dependencies_.guard.Check(request, security::Action::kDescribe, {.topic = *topic}));
+  question.topic = *topic;
+  return dependencies_.node->DescribeTopic(*topic).status();
+}
+
+void StatusEndpoint::Ask(const QuestionPtr& question) {
+  if (stopped_) return question->respond(JsonError(ShuttingDown()));
+  env::Executor& executor = *dependencies_.executor;
+  const auto take_report = [self = shared_from_this(),
+                            question](absl::StatusOr<cluster::ClusterReport> report) {
+    if (question->report) return;
+    question->report = std::move(report);
+    self->AnswerWhenComplete(question);
+  };
+  question->timer = executor.PostAfter(kStatusTimeoutNs, [take_report] {
+    take_report(absl::DeadlineExceededError("the controller does not answer"));
+  });
+  dependencies_.node->reports().Report(
+      [&executor, take_report](absl::StatusOr<cluster::ClusterReport> report) {
+        executor.Post([take_report, report = std::move(report)] { take_report(report); });
+      });
+  dependencies_.node->membership().List(
+      [self = shared_from_this(), &executor,
+       question](absl::StatusOr<std::vector<cluster::GossipMember>> members) {
+        executor.Post([self, question, members = std::move(members)] {
+          question->members = members;
+          self->AnswerWhenComplete(question);
+        });
+      });
+}
+
+void StatusEndpoint::AnswerWhenComplete(const QuestionPtr& question) {
+  if (!question->report || !question->members || question->answered) return;
+  question->answered = true;
+  dependencies_.executor->Cancel(question->timer);
+  if (stopped_) return question->respond(JsonError(ShuttingDown()));
+  question->respond(JsonAnswer(StatusJson({.node = *dependencies_.node,
+                                           .node_name = dependencies_.node_name,
+                                           .topic = std::move(question->topic),
+                                           .page = std::move(question->page),
+                                           .report = *std::move(question->report),
+                                           .gossip = dependencies_.node->membership().Observe(),
+                                           .members = *std::move(question->members),
+                                           .checks = dependencies_.checks(),
+                                           .with_checks = question->with_checks,
+                                           .now_ms = dependencies_.clock->WallMs()})));
+}
+
+void StatusEndpoint::Stop(absl::AnyInvocable<void()> done) {
+  dependencies_.executor->Post([self = shared_from_this(), done = std::move(done)]() mutable {
+    self->stopped_ = true;
+    done();
+  });
+}
+
+}  // namespace cairn::console

@@ -1,0 +1,153 @@
+#include <cmath>
+#include <cstring>
+#include <limits>
+#include <optional>
+#include <string>
+
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "decoding/self_described.h"
+
+namespace cairn::decoding {
+namespace {
+
+// The upper three bits of an item's first byte.
+enum CborMajor : uint8_t {
+  kCborUnsigned,
+  kCborNegative,
+  kCborBytes,
+  kCborText,
+  kCborArray,
+  kCborMap,
+  kCborTag,
+  kCborSimple
+};
+
+constexpr uint8_t kBreak = 0xff;  // ends what has no length
+
+struct CborHead {
+  CborMajor major;
+  uint8_t info;                      // the lower five bits
+  std::optional<uint64_t> argument;  // nullopt: no length was known
+};
+
+absl::StatusOr<CborHead> ReadCborHead(ByteReader& bytes) {
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t first, bytes.BigEndian(1));
+  CborHead head{.major = static_cast<CborMajor>(first >> 5),
+                .info = static_cast<uint8_t>(first & 31),
+                .argument = first & 31};
+  if (head.info >= 24 && head.info <= 27) {
+    CAIRN_ASSIGN_OR_RETURN(head.argument, bytes.BigEndian(size_t{1} << (head.info - 24)));
+  } else if (head.info == 31 && head.major >= kCborBytes && head.major <= kCborMap) {
+    head.argument = std::nullopt;
+  } else if (head.info > 27) {
+    return absl::InvalidArgumentError("it is no CBOR");
+  }
+  return head;
+}
+
+// IEEE 754, binary16 (RFC 8949, appendix D).
+double HalfOf(uint64_t bits) {
+  const auto exponent = static_cast<int>(bits >> 10 & 31);
+  const auto mantissa = static_cast<double>(bits & 1023);
+  const double value = exponent == 0    ? std::ldexp(mantissa, -24)
+                       : exponent != 31 ? std::ldexp(mantissa + 1024, exponent - 25)
+                       : mantissa == 0  ? std::numeric_limits<double>::infinity()
+                                        : std::numeric_limits<double>::quiet_NaN();
+  return (bits & 0x8000) != 0 ? -value : value;
+}
+
+absl::Status WriteCborSimple(const CborHead& head, JsonText& out) {
+  switch (head.info) {
+    case 20:
+    case 21:
+      return out.Bool(head.info == 21);
+    case 22:  // null
+    case 23:  // undefined
+      return out.Null();
+    case 25:
+      return out.Real(HalfOf(*head.argument));
+    case 26: {
+      const auto bits = static_cast<uint32_t>(*head.argument);
+      float value = 0;
+      std::memcpy(&value, &bits, sizeof(value));
+      return out.Real(value);
+    }
+    case 27: {
+      double value = 0;
+      std::memcpy(&value, &*head.argument, sizeof(value));
+      return out.Real(value);
+    }
+    default:  // simple values that nobody has given a meaning
+      return out.Unsigned(*head.argument);
+  }
+}
+
+// Of a length, or in pieces up to a break.
+absl::StatusOr<std::string> ReadCborString(const CborHead& head, ByteReader& bytes) {
+  std::string text;
+  if (head.argument) {
+    CAIRN_ASSIGN_OR_RETURN(text, bytes.Take(*head.argument));
+    return text;
+  }
+  while (!bytes.empty() && bytes.Peek() != kBreak) {
+    CAIRN_ASSIGN_OR_RETURN(const CborHead piece, ReadCborHead(bytes));
+    if (piece.major != head.major || !piece.argument) {
+      return absl::InvalidArgumentError("it is no CBOR");
+    }
+    CAIRN_ASSIGN_OR_RETURN(const std::string_view part, bytes.Take(*piece.argument));
+    text += part;
+  }
+  CAIRN_RETURN_IF_ERROR(bytes.Take(1).status());
+  return text;
+}
+
+absl::Status WriteCborKey(ByteReader& bytes, JsonText& out) {
+  JsonText key;
+  const auto major = static_cast<CborMajor>(bytes.empty() ? 0 : bytes.Peek() >> 5);
+  if (major == kCborArray || major == kCborMap || major == kCborTag) {
+    return absl::InvalidArgumentError("a key in it is neither a text nor a number");
+  }
+  CAIRN_RETURN_IF_ERROR(DecodeCbor(bytes, key));
+  return out.KeyOf(key);
+}
+
+}  // namespace
+
+absl::Status DecodeCbor(ByteReader& bytes, JsonText& out) {
+  CAIRN_ASSIGN_OR_RETURN(CborHead head, ReadCborHead(bytes));
+  while (head.major == kCborTag) {
+    CAIRN_ASSIGN_OR_RETURN(head, ReadCborHead(bytes));
+  }
+  switch (head.major) {
+    case kCborUnsigned:
+      return out.Unsigned(*head.argument);
+    case kCborNegative:
+      // The least of them has 65 bits.
+      if (*head.argument == std::numeric_limits<uint64_t>::max()) {
+        return out.Literal("-18446744073709551616");
+      }
+      return out.Literal(base::StrCat("-", *head.argument + 1));
+    case kCborBytes:
+    case kCborText: {
+      CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadCborString(head, bytes));
+      return head.major == kCborText ? out.Text(text) : out.Bytes(text);
+    }
+    case kCborArray:
+    case kCborMap:
+      break;
+    default:
+      return WriteCborSimple(head, out);
+  }
+  CAIRN_RETURN_IF_ERROR(out.Begin(head.major == kCborMap ? '{' : '['));
+  for (uint64_t i = 0; head.argument ? i < *head.argument : bytes.empty() || bytes.Peek() != kBreak;
+       ++i) {
+    if (head.major == kCborMap) CAIRN_RETURN_IF_ERROR(WriteCborKey(bytes, out));
+    CAIRN_RETURN_IF_ERROR(DecodeCbor(bytes, out));
+  }
+  if (!head.argument) CAIRN_RETURN_IF_ERROR(bytes.Take(1).status());
+  out.End();
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::decoding

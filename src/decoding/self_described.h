@@ -1,0 +1,22 @@
+// CBOR (RFC 8949) and MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md) as JSON.
+//
+// Both say themselves what they hold. JSON has texts for keys alone: a key that is a number becomes
+// its digits. Bytes are in base64. Pure; any thread.
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "decoding/byte_reader.h"
+#include "decoding/json_text.h"
+
+namespace cairn::decoding {
+
+// Writes the next value of `bytes` to `out`. A tag is left out, and its value shown. Errors:
+// INVALID_ARGUMENT when the bytes are no CBOR; those of JsonText.
+absl::Status DecodeCbor(ByteReader& bytes, JsonText& out);
+
+// An extension, such as a time, is {"type":-1,"bytes":"base64"}. Errors: as above.
+absl::Status DecodeMessagePack(ByteReader& bytes, JsonText& out);
+
+}  // namespace cairn::decoding

@@ -1,0 +1,98 @@
+#include "decoding/self_described.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "absl/strings/escaping.h"
+
+namespace cairn::decoding {
+namespace {
+
+using Decoder = absl::Status(ByteReader&, JsonText&);
+
+// The JSON of bytes in hexadecimal, all of which are read; or what is wrong.
+std::string Read(Decoder decode, const char* hex) {
+  const std::string bytes = absl::HexStringToBytes(hex);
+  ByteReader reader(bytes);
+  JsonText json;
+  const absl::Status status = decode(reader, json);
+  if (!status.ok()) return std::string(status.message());
+  return reader.empty() ? json.text() : "it goes on";
+}
+
+// Most are examples of RFC 8949, appendix A.
+TEST(SelfDescribedTest, ReadsCbor) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"00", "0"},
+      {"1818", "24"},
+      {"1bffffffffffffffff", "18446744073709551615"},
+      {"3903e7", "-1000"},
+      {"3bffffffffffffffff", "-18446744073709551616"},
+      {"f93c00", "1"},
+      {"f90001", "5.960464477539063e-08"},
+      {"f9c400", "-4"},
+      {"f97c00", "\"Infinity\""},
+      {"fa47c35000", "1e+05"},
+      {"fb3ff199999999999a", "1.1"},
+      {"f5", "true"},
+      {"f6", "null"},
+      {"f7", "null"},
+      {"c11a514b67b0", "1363896240"},
+      {"4401020304", "\"AQIDBA==\""},
+      {"62c3bc", "\"\xc3\xbc\""},
+      {"7f657374726561646d696e67ff", "\"streaming\""},
+      {"9f018202039f0405ffff", "[1,[2,3],[4,5]]"},
+      {"a201020304", R"({"1":2,"3":4})"},
+      {"bf61610161629f0203ffff", R"({"a":1,"b":[2,3]})"},
+      {"a0", "{}"},
+  };
+  for (const auto& [hex, json] : cases) EXPECT_EQ(Read(DecodeCbor, hex), json) << hex;
+}
+
+TEST(SelfDescribedTest, ReadsMessagePack) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"7f", "127"},
+      {"ff", "-1"},
+      {"cfffffffffffffffff", "18446744073709551615"},
+      {"d080", "-128"},
+      {"d1ff7f", "-129"},
+      {"d38000000000000000", "-9223372036854775808"},
+      {"ca3fc00000", "1.5"},
+      {"cb3ff199999999999a", "1.1"},
+      {"c2", "false"},
+      {"c0", "null"},
+      {"a3616263", R"("abc")"},
+      {"d903616263", R"("abc")"},
+      {"c403010203", R"("AQID")"},
+      {"82a16101a162920203", R"({"a":1,"b":[2,3]})"},
+      {"8101c3", R"({"1":true})"},
+      {"d6ff00000001", R"({"type":-1,"bytes":"AAAAAQ=="})"},
+      {"dc0002c0c0", "[null,null]"},
+  };
+  for (const auto& [hex, json] : cases) EXPECT_EQ(Read(DecodeMessagePack, hex), json) << hex;
+}
+
+TEST(SelfDescribedTest, RefusesWhatIsBrokenOrTooDeep) {
+  for (Decoder* decode : {DecodeCbor, DecodeMessagePack}) {
+    EXPECT_EQ(Read(decode, ""), "it ends too early");
+  }
+  EXPECT_EQ(Read(DecodeCbor, "9f01"), "it ends too early");
+  EXPECT_EQ(Read(DecodeCbor, "5affffffff00"), "it ends too early");
+  EXPECT_EQ(Read(DecodeCbor, "1c"), "it is no CBOR");
+  EXPECT_EQ(Read(DecodeCbor, "61ff"), "a text in it is no UTF-8");
+  EXPECT_EQ(Read(DecodeCbor, "a18000"), "a key in it is neither a text nor a number");
+  EXPECT_EQ(Read(DecodeMessagePack, "c1"), "it is no MessagePack");
+  EXPECT_EQ(Read(DecodeMessagePack, "819000"), "a key in it is neither a text nor a number");
+  EXPECT_EQ(Read(DecodeMessagePack, "ddffffffff"), "it ends too early");
+  const std::string lists(100'000, '\x81');
+  ByteReader cbor(lists);
+  JsonText json;
+  EXPECT_EQ(DecodeCbor(cbor, json).message(), "it is more than 64 levels deep");
+  const std::string tags(1'000'000, '\xc1');
+  ByteReader tagged(tags);
+  EXPECT_EQ(DecodeCbor(tagged, json).message(), "it ends too early");
+}
+
+}  // namespace
+}  // namespace cairn::decoding

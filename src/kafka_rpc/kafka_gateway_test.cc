@@ -1,0 +1,156 @@
+// Kafka's clients that know one address: whichever node is behind it answers for the whole cluster.
+#include "server/kafka_gateway.h"
+
+#include <set>
+#include <string>
+
+#include "monitoring/group_client_testing.h"
+#include "server/cluster_testing.h"
+
+namespace cairn::server {
+namespace {
+
+using kafka_rpc::TestClient;
+
+constexpr int kPartitions = 6;
+
+class KafkaGatewayTest : public ClusterFixture {
+ protected:
+  void Adjust(ServerConfig& config) override {
+    config.kafka_gateway_addr = "127.0.0.1:0";
+    config.kafka_gateway_advertise_addr = "kafka.example:9092";
+  }
+  void SetUp() override {
+    ClusterFixture::SetUp();
+    const std::string log = log_lines_.str();
+    const std::string told = "reach the whole cluster\",\"address\":\"";
+    for (size_t at = log.find(told); at != std::string::npos; at = log.find(told, at + 1)) {
+      const size_t begin = at + told.size();
+      gateways_.push_back(log.substr(begin, log.find('"', begin) - begin));
+    }
+    ASSERT_EQ(gateways_.size(), kNodes) << log;
+  }
+
+  // Asks until no part has an error that passes.
+  template <typename Response, typename Request, typename IsAnswered>
+  std::unique_ptr<kafka_rpc::Answered<Response>> Ask(const std::string& address,
+                                                     const Request& request, int16_t version,
+                                                     IsAnswered is_answered) {
+    TestClient client(address);
+    std::unique_ptr<kafka_rpc::Answered<Response>> answer;
+    EXPECT_TRUE(Await([&] {
+      answer = client.Call<Response>(request, version);
+      return is_answered(answer->response);
+    }));
+    return answer;
+  }
+
+  std::vector<std::string> gateways_;
+};
+
+TEST_F(KafkaGatewayTest, TellsOfOneNodeThatLeadsAllPartitionsAndGroups) {
+  CreateTopic("orders", kPartitions);
+  kafka::MetadataRequest request;
+  request.topics = {{.name = "orders"}};
+  kafka::FindCoordinatorRequest find;
+  find.keys = {"readers"};
+  for (const std::string& gateway : gateways_) {
+    const auto answer =
+        Ask<kafka::MetadataResponse>(gateway, request, 9, [](const kafka::MetadataResponse& told) {
+          return told.topics.at(0).partitions.size() == kPartitions;
+        });
+    const kafka::MetadataResponse& told = answer->response;
+    ASSERT_EQ(told.nodes.size(), 1u);
+    EXPECT_EQ(told.nodes[0].host, "kafka.example");
+    EXPECT_EQ(told.nodes[0].port, 9092);
+    EXPECT_EQ(told.controller_id, told.nodes[0].id);
+    for (const auto& partition : told.topics[0].partitions) {
+      EXPECT_EQ(partition.leader_id, told.nodes[0].id);
+      EXPECT_EQ(partition.leader_epoch, kafka::kNoEpoch);
+      EXPECT_EQ(partition.replicas.size(), 3u) << "tools show how many there are";
+    }
+    const auto found = Ask<kafka::FindCoordinatorResponse>(
+        gateway, find, 4,
+        [](const kafka::FindCoordinatorResponse& one) { return one.coordinators[0].error == 0; });
+    EXPECT_EQ(found->response.coordinators[0].id, told.nodes[0].id);
+    EXPECT_EQ(found->response.coordinators[0].host, "kafka.example");
+  }
+}
+
+TEST_F(KafkaGatewayTest, AnswersForPartitionsThatOtherNodesLead) {
+  CreateTopic("orders", kPartitions);
+  std::set<int> leaders;
+  for (int32_t i = 0; i < kPartitions; ++i) leaders.insert(LeaderOf("orders", i));
+  ASSERT_EQ(leaders.size(), kNodes) << "each node leads some";
+
+  kafka::ListOffsetsRequest ends;
+  ends.topics.push_back({.name = "orders"});
+  kafka::OffsetForLeaderEpochRequest epochs;
+  epochs.topics.push_back({.name = "orders"});
+  for (int32_t i = 0; i < kPartitions; ++i) {
+    ends.topics[0].partitions.push_back({.partition = i, .timestamp = -1});
+    epochs.topics[0].partitions.push_back({.partition = i, .leader_epoch = 0});
+  }
+  const auto all_answered = [](const auto& response) {
+    for (const auto& partition : response.topics.at(0).partitions) {
+      if (partition.error != 0) return false;
+    }
+    return response.topics[0].partitions.size() == kPartitions;
+  };
+  for (const std::string& gateway : gateways_) {
+    const auto found = Ask<kafka::ListOffsetsResponse>(gateway, ends, 7, all_answered);
+    for (const auto& partition : found->response.topics[0].partitions) {
+      EXPECT_EQ(partition.offset, 0);
+    }
+    Ask<kafka::OffsetForLeaderEpochResponse>(gateway, epochs, 4, all_answered);
+  }
+}
+
+TEST_F(KafkaGatewayTest, AnswersForGroupsThatOtherNodesCoordinate) {
+  CreateTopic("orders");
+  std::vector<std::string> names;
+  for (int i = 0; i < 12; ++i) names.push_back("group-" + std::to_string(i));
+  monitoring::GroupClient client(gateways_[0]);
+  for (const std::string& name : names) {
+    ASSERT_TRUE(Await([&] { return !client.Coordinator(name).empty(); }));
+    ASSERT_TRUE(Await([&] { return client.Commit(name, "orders", 0, 42) == 0; }));
+  }
+
+  kafka::OffsetFetchRequest offsets;
+  kafka::DescribeGroupsRequest describe;
+  for (const std::string& name : names) {
+    offsets.groups.push_back({.group = name});
+    offsets.groups.back().topics.emplace();
+    offsets.groups.back().topics->push_back({.name = "orders", .partitions = {0}});
+    describe.groups.emplace_back(name);
+  }
+  const auto all_answered = [&](const auto& response) {
+    for (const auto& group : response.groups) {
+      if (group.error != 0) return false;
+    }
+    return response.groups.size() == names.size();
+  };
+  for (const std::string& gateway : gateways_) {
+    const auto read = Ask<kafka::OffsetFetchResponse>(gateway, offsets, 8, all_answered);
+    for (const auto& group : read->response.groups) {
+      EXPECT_EQ(group.topics.at(0).partitions.at(0).offset, 42) << group.group;
+    }
+    const auto described = Ask<kafka::DescribeGroupsResponse>(gateway, describe, 5, all_answered);
+    for (const auto& group : described->response.groups) EXPECT_EQ(group.state, "Empty");
+    const auto listed = Ask<kafka::ListGroupsResponse>(
+        gateway, kafka::ListGroupsRequest(), 4,
+        [](const kafka::ListGroupsResponse& response) { return response.error == 0; });
+    std::set<std::string_view> seen;
+    for (const auto& group : listed->response.groups) seen.insert(group.group);
+    EXPECT_EQ(seen.size(), names.size());
+  }
+
+  // A list without the groups of a node that is away is no answer.
+  StopNode(2);
+  TestClient asks(gateways_[0]);
+  const auto listed = asks.Call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest(), 4);
+  EXPECT_TRUE((*listed)->error != 0 || (*listed)->groups.size() == names.size());
+}
+
+}  // namespace
+}  // namespace cairn::server

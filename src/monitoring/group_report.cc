@@ -1,0 +1,174 @@
+#include "monitoring/group_report.h"
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "base/error_info.h"
+#include "base/hex.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "groups/group_survey.h"
+#include "kafka/subscription.h"
+#include "monitoring/group_offsets.h"
+
+namespace cairn::monitoring {
+namespace {
+
+using GroupJson = nlohmann::ordered_json;
+
+constexpr size_t kBytesPerName = (cluster::kMaxInquiryNameBytes - kGroupQuestion.size()) / 2;
+
+struct PartitionOfGroup {
+  std::optional<int64_t> committed;
+  const std::string* member = nullptr;  // who reads it now
+};
+
+// The partitions that are shown of a group: assignments are bytes of its members, and may name any.
+class PartitionsOfGroup {
+ public:
+  // Null, and counted, when there is no room.
+  PartitionOfGroup* At(const std::string& topic, int32_t partition) {
+    const auto found = rows_.find({topic, partition});
+    if (found != rows_.end()) return &found->second;
+    if (rows_.size() < kMaxGroupPartitionsShown) return &rows_[{topic, partition}];
+    ++left_out_;
+    return nullptr;
+  }
+  const auto& rows() const { return rows_; }
+  size_t left_out() const { return left_out_; }
+
+ private:
+  std::map<std::pair<std::string, int32_t>, PartitionOfGroup> rows_;
+  size_t left_out_ = 0;
+};
+
+template <typename T>
+GroupJson OrNull(const std::optional<T>& value) {
+  return value ? GroupJson(*value) : GroupJson();
+}
+
+GroupJson DetailsJson(const groups::GroupDetails& details, const cluster::Node& node) {
+  const groups::GroupRecord& group = details.description.group;
+  PartitionsOfGroup partitions;
+  for (const groups::CommittedOffset& offset : CurrentOffsets(node, details.offsets)) {
+    if (auto* row = partitions.At(offset.topic, offset.partition)) row->committed = offset.offset;
+  }
+  // Others, as Kafka Connect, share something else.
+  const bool consumes = group.protocol_type == kafka::kConsumerProtocol;
+  GroupJson members = GroupJson::array();
+  for (const groups::GroupMember& member : group.members) {
+    GroupJson reads = GroupJson::array();
+    // Members write what they like there: nothing of it is shown when it cannot be read.
+    const auto assignment = kafka::DecodeAssignment(consumes ? member.assignment : "");
+    for (const kafka::TopicPartitions& assigned :
+         assignment.value_or(std::vector<kafka::TopicPartitions>())) {
+      GroupJson numbers = GroupJson::array();
+      for (const int32_t partition : assigned.partitions) {
+        auto* row = partitions.At(assigned.topic, partition);
+        if (row == nullptr) continue;
+        row->member = &member.id;
+        numbers.push_back(partition);
+      }
+      if (!numbers.empty()) {
+        reads.push_back({{"topic", assigned.topic}, {"partitions", std::move(numbers)}});
+      }
+    }
+    members.push_back(
+        {{"id", member.id},
+         {"instance", member.instance.empty() ? GroupJson() : GroupJson(member.instance)},
+         {"client_id", member.client_id},
+         {"host", member.client_host},
+         {"reads", std::move(reads)}});
+  }
+  GroupJson rows = GroupJson::array();
+  for (const auto& [place, partition] : partitions.rows()) {
+    const std::optional<int64_t> end = KnownEnd(node, place.first, place.second);
+    rows.push_back(
+        {{"topic", place.first},
+         {"partition", place.second},
+         {"committed", OrNull(partition.committed)},
+         {"end", OrNull(end)},
+         {"lag", partition.committed ? OrNull(LagOf(*partition.committed, end)) : GroupJson()},
+         {"member", partition.member == nullptr ? GroupJson() : GroupJson(*partition.member)}});
+  }
+  return {{"group", group.id},
+          {"state", details.description.state},
+          {"protocol", group.protocol},
+          {"generation", group.generation},
+          {"members", std::move(members)},
+          {"partitions", std::move(rows)},
+          {"left_out", partitions.left_out()}};
+}
+
+absl::Status MalformedQuestion() {
+  return absl::InvalidArgumentError("a question about a consumer group without its name");
+}
+
+}  // namespace
+
+absl::StatusOr<cluster::Inquiry> InquiryAboutGroup(std::string_view group) {
+  if (group.size() > kBytesPerName * cluster::kMaxInquiryNames) {
+    return absl::InvalidArgumentError(
+        base::StrCat("the name of a group has ", group.size(), " bytes; up to ",
+                     kBytesPerName * cluster::kMaxInquiryNames, " can be asked for"));
+  }
+  cluster::Inquiry inquiry{.what = cluster::Inquiry::What::kDiagnostics};
+  for (size_t at = 0; at < group.size(); at += kBytesPerName) {
+    inquiry.names.push_back(base::StrCat(
+        kGroupQuestion, absl::BytesToHexString(base::AbslView(group.substr(at, kBytesPerName)))));
+  }
+  return inquiry;
+}
+
+absl::StatusOr<std::string> GroupOfInquiry(std::span<const std::string> names) {
+  std::string group;
+  for (const std::string_view name : names) {
+    if (!name.starts_with(kGroupQuestion)) return MalformedQuestion();
+    const auto part = base::BytesOfHex(name.substr(kGroupQuestion.size()));
+    if (!part.has_value()) return MalformedQuestion();
+    group += *part;
+  }
+  if (group.empty()) return MalformedQuestion();
+  return group;
+}
+
+bool IsGroupReport(std::string_view answer) { return answer.starts_with("{\"group\":"); }
+
+std::string HideTopics(const std::string& report,
+                       absl::FunctionRef<bool(const std::string& topic)> may_see) {
+  GroupJson json = GroupJson::parse(report, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) return report;
+  const auto hide = [&](GroupJson& rows) {
+    if (!rows.is_array()) return;
+    GroupJson shown = GroupJson::array();
+    for (GroupJson& row : rows) {
+      if (may_see(row.value("topic", ""))) shown.push_back(std::move(row));
+    }
+    rows = std::move(shown);
+  };
+  hide(json["partitions"]);
+  for (GroupJson& member : json["members"]) hide(member["reads"]);
+  return json.dump(-1, ' ', false, GroupJson::error_handler_t::replace);
+}
+
+void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
+                 const std::string& group, cluster::InquiryDone done) {
+  groups::AskAboutGroup(
+      coordinators, group,
+      [&node, group, done = std::move(done)](const groups::GroupDetails& details) mutable {
+        if (details.error != groups::ErrorCode::kNone) {
+          return done(base::MakeError(
+              absl::StatusCode::kUnavailable,
+              base::StrCat("node ", node.id().value(), " does not coordinate this group now"),
+              base::reason::kNotLeader));
+        }
+        if (details.description.state == "Dead") {
+          return done(absl::NotFoundError("there is no such consumer group"));
+        }
+        done(DetailsJson(details, node).dump(-1, ' ', false, GroupJson::error_handler_t::replace));
+      });
+}
+
+}  // namespace cairn::monitoring

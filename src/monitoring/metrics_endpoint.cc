@@ -1,0 +1,84 @@
+#include "monitoring/metrics_endpoint.h"
+
+#include <array>
+#include <limits>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_split.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "http/query.h"
+#include "monitoring/metrics_history.h"
+#include "telemetry/prometheus_text.h"
+
+namespace cairn::monitoring {
+
+namespace {
+
+int StatusOf(const absl::Status& error) {
+  switch (error.code()) {
+    case absl::StatusCode::kInvalidArgument:
+      return 400;
+    case absl::StatusCode::kNotFound:
+      return 404;
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+      return 503;
+    default:
+      return 500;
+  }
+}
+
+http::Response ToResponse(absl::StatusOr<std::string> text) {
+  if (!text.ok()) {
+    return {.status = StatusOf(text.status()),
+            .body = base::StrCat(base::StdView(text.status().message()), "\n")};
+  }
+  return {.content_type = std::string(telemetry::kPrometheusTextType), .body = *std::move(text)};
+}
+
+constexpr std::array<std::string_view, 2> kMetricsParameters = {"node", "names"};
+
+}  // namespace
+
+void MetricsEndpoint::AddTo(http::RouteTable& routes) {
+  using What = cluster::Inquiry::What;
+  routes.AddSlow("GET", "/metrics", Answer({.what = What::kMetrics}));
+  routes.AddSlow("GET", "/history.txt",
+                 Answer({.what = What::kDiagnostics, .names = {std::string(kHistoryQuestion)}}));
+}
+
+http::RouteTable::SlowHandler MetricsEndpoint::Answer(cluster::Inquiry inquiry) const {
+  return [this, inquiry = std::move(inquiry)](const http::Request& request,
+                                              http::RouteTable::Respond respond) {
+    const absl::Status may = Check(request);
+    if (may.ok()) return Ask(request.query, inquiry, std::move(respond));
+    respond({.status = absl::IsUnauthenticated(may) ? 401 : 403,
+             .body = base::StrCat(base::StdView(may.message()), "\n")});
+  };
+}
+
+absl::Status MetricsEndpoint::Check(const http::Request& request) const {
+  if (own_hosts_) CAIRN_RETURN_IF_ERROR(own_hosts_->CheckBrowser(request));
+  return guard_.Check(request, security::Action::kDescribe, {});
+}
+
+void MetricsEndpoint::Ask(const std::string& query, cluster::Inquiry inquiry,
+                          http::RouteTable::Respond respond) const {
+  const auto parsed = http::Query::Parse(query, kMetricsParameters);
+  if (!parsed.ok()) return respond(ToResponse(parsed.status()));
+  const auto node = parsed->Number("node", 0, 1, std::numeric_limits<int32_t>::max());
+  if (!node.ok()) return respond(ToResponse(node.status()));
+  const std::string* const names = parsed->Find("names");
+  if (names != nullptr && inquiry.names.empty()) {
+    inquiry.names = absl::StrSplit(*names, ',');
+  }
+  ask_node_(NodeId(static_cast<int32_t>(*node)), std::move(inquiry),
+            [respond = std::move(respond)](absl::StatusOr<std::string> text) mutable {
+              respond(ToResponse(std::move(text)));
+            });
+}
+
+}  // namespace cairn::monitoring

@@ -1,0 +1,19 @@
+// What a node reports of itself, as lines of the log.
+#pragma once
+
+#include <string>
+
+#include "cluster/node/node.h"
+#include "log/log.h"
+#include "monitoring/logger.h"
+
+namespace cairn::monitoring {
+
+void LogEvent(Logger& logger, LogModule module, cluster::EventLevel level, const std::string& event,
+              const cluster::EventFields& fields);
+
+// What was found when a partition's log was opened.
+void LogRecovery(Logger& logger, const std::string& topic, PartitionId partition,
+                 const log::RecoveryReport& report);
+
+}  // namespace cairn::monitoring

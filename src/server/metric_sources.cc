@@ -1,0 +1,84 @@
+#include "server/metric_sources.h"
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "env/posix.h"
+#include "monitoring/group_metrics.h"
+#include "monitoring/group_report.h"
+#include "monitoring/node_metrics.h"
+#include "monitoring/process_metrics.h"
+
+namespace cairn::server {
+namespace {
+
+// Without `audit` or TLS there are no metrics of theirs.
+void AddSecurityMetrics(telemetry::Samples& samples, const SecurityFiles& files,
+                        const security::AuditLog* audit) {
+  using telemetry::Metric;
+  samples.Add(Metric::kPolicyVersion,
+              files.access() == nullptr ? uint64_t{0} : files.access()->version());
+  samples.Add(Metric::kSecurityReloads, files.reloads());
+  samples.Add(Metric::kSecurityReloadFailures, files.failures());
+  if (files.tls() != nullptr) {
+    const auto identity = files.tls()->Get();
+    const auto add = [&](const auto& context, std::string_view name) {
+      if (context == nullptr) return;
+      samples.Add(Metric::kCertificateExpiry,
+                  static_cast<double>(context->certificate().not_after_s), {name});
+      for (const security::RevocationList& list : context->revocation_lists()) {
+        samples.Add(Metric::kRevocationExpiry, static_cast<double>(list.valid_to_s),
+                    {name, list.authority});
+      }
+    };
+    add(identity->clients, "server");
+    add(identity->accept_peer, "peer");
+  }
+  if (audit == nullptr) return;
+  const security::AuditCounters counters = audit->counters();
+  samples.Add(Metric::kAuditWritten, counters.written);
+  samples.Add(Metric::kAuditDropped, counters.dropped);
+  samples.Add(Metric::kAuditFailures, counters.failures);
+}
+
+}  // namespace
+
+void AddMetricSources(telemetry::Registry& registry, const MetricSources& sources) {
+  registry.AddSource(
+      [sources, start_ms = env::SystemClock().WallMs()](telemetry::Samples& samples) {
+        sources.rpc->AddTo(samples);
+        sources.kafka->AddTo(samples);
+        const auto archived = sources.archive != nullptr
+                                  ? sources.archive->archived()
+                                  : std::make_shared<const cluster::ArchiveService::Archived>();
+        monitoring::AddNodeMetrics(samples, *sources.node, sources.services->consumer_lags(),
+                                   *archived);
+        monitoring::AddGossipMetrics(samples, sources.node->membership());
+        monitoring::AddConnectionMetrics(samples, sources.port->counters(),
+                                         sources.tls_refused->value());
+        AddSecurityMetrics(samples, *sources.security, sources.audit);
+        if (sources.logins != nullptr) sources.logins->AddTo(samples);
+        monitoring::AddProcessMetrics(samples, start_ms);
+        monitoring::AddLogMetrics(samples, *sources.logger);
+        sources.exporter->AddTo(samples);
+        if (sources.archive != nullptr) sources.archive->AddTo(samples);
+        samples.Add(telemetry::Metric::kRpcStreams, uint64_t{sources.services->open_streams()});
+        samples.Add(telemetry::Metric::kReady, http::Readiness(sources.health()).ok() ? 1.0 : 0.0);
+      });
+  // Behind the metrics of partitions: it may wait.
+  registry.AddSource(
+      [groups = std::make_shared<monitoring::GroupMetrics>(*sources.groups, *sources.node)](
+          telemetry::Samples& samples) { groups->AddTo(samples); });
+  registry.AddAnswer(std::string(monitoring::kGroupQuestion),
+                     [groups = sources.groups, node = sources.node](
+                         std::span<const std::string> names, cluster::InquiryDone done) {
+                       const auto group = monitoring::GroupOfInquiry(names);
+                       if (!group.ok()) return done(group.status());
+                       monitoring::ReportGroup(*groups, *node, *group, std::move(done));
+                     });
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,45 @@
+// Whom a scrape asks.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "cluster/node/node.h"
+#include "groups/coordinators.h"
+#include "http/health_routes.h"
+#include "monitoring/exporter.h"
+#include "monitoring/kafka_log.h"
+#include "monitoring/logger.h"
+#include "monitoring/rpc_metrics.h"
+#include "rpc/services.h"
+#include "security/audit_log.h"
+#include "server/port.h"
+#include "server/security_files.h"
+#include "server/server_archive.h"
+#include "server/server_logins.h"
+#include "telemetry/instruments.h"
+#include "telemetry/registry.h"
+
+namespace cairn::server {
+
+// The parts of a server that have something to say. All of it outlives the last scrape.
+struct MetricSources {
+  monitoring::RpcMetrics* rpc;
+  monitoring::KafkaLog* kafka;
+  cluster::Node* node;
+  rpc::Services* services;
+  groups::Coordinators* groups;
+  Port* port;
+  telemetry::Counter* tls_refused;  // handshakes that failed
+  SecurityFiles* security;
+  const ServerLogins* logins;  // null: there are no passwords
+  security::AuditLog* audit;   // null: there is none
+  monitoring::Logger* logger;
+  monitoring::Exporter* exporter;
+  const ServerArchive* archive;  // null: there is none
+  std::function<std::vector<http::HealthCheck>()> health;
+};
+
+void AddMetricSources(telemetry::Registry& registry, const MetricSources& sources);
+
+}  // namespace cairn::server
