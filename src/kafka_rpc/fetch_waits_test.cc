@@ -37,7 +37,7 @@ class WaitingPartition : public broker::Partition,
   MOCK_METHOD(void, PostBehindAnswers, (absl::AnyInvocable<void()>), (override));
   MOCK_METHOD(Offset, log_start, (), (const, override));
   MOCK_METHOD(Offset, high_watermark, (), (const, override));
-  MOCK_METHOD(absl::StatusOr<broker::FetchResult>, Read, (Offset, size_t, broker::ReadSource),
+  MOCK_METHOD(absl::StatusOr<broker::FetchResult>, ReadNow, (Offset, size_t, broker::ReadSource),
               (override));
   MOCK_METHOD(absl::StatusOr<Offset>, Find, (broker::LogPlace), (const, override));
   MOCK_METHOD(void, AwaitPlace, (broker::LogPlace, broker::EndIs, Ready), (override));

@@ -7,7 +7,7 @@ cairn_layer(monitoring
 target_compile_definitions(cairn_monitoring PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_test(monitoring
   SOURCES kafka_log_test.cc logger_test.cc metrics_history_test.cc ops_files_test.cc refusal_log_test.cc
-  DEPENDS cairn::env_testing yaml-cpp)
+  DEPENDS cairn::env_testing yaml-cpp ${CAIRN_RAPIDCHECK})
 if(TARGET monitoring_test)
   target_compile_definitions(monitoring_test PRIVATE OPS_DIRECTORY="${PROJECT_SOURCE_DIR}/docs/ops" SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
 endif()

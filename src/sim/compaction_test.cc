@@ -50,8 +50,11 @@ class CompactionTest : public SimClusterTest {
         if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->serves()) continue;
         log::BatchBuilder builder;
         builder.Add(key, value, world_.clock.WallMs());
-        hosted->partition->Produce(builder.Take(), std::nullopt,
-                                   [&](const auto& result) { stored |= result.ok(); });
+        hosted->partition->Produce(builder.Take(), std::nullopt, [&](const auto& result) {
+          if (!result.ok()) return;
+          stored = true;
+          model_.Written(0, key, {.offset = result->base_offset, .text = value});
+        });
         world_.fabric.RunFor(kSecond / 100);
       }
       return stored;
@@ -90,6 +93,19 @@ class CompactionTest : public SimClusterTest {
     return values;
   }
 
+  // The finding of the model of last values about the log of a machine; "": none.
+  std::string FindingAbout(size_t machine) {
+    const auto log = ReplicaOn(machine)->replica->log();
+    const auto batches = log->Read(log->start_offset(), log->end_offset(), 1 << 30);
+    if (!batches.ok()) return batches.status().ToString();
+    LastValues::Table seen;
+    for (const log::Entry& batch : *batches) model_.Apply(batch, Offset(), seen);
+    LastValues::Table known = model_.Of(0);
+    known.erase("clock");
+    model_.Compare("the replica", 0, known, seen);
+    return model_world_.finding();
+  }
+
   size_t MachineNumber(NodeId node) { return *cluster_.MachineOf(node); }
 
   void Give(std::vector<NodeId> replicas) {
@@ -104,6 +120,8 @@ class CompactionTest : public SimClusterTest {
 
   using Values = std::vector<std::optional<std::string>>;
   std::vector<NodeId> replicas_;
+  World model_world_{1, false};  // for the findings of the model alone
+  LastValues model_{model_world_};
 };
 
 TEST_F(CompactionTest, EveryReplicaKeepsTheLastValueAlone) {
@@ -131,8 +149,15 @@ TEST_F(CompactionTest, ADeletionWaitsForTheReplicaThatIsAway) {
   EXPECT_TRUE(WriteUntil([&] { return Has(away, "k").empty() && Has(here, "k").empty(); }));
 }
 
+// The parameter says whether the rule about empty logs is on. Off, it is a planted fault.
+class OldLogTest : public CompactionTest, public testing::WithParamInterface<bool> {
+ protected:
+  OldLogTest() { world_.guards.admits_empty_logs = GetParam(); }
+};
+INSTANTIATE_TEST_SUITE_P(Rule, OldLogTest, testing::Bool());
+
 // Its old log has a record whose deletion is gone from all members since.
-TEST_F(CompactionTest, ANodeThatIsTakenAgainBeginsWithAnEmptyLog) {
+TEST_P(OldLogTest, ANodeThatIsTakenAgainHasToBeginWithAnEmptyLog) {
   Write("k", "old");
   const NodeId returns = replicas_[2];
   const size_t machine = MachineNumber(returns);
@@ -147,7 +172,9 @@ TEST_F(CompactionTest, ANodeThatIsTakenAgainBeginsWithAnEmptyLog) {
   cluster_.machine(machine).Boot();
   ASSERT_TRUE(RunLonger([&] { return cluster_.Unsettled(true).empty(); }))
       << cluster_.Unsettled(true);
-  EXPECT_TRUE(Has(machine, "k").empty());
+  const std::string finding = FindingAbout(machine);
+  EXPECT_EQ(finding.find("k is \"old\"") == std::string::npos, GetParam()) << finding;
+  EXPECT_EQ(Has(machine, "k").empty(), GetParam());
   EXPECT_FALSE(Has(machine, "clock").empty());
 }
 

@@ -296,7 +296,7 @@ class NodeScript {
     const Offset before = start + Below(partition->high_watermark() - start + 1);
     const TopicNumber topic = (*broker_)->metadata()->metadata.FindTopic(name)->number;
     bool deleted = false;
-    (*broker_)->DeleteRecords(
+    (*broker_)->topics().DeleteRecords(
         {{topic, PartitionId(number), before}}, [&](const absl::Status& status) {
           ASSERT_TRUE(status.ok()) << Where() << status;
           PartitionModel& model = model_.at(name).partitions[static_cast<size_t>(number)];
