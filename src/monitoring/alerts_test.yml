@@ -1,5 +1,5 @@
 # What the alert rules say about some histories: `promtool test rules alerts_test.yml`.
-rule_files: [../../../docs/ops/alerts.yml]
+rule_files: [../../docs/ops/alerts.yml]
 evaluation_interval: 1m
 
 tests:

@@ -126,7 +126,10 @@ TEST(OpsFilesTest, WhatTheRunbookQuotesIsWhatTheProgramSays) {
 // By a test that looks at it from outside, as an operator does.
 TEST(OpsFilesTest, EachMetricIsMovedByATest) {
   std::string tests;
-  for (const char* folder : {SOURCE_DIRECTORY "/src/server", SOURCE_DIRECTORY "/tests/process"}) {
+  for (const char* folder : {SOURCE_DIRECTORY "/src/server", SOURCE_DIRECTORY "/src/monitoring",
+                             SOURCE_DIRECTORY "/src/rpc", SOURCE_DIRECTORY "/src/kafka_rpc",
+                             SOURCE_DIRECTORY "/src/console", SOURCE_DIRECTORY "/src/client",
+                             SOURCE_DIRECTORY "/tests/process"}) {
     for (const auto& file : std::filesystem::recursive_directory_iterator(folder)) {
       if (!file.path().string().ends_with("_test.cc")) continue;
       std::ifstream text(file.path());

@@ -320,8 +320,17 @@ TEST(ApplyTest, WhatIsOnNoDiskIsInOneStore) {
   EXPECT_EQ(*Metadata::Decode(metadata.Encode()), metadata);
 }
 
-TEST(ApplyTest, ATopicRemembersThatItWasCompacted) {
+Metadata CompactingCluster() {
   Metadata metadata = TestCluster(1);
+  UpdateNode update;
+  update.node = NodeId(1);
+  update.version = "0.3.0";
+  Do(metadata, update);
+  return metadata;
+}
+
+TEST(ApplyTest, ATopicRemembersThatItWasCompacted) {
+  Metadata metadata = CompactingCluster();
   Create(metadata, "orders", {Ids({1})});
   EXPECT_FALSE(broker::MayLackRecords(metadata.FindTopic("orders")->settings));
   AlterTopic alter{.name = "orders"};
@@ -334,7 +343,7 @@ TEST(ApplyTest, ATopicRemembersThatItWasCompacted) {
 
 // Compaction would not see the records that only the archive has.
 TEST(ApplyTest, ATopicThatHadLocalRetentionIsNeverCompacted) {
-  Metadata metadata = TestCluster(1);
+  Metadata metadata = CompactingCluster();
   metadata.archive_store = base::Uuid::FromRandom(1, 2);
   Create(metadata, "orders", {Ids({1})});
   for (const int64_t bytes : {int64_t{1} << 20, int64_t{-1}}) {

@@ -1,0 +1,56 @@
+"""Nodes of one cluster on fixed ports of this machine."""
+import re
+import subprocess
+import sys
+import time
+import urllib.request
+
+LIMIT_S = 300  # for each wait
+
+
+def wait_until(condition, what):
+    ends = time.monotonic() + LIMIT_S
+    while not condition():
+        if time.monotonic() > ends:
+            sys.exit(f"FAILED: after {LIMIT_S} s {what}")
+        time.sleep(0.1)
+
+
+class Node:
+    def __init__(self, number, base_port, directory):
+        self.name = f"node-{number}"
+        self.directory = directory
+        self.port = base_port + 10 * number
+        self.first = base_port
+        self.process = None
+
+    @property
+    def address(self):
+        return f"127.0.0.1:{self.port}"
+
+    def start(self, program, *flags):
+        join = [] if self.port == self.first else ["--start-join-addrs", f"127.0.0.1:{self.first + 1}"]
+        with open(f"{self.directory}/{self.name}.log", "ab") as log:
+            self.process = subprocess.Popen(
+                [program, "server", "--data-dir", f"{self.directory}/{self.name}", "--rpc-port", str(self.port), "--node-name", self.name,
+                 "--bind-addr", f"127.0.0.1:{self.port + 1}", *join, *flags], stdout=log, stderr=log)
+        wait_until(lambda: self.process.poll() is not None or self.is_ready(), f"{self.name} is not ready")
+        if self.process.poll() is not None:
+            sys.exit(f"FAILED: {self.name} ended; see its log:\n{open(log.name).read()[-3000:]}")
+
+    def is_ready(self):
+        try:
+            return urllib.request.urlopen(f"http://{self.address}/readyz", timeout=1).status == 200
+        except OSError:
+            return False
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait()
+
+    def removed_records(self):
+        return self.metric("cairn_compaction_removed_records_total")
+
+    def metric(self, name):
+        metrics = urllib.request.urlopen(f"http://{self.address}/metrics", timeout=5).read().decode()
+        return sum(float(value) for value in re.findall(rf"^{name}\S* (\S+)", metrics, re.MULTILINE))
