@@ -116,6 +116,7 @@ class TableReader final : public Client {
  private:
   void GoOn() {
     if (!IsValid(*access_) || world_.now_ms() - began_ms_ >= kLongestReadMs) return Restart();
+    if (waits_ != nullptr && *waits_) return Again(1, 20);
     Machine& machine = cluster_.machine(access_->machine);
     const Machine::Calm calm(machine);
     while (at_ < access_->partition->high_watermark()) {
@@ -123,7 +124,7 @@ class TableReader final : public Client {
           access_->partition->ReadNow(at_, kTableReadBytes, broker::ReadSource::kDisk);
       workload_.CountRead();
       if (!fetched.ok()) {
-        if (absl::IsDataLoss(fetched.status()) && !machine.rotten()) {
+        if (absl::IsDataLoss(fetched.status()) && !IsAnyRotten()) {
           world_.Find(base::StrCat(machine.name(), ", table ", access_->number, " at ", at_.value(),
                                    ": ", fetched.status().ToString()));
         }
@@ -131,7 +132,9 @@ class TableReader final : public Client {
       }
       if (fetched->entries.empty()) {  // the leader is asked
         at_ = std::max(at_, fetched->from);
-        access_->partition->AwaitRecords(at_, [](const absl::Status&) {});
+        waits_ = std::make_shared<bool>(true);
+        access_->partition->AwaitRecords(at_,
+                                         [waits = waits_](const absl::Status&) { *waits = false; });
         return Again(1, 20);
       }
       for (const log::Entry& batch : fetched->entries) {
@@ -153,8 +156,17 @@ class TableReader final : public Client {
     });
   }
 
+  // The records may come from the disk of any leader.
+  bool IsAnyRotten() const {
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      if (cluster_.machine(i).rotten()) return true;
+    }
+    return false;
+  }
+
   void Restart() {
     access_.reset();
+    waits_.reset();
     Again(20, 400);
   }
 
@@ -164,6 +176,7 @@ class TableReader final : public Client {
   LastValues::Table seen_;
   Offset at_;
   int64_t began_ms_ = 0;
+  std::shared_ptr<bool> waits_;  // for records of another node; shared with the callback
 };
 
 }  // namespace

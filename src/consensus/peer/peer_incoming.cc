@@ -9,6 +9,12 @@
 #include "base/strings.h"
 
 namespace cairn::consensus {
+namespace {
+
+// Such an answer takes no more of a full queue than the error in its place would.
+constexpr size_t kSmallAnswerBytes = 128;
+
+}  // namespace
 
 void PeerIncoming::Start(std::unique_ptr<env::Connection> connection, std::string_view received) {
   handshake_timer_ = context_->deps.loop->PostAfter(
@@ -185,13 +191,18 @@ absl::Status PeerIncoming::OnRequest(Frame frame) {
     if (result.ok()) {
       const auto payload = std::make_shared<const std::string>(*std::move(result));
       const uint32_t crc = base::Crc32c(*payload);
-      const bool queued = channel->Append([&](env::SliceBuffer& to) {
-        EncodeResponse(id, payload, crc, to);
-        return absl::OkStatus();
-      });
+      const bool queued = channel->Append(
+          [&](env::SliceBuffer& to) {
+            EncodeResponse(id, payload, crc, to);
+            return absl::OkStatus();
+          },
+          payload->size() <= kSmallAnswerBytes ? FrameChannel::Limit::kIgnore
+                                               : FrameChannel::Limit::kRespect);
       if (queued) return;
-      result = base::MakeError(absl::StatusCode::kResourceExhausted,
-                               "the queue to the peer is full", base::reason::kOverloaded);
+      // Not RESOURCE_EXHAUSTED, which says that the request was not carried out.
+      result = base::MakeError(absl::StatusCode::kUnavailable,
+                               "the answer was dropped: the queue to the peer is full",
+                               base::reason::kOverloaded);
     }
     // Small, and no more of them than requests were let in.
     channel->Append(

@@ -61,6 +61,27 @@ TEST_F(PeerTransportTest, TooManyRequestsAreTurnedAway) {
   EXPECT_EQ(base::GetErrorInfo(status)->reason, "OVERLOADED");
 }
 
+// A forwarded append was stored, and its client heard that it was refused.
+TEST_F(PeerTransportTest, AnAnswerThatFindsNoRoomIsNoRefusal) {
+  Connect();
+  std::vector<PeerResponder> responders;
+  b_->on_request = [&](uint16_t, std::string, PeerResponder responder) {
+    responders.push_back(std::move(responder));
+  };
+  std::vector<absl::Status> outcomes(12, absl::UnknownError("no answer"));
+  for (absl::Status& outcome : outcomes) {
+    a_->transport().Call(NodeId(2), 1, "x", 600 * kSecond, [&](auto r) { outcome = r.status(); });
+  }
+  executor_.RunFor(kSecond);
+  ASSERT_EQ(responders.size(), outcomes.size());
+  for (size_t i = 0; i + 1 < responders.size(); ++i)
+    responders[i].Respond(std::string(4 << 20, 'x'));
+  responders.back().Respond("stored");
+  executor_.RunFor(600 * kSecond);
+  EXPECT_TRUE(outcomes.back().ok()) << outcomes.back();
+  EXPECT_TRUE(absl::IsUnavailable(outcomes[outcomes.size() - 2])) << outcomes[outcomes.size() - 2];
+}
+
 TEST_F(PeerTransportTest, AStrangerWithoutAnIdentityMayCallAnAddress) {
   Connect();
   const auto joiner =
