@@ -90,7 +90,7 @@ absl::StatusOr<archive::ArchivedTopic> ToArchived(const TopicInfo& topic) {
 absl::StatusOr<bool> Claim(env::ObjectStore& store, const base::Uuid& cluster,
                            const BackupFlags& flags) {
   using Owner = absl::StatusOr<base::Uuid>;
-  const Owner there = env::Await<Owner>([&](auto done) {
+  const auto there = env::Await<Owner>([&](auto done) {
     archive::ReadTree(store, cluster, archive::TreeOwner::kBackup, std::move(done));
   });
   if (there.ok()) return false;
@@ -99,7 +99,7 @@ absl::StatusOr<bool> Claim(env::ObjectStore& store, const base::Uuid& cluster,
     return absl::NotFoundError(base::StrCat("there is no backup of this cluster in ", flags.place,
                                             "; is its disk mounted?"));
   }
-  const Owner claimed = env::Await<Owner>([&](auto done) {
+  const auto claimed = env::Await<Owner>([&](auto done) {
     archive::ClaimTree(store, cluster, archive::TreeOwner::kBackup, base::Uuid(), std::move(done));
   });
   CAIRN_RETURN_IF_ERROR(claimed.status());
