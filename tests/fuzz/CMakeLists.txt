@@ -35,14 +35,16 @@ target_link_libraries(fuzz_prometheus PRIVATE cairn::base absl::strings)
 # The configuration's sources by themselves: the rest of their layer needs gRPC, which is not instrumented.
 find_package(yaml-cpp REQUIRED CONFIG)
 set(server ${PROJECT_SOURCE_DIR}/src/server)
+set(monitoring ${PROJECT_SOURCE_DIR}/src/monitoring)
+set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
 add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc
-               ${server}/telemetry/log_levels.cc ${server}/telemetry/log_line.cc ${server}/telemetry/logger.cc ${server}/server_config.cc
+               ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
                ${PROJECT_SOURCE_DIR}/src/otel/options.cc)
 target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::gossip yaml-cpp nlohmann_json::nlohmann_json)
 
 # Without Protobuf's part, which is not instrumented either.
-add_executable(fuzz_decoding fuzz_decoding.cc ${server}/decoding/avro_schema.cc ${server}/decoding/cbor.cc
-               ${server}/decoding/json_text.cc ${server}/decoding/message_pack.cc)
+add_executable(fuzz_decoding fuzz_decoding.cc ${decoding}/avro_schema.cc ${decoding}/cbor.cc
+               ${decoding}/json_text.cc ${decoding}/message_pack.cc)
 target_link_libraries(fuzz_decoding PRIVATE cairn::base nlohmann_json::nlohmann_json absl::strings)
 
 add_executable(fuzz_client_hello fuzz_client_hello.cc)
