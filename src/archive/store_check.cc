@@ -22,7 +22,7 @@ constexpr int kRaces = 3;
 constexpr std::string_view kCreate = "create an object";
 constexpr std::string_view kCreateAgain = "refuse to create it again";
 constexpr std::string_view kRace = "let one win of several that create a name at once";
-constexpr std::string_view kDelete = "delete it, so that retention works in the store";
+constexpr std::string_view kDeleteStep = "delete it, so that retention works in the store";
 
 absl::Status Wrong(std::string_view why) {
   return absl::FailedPreconditionError(base::StrCat(why));
@@ -126,7 +126,7 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
       if (self->deletion_.ok()) self->deletion_ = std::move(deleted);
       if (self->races_ > 0)
         return self->Delete(base::StrCat(self->folder_, "race", self->races_--));
-      self->Note(kDelete, std::move(self->deletion_), /*needed=*/false);
+      self->Note(kDeleteStep, std::move(self->deletion_), /*needed=*/false);
       self->End();
     });
   }
@@ -189,7 +189,7 @@ bool CanHoldBackup(const std::vector<CheckedRequest>& requests) {
 }
 
 absl::Status DeletionOf(const std::vector<CheckedRequest>& requests) {
-  const auto found = std::ranges::find(requests, kDelete, &CheckedRequest::what);
+  const auto found = std::ranges::find(requests, kDeleteStep, &CheckedRequest::what);
   return found == requests.end() ? absl::OkStatus() : found->status;
 }
 
