@@ -166,7 +166,7 @@ absl::Status Commands::Complete(Command& command) const {
   } else if (auto* more = std::get_if<cluster::AddPartitions>(&command)) {
     const Topic* const old = metadata.FindTopic(more->name);
     const bool placed = !more->partitions.empty() && !more->partitions[0].empty();
-    if (old == nullptr || placed) return absl::OkStatus();  // Apply says what is wrong
+    if (old == nullptr || placed) return absl::OkStatus();  // Apply names the fault
     CAIRN_ASSIGN_OR_RETURN(
         more->partitions,
         PlaceMore(metadata, ready_nodes(), *old, static_cast<int32_t>(more->partitions.size())));

@@ -165,7 +165,7 @@ void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
   const auto view = core_.metadata();
   const NodeInfo* known = view->metadata.FindNode(peer.node);
   // The metadata here may be older than the node. One that has just joined, or was restarted, knows
-  // nobody, and has to answer the leader of group 0 before it can learn of anybody.
+  // no member, and has to answer the controller before it can learn of any.
   const bool member = known == nullptr ? peer.node.value() != 0 && peer.node != core_.id()
                                        : known->uuid == peer.node_uuid && known->is_member();
   if (member && !peer.address.empty()) {

@@ -269,7 +269,7 @@ void Node::MakeCompactor() {
       .self = core_.id(),
       .leader =
           [this](GroupId group) {
-            // Nobody tells a replica that is no member of a later leader.
+            // A replica that is no member hears of no later leader.
             const GroupLeadership known = core_.LeadershipOf(group);
             const LeaderTable::Entry told = core_.leaders.Find(group);
             return told.term > known.term ? told.leader : known.leader;

@@ -89,7 +89,7 @@ std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_l
   });
 }
 
-// The leader, or while there is none any other replica, which has what is committed, too.
+// The leader, or while there is none any other replica, which has committed records, too.
 NodeId PartitionRoutes::NodeWithRecords(GroupId group, bool of_leader) const {
   const NodeId leader = core_.LeaderOf(group);
   if (leader.value() != 0 && leader != core_.id()) return leader;

@@ -40,7 +40,7 @@ void ShortageTeller::LookAtDisk() {
   if (core_.controller->replica().is_leader()) {
     core_.controller->replica()
         .Transfer(NodeId())
-        .IgnoreError();  // nobody may be there to take over
+        .IgnoreError();  // no node may be there to take over
   }
   // So that none is given back because this node should lead it.
   for (const NodeId other : core_.OtherMembers()) core_.SayFarewell(other, [] {});
