@@ -38,7 +38,7 @@ bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const Behind& beh
   // A restore brings back what is not noted yet.
   if (DeletionToNote(policy, behind)) return true;
   if (NowMs() < not_before_ms_) return false;
-  if (!oldest_ || removed_oldest_ || NowMs() >= next_look_ms_) return true;
+  if (!oldest_ || removed_oldest_ || !removal_.ok() || NowMs() >= next_look_ms_) return true;
   const ObjectSummary& oldest = oldest_->summary;
   const bool is_deleted = oldest.end.offset <= policy.deleted_before;
   if (policy.ms < 0 && policy.bytes < 0 && !is_deleted) return false;
@@ -68,6 +68,10 @@ std::optional<ChainRetention::Kept> ChainRetention::kept(const Behind& behind) c
 
 void ChainRetention::Work(const log::RetentionPolicy& policy, const Behind& behind,
                           absl::AnyInvocable<void(absl::Status)> done) {
+  // A refusal counts only while there is something to remove.
+  absl::Status refusal = std::exchange(removal_, absl::OkStatus());
+  if (!refusal.ok() && !IsDue(policy, behind)) return done(absl::OkStatus());
+  removal_ = std::move(refusal);
   busy_ = true;
   done_ = std::move(done);
   if (const auto start = DeletionToNote(policy, behind)) return NoteDeletion(*start);

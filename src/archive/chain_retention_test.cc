@@ -263,6 +263,15 @@ TEST_F(ChainRetentionTest, SaysWhyTheStoreDoesNotRemove) {
   EXPECT_TRUE(retention_->removal().ok());
 }
 
+TEST_F(ChainRetentionTest, ARefusalIsForgottenWhenNothingIsToBeRemovedAnyMore) {
+  Apply({});
+  store_.SetFailure(absl::PermissionDeniedError("AccessDenied"));
+  Apply({.bytes = 0});
+  store_.SetFailure(absl::OkStatus());
+  EXPECT_EQ(Apply({}), Offset(0));
+  EXPECT_TRUE(retention_->removal().ok());
+}
+
 TEST_F(ChainRetentionTest, WhoDoesNotLeadRemovesNothing) {
   leads_ = absl::UnavailableError("another node leads");
   EXPECT_EQ(Apply({.bytes = 0}), Offset(0));
