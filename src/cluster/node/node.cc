@@ -99,7 +99,7 @@ absl::Status Node::Start() {
                                .data_dir = core_.options.broker.data_dir,
                                .log = core_.options.metadata_log},
       Controller::Listener{
-          .on_metadata = [this](std::shared_ptr<const MetadataView> view) { OnMetadata(view); },
+          .on_metadata = [this](const auto& view) { OnMetadata(view); },
           .on_leader = [this](NodeId leader) { commands_.OnControllerLeader(leader); },
           .on_stuck =
               [this](const absl::Status& why) {

@@ -93,10 +93,10 @@ std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_l
 NodeId PartitionRoutes::NodeWithRecords(GroupId group, bool of_leader) const {
   const NodeId leader = core_.LeaderOf(group);
   if (leader.value() != 0 && leader != core_.id()) return leader;
-  if (of_leader) return NodeId();
+  if (of_leader) return {};
   const auto view = core_.metadata();
   const PartitionInfo* const partition = view->metadata.FindPartition(group);
-  if (partition == nullptr) return NodeId();
+  if (partition == nullptr) return {};
   const auto found = std::ranges::find_if(partition->replicas, [this](NodeId node) {
     return node != core_.id() && core_.answering.Hears(node);
   });
