@@ -139,8 +139,8 @@ void BaseWriter::Work(const Facts& facts, absl::AnyInvocable<void(absl::Status)>
       return Finish(absl::OkStatus());
     case Task::kFind:
       return FindBases(*dependencies_.store, chain_.folder,
-                       [self](absl::StatusOr<FoundBases> found) {
-                         if (found.ok()) self->found_ = *std::move(found);
+                       [self](const absl::StatusOr<FoundBases>& found) {
+                         if (found.ok()) self->found_ = *found;
                          self->Finish(found.status());
                        });
     case Task::kRemoveStray:

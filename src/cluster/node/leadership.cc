@@ -95,7 +95,7 @@ NodeId Leadership::OtherReplica(GroupId group, const std::vector<NodeId>& replic
     const auto heard = core_.transport->LastHeardMs(node);
     if (heard && now_ms - *heard <= kSilentMs) return node;
   }
-  return NodeId();
+  return {};
 }
 
 void Leadership::TransferGroup(GroupId group, NodeId to, LeaderDone done) {

@@ -77,7 +77,7 @@ void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t repl
   }
   RestoreTopic(std::move(name),
                {.first_offsets = std::vector<Offset>(static_cast<size_t>(partitions))},
-               replication_factor, settings, std::move(done));
+               replication_factor, std::move(settings), std::move(done));
 }
 
 void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
@@ -126,7 +126,7 @@ void Topics::AlterTopic(std::string name, broker::TopicSettingsChange settings,
   settings.own = SetBy(settings);
   command.settings = FillResets(std::move(settings), core_.options.broker.default_settings);
   command.replication_factor = replication_factor;
-  commands_.Run(std::move(command), [this, name, done = std::move(done)](
+  commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
                                         const absl::StatusOr<CommandResult>& result) mutable {
     AfterArranging([this, name, status = result.status(), done = std::move(done)]() mutable {
       if (!status.ok()) return done(std::move(status));
