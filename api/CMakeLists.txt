@@ -58,8 +58,15 @@ add_library(cairn::api ALIAS cairn_api)
 target_include_directories(cairn_api SYSTEM PUBLIC ${generated})
 target_include_directories(cairn_api PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(cairn_api PUBLIC cairn::base protobuf::libprotobuf)
-# Generated code is not ours to make warning-free.
-set_source_files_properties(${sources} PROPERTIES COMPILE_OPTIONS -w SKIP_UNITY_BUILD_INCLUSION ON)
+# Generated code is not ours to make warning-free. Only the messages of log.proto carry records; the rest is cold.
+# Files of messages cannot share a batch: their private tables have the same names.
+foreach(source ${sources})
+  if(source MATCHES "log\\.pb\\.cc$")
+    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS -w)
+  elseif(NOT source MATCHES "grpc\\.pb\\.cc$")
+    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-w;${CAIRN_COLD_OPTIONS}")
+  endif()
+endforeach()
 
 if(CAIRN_WITH_GRPC)
   cairn_test(api SOURCES status_codec_test.cc)

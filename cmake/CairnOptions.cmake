@@ -34,6 +34,10 @@ endif()
 # For builds that nobody edits in. What differs from file to file in a nameless namespace has to have different names.
 set(CMAKE_UNITY_BUILD ${CAIRN_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 20)
+if(CAIRN_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # GCC collects no garbage below 1 GB, which saves a tenth of the time, and collects often above it, which bounds the memory.
+  add_compile_options(--param=ggc-min-heapsize=1000000 --param=ggc-min-expand=20)
+endif()
 
 find_program(CAIRN_CCACHE ccache)
 if(CAIRN_CCACHE)

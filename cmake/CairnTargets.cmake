@@ -11,9 +11,15 @@ function(cairn_in_batches)
   endforeach()
 endfunction()
 
-# cairn_layer(NAME SOURCES... DEPENDS...) — the static library of one folder of src/.
+# Every batch pays for its headers and templates again, so a layer is one batch where memory allows (docs/adr/0015).
+set(CAIRN_LAYER_BATCH_SIZE 50)
+
+# Cold code runs once for a command, a change or an interval. The loops over records are elsewhere, so -O1 is enough.
+set(CAIRN_COLD_OPTIONS $<$<NOT:$<CONFIG:Debug>>:-O1>)
+
+# cairn_layer(NAME SOURCES... [COLD...] DEPENDS...) — the static library of one folder of src/. COLD lists its cold files.
 function(cairn_layer name)
-  cmake_parse_arguments(A "" "" "SOURCES;DEPENDS" ${ARGN})
+  cmake_parse_arguments(A "" "" "SOURCES;COLD;DEPENDS" ${ARGN})
   add_library(cairn_${name} STATIC ${A_SOURCES})
   # Where the client is all there is, its name is that of the shared library, as in the installed package.
   if(NOT CAIRN_CLIENT_ONLY OR NOT name STREQUAL "client")
@@ -21,6 +27,20 @@ function(cairn_layer name)
   endif()
   target_include_directories(cairn_${name} PUBLIC ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(cairn_${name} PUBLIC ${A_DEPENDS})
+  set_target_properties(cairn_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE})
+  if(NOT A_SOURCES)
+    target_sources(cairn_${name} PRIVATE ${A_COLD})
+    target_compile_options(cairn_${name} PRIVATE ${CAIRN_COLD_OPTIONS})
+  elseif(A_COLD)
+    # A target of its own, because a batch of files has one set of options.
+    add_library(cairn_${name}_cold OBJECT ${A_COLD})
+    set_target_properties(cairn_${name}_cold PROPERTIES UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE})
+    target_include_directories(cairn_${name}_cold PRIVATE $<TARGET_PROPERTY:cairn_${name},INCLUDE_DIRECTORIES>)
+    target_compile_definitions(cairn_${name}_cold PRIVATE $<TARGET_PROPERTY:cairn_${name},COMPILE_DEFINITIONS>)
+    target_compile_options(cairn_${name}_cold PRIVATE ${CAIRN_COLD_OPTIONS})
+    target_link_libraries(cairn_${name}_cold PRIVATE ${A_DEPENDS})
+    target_sources(cairn_${name} PRIVATE $<TARGET_OBJECTS:cairn_${name}_cold>)
+  endif()
 endfunction()
 
 # What a test takes of the slots that ctest --parallel gives out, of which a core has five: one that computes a core, one

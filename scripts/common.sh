@@ -21,13 +21,13 @@ usage_error() {
 # Prints the comment block at the top of the running script, which is its help.
 print_help() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$0"; }
 
-# How many compilers may run at once: one per core, but each gRPC source takes up to 0.6 GB of memory.
+# How many compilers may run at once: one per core, and one per 1.5 GB of free memory, which the largest batches take.
 build_jobs() {
-  local cores memory_gb
+  local cores by_memory
   cores=$(nproc)
-  memory_gb=$(awk '/^MemAvailable:/ { print int($2 / 1048576) }' /proc/meminfo)
-  ((memory_gb < 1)) && memory_gb=1
-  echo $((cores < memory_gb ? cores : memory_gb))
+  by_memory=$(awk '/^MemAvailable:/ { print int($2 / 1572864) }' /proc/meminfo)
+  ((by_memory < 1)) && by_memory=1
+  echo $((cores < by_memory ? cores : by_memory))
 }
 
 # needs_clang_14 PROGRAM — ends with 77 (skipped) if clang's PROGRAM is another version: each judges in its own way.

@@ -3,21 +3,21 @@
 # Everything but main.cc is a library, so that the tests reach it.
 
 cairn_layer(apps
-  SOURCES tar_writer.cc bench/floor.cc bench/kafka.cc bench/run.cc certificate_files.cc cluster_json.cc
-          cluster_view.cc command.cc command_page.cc commands/acl.cc commands/archive.cc commands/archive_admin.cc
-          commands/archive_verify.cc commands/backup.cc
-          commands/bench.cc commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc
-          commands/docs.cc commands/gossip.cc commands/group.cc commands/log.cc commands/produce.cc
-          commands/recover.cc commands/restore.cc commands/server.cc commands/sim.cc commands/top.cc commands/topic.cc commands/user.cc
-          commands/version.cc completion.cc consume_group.cc interrupt.cc bench/kafka_client.cc log_verify.cc
-          kafka_acls.cc man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc bench/process_usage.cc report.cc safe_output.cc separator_flag.cc store_verify.cc stored_log.cc
-          terminal.cc top_screen.cc usage.cc why_text.cc workers.cc backup/copy_partitions.cc backup/new_topic.cc
-          backup/partition_backup.cc backup/partition_restore.cc backup/restore_plan.cc backup/restore_work.cc
-          backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc records/output_writer.cc
-          records/produce_source.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
-          records/start_position.cc records/encoding_hint.cc records/wanted_records.cc
+  SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/partition_backup.cc backup/partition_restore.cc
+          backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
+          bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc consume_group.cc interrupt.cc log_verify.cc
+          records/encoding_hint.cc records/output_writer.cc records/produce_source.cc records/record_json.cc
+          records/record_printer.cc records/record_reader.cc records/start_position.cc records/wanted_records.cc report.cc
+          safe_output.cc store_verify.cc stored_log.cc tar_writer.cc workers.cc
+  COLD bench/run.cc certificate_files.cc cluster_json.cc cluster_view.cc command.cc command_page.cc commands/acl.cc
+       commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
+       commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc commands/docs.cc commands/gossip.cc
+       commands/group.cc commands/log.cc commands/produce.cc commands/recover.cc commands/restore.cc commands/server.cc
+       commands/sim.cc commands/top.cc commands/topic.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
+       man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc separator_flag.cc terminal.cc
+       top_screen.cc usage.cc why_text.cc
   DEPENDS cairn::server cairn::client cairn::sim cairn::archive cairn::log cairn::security cairn::env CLI11::CLI11
-          nlohmann_json::nlohmann_json PkgConfig::libarchive PkgConfig::rdkafka absl::time absl::strings)
+          cairn::json PkgConfig::libarchive PkgConfig::rdkafka absl::time absl::strings)
 target_compile_definitions(cairn_apps PUBLIC CAIRN_VERSION="${PROJECT_VERSION}")
 # Its class has a member from a nameless namespace, which warns elsewhere than in its own file.
 set_source_files_properties(tar_writer.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <cstdlib>
 #include <iostream>
 #include <map>
@@ -9,7 +10,9 @@
 
 #include "apps/option_text.h"
 #include "apps/report.h"
+#include "apps/safe_output.h"
 #include "apps/usage.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "base/trace_context.h"
@@ -20,7 +23,7 @@
 namespace cairn::apps {
 namespace {
 
-// What to do about an error, for those where it is not plain from the message.
+// Advice for errors whose message does not say what to do.
 std::string HintFor(const absl::Status& status, const std::string& reason) {
   if (reason == "OFFSET_OUT_OF_RANGE")
     return "use --from earliest, or an offset in the range above";
@@ -148,9 +151,7 @@ int Fail(const Chosen& chosen, const absl::Status& status) {
     if (const auto metadata = ErrorMetadata(status); !metadata.empty())
       error["metadata"] = metadata;
     if (!hint.empty()) error["hint"] = hint;
-    std::cerr << nlohmann::ordered_json{{"error", error}}.dump(
-                     -1, ' ', false, nlohmann::json::error_handler_t::replace)
-              << '\n';
+    std::cerr << base::DumpJson(nlohmann::ordered_json{{"error", error}}) << '\n';
   } else {
     std::cerr << "cairn " << chosen.name << ": " << message << '\n';
     if (!hint.empty()) std::cerr << "  " << hint << '\n';
@@ -161,7 +162,7 @@ int Fail(const Chosen& chosen, const absl::Status& status) {
 
 std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
   auto app = std::make_unique<CLI::App>("A replicated commit log in one binary", "cairn");
-  app->formatter(std::make_shared<HelpFormatter>());  // of the commands below it, too
+  app->formatter(std::make_shared<HelpFormatter>());  // subcommands inherit it
   app->require_subcommand(1);
   app->set_version_flag("--version", CAIRN_VERSION);
   app->set_help_flag("-h,--help", "Print this help and exit");
@@ -190,6 +191,24 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
   AddDocsCommand(*app, chosen);
   AddVersionCommand(*app, chosen);
   return app;
+}
+
+int RunCommandLine(int argc, char** argv) {
+  Chosen chosen;
+  const auto app = MakeApp(chosen);
+  const SafeOutput safe_output(std::cout);
+  const SafeOutput safe_errors(std::cerr);
+  // CLI11 reports errors by exceptions, which end here.
+  try {
+    app->parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) {
+      return app->exit(error);  // --help, --version
+    }
+    std::cerr << ExplainParseError(*app, error) << '\n';
+    return kUsage;
+  }
+  return chosen.run();
 }
 
 }  // namespace cairn::apps

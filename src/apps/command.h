@@ -1,7 +1,6 @@
-// What the commands of the cairn program share: their flags, how they print, how they fail.
+// The flags, output and error handling that all commands of the cairn program share.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,13 +10,17 @@
 #include "absl/status/statusor.h"
 #include "cairn/client.h"
 
+namespace CLI {
+class App;
+}  // namespace CLI
+
 namespace cairn::apps {
 
 inline constexpr int kDone = 0;
 inline constexpr int kFailed = 1;
 inline constexpr int kUsage = 2;
-// `acl check` only: the command did its work, and the answer is no. Not kFailed: a script has to
-// tell a denial from a policy that could not be read.
+// `acl check` only: the command worked, and the answer is no. It differs from kFailed, so that a
+// script can tell a denial from an unreadable policy.
 inline constexpr int kDenied = 3;
 
 enum class OutputFormat { kText, kJson };
@@ -32,7 +35,7 @@ struct ClientFlags {
   OutputFormat output = OutputFormat::kText;
 };
 
-// The command that the command line chose; main runs it after parsing.
+// The command that the command line chose. RunCommandLine runs it after parsing.
 struct Chosen {
   std::function<int()> run;
   std::string name;                           // "topic create", "cluster keys list"
@@ -44,35 +47,35 @@ void AddOutputFlag(CLI::App& command, OutputFormat& output);
 // Adds --addr, --tls-*, --user, --password-file, --timeout and --output to `command`.
 void AddClientFlags(CLI::App& command, ClientFlags& flags);
 
-// Adds --traceparent, for which the environment has TRACEPARENT, to `command`.
+// Adds --traceparent to `command`. Its environment variable is TRACEPARENT.
 void AddTraceparentFlag(CLI::App& command, std::string& traceparent);
-// The flag or, without it, the variable; "": neither, or the variable is none.
+// Returns the flag, or else the variable. Returns "" without either, or for an invalid variable.
 std::string TraceparentOf(const std::string& flag);
 
-// Makes `run` what main runs when the command line chooses `command`. `flags` is read then.
+// Sets `run` as the action of `command`. `output` is read when the command is chosen.
 void OnChosen(CLI::App& command, Chosen& chosen, const OutputFormat& output,
               std::function<int()> run);
 
-// What the file of --password-file holds; "" without --user. Errors: INVALID_ARGUMENT; of reading.
+// The content of --password-file; "" without --user. Errors: INVALID_ARGUMENT; those of reading.
 absl::StatusOr<std::string> PasswordOf(const ClientFlags& flags);
 absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags);
 
-// How long a command that reads looks for a node when its own is gone. One that follows a topic
-// goes on without end; of the others somebody awaits the end.
+// How long a reading command looks for another node after it has lost its node. With --follow it
+// tries for ever. Other commands give up, because a user waits for their end.
 constexpr int64_t ReconnectMs(bool follow) { return follow ? -1 : 60'000; }
 
-// Prints what went wrong to stderr, in the format of the chosen command, with what to do about it.
-// Returns kFailed, or kUsage for INVALID_ARGUMENT without a reason (a flag the library refused).
+// Prints the error and advice to stderr, in the format of the chosen command. Returns kFailed, or
+// kUsage for INVALID_ARGUMENT without a reason (a flag that the library refused).
 int Fail(const Chosen& chosen, const absl::Status& status);
 
-// Each adds its command, and below it its own subcommands.
+// Each function adds one command and its subcommands.
 void AddServerCommand(CLI::App& app, Chosen& chosen);
 void AddProduceCommand(CLI::App& app, Chosen& chosen);
 void AddConsumeCommand(CLI::App& app, Chosen& chosen);
 void AddTopicCommand(CLI::App& app, Chosen& chosen);
 void AddGroupCommand(CLI::App& app, Chosen& chosen);
 void AddClusterCommand(CLI::App& app, Chosen& chosen);
-// Those of `cairn cluster` that are about gossip.
+// The gossip subcommands of `cairn cluster`.
 void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
 // `cairn cluster recover`, which needs no server.
 void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
@@ -81,12 +84,12 @@ void AddRestoreCommand(CLI::App& app, Chosen& chosen);
 void AddTopCommand(CLI::App& app, Chosen& chosen);
 void AddDebugCommand(CLI::App& app, Chosen& chosen);
 void AddLogCommand(CLI::App& app, Chosen& chosen);
-// What needs neither a server nor a log.
+// `cairn certs`, which needs neither a server nor a log.
 void AddCertsCommand(CLI::App& app, Chosen& chosen);
 void AddArchiveCommand(CLI::App& app, Chosen& chosen);
-// Those of `cairn archive` that ask a cluster.
+// The subcommands of `cairn archive` that ask a cluster.
 void AddArchiveAdminCommands(CLI::App& archive, Chosen& chosen);
-// Those that look at what a store holds.
+// The subcommands of `cairn archive` that read a store.
 void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen);
 void AddAclCommand(CLI::App& app, Chosen& chosen);
 void AddUserCommand(CLI::App& app, Chosen& chosen);
@@ -95,7 +98,10 @@ void AddSimCommand(CLI::App& app, Chosen& chosen);
 void AddDocsCommand(CLI::App& app, Chosen& chosen);
 void AddVersionCommand(CLI::App& app, Chosen& chosen);
 
-// The whole tree.
+// The whole tree of commands.
 std::unique_ptr<CLI::App> MakeApp(Chosen& chosen);
+
+// Parses the command line and runs the chosen command. Returns the exit code.
+int RunCommandLine(int argc, char** argv);
 
 }  // namespace cairn::apps

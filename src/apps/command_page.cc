@@ -1,3 +1,4 @@
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <string_view>
 #include <vector>
@@ -39,7 +40,7 @@ std::string Usage(const CLI::App& command) {
   return out;
 }
 
-std::string Row(const CLI::Option& option) {
+std::string OptionRow(const CLI::Option& option) {
   const bool positional = option.get_positional();
   const std::string value = positional ? "" : ValueName(option);
   return "| `" + option.get_name(positional, true) + (value.empty() ? "" : " " + value) + "` | " +
@@ -73,7 +74,7 @@ void AppendCommand(const CLI::App& command, const std::vector<const CLI::Option*
       const bool told = asks && std::any_of(shared.begin(), shared.end(), [&](const auto* other) {
                           return Same(*option, *other);
                         });
-      if (!IsHelp(*option) && !told) rows += Row(*option);
+      if (!IsHelp(*option) && !told) rows += OptionRow(*option);
     }
     if (!rows.empty()) out.append(kTable).append(rows);
     if (asks) out += "\nAsks a cluster, and has [the options for that](#asking-a-cluster).\n";
@@ -124,7 +125,7 @@ std::string CommandsPage(const CLI::App& app) {
       "Commands that ask a cluster have these options. Set the variables once for a shell, and "
       "leave the options out.\n";
   out += kTable;
-  for (const CLI::Option* option : shared) out += Row(*option);
+  for (const CLI::Option* option : shared) out += OptionRow(*option);
   out +=
       "\n## Exit codes\n\n"
       "| code | means |\n|---|---|\n"

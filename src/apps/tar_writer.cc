@@ -23,7 +23,7 @@ struct Free {
 
 }  // namespace
 
-// libarchive: tar as POSIX has it (pax, where ustar does not do), in gzip.
+// Writes POSIX tar (ustar, or pax where ustar is not enough) in gzip, through libarchive.
 class TarWriter::Impl {
  public:
   Impl(std::string file, int fd) : file_(std::move(file)), fd_(fd) {}
@@ -85,7 +85,7 @@ class TarWriter::Impl {
 
 absl::StatusOr<std::unique_ptr<TarWriter>> TarWriter::Create(const std::string& file,
                                                              Existing existing) {
-  // Made anew also where one is replaced: the old one may be open to others.
+  // A replaced file is created anew, because other users may have access to the old file.
   if (existing == Existing::kReplace && unlink(file.c_str()) != 0 && errno != ENOENT) {
     return absl::ErrnoToStatus(errno, base::StrCat("cannot replace '", file, "'"));
   }

@@ -1,4 +1,4 @@
-// TarWriter: a new .tar.gz file, of texts that are in memory.
+// TarWriter: writes texts from memory into a new .tar.gz file.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +16,17 @@ class TarWriter {
  public:
   enum class Existing { kKeep, kReplace };
 
-  // Makes the file, for its owner's eyes only (mode 0600). Errors: ALREADY_EXISTS when there is one
-  // that is to be kept; of the file system.
+  // Creates the file with mode 0600. Errors: ALREADY_EXISTS when the file exists and must be kept;
+  // those of the file system.
   static absl::StatusOr<std::unique_ptr<TarWriter>> Create(const std::string& file,
                                                            Existing existing);
-  // Takes away what was not finished.
+  // Removes an unfinished file.
   ~TarWriter();
 
-  // `name` is a relative path in the archive, `time_s` is since the Unix epoch. Errors: of the file
-  // system, of the library.
+  // `name` is a relative path in the archive, `time_s` is since the Unix epoch. Errors: those of
+  // the file system and of the library.
   absl::Status Add(const std::string& name, std::string_view contents, int64_t time_s);
-  // The file is whole.
+  // Completes the file.
   absl::Status Finish();
 
  private:

@@ -8,6 +8,7 @@
 #include "archive/object_names.h"
 #include "archive/object_tail.h"
 #include "base/crc32c.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -118,18 +119,18 @@ std::string EncodeBase(const ChainBase& base) {
                {"parts", std::move(parts)},      {"end_offset", base.end.value()},
                {"records", base.records},        {"as_of_ms", base.as_of_ms},
                {"written_ms", base.written_ms},  {"chain_bytes", base.chain_bytes}};
-  const uint32_t crc = base::Crc32c(json.dump());
+  const uint32_t crc = base::Crc32c(base::DumpJson(json));
   json["crc"] = crc;
-  return json.dump();
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<ChainBase> DecodeBase(std::string_view text) {
-  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json json = base::ParseOrderedJson(text);
   if (!json.is_object()) return absl::DataLossError(base::StrCat(kBaseWords, " is no JSON object"));
   MemberReader reader(json, kBaseWords);
   const auto crc = reader.Integer<uint32_t>("crc");
   json.erase("crc");
-  reader.Expect(base::Crc32c(json.dump()) == crc, "crc");
+  reader.Expect(base::Crc32c(base::DumpJson(json)) == crc, "crc");
   const auto format = reader.Integer<uint16_t>("format");
   CAIRN_RETURN_IF_ERROR(reader.status());
   if (format != kObjectFormatVersion) {

@@ -1,6 +1,7 @@
 #include "archive/object_summary.h"
 
 #include "archive/json_members.h"
+#include "base/json.h"
 
 namespace cairn::archive {
 
@@ -26,11 +27,11 @@ std::string EncodeSummary(const ObjectSummary& summary) {
   json["written_ms"] = summary.written_ms;
   json["written_by"] = summary.written_by.value();
   if (summary.is_link()) json["origin"] = summary.origin;
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view text) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const Json json = base::ParseOrderedJson(text);
   if (!json.is_object()) return absl::DataLossError("the object's summary is no JSON object");
   MemberReader reader(json, "the object's summary");
   ObjectSummary summary;

@@ -8,6 +8,7 @@
 #include "archive/json_members.h"
 #include "archive/object_names.h"
 #include "archive/object_tail.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 
 namespace cairn::archive {
@@ -123,15 +124,14 @@ const ArchivedTopic* TopicList::FindDeletedBefore(int64_t time_ms,
 std::string EncodeTopicList(const TopicList& list, int64_t now_ms) {
   Json topics = Json::array();
   for (const ArchivedTopic& topic : list.topics) topics.push_back(TopicJson(topic));
-  return Json{{"format", kObjectFormatVersion},
-              {"written_ms", now_ms},
-              {"next_number", list.next_number},
-              {"topics", std::move(topics)}}
-      .dump();
+  return base::DumpJson(Json{{"format", kObjectFormatVersion},
+                             {"written_ms", now_ms},
+                             {"next_number", list.next_number},
+                             {"topics", std::move(topics)}});
 }
 
 absl::StatusOr<TopicList> DecodeTopicList(std::string_view text) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const Json json = base::ParseOrderedJson(text);
   if (!json.is_object()) return absl::DataLossError(base::StrCat(kWhat, " is no JSON object"));
   MemberReader reader(json, kWhat);
   const auto format = reader.Integer<uint16_t>("format");

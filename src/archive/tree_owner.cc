@@ -6,6 +6,7 @@
 
 #include "archive/json_members.h"
 #include "archive/object_tail.h"
+#include "base/json.h"
 
 namespace cairn::archive {
 namespace {
@@ -14,7 +15,7 @@ constexpr std::string_view kBackupWord = "backup";
 
 absl::StatusOr<base::Uuid> Decode(const std::string& name, std::string_view text,
                                   const base::Uuid& cluster, TreeOwner owner) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const Json json = base::ParseOrderedJson(text);
   if (!json.is_object()) return absl::DataLossError(base::StrCat(name, " is no JSON object"));
   const auto word = json.find("kind");
   const bool is_backup = word != json.end() && *word == kBackupWord;
@@ -44,7 +45,7 @@ void ReadHeir(env::ObjectStore& store, const base::Uuid& cluster, HeirDone done)
             [name, done = std::move(done)](const absl::StatusOr<std::string>& text) mutable {
               if (absl::IsNotFound(text.status())) return done(base::Uuid());
               if (!text.ok()) return done(text.status());
-              const Json json = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
+              const Json json = base::ParseOrderedJson(*text);
               if (!json.is_object())
                 return done(absl::DataLossError(base::StrCat(name, " is no JSON object")));
               MemberReader reader(json, name);
@@ -57,8 +58,8 @@ void ReadHeir(env::ObjectStore& store, const base::Uuid& cluster, HeirDone done)
 void MakeHeir(env::ObjectStore& store, const base::Uuid& cluster, const base::Uuid& heir,
               HeirDone done) {
   std::vector<env::Slice> content;
-  content.emplace_back(Json{{"format", kObjectFormatVersion}, {"heir", heir.ToString()}}.dump() +
-                       "\n");
+  content.emplace_back(
+      base::DumpJson(Json{{"format", kObjectFormatVersion}, {"heir", heir.ToString()}}) + "\n");
   store.Put(HeirName(cluster), std::move(content), env::PutMode::kCreate,
             [&store, cluster, heir,
              done = std::move(done)](const absl::StatusOr<env::PutResult>& put) mutable {
@@ -97,7 +98,7 @@ void ClaimTree(env::ObjectStore& store, const base::Uuid& cluster, TreeOwner own
                json["store"] = fresh.ToString();
              }
              std::vector<env::Slice> content;
-             content.emplace_back(json.dump() + "\n");
+             content.emplace_back(base::DumpJson(json) + "\n");
              store.Put(TreeOwnerName(cluster), std::move(content), env::PutMode::kCreate,
                        [&store, cluster, owner, fresh,
                         done = std::move(done)](const absl::StatusOr<env::PutResult>& put) mutable {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
@@ -64,7 +65,7 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
     return SaveIdentity();
   }
   if (!content.ok()) return content.status();
-  const auto identity = nlohmann::json::parse(*content, nullptr, /*allow_exceptions=*/false);
+  const auto identity = base::ParseJson(*content);
   if (!identity.is_object() || !identity.contains("format") ||
       !identity["format"].is_number_integer()) {
     return absl::DataLossError(base::StrCat(file, " has no format version"));
@@ -108,7 +109,7 @@ absl::Status DataDirectory::SaveIdentity() const {
     identity["awaited_cluster_id"] = identity_.awaited.ToString();
   }
   return env::ReplaceChecksummedFile(fs_, env::JoinPath(path_, kIdentityFile),
-                                     identity.dump() + "\n");
+                                     base::DumpJson(identity) + "\n");
 }
 
 absl::Status DataDirectory::Join(const base::Uuid& cluster_id, NodeId node) {

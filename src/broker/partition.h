@@ -25,10 +25,9 @@
 namespace cairn::broker {
 
 struct ProduceResult {
-  Offset base_offset;    // of the batch's first record
-  int64_t timestamp_ms;  // the broker's clock when the batch was accepted
-  bool duplicate =
-      false;  // true: an earlier try of the same producer and sequence was stored, at base_offset
+  Offset base_offset;      // of the batch's first record
+  int64_t timestamp_ms;    // the broker's clock when the batch was accepted
+  bool duplicate = false;  // true: this is a retry, and the first try was stored at base_offset
 };
 
 // Where ReadNow looks for records: only in memory, which never blocks, or on the disk, too.
@@ -38,21 +37,21 @@ enum class ReadSource : uint8_t { kMemory, kDisk };
 // as long as the entries.
 struct FetchResult {
   std::vector<log::Entry> entries;
-  // Where the read began. Without entries: where the next one should, which is further on when
-  // compaction has left no record up to there.
+  // The offset where the read began. Without entries: the offset for the next read, which is larger
+  // if compaction has removed all records up to there.
   Offset from;
   Offset log_start;
   Offset high_watermark;
   // Compaction may have dropped deletions of keys before this offset.
   Offset deletions_before;
-  bool needs_disk = false;  // of ReadSource::kMemory: the records are on the disk
+  bool needs_disk = false;  // with ReadSource::kMemory: the records are on the disk
 };
 
 // A place in a log that a reader looks for.
 struct LogPlace {
   enum class Kind : uint8_t {
-    kStart,   // the first record that can be read
-    kEnd,     // behind the last record that is committed
+    kStart,   // the first readable record
+    kEnd,     // after the last committed record
     kTime,    // the first record whose timestamp is >= timestamp_ms; the end when there is none
     kOffset,  // the record with this offset; for Read alone
   };
@@ -66,20 +65,19 @@ struct LogPlace {
   static constexpr LogPlace Time(int64_t ms) { return {.kind = Kind::kTime, .timestamp_ms = ms}; }
 };
 
-// How well a reader has to know where the log ends.
+// How well a reader must know the end of the log.
 enum class EndIs : uint8_t {
   kAny,     // it does not matter
   kKnown,   // as a leader has told this replica
-  kProven,  // behind all that was committed anywhere when the reader asked: a read after that is
-            // linearizable
+  kProven,  // includes every commit before the request, so the read is linearizable
 };
 
 // How long a read waits.
 struct ReadUntil {
-  // What a read does that meets the end of the log, or begins behind it.
+  // The behaviour of a read that reaches the end of the log, or begins after it.
   enum class AtEnd : uint8_t {
     kAnswer,   // answers without records, or with OUT_OF_RANGE
-    kConfirm,  // the same, once a leader has told that the log ends there
+    kConfirm,  // the same, after a leader has confirmed the end
     kWait,     // waits for records
   };
   EndIs end = EndIs::kAny;  // before the read begins
@@ -90,13 +88,13 @@ struct ReadUntil {
 
 class PartitionRead;
 
-// A read that is under way. A value; dropping it changes nothing. Thread-compatible.
+// The handle of a running read. Dropping it does not cancel the read. Thread-compatible.
 class Reading {
  public:
   Reading() = default;
   explicit Reading(std::weak_ptr<PartitionRead> read) : read_(std::move(read)) {}
 
-  // The read ends with CANCELLED, unless it is just bringing its result.
+  // Ends the read with CANCELLED, unless its result is already being delivered.
   void Cancel() const;
 
  private:
@@ -111,7 +109,7 @@ absl::Status TooManyReads();
 class Partition {
  public:
   using ProduceCallback = absl::AnyInvocable<void(absl::StatusOr<ProduceResult>)>;
-  // Called once, within the call it was given to or later on some thread; must not block.
+  // Called once, within the call or later on any thread. Must not block.
   using Ready = absl::AnyInvocable<void(absl::Status)>;
 
   virtual ~Partition() = default;
@@ -119,33 +117,34 @@ class Partition {
   // Appends `batch` and calls `done` once it is committed: on disk on a majority of the replicas.
   // Results of one caller's successive calls come in the order of the calls. `done` runs on the
   // shard's thread and must not block. With `expected_offset`, the batch is stored only if it gets
-  // exactly that offset. Errors: INVALID_ARGUMENT (what log::ValidateBatch finds, timestamps more
-  // than an hour ahead of the broker's clock, if that is known to be right); FAILED_PRECONDITION
-  // with reason UNEXPECTED_OFFSET and actual_offset; OUT_OF_ORDER_SEQUENCE or STALE_PRODUCER_EPOCH;
-  // ALREADY_EXISTS with DUPLICATE_SEQUENCE for a retry older than the window; RESOURCE_EXHAUSTED
-  // with DISK_FULL or OVERLOADED; NOT_FOUND when the topic was deleted; UNAVAILABLE while shutting
-  // down or when the disk failed. After UNAVAILABLE the batch may be stored or not.
+  // exactly that offset. Errors: INVALID_ARGUMENT (faults that log::ValidateBatch finds, timestamps
+  // more than an hour ahead of the broker's clock, if that clock is known to be right);
+  // FAILED_PRECONDITION with reason UNEXPECTED_OFFSET and actual_offset; OUT_OF_ORDER_SEQUENCE or
+  // STALE_PRODUCER_EPOCH; ALREADY_EXISTS with DUPLICATE_SEQUENCE for a retry older than the window;
+  // RESOURCE_EXHAUSTED with DISK_FULL or OVERLOADED; NOT_FOUND when the topic was deleted;
+  // UNAVAILABLE while shutting down or when the disk failed. After UNAVAILABLE the batch may be
+  // stored or not.
   virtual void Produce(log::Batch batch, std::optional<Offset> expected_offset,
                        ProduceCallback done) = 0;
 
-  // Runs `task` on the thread that answers, behind the answers that are ready now: so that what
-  // many of them have in common is done once. Thread-safe; must not block.
+  // Runs `task` on the answering thread, after the answers that are ready now, so that their common
+  // work is done once. Thread-safe; `task` must not block.
   virtual void PostBehindAnswers(absl::AnyInvocable<void()> task) = 0;
 
-  // First offset that can be read, and first offset that is not committed yet, as this node knows
-  // them, which may be too little: Find says whether it is. Readable: [start, watermark).
+  // The first readable offset and the first uncommitted offset, as this node knows them. They may
+  // be out of date; Find tells whether they are. Readable: [start, watermark).
   virtual Offset log_start() const = 0;
   virtual Offset high_watermark() const = 0;
 
   // ---- reads ----
 
-  // Reads the committed batches from the one that holds `where` on, about max_bytes of them and at
-  // least one, wherever they are: in memory, on the disk, in the archive or on another node. The
+  // Reads committed batches, beginning with the batch that holds `where`: about max_bytes, and at
+  // least one batch. They may be in memory, on the disk, in the archive or on another node. The
   // caller skips the records before FetchResult::from. With max_bytes 0 it only finds the place.
   //
-  // No thread waits for records. The disk is read on `workers`, and a result is given to `done`
-  // there, so `done` may take long. An error comes on any thread, also within the call. The caller
-  // keeps the partition and the workers alive until then. Errors: those of the four steps below;
+  // No thread waits for records. `workers` read the disk and call `done` with a result, so `done`
+  // may take long. An error may arrive on any thread, even within the call. The caller keeps the
+  // partition and the workers alive until then. Errors: those of the four steps below;
   // RESOURCE_EXHAUSTED with OVERLOADED when the workers have no room.
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<FetchResult>)>;
   Reading Read(LogPlace where, size_t max_bytes, ReadUntil until, env::Workers& workers,
@@ -153,13 +152,14 @@ class Partition {
 
   // ---- the steps of Read ----
   //
-  // ReadNow and Find answer with what this node has; the other two wait until it has more. Kafka's
-  // Fetch uses them itself, because it fills one answer from many partitions (docs/adr/0031).
+  // ReadNow and Find answer from this node's present state. The other two steps wait until it has
+  // more. Kafka's Fetch calls the steps directly, because it fills one answer from many partitions
+  // (docs/adr/0031).
 
-  // As Read, with what is here. Empty at the end of the log, and while this node does not have the
-  // records. Errors: OUT_OF_RANGE with reason OFFSET_OUT_OF_RANGE, log_start and high_watermark;
-  // DATA_LOSS with reason DAMAGED_LOG, file and position when the range is damaged; NOT_FOUND when
-  // the topic was deleted.
+  // Like Read, but never waits for records. The result is empty at the end of the log, and while
+  // this node does not have the records. Errors: OUT_OF_RANGE with reason OFFSET_OUT_OF_RANGE,
+  // log_start and high_watermark; DATA_LOSS with reason DAMAGED_LOG, file and position when the
+  // range is damaged; NOT_FOUND when the topic was deleted.
   virtual absl::StatusOr<FetchResult> ReadNow(Offset from, size_t max_bytes, ReadSource source) = 0;
 
   // Calls `ready` with OK once ReadNow(from) has records or an error, with CANCELLED after Cancel,
@@ -167,14 +167,15 @@ class Partition {
   // hears no leader.
   virtual RecordWait AwaitRecords(Offset from, Ready ready) = 0;
 
-  // Where the place is, as far as it is known now. Reads the disk for a time. Errors: as ReadNow;
-  // UNAVAILABLE while the answer may be wrong, with reason ARCHIVE_UNREACHABLE when there may be
-  // earlier records in the archive, NOT_LEADER when no leader has told where the log ends.
+  // Returns the offset of `place`, as far as it is known now. A search by time reads the disk.
+  // Errors: as ReadNow; UNAVAILABLE while the answer may be wrong, with reason ARCHIVE_UNREACHABLE
+  // when the archive may have earlier records, or NOT_LEADER when no leader has told the end of the
+  // log.
   virtual absl::StatusOr<Offset> Find(LogPlace place) const = 0;
 
-  // Calls `ready` with OK once Find(place) can tell and the end is known as well as `end` asks, or
-  // with the reason why not: after two seconds without a leader, or when the archive does not
-  // answer. A proof takes a round to a majority and writes nothing.
+  // Calls `ready` with OK once Find(place) can answer and the end is known as well as `end` asks.
+  // Calls it with an error after two seconds without a leader, or when the archive does not answer.
+  // A proof takes one round to a majority and writes nothing.
   virtual void AwaitPlace(LogPlace place, EndIs end, Ready ready) = 0;
 
   // Counts the records that a client was given, for metrics. Thread-safe.

@@ -12,13 +12,14 @@
 namespace cairn::broker {
 namespace {
 
-// The disk may let go of records while the archive is asked where they begin. Then it is asked
-// again, so many times.
+// Retention may trim the disk while the archive is asked for the log's start. The search is then
+// repeated, up to this many times.
 constexpr int kMaxPlaceSearches = 4;
 
 }  // namespace
 
-// Has one step under way at a time, which keeps it alive. Cancel comes from any thread.
+// A read has one step under way at a time, and that step keeps it alive. Cancel may be called from
+// any thread.
 class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
  public:
   PartitionRead(Partition& partition, LogPlace where, size_t max_bytes, ReadUntil until,
@@ -70,7 +71,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
 
   void Look() {
     if (IsCancelled()) return Finish(absl::CancelledError("the read was cancelled"));
-    // Before the read: the end that it meets must be the one that was told.
+    // Check this before the read, so that the read meets the end that a leader has confirmed.
     const bool end_is_open = until_.at_end == ReadUntil::AtEnd::kConfirm && !end_confirmed_ &&
                              !partition_.Find(LogPlace::End()).ok();
     auto place = FindPlace();
@@ -85,7 +86,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
 
     auto read = partition_.ReadNow(from, max_bytes_, ReadSource::kDisk);
     const bool at_end = read.ok() && read->entries.empty();
-    // Records that are in the archive or on another node are always waited for.
+    // The read always waits for records that are in the archive or on another node.
     if (at_end && (waits || read->from < read->high_watermark)) return AwaitRecords(read->from);
     if (end_is_open && (at_end || absl::IsOutOfRange(read.status()))) {
       end_confirmed_ = true;
@@ -118,7 +119,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
       const base::MutexLock lock(mutex_);
       number = ++waits_;
     }
-    // From here on another worker may have the next step.
+    // From here on, another worker may run the next step.
     RecordWait wait = partition_.AwaitRecords(from, ThenLook());
     {
       const base::MutexLock lock(mutex_);
@@ -147,7 +148,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   base::Mutex mutex_;
   bool cancelled_ CAIRN_GUARDED_BY(mutex_) = false;
   uint64_t waits_ CAIRN_GUARDED_BY(mutex_) = 0;
-  RecordWait wait_ CAIRN_GUARDED_BY(mutex_);  // the last of them
+  RecordWait wait_ CAIRN_GUARDED_BY(mutex_);  // the latest wait
 };
 
 absl::Status TooManyReads() {

@@ -14,7 +14,8 @@
 namespace cairn::broker {
 namespace {
 
-// A log of one record at each offset from `start` to `end`. Those before `here` have to be awaited.
+// A log with one record at each offset from `start` to `end`. Records before `here` must be
+// awaited.
 class ScriptedPartition final : public Partition,
                                 public std::enable_shared_from_this<ScriptedPartition> {
  public:
@@ -71,7 +72,7 @@ class PartitionReadTest : public testing::Test {
     partition_->Wake();
     Run();
   }
-  // Of the first batch that was read; nullopt: none.
+  // The offset of the first batch that was read, or nullopt.
   std::optional<Offset> FirstRead() const {
     if (!result_ || !result_->ok() || (*result_)->entries.empty()) return std::nullopt;
     return (*result_)->entries[0].header.base_offset;

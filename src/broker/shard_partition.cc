@@ -1,5 +1,5 @@
-// ShardPartition: its settings, its producers' states, retention, and its end. The life of a batch
-// is in shard_produce.cc, what readers ask in shard_reads.cc.
+// ShardPartition: settings, producer states, retention and shutdown. shard_produce.cc has the write
+// path, and shard_reads.cc the read path.
 #include "broker/shard_partition.h"
 
 #include <algorithm>
@@ -12,7 +12,7 @@
 namespace cairn::broker {
 namespace {
 
-// What changes nothing is not copied for each request.
+// Drops the settings that have no effect, so that they are not copied for each request.
 TopicSettings WithoutKept(TopicSettings settings) {
   settings.segment_ms = RollAfterMs(settings);
   settings.kept.clear();
@@ -63,8 +63,8 @@ Offset ShardPartition::high_watermark() const {
 
 std::string ShardPartition::SnapshotState() { return states_.Encode(high_watermark()); }
 
-// Until the disk has done it, readers see the old log up to the old high watermark; OnCommitted
-// tells of the new one.
+// Until the disk has reset the log, readers see the old log up to the old high watermark.
+// OnCommitted then reports the new one.
 consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
                                                                const std::string& state) {
   auto snapshot = ProducerStates::Decode(state);
@@ -127,7 +127,8 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
   dependencies_.loop->Post([self = shared_from_this(), policy, below] {
     if (!self->CheckOpen().ok()) return;
     const Offset limit = std::min(below, self->high_watermark());
-    // Batches behind the snapshot tell the producers' states, so they go only behind a new one.
+    // The producer states depend on the batches after the snapshot. Retention removes those only
+    // after a newer snapshot.
     auto more = std::make_shared<bool>(false);
     self->replica_->RunOnLog(
         [policy, limit, more, covered = std::min(limit, self->snapshot_end_)](log::Log& log) {
@@ -135,8 +136,8 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
           *more = log.RetentionStart(policy, limit) > log.start_offset();
           return absl::OkStatus();
         },
-        // A failure leaves the log as it was or fails it, which the replica sees; the next round
-        // tries again.
+        // After a failure the log is unchanged, or has failed and the replica notices. The next
+        // round tries again.
         [self, policy, limit, more](const absl::Status&) {
           if (!*more || !self->CheckOpen().ok()) return;
           self->MaybeSnapshotProducers(true);
@@ -147,7 +148,7 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
   });
 }
 
-// What writes the states of the producers as of `end`, the high watermark, beside the log.
+// Returns an operation that saves the producer states at `end`, the high watermark, beside the log.
 consensus::Replica::LogOperation ShardPartition::SnapshotProducers(Offset end) const {
   return [fs = dependencies_.fs, encoded = states_.Encode(end)](log::Log& log) {
     return WriteProducerSnapshot(*fs, log.options().directory, encoded);
@@ -158,7 +159,7 @@ void ShardPartition::MaybeSnapshotProducers(bool now) {
   if (!now || bytes_since_snapshot_ == 0) return;
   bytes_since_snapshot_ = 0;
   const Offset end = high_watermark();
-  // Without it a restart replays more. The next occasion tries again.
+  // A failure only makes a restart replay more. The next occasion tries again.
   replica_->RunOnLog(SnapshotProducers(end),
                      [self = shared_from_this(), end](const absl::Status& status) {
                        if (status.ok()) {

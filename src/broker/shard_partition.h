@@ -1,8 +1,8 @@
-// ShardPartition: a partition as its shard owns it: checks what producers send, hands it to the
-// replica, answers when it is committed, wakes the readers at the tail.
+// ShardPartition: a partition on its shard. It checks producers' batches, proposes them to the
+// replica, answers when they are committed, and wakes the readers at the tail.
 //
-// The public half (Partition) is thread-safe; everything private runs on the shard's loop, but for
-// what is marked. Lives in a shared_ptr because streams outlive a deleted topic.
+// The public functions (Partition) are thread-safe. Private functions run on the shard's loop
+// unless they are marked. Lives in a shared_ptr, because streams outlive a deleted topic.
 #pragma once
 
 #include <atomic>
@@ -41,14 +41,14 @@ class ShardPartition final : public Partition,
     env::Executor* loop;
     NodeCounters* counters;
     uint64_t max_inflight_bytes;
-    // Told who leads, on the loop; 0 for nobody. May be empty.
+    // Gets the new leader, or 0, on the loop. May be empty.
     std::function<void(NodeId leader)> on_leader = {};
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
-    Offset deleted_before = {};           // as of DeleteBefore
+    Offset deleted_before = {};           // see DeleteBefore
   };
 
-  // `producers` are those of the replica's log, of which nothing is committed that the replica does
-  // not say is. The replica is set before anything else is called.
+  // `producers` holds the states from the replica's log. Its batches count as committed only when
+  // the replica says so. Set the replica before any other call.
   ShardPartition(Dependencies dependencies, TopicSettings settings, LoadedProducers producers);
   void SetReplica(std::shared_ptr<consensus::Replica> replica);
 
@@ -68,29 +68,29 @@ class ShardPartition final : public Partition,
   // Of RecordWait.
   void Cancel(uint64_t wait);
 
-  // Why the partition refuses new work. Any thread.
+  // OK, or the reason why the partition refuses new work. Any thread.
   absl::Status CheckOpen() const;
 
   // Any thread.
   const PartitionCounters& counters() const { return counters_; }
   void ChangeSettings(TopicSettings changed);
   bool is_compacted() const { return compacted_.load(std::memory_order_relaxed); }
-  // Of FetchResult. Until the compactor knows better, it is the high watermark.
+  // Sets FetchResult::deletions_before. Until the compactor sets it, it is the high watermark.
   void SetDeletionsBefore(Offset offset) { deletions_before_.store(offset.value()); }
-  // Refuses reads of the records before `offset`, whether they are here already or not; the
-  // disk loses them soon. An offset before the last one changes nothing. Any thread.
+  // Refuses reads before `offset`, even of records that have not arrived yet. The disk drops those
+  // records soon. An offset below an earlier one changes nothing. Any thread.
   void DeleteBefore(Offset offset);
   Offset deleted_before() const { return Offset(deleted_before_.load(std::memory_order_acquire)); }
-  // Deletes what the topic's retention lets go, and what was deleted. Any thread.
+  // Removes expired and deleted records. Any thread.
   void ApplyRetention();
-  // The same by `policy`, of what is committed and before `below`.
+  // The same with `policy`, for committed records before `below`.
   void ApplyRetention(const log::RetentionPolicy& policy, Offset below);
-  // Answers everything that was accepted, refuses the rest with `reason`, closes the log; then
-  // `done`, on the loop. Any thread; once.
+  // Answers all accepted requests, refuses new ones with `reason`, and closes the log. `done` then
+  // runs on the loop. Call it once, from any thread.
   void Stop(absl::Status reason, absl::AnyInvocable<void(absl::Status)> done);
 
-  // Answers producers whose batches are not committed with `why`. They may be stored all the same.
-  // Any thread.
+  // Answers the producers of uncommitted batches with `why`. The batches may still be stored. Any
+  // thread.
   void GiveUpWaiting(const absl::Status& why);
 
   // As consensus::Replica::DropWaiting.
@@ -101,22 +101,21 @@ class ShardPartition final : public Partition,
   void OnTruncated(Offset from) override;
   void OnAbandoned(const absl::Status& error) override;
   BeforeReset OnReset(Offset start, const std::string& state) override;
-  // The states of the producers, as far as they are committed: also of batches that retention has
-  // removed.
+  // The committed producer states, including batches that retention has removed.
   std::string SnapshotState() override;
   void OnLeader(NodeId leader) override;
 
  private:
-  // Whether it is proven that this node leads: empty until the answer has come.
+  // The result of the proof that this node leads. Empty until the answer arrives.
   using Proof = std::shared_ptr<std::optional<absl::Status>>;
-  // A request that has not been answered: an error, or what to say once `until` is committed.
+  // An unanswered request: an error, or the result to send once `until` is committed.
   struct Waiter {
     Offset until;
     absl::StatusOr<ProduceResult> result;
     uint64_t bytes = 0;  // taken from the node's budget
     uint32_t records = 0;
     int64_t start_ns = 0;
-    // Set while it is being proven that this node leads; shared with the read barrier.
+    // Set while this node proves that it leads. Shared with the read barrier.
     Proof proof;
     ProduceCallback done;
   };
@@ -127,18 +126,18 @@ class ShardPartition final : public Partition,
     Waiter waiter;
   };
 
-  // What is proposed at once: it goes to the disks together.
+  // Batches that are proposed in one call, and go to the disks together.
   struct Wave {
-    Offset next;            // behind its batches
-    bool has_room = false;  // the replica takes all that was gathered
+    Offset next;            // the offset after its batches
+    bool has_room = false;  // the replica takes all gathered requests
     std::vector<log::Entry> batches;
   };
 
-  // Fills in the largest timestamp, if it is unknown. `has_offset`: the caller expects one. Any
-  // thread.
+  // Checks a batch and fills in its largest timestamp if that is unknown. `has_offset`: the caller
+  // expects a certain offset. Any thread.
   absl::Status CheckRequest(log::Batch& batch, bool has_offset, int64_t now_ms) const;
   TopicSettings settings() const;  // any thread
-  // What can be read of the log.
+  // The readable range of the log.
   FetchResult Bounds() const;
   absl::Status OffsetOutOfRange(Offset asked) const;
   void TakeArrived();
@@ -172,18 +171,18 @@ class ShardPartition final : public Partition,
   bool taking_arrived_ CAIRN_GUARDED_BY(arrived_mutex_) = false;   // TakeArrived is posted
 
   ProducerStates states_;
-  base::LazyDeque<log::EntryHeader> uncommitted_;  // in states_, not committed: may be taken back
-  Offset states_end_;              // batches below came with states_, and are not noted again
-  Offset snapshot_end_;            // of the batches that producers.snapshot covers
+  base::LazyDeque<log::EntryHeader> uncommitted_;  // in states_, but may be truncated
+  Offset states_end_;              // states_ was loaded with the batches before this offset
+  Offset snapshot_end_;            // producers.snapshot covers the batches before this offset
   Offset counted_offset_;          // batches from here on are new, for the counters
   std::vector<Request> gathered_;  // not proposed yet, in the order of the calls
   uint64_t gathered_bytes_ = 0;
   bool placing_soon_ = false;        // PlaceGathered is posted
-  base::LazyDeque<Offset> waves_;    // where each that was proposed and is not committed ends
+  base::LazyDeque<Offset> waves_;    // the end offset of each uncommitted wave
   base::LazyDeque<Waiter> waiters_;  // in the order of the calls
   bool answering_ = false;
   WaitingReaders readers_;
-  NodeId leader_;                // as OnLeader told last; 0: nobody leads
+  NodeId leader_;                // from the last OnLeader; 0: no leader
   uint64_t leader_changes_ = 0;  // calls of OnLeader
   uint64_t bytes_since_snapshot_ = 0;
 };

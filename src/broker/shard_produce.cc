@@ -1,6 +1,5 @@
-// ShardPartition: the life of a batch, from the producer's call until it is committed and answered.
-// Produce runs on any thread and checks there what needs no order; the rest runs on the shard's
-// loop.
+// ShardPartition's write path, from the producer's call to the answer. Produce runs on any thread
+// and makes the checks that need no order. The rest runs on the shard's loop.
 #include <algorithm>
 #include <utility>
 
@@ -14,18 +13,16 @@
 namespace cairn::broker {
 namespace {
 
-// How far a record's timestamp may lie ahead of the broker's clock: beyond, retention by age would
-// keep the record for as long. Clocks of sane machines differ by less.
+// How far a record's timestamp may lie ahead of the broker's clock. Retention by age would keep a
+// later record for that much longer. Correct clocks differ by less.
 constexpr int64_t kMaxTimestampAheadMs = 3'600'000;
-// After this many bytes the producer states are written out, so that a restart after a kill replays
-// no more.
+// The producer states are saved after this many bytes, which bounds the replay after a kill.
 constexpr uint64_t kSnapshotIntervalBytes = 64 << 20;
 
-// Requests that come while this many waves are on their way to the disks wait for one of them and
-// go together as the next: a step of Raft, a message to each follower and a round of the disks cost
-// as much for one small request as for many. Two, so that the disks have the next wave when they
-// are done with one. An idle partition never waits, and neither does what is worth a wave by
-// itself.
+// While this many waves are on their way to the disks, new requests wait and form the next wave. A
+// Raft step, a message to each follower and a round of the disks cost as much for one small request
+// as for many. With two waves, the disks have the next wave when they finish one. Requests to an
+// idle partition never wait, nor do requests that fill a wave.
 constexpr size_t kWavesUnderWay = 2;
 constexpr uint64_t kWaveBytes = 64 << 10;
 constexpr size_t kWaveRequests = 1024;
@@ -37,15 +34,16 @@ absl::Status ShardPartition::CheckRequest(log::Batch& batch, bool has_offset,
   const TopicSettings limits = settings();
   log::BatchLimits batch_limits;
   batch_limits.max_record_bytes = static_cast<uint64_t>(limits.max_record_bytes);
-  // A record of the largest size has room in a batch of its own, however small that limit is.
+  // A record of the largest size always fits into a batch of its own, however small the batch limit
+  // is.
   batch_limits.max_batch_bytes =
       std::max(static_cast<uint64_t>(limits.max_batch_bytes),
                uint64_t{log::MaxEncodedRecordSize(batch_limits.max_record_bytes, 0)});
   batch_limits.needs_keys = IsCompacted(limits);
-  // A restore keeps the offsets of a topic that is compacted, or was.
+  // A restore keeps the offsets of a topic that is or was compacted.
   batch_limits.may_lack_records = IsCompacted(limits) || has_offset;
   CAIRN_RETURN_IF_ERROR(log::ValidateBatch(batch, batch_limits, &batch.max_timestamp_ms));
-  // A clock that may be wrong itself is no reason to refuse anybody.
+  // A clock that may be wrong must not refuse producers.
   const bool clock_is_right = dependencies_.clock->ExpiryMs().has_value();
   if (clock_is_right && batch.max_timestamp_ms > now_ms + kMaxTimestampAheadMs) {
     return base::MakeError(absl::StatusCode::kInvalidArgument,
@@ -74,8 +72,8 @@ void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_of
   waiter.start_ns = dependencies_.clock->MonotonicNs();
   waiter.records = batch.record_count;
   const int64_t now_ms = dependencies_.clock->WallMs();
-  // Checked on the caller's thread, so that the shard has only the work that needs its order. An
-  // error still goes through the shard: answers keep the order of the calls.
+  // The caller's thread checks the batch, so that the shard does only the work that needs order. An
+  // error still passes through the shard, so that answers keep the order of the calls.
   if (absl::Status status = CheckRequest(batch, expected_offset.has_value(), now_ms);
       !status.ok()) {
     waiter.result = std::move(status);
@@ -87,7 +85,7 @@ void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_of
   {
     const base::MutexLock lock(arrived_mutex_);
     arrived_.push_back({std::move(batch), expected_offset, std::move(waiter)});
-    // Requests that come until the loop takes them go together.
+    // Requests that arrive before the loop takes them are proposed together.
     if (std::exchange(taking_arrived_, true)) return;
   }
   dependencies_.loop->Relay([self = shared_from_this()] { self->TakeArrived(); });
@@ -109,7 +107,7 @@ void ShardPartition::TakeArrived() {
   PlaceGathered();
 }
 
-// From within the replica, which takes no proposal meanwhile.
+// Called from within the replica, which takes no proposal at that time.
 void ShardPartition::PlaceSoon() {
   if (std::exchange(placing_soon_, true)) return;
   dependencies_.loop->Post([self = shared_from_this()] {
@@ -162,13 +160,13 @@ void ShardPartition::Settle(Request& request, Wave& wave) {
   }
 }
 
-// Gives the batch its place, new or old, and returns the offset that must be committed before the
-// answer.
+// Gives the batch a new offset, or finds the offset of its first try. Returns the offset that must
+// be committed before the answer.
 absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   auto& [batch, expected_offset, waiter] = request;
   CAIRN_RETURN_IF_ERROR(CheckOpen());
-  // Before anything is said about sequences and offsets: a replica that does not lead may know too
-  // little of them, and what it knows may be cut off and replaced while the request waits for it.
+  // Check leadership before sequences and offsets. A follower may know too little of them, and its
+  // entries may be replaced while the request waits.
   if (!wave.has_room) {
     CAIRN_RETURN_IF_ERROR(replica_->CheckProposable(wave.batches.size() + 1));
   }
@@ -199,7 +197,7 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   return wave.next;
 }
 
-// From the call until the batch has its place: behind others that wait, in the shard's queue.
+// Traces the time in the shard's queue, from the call until the batch has its offset.
 void ShardPartition::TraceWait(const base::TraceContext& trace, int64_t start_ns) const {
   if (dependencies_.tracer == nullptr) return;
   dependencies_.tracer->End({.name = "batch wait",
@@ -209,9 +207,9 @@ void ShardPartition::TraceWait(const base::TraceContext& trace, int64_t start_ns
                              .end_ns = dependencies_.clock->MonotonicNs()});
 }
 
-// Answers from the front: in the order of the calls, each when its turn and its commit have come.
+// Answers the committed requests at the front of the queue, in the order of the calls.
 void ShardPartition::Answer() {
-  if (answering_) return;  // a callback led back here; the loop below goes on
+  if (answering_) return;  // called from a callback; the outer loop continues
   answering_ = true;
   const Offset committed = high_watermark();
   const int64_t now_ns = waiters_.empty() ? 0 : dependencies_.clock->MonotonicNs();

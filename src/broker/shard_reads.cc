@@ -1,4 +1,4 @@
-// ShardPartition: what readers ask. The functions of Partition run on any thread, the others on the
+// ShardPartition's read path. The functions of Partition run on any thread, the others on the
 // shard's loop.
 #include <algorithm>
 #include <utility>
@@ -10,14 +10,14 @@
 namespace cairn::broker {
 namespace {
 
-// An election takes a second or so. Clients take a stream that lasts for three seconds for a
-// connection that works, and would try for ever.
+// An election takes about a second. The wait stays below three seconds, because clients take a
+// longer stream for a working connection and would retry for ever.
 constexpr int64_t kEndLookNs = 20'000'000;
 constexpr int kEndLooks = 100;
 
-// So long a reader at the tail waits at a replica that hears no leader: a few elections. It must be
-// longer than a client takes for a connection that works, so that followers of a partition without
-// any leader go on trying.
+// How long a reader at the tail waits on a replica that hears no leader: a few elections. Clients
+// must take this wait for a working connection, so that they keep following a partition without a
+// leader.
 constexpr int64_t kLeaderlessReadNs = 4'000'000'000;
 
 }  // namespace
@@ -25,8 +25,8 @@ constexpr int64_t kLeaderlessReadNs = 4'000'000'000;
 FetchResult ShardPartition::Bounds() const {
   FetchResult bounds;
   bounds.log_start = log_start();
-  // The disk may have reset the log a moment ago, and OnCommitted not be told yet. Or this replica
-  // does not have yet what was deleted: that is committed.
+  // The high watermark may lag behind the log's start: the disk has just reset the log and
+  // OnCommitted is still to come, or this replica lacks deleted records, which are committed.
   bounds.high_watermark = std::max(high_watermark(), bounds.log_start);
   return bounds;
 }
@@ -51,13 +51,13 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
     result.entries = *std::move(entries);
   } else {
     auto entries = log->Read(from, result.high_watermark, max_bytes);
-    // Retention was faster.
+    // Retention has removed the records meanwhile.
     if (absl::IsOutOfRange(entries.status())) return OffsetOutOfRange(from);
     if (!entries.ok()) return entries.status();
     result.entries = *std::move(entries);
   }
   if (result.entries.empty()) result.from = result.high_watermark;
-  // After the read: a pass may have begun meanwhile.
+  // Load this after the read, because a pass may have begun meanwhile.
   if (is_compacted()) {
     result.deletions_before = std::min(Offset(deletions_before_.load()), result.high_watermark);
   }
@@ -91,8 +91,8 @@ void ShardPartition::Cancel(uint64_t wait) {
   });
 }
 
-// The readers that wait now are sent to another replica if none leads this one by then: the log may
-// go on without it.
+// If this replica still has no leader by then, the readers that wait now are sent to another
+// replica. The log may be continuing there.
 void ShardPartition::EndReadersLater() {
   dependencies_.loop->PostAfter(
       kLeaderlessReadNs,

@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kStateReadBytes = 1 << 20;
 constexpr size_t kStateWriteBytes = 1 << 20;
 constexpr size_t kStateWritesAtATime = 2;
-// The log of a small state grows to this size before the state is written anew.
+// The log of a small state grows to this size before the state is rewritten.
 constexpr size_t kMinGrownBytes = 16 << 20;
 
 }  // namespace
@@ -27,7 +27,7 @@ StateLog::StateLog(const Dependencies& dependencies, std::shared_ptr<Partition> 
       state_(state),
       on_lost_(std::move(on_lost)) {}
 
-// What the partition is to call: `what`, on the executor, unless the log has ended.
+// Returns a callback for the partition that runs `what` on the executor, unless the log has ended.
 template <typename Result, typename What>
 absl::AnyInvocable<void(Result)> StateLog::OnExecutor(What what) {
   return [this, owner = owner_, &executor = dependencies_.executor, what](Result result) {
@@ -61,7 +61,7 @@ void StateLog::ReadOn(Offset from) {
 void StateLog::TakeIn(const absl::StatusOr<FetchResult>& fetched, Offset from) {
   if (ended_) return;
   if (!fetched.ok()) {
-    // Retention was faster.
+    // Retention has removed the records meanwhile.
     if (absl::IsOutOfRange(fetched.status()) && partition_->log_start() > from) {
       return ReadOn(partition_->log_start());
     }
@@ -109,7 +109,7 @@ void StateLog::WriteOn() {
     renewed_.clear();
     grown_bytes_ = 0;
   }
-  // What is written anew is what is committed: nothing newer may be on its way.
+  // A rewrite copies the committed state, so no newer append may be under way.
   while (!ended_ && written_.size() < (renewing_ ? 1 : kStateWritesAtATime) &&
          (renewing_ || !to_write_.empty())) {
     std::vector<Append> together;
@@ -129,7 +129,7 @@ void StateLog::WriteOn() {
       together.push_back(std::move(to_write_.front()));
       to_write_.pop_front();
     }
-    if (builder.empty()) continue;  // there was nothing to write anew
+    if (builder.empty()) continue;  // there was nothing to rewrite
     grown_bytes_ += builder.size_bytes();
     const Offset expected = next_;
     next_ = next_ + builder.record_count();
@@ -164,7 +164,7 @@ void StateLog::Confirm(Done done) {
   ConfirmOn();
 }
 
-// One barrier for all that wait.
+// One barrier serves all waiting callers.
 void StateLog::ConfirmOn() {
   if (to_confirm_.empty() || !confirming_.empty()) return;
   confirming_ = std::exchange(to_confirm_, {});

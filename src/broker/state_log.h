@@ -1,14 +1,14 @@
 // StateLog: state that is kept in the log of a partition, while this node leads the partition.
 //
-// The log is read from its beginning. From then on the owner appends records, and the state takes
-// them in when they are committed. Each append expects its offset, so that a node that led before
-// cannot write any more; the partition does not forward appends to another node, where the second
-// of two might fit. What waits while two appends are on their way goes into the next one together.
-// When the log has grown to twice the size of the state, the whole state is written anew,
-// so that retention may delete what came before.
+// The log is read from its beginning. From then on the owner appends records, and the state applies
+// them when they are committed. Each append expects its offset, so that a former leader cannot
+// write any more. The partition does not forward appends, because the second of two appends might
+// fit on the new leader. While two appends are under way, further writes are combined into the next
+// append. When the log has grown to twice the size of the state, the whole state is rewritten, so
+// that retention may delete the older records.
 //
-// A member of the object whose state it keeps, which lives in a shared_ptr. All of it belongs to
-// the executor.
+// A StateLog is a member of the object whose state it keeps, and that object lives in a shared_ptr.
+// Both belong to the executor.
 #pragma once
 
 #include <cstddef>
@@ -35,44 +35,45 @@ class StateLog {
   class State {
    public:
     virtual ~State() = default;
-    // Takes in a record that is committed. An error ends the log: the record cannot be read.
+    // Applies a committed record. An error means that the record is unreadable, and ends the log.
     virtual absl::Status Apply(std::string_view record) = 0;
-    // Of all records that the state would be written as, about.
+    // The approximate size of the whole state as records.
     virtual size_t size_bytes() const = 0;
-    // Records for the part of the state behind `after`, in a fixed order, about `max_bytes` of
-    // them. `after` becomes the end of that part; "" when nothing is left.
+    // Returns about `max_bytes` of records for the part of the state after `after`, in a fixed
+    // order. Sets `after` to the end of that part, or to "" when nothing is left.
     virtual std::vector<std::string> RecordsBehind(std::string& after, size_t max_bytes) const = 0;
   };
-  // All of it outlives the log.
+  // All dependencies outlive the log.
   struct Dependencies {
     env::Executor& executor;
-    env::Executor& reader;  // for what blocks on the disk
+    env::Executor& reader;  // for blocking reads
     env::Clock& clock;
   };
-  // The log is of no use any more, and its owner calls End. OK: another node may lead the partition
-  // now. Else the log cannot be read, or holds what the state does not understand.
+  // Called when the log is no longer usable; the owner then calls End. OK: another node may lead
+  // the partition now. An error: the log is unreadable, or holds a record that the state does not
+  // understand.
   using OnLost = std::function<void(const absl::Status& why)>;
-  // `true`: as asked. `false`: the log has ended before.
+  // Gets true on success, and false if the log ended first.
   using Done = absl::AnyInvocable<void(bool done)>;
 
   // `partition` is shared with its other users.
   StateLog(const Dependencies& dependencies, std::shared_ptr<Partition> partition, State& state,
            OnLost on_lost);
 
-  // Reads the log, appends `first`, and calls `ready` when that is committed. `owner` keeps the log
-  // alive while something is on its way.
+  // Reads the log, appends `first`, and calls `ready` when that record is committed. `owner` keeps
+  // the log alive during a pending call.
   void Start(std::weak_ptr<void> owner, std::string first, absl::AnyInvocable<void()> ready);
 
-  // Appends `records`; `done` when the state has taken them in.
+  // Appends `records`, and calls `done` when the state has applied them.
   void Write(std::vector<std::string> records, Done done);
-  // Calls `done` behind everything that was committed anywhere when this was called: nobody knows
-  // more than the state does then.
+  // Calls `done` when the state includes every record that was committed anywhere before this call.
   void Confirm(Done done);
 
-  // Answers all who wait, in the order of their calls, with `false`, and calls nobody any more.
+  // Answers all waiting callers with false, in the order of their calls. No callback runs
+  // afterwards.
   void End();
 
-  // Of what is on its way into the state.
+  // The bytes that are written but not applied yet.
   size_t queued_bytes() const { return queued_bytes_; }
 
  private:
@@ -97,19 +98,19 @@ class StateLog {
   const OnLost on_lost_;
   std::weak_ptr<void> owner_;
   std::string first_;
-  absl::AnyInvocable<void()> ready_;  // null: it was called
+  absl::AnyInvocable<void()> ready_;  // null after its call
   bool ended_ = false;
 
   Offset next_;  // of the next record
   std::deque<Append> to_write_;
-  std::deque<std::vector<Append>> written_;  // on their way, in order
+  std::deque<std::vector<Append>> written_;  // pending appends, in order
   size_t queued_bytes_ = 0;                  // of both
-  size_t grown_bytes_ = 0;                   // of the log, since the state was written anew
-  bool renewing_ = false;                    // the state is being written anew
-  std::string renewed_;                      // up to here
+  size_t grown_bytes_ = 0;                   // appended since the last rewrite
+  bool renewing_ = false;                    // a rewrite is under way
+  std::string renewed_;                      // the position of the rewrite
 
-  std::vector<Done> to_confirm_;  // since the last barrier began
-  std::vector<Done> confirming_;  // behind the one that is on its way
+  std::vector<Done> to_confirm_;  // waiting for the next barrier
+  std::vector<Done> confirming_;  // waiting for the pending barrier
 };
 
 }  // namespace cairn::broker

@@ -16,7 +16,7 @@
 namespace cairn::broker {
 namespace {
 
-// A log in memory, which commits what the test lets it.
+// A log in memory. The test decides when it commits.
 class MemoryPartition final : public Partition {
  public:
   explicit MemoryPartition(env::Executor& loop) : loop_(loop) {}
@@ -79,7 +79,7 @@ class MemoryPartition final : public Partition {
   env::Executor& loop_;
 };
 
-// Keeps the last record, and knows how many there were.
+// Keeps the last record, and counts all records.
 class LastRecord final : public StateLog::State {
  public:
   absl::Status Apply(std::string_view record) override {
@@ -100,7 +100,7 @@ class LastRecord final : public StateLog::State {
 
 class StateLogTest : public testing::Test {
  protected:
-  // What owns the log in the program.
+  // Stands in for the log's owner.
   struct Owner {
     Owner(const StateLog::Dependencies& dependencies, std::shared_ptr<Partition> partition)
         : log(dependencies, std::move(partition), state,

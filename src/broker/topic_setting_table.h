@@ -1,8 +1,8 @@
-// Every setting that acts on a topic's partitions, once: its names, its range and its place.
+// The table of all settings that act on a topic's partitions, with their names, ranges and members.
 //
-// What reads, writes, checks or shows settings walks over this table: the metadata and its
-// commands, the archive's list of topics, gRPC, Kafka's protocol and the command line. A new
-// setting is a member of TopicSettings and of TopicSettingsChange, and a row here.
+// All code that reads, writes, checks or shows settings iterates over this table: the metadata and
+// its commands, the archive's list of topics, gRPC, Kafka's protocol and the command line. A new
+// setting needs a member in TopicSettings and in TopicSettingsChange, and a row here.
 #pragma once
 
 #include <array>
@@ -27,9 +27,9 @@ struct TopicSetting {
   int64_t low;
   int64_t high;
   bool keeps_all = false;  // -1 is allowed, too, and means all
-  int64_t kafka_all = -1;  // by which number Kafka's clients say that
-  // Nodes of the first releases know it. Others are written only where they are not the default,
-  // and FitToAllNodes asks before.
+  int64_t kafka_all = -1;  // the number that means "all" to Kafka's clients
+  // True if the first releases know the setting. Newer settings are written only when they differ
+  // from the default, and after a check by FitToAllNodes.
   bool from_the_beginning = true;
 };
 
@@ -125,7 +125,7 @@ constexpr SettingSet SetBy(const TopicSettingsChange& change) {
   return set;
 }
 
-// nullptr: there is no setting of this name in the API.
+// Returns nullptr if the API has no setting of this name.
 constexpr const TopicSetting* FindTopicSetting(std::string_view name) {
   for (const TopicSetting& setting : kTopicSettings) {
     if (setting.name == name) return &setting;

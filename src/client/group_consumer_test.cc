@@ -56,7 +56,7 @@ class GroupConsumerTest : public ServerFixture {
     config.retention_interval_ms = 20;
     return config;
   }
-  // All that is there for a new member; it then leaves.
+  // A new member reads all available records and then leaves.
   std::multiset<std::string> ReadToEnd(GroupConsumerOptions options = {}) {
     options.stop_at_end = true;
     const auto consumer = Join(client_, std::move(options));
@@ -100,7 +100,7 @@ TEST_F(GroupConsumerTest, WhatMayNotBeDoneIsReadAgain) {
     EXPECT_EQ(record.topic, "single");
     const uint64_t first = record.offset;
     use(*consumer, record);
-    return first;  // it goes without Close
+    return first;  // it ends without Close
   };
   const auto read_nine_more = [](GroupConsumer& consumer, GroupRecord& record) {
     for (int i = 0; i < 9; ++i) ASSERT_EQ(consumer.Next(record, kLongMs), Result::kRecord);
@@ -178,7 +178,7 @@ class Reader {
   std::thread thread_;
 };
 
-// How often each value was read, by all of them.
+// How often each value was read, by all consumers together.
 std::map<std::string, int> SeenBy(const std::vector<std::unique_ptr<Reader>>& readers) {
   std::map<std::string, int> all;
   for (const auto& reader : readers) {
@@ -194,7 +194,7 @@ TEST_F(GroupConsumerTest, MembersThatComeAndGoReadEverythingOnce) {
   ASSERT_TRUE(Await([&] { return SeenBy(readers).size() == 500; }));
   readers.push_back(std::make_unique<Reader>(Join(client_)));
   int produced = 500;
-  // Until the second one has something, too.
+  // Produce until the second consumer has records, too.
   ASSERT_TRUE(Await([&] {
     ProduceNumbers(client_, "orders", produced, 20);
     produced += 20;
@@ -249,7 +249,7 @@ class ClusterGroupConsumerTest : public ClusterFixture {
   void Adjust(ServerConfig& config) override { config.group_initial_delay_ms = 0; }
 };
 
-// Each node in turn coordinates the group, or has the streams of members.
+// Each node in turn coordinates the group, or holds the members' streams.
 TEST_F(ClusterGroupConsumerTest, NodesMayStopOneAfterTheOther) {
   CreateTopic("orders", 4);
   std::vector<std::unique_ptr<Reader>> readers;

@@ -1,5 +1,5 @@
-// What reads topics by the C++ library: positions that are none, topics that are created again, all
-// partitions in one loop.
+// Reading topics with the C++ library: invalid positions, recreated topics, and all partitions in
+// one loop.
 #include <algorithm>
 #include <set>
 
@@ -44,7 +44,7 @@ class ReadersTest : public ServerFixture {
     ASSERT_EQ(CreateTopic(topic, partitions), absl::OkStatus());
   }
 
-  std::shared_ptr<Client> client_;  // shared with what uses it
+  std::shared_ptr<Client> client_;  // shared with its users
 };
 
 TEST_F(ReadersTest, AnOffsetBeyondTheEndIsAnError) {

@@ -21,7 +21,7 @@ std::string TypeOf(std::string_view name) {
   return "text/javascript; charset=utf-8";
 }
 
-// A newer program has other files under the same names: a browser asks again.
+// Browsers must revalidate, because a newer program serves other files under the same names.
 http::Response Answer(const PageFile& file) {
   http::Response response{.content_type = TypeOf(file.name),
                           .body = std::string(file.content),

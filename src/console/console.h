@@ -1,9 +1,9 @@
-// Console: what a browser gets from a node: the page at `/`, the status of the cluster, consumer
+// Console: the node's routes for browsers: the page at `/`, the status of the cluster, consumer
 // groups, and records.
 //
-// The page itself holds no data; it is made of the files of page/, which are in the program, and
-// asks /status.json, /metrics, /groups.json, /records.json and /search.json for what it shows, as
-// whoever looks at it.
+// The page holds no data. It consists of the files of page/, which are built into the program. It
+// fetches /status.json, /metrics, /groups.json, /records.json and /search.json with the viewer's
+// rights.
 #pragma once
 
 #include <functional>
@@ -34,31 +34,31 @@ class Console {
   struct Options {
     cluster::Node* node;
     groups::Coordinators* groups;
-    env::Executor* executor;  // the console's own: it may block
-    env::Executor* searcher;  // the same, for searches alone
+    env::Executor* executor;  // the console's own; it may block
+    env::Executor* searcher;  // the same, for searches only
     env::Clock* clock;
     rpc::RpcObserver* observer;
     std::function<std::vector<http::HealthCheck>()> checks;  // does not block
     monitoring::HttpGuard guard;
     std::string node_name;
-    // Under which names browsers reach the node, where nothing else proves that it is this one;
-    // nullopt: TLS does.
+    // The host names that browsers may use for this node; nullopt when TLS proves its identity.
     std::optional<monitoring::OwnHosts> own_hosts;
-    std::string record_schemas = {};  // a folder, as RecordDecoder has it; "": none
+    std::string record_schemas = {};  // the folder for RecordDecoder; "": none
   };
-  // All of it outlives Stop; the executor and the clock outlive the console.
+  // All options outlive Stop. The executor and the clock outlive the console.
   explicit Console(Options options);
 
-  // The routes are used no more when the console is destroyed.
+  // The routes must be out of use before the console is destroyed.
   void AddTo(http::RouteTable& routes);
 
-  // Ends what waits; afterwards nothing of the node is used. `done` runs on the executor.
+  // Ends the waiting requests. Afterwards the console does not use the node. `done` runs on the
+  // executor.
   void Stop(absl::AnyInvocable<void()> done);
 
  private:
   const monitoring::HttpGuard guard_;
   const std::optional<monitoring::OwnHosts> own_hosts_;
-  // Shared with what is on its way.
+  // Shared with pending requests.
   std::shared_ptr<StatusEndpoint> status_;
   std::shared_ptr<RecordsEndpoint> records_;
   std::shared_ptr<SearchEndpoint> search_;

@@ -1,4 +1,4 @@
-// The routes of the console: what they answer, to whom, and when.
+// The routes of the console: their answers, rights and timing.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -106,7 +106,8 @@ TEST_F(ConsoleTest, AnswersGetAndHeadAlone) {
 TEST_F(ConsoleTest, ShowsTheStatusOfOneNode) {
   ASSERT_TRUE(CreateTopic("orders", 2).ok());
   ASSERT_TRUE(ProduceValue("x", "orders").ok());
-  // The controller and gossip hear of what is new a moment later; until then the node knows itself.
+  // The controller and gossip learn of changes a moment later. Until then the node reports its own
+  // state.
   EXPECT_EQ(Get("/status.json").Parsed()["topics"][1]["leaderless"], 0);
   EXPECT_TRUE(Await([&] {
     const Json now = Get("/status.json").Parsed();
@@ -258,7 +259,7 @@ TEST_F(ConsoleTest, SaysWhatIsWrongWithAQuestionForRecords) {
 
 TEST_F(ConsoleTest, WaitsForTheNextRecord) {
   std::atomic<bool> answered{false};
-  // Until one comes behind the beginning of the wait.
+  // Produce until a record arrives after the wait has begun.
   std::thread producer([&] {
     while (!answered) EXPECT_TRUE(ProduceValue("x").ok());
   });
@@ -277,7 +278,7 @@ TEST_F(ConsoleTest, AnswersWithoutRecordsWhenTheWaitIsOver) {
 }
 
 TEST_F(ConsoleTest, LetsGoOfAWaitWhoseClientHasGone) {
-  // As many as may wait, and one more: refused. When they have gone there is room again.
+  // One poll beyond the limit is refused. When the polls have ended, there is room again.
   constexpr int kPolls = 128;
   std::vector<std::unique_ptr<env::RawClient>> waiting;
   for (int i = 0; i < kPolls; ++i) {
@@ -297,7 +298,7 @@ TEST_F(ConsoleTest, LetsGoOfAWaitWhoseClientHasGone) {
 
 TEST_F(ConsoleTest, AStopEndsWhatWaits) {
   env::RawClient client(server_->address());
-  // One that was answered: the connection is one of HTTP.
+  // A first request is answered, so the connection counts as HTTP.
   client.Send("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n");
   client.ReceiveUntil("ok\n");
   client.Send(RequestOf("/records.json?topic=default&offset=0&wait_ms=20000"));
@@ -326,7 +327,7 @@ TEST_F(ConsoleTest, RefusesBrowsersThatMeanAnotherHost) {
   EXPECT_THAT(as("a\"b.example", "/status.json").body, HasSubstr("open it by its IP address"));
 }
 
-// What a form or script of a stranger's page can send without the browser asking first.
+// A foreign page's form or script can send this without a preflight request.
 TEST_F(ConsoleTest, OtherWebsitesChangeNothing) {
   const std::string body = R"({"name":"made"})";
   const auto post = [&](const std::string& type) {
@@ -350,7 +351,7 @@ TEST_F(ConsoleTest, OtherWebsitesChangeNothing) {
   EXPECT_THAT(asking.ReceiveAll(), Not(HasSubstr("Access-Control-Allow")));
 }
 
-// Its targets may have any name, which is no reason to show metrics to the page of a stranger.
+// A scraper's targets may have any name, but a foreign page must still not see the metrics.
 TEST_F(ConsoleTest, ShowsMetricsByAnyNameButNotToBrowsers) {
   const auto ask = [&](const std::string& host, const std::string& more) {
     env::RawClient client(server_->address());
@@ -447,7 +448,7 @@ TEST_F(SecureConsoleTest, AsksThePolicyAgainBeforeItShowsWhatWasWaitedFor) {
   const security::TlsFiles reader = Issue(ClientRequest("reader"));
   std::thread waiting(
       [&] { answer = GetOver(reader, "/records.json?topic=orders&offset=1&wait_ms=20000"); });
-  // A reader that may no more, whether it asked before or behind the change.
+  // A reader that has lost its right, whether it asked before or after the change.
   WritePolicy("p, root, orders, produce, allow\n");
   server_->Reload(Config());
   EXPECT_TRUE(Await([&] { return As("reader", "/records.json?topic=orders").status == 403; }));
@@ -491,7 +492,7 @@ TEST_F(ClusterConsoleTest, EveryNodeShowsTheClusterAndSaysWhenItIsAlone) {
   EXPECT_TRUE(alone["nodes"][1]["reachable"].is_null());
   EXPECT_EQ(alone["topics"].size(), 2u);
   EXPECT_TRUE(alone["topics"][1]["under_replicated"].is_null());
-  // Records that are committed can be read all the same.
+  // Committed records can still be read.
   EXPECT_EQ(Get(Address(0), "/records.json?topic=orders").status, 200);
 }
 

@@ -66,7 +66,7 @@ void GroupsEndpoint::Ask(const std::string& group, const http::Request& request,
   if (!coordinator.ok()) return respond(JsonError(coordinator.status()));
   auto answer = [self = shared_from_this(), request,
                  respond = std::move(respond)](absl::StatusOr<std::string> json) mutable {
-    // An older node answers with its diagnostics, which are not for whoever asks here.
+    // An older node answers with its diagnostics, which this caller may not see.
     if (json.ok() && !monitoring::IsGroupReport(*json)) {
       json = absl::UnimplementedError("the node that coordinates this group is too old to say");
     }

@@ -1,8 +1,8 @@
-// GroupsEndpoint: GET /groups.json?group=NAME: who is in a consumer group, and how far it has read,
-// for who may describe `group:NAME`.
+// GroupsEndpoint: GET /groups.json?group=NAME returns the members and offsets of a consumer group.
+// The caller needs the right to describe `group:NAME`.
 //
-// Between the HTTP server, on the network's loop, and the group's coordinator, which may be another
-// node. Nobody waits here.
+// It stands between the HTTP server, on the network's loop, and the group's coordinator, which may
+// be another node. It never blocks.
 #pragma once
 
 #include <atomic>
@@ -25,21 +25,21 @@ class GroupsEndpoint : public std::enable_shared_from_this<GroupsEndpoint> {
     cluster::Node* node;
     groups::Coordinators* groups;
     monitoring::HttpGuard guard;
-    const monitoring::OwnHosts* own_hosts;  // nullptr: whatever the browser calls this node
+    const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
   };
-  // All of it outlives the endpoint's Stop.
+  // All dependencies outlive Stop.
   explicit GroupsEndpoint(Dependencies dependencies) : dependencies_(dependencies) {}
 
   void AddTo(http::RouteTable& routes);
 
-  // From then on answers SHUTTING_DOWN and asks nobody. Any thread.
+  // Afterwards every request gets SHUTTING_DOWN. Any thread.
   void Stop() { stopped_ = true; }
 
  private:
-  // The group that is asked about.
+  // Checks the request, and returns the name of its group.
   absl::StatusOr<std::string> Admit(const http::Request& request) const;
-  // The node that coordinates it. Errors: NOT_FOUND before there was any group; UNAVAILABLE with
-  // NOT_LEADER.
+  // Returns the group's coordinator. Errors: NOT_FOUND before the first group exists; UNAVAILABLE
+  // with NOT_LEADER.
   absl::StatusOr<NodeId> CoordinatorOf(const std::string& group) const;
   void Ask(const std::string& group, const http::Request& request,
            http::RouteTable::Respond respond) const;

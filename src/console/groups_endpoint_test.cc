@@ -1,4 +1,4 @@
-// GET /groups.json: what any node answers about a consumer group, and to whom.
+// GET /groups.json: the answer of any node about a consumer group, and the rights that it needs.
 #include "console/groups_endpoint.h"
 
 #include <gmock/gmock.h>
@@ -78,18 +78,18 @@ TEST_F(GroupsEndpointTest, EveryNodeKnowsWhoIsInAGroupAndWhatIsLeft) {
                                    {"left_out", 0}};
   for (int node = 0; node < kNodes; ++node) {
     std::string answer;
-    // The coordinator hears of the ends of partitions from their leaders.
+    // The coordinator learns the ends of partitions from their leaders.
     EXPECT_TRUE(Await([&] {
       answer = Ask(Address(node), query);
       return nlohmann::json::parse(BodyOf(answer), nullptr, false) == expected;
     })) << answer;
     EXPECT_THAT(answer, HasSubstr("Content-Type: application/json")) << node;
-    // Another node coordinates it, which may just be about to.
+    // Another node coordinates the group, and may still be starting to.
     EXPECT_TRUE(Await([&] {
       return Ask(Address(node), "?group=nobody").starts_with("HTTP/1.1 404 ");
     })) << node;
   }
-  // Members are not among the metrics, whatever is asked for.
+  // The metrics never show members, whatever names are asked for.
   env::RawClient metrics(coordinator);
   metrics.Send("GET /metrics?names=" + monitoring::InquiryAboutGroup(group)->names.at(0) +
                " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/error_info.h"
+#include "base/json.h"
 #include "base/strings.h"
 
 namespace cairn::console {
@@ -56,8 +57,7 @@ http::Response JsonError(const absl::Status& status) {
     json["reason"] = info->reason;
     json["details"] = info->metadata;
   }
-  http::Response response =
-      JsonAnswer(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+  http::Response response = JsonAnswer(base::DumpJson(json) + "\n");
   response.status = HttpStatusOf(status.code());
   return response;
 }

@@ -1,4 +1,4 @@
-// What the console's routes answer with: JSON, and headers that keep a browser from taking it for
+// The answers of the console's routes: JSON, with headers that keep a browser from treating it as
 // anything else.
 #pragma once
 
@@ -9,18 +9,18 @@
 
 namespace cairn::console {
 
-// Of every answer of the console: nothing from elsewhere is loaded, run or connected to; nobody
-// frames it; nothing is guessed; other origins may not embed it.
+// The headers of every answer. They forbid foreign resources, scripts and connections, framing,
+// type sniffing, and embedding by other origins.
 http::Headers ConsoleHeaders();
 
 // 200 with `body`, which is JSON.
 http::Response JsonAnswer(std::string body);
 
-// {"error":MESSAGE,"code":"OUT_OF_RANGE","reason":"OFFSET_OUT_OF_RANGE","details":{…}}, the last
-// two where the status carries an ErrorInfo. Not for OK.
+// Returns {"error":MESSAGE,"code":"OUT_OF_RANGE","reason":"OFFSET_OUT_OF_RANGE","details":{…}}. The
+// last two members need an ErrorInfo in the status. `status` must not be OK.
 http::Response JsonError(const absl::Status& status);
 
-// What whoever still waits when the node stops is told.
+// The error for requests that still wait when the node stops.
 absl::Status ShuttingDown();
 
 }  // namespace cairn::console

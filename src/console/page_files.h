@@ -11,7 +11,7 @@ struct PageFile {
   std::string_view content;
 };
 
-// All of them. The definition is made by cmake/EmbedFiles.cmake.
+// Returns all files. cmake/EmbedFiles.cmake generates the definition.
 std::span<const PageFile> PageFiles();
 
 }  // namespace cairn::console

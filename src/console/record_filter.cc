@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "base/json.h"
 #include "base/json_bytes.h"
 #include "base/strings.h"
 
@@ -15,7 +16,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// A name may have dots itself: "http.status" is a field, or one of a field.
+// A name may contain dots: "http.status" is one field, or a nested field.
 const Json* Find(const Json& in, const std::string& path) {
   if (in.is_array()) {
     const size_t end = std::min(path.find('.'), path.size());
@@ -93,8 +94,8 @@ bool RecordFilter::Has(std::string_view bytes) const {
 bool RecordFilter::FieldMatches(std::string_view text) const {
   const size_t first = text.find_first_not_of(" \t\r\n");
   if (first == text.npos || (text[first] != '{' && text[first] != '[')) return false;
-  if (!MayMatch(text)) return false;  // most are told without reading them as JSON
-  const Json document = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!MayMatch(text)) return false;  // rejects most records without parsing them
+  const Json document = base::ParseJson(text);
   const Json* found = Find(document, field_);
   if (found == nullptr || pattern_ == nullptr) return found != nullptr;
   if (found->is_structured()) return false;

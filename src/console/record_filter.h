@@ -1,4 +1,4 @@
-// RecordFilter: which records somebody looks for, in the console and with `cairn consume`.
+// RecordFilter: selects the records of a search, in the console and in `cairn consume`.
 #pragma once
 
 #include <memory>
@@ -20,11 +20,11 @@ inline constexpr size_t kMaxFilterBytes = 1024;
 // Thread-safe.
 class RecordFilter {
  public:
-  // Without `field`: records that have `text` somewhere in their key, value or headers, whatever
-  // the case of its letters. With it: those whose value, or else key, is a JSON object that has
-  // `text` in this field, as a whole; or that has the field at all, when there is no text. A field
-  // of a field is "customer.id", the first of a list "items.0.name". Errors: INVALID_ARGUMENT for
-  // what is longer than kMaxFilterBytes, or no UTF-8.
+  // Without `field`, a record matches if its key, value or headers contain `text`, in any letter
+  // case. With `field`, its value (or else its key) must be a JSON object whose field equals
+  // `text`, or merely has the field if `text` is empty. A nested field is "customer.id", and the
+  // first item of a list "items.0.name". Errors: INVALID_ARGUMENT for text that is longer than
+  // kMaxFilterBytes or not UTF-8.
   static absl::StatusOr<RecordFilter> Make(std::string_view text, std::string_view field);
 
   RecordFilter(RecordFilter&&) noexcept;
@@ -45,7 +45,7 @@ class RecordFilter {
   std::string field_;
 };
 
-// As filter.Matches, for the record as it is, or as `decoder` reads it.
+// Like filter.Matches, on the raw record or on its decoded form.
 bool MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
                     const decoding::RecordDecoder& decoder);
 

@@ -16,13 +16,13 @@
 namespace cairn::console {
 namespace {
 
-// Read at a time from all partitions together, and from one of them.
+// The bytes read at a time: from all partitions together, and at most and at least from one.
 constexpr size_t kReadBytes = 32 << 20;
 constexpr size_t kMostReadBytes = 1 << 20;
 constexpr size_t kLeastReadBytes = 64 << 10;
-constexpr size_t kMaxFoundBytes = 8 << 20;  // of an answer, about
+constexpr size_t kMaxFoundBytes = 8 << 20;  // approximate limit of an answer
 
-// The thread of a search, as the worker of one read.
+// Makes the search's own thread the worker of one read.
 class SearchWorker final : public env::Workers {
  public:
   using Result = absl::StatusOr<broker::FetchResult>;
@@ -41,7 +41,7 @@ class SearchWorker final : public env::Workers {
     changed_.NotifyOne();
   }
 
-  // Runs the steps of the read until it has a result, or has to wait beyond the deadline.
+  // Runs the steps of the read until it has a result or the deadline has passed.
   Result Work(const env::Clock& clock, int64_t deadline_ns) {
     while (true) {
       Job job;
@@ -73,7 +73,7 @@ class SearchWorker final : public env::Workers {
 absl::StatusOr<broker::FetchResult> RecordSearch::Read(const Place& place, broker::LogPlace where,
                                                        size_t max_bytes,
                                                        broker::ReadUntil until) const {
-  const auto worker = std::make_shared<SearchWorker>();  // shared with a read that ends later
+  const auto worker = std::make_shared<SearchWorker>();  // shared, because the read may end later
   const broker::Reading reading =
       place.partition->Read(where, max_bytes, std::move(until), *worker,
                             [worker, kept = place.partition](SearchWorker::Result read) {
@@ -88,7 +88,7 @@ void RecordSearch::Add(PartitionId number, std::shared_ptr<broker::Partition> pa
   places_[number].partition = std::move(partition);
 }
 
-// Another node may have the records, and has to tell where they begin and end.
+// If another node has the records, it must tell where they begin and end.
 absl::Status RecordSearch::FindEnds(PartitionId number, Place& place) const {
   auto start = query_.from_ms ? broker::LogPlace::Time(*query_.from_ms) : broker::LogPlace::Start();
   if (const auto earlier = query_.at.find(number); earlier != query_.at.end()) {
@@ -113,7 +113,7 @@ absl::StatusOr<bool> RecordSearch::Fill(Place& place, size_t bytes) const {
     place.entries = std::move(fetched->entries);
     place.at = 0;
     place.next = fetched->from;
-    at_end = broker::ReadUntil::AtEnd::kWait;  // a replica that is behind gets the rest soon
+    at_end = broker::ReadUntil::AtEnd::kWait;  // a lagging replica gets the rest soon
   }
   return true;
 }
@@ -161,7 +161,7 @@ absl::Status RecordSearch::Scan(PartitionId number, Place& place) {
 void RecordSearch::Run() {
   const size_t bytes =
       std::clamp(kReadBytes / std::max<size_t>(places_.size(), 1), kLeastReadBytes, kMostReadBytes);
-  // By the time of the next batch.
+  // The partitions, ordered by the time of their next batch.
   std::multimap<int64_t, PartitionId> order;
   const auto line_up = [&](PartitionId number, Place& place) {
     const auto filled = Fill(place, bytes);

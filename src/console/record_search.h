@@ -1,8 +1,8 @@
-// RecordSearch: looks through partitions of a topic for the records that somebody wants, for a
-// moment, and says where to go on.
+// RecordSearch: searches the partitions of a topic for a short time, and returns the place to
+// continue.
 //
-// Reads batch by batch, always from the partition whose next batch is the oldest: so what is found
-// comes about in the order of time.
+// It always reads the partition whose next batch is the oldest, so matches come roughly in time
+// order.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +20,10 @@
 
 namespace cairn::console {
 
-// Made for one answer, on a thread that may block.
+// Created for one answer, on a thread that may block.
 class RecordSearch {
  public:
-  // All outlive the search. It ends at `deadline_ns` of the monotonic clock, about.
+  // All arguments outlive the search. It ends at about `deadline_ns` of the monotonic clock.
   RecordSearch(const SearchQuery& query, const decoding::RecordDecoder& decoder,
                const env::Clock& clock, int64_t deadline_ns)
       : query_(query), decoder_(decoder), clock_(clock), deadline_ns_(deadline_ns) {}
@@ -34,23 +34,23 @@ class RecordSearch {
   // {"topic":"orders","done":false,"at":"0:17,1:4","scanned":9000,"left":200,"records":[
   //  {"partition":0,"offset":7,…}],"errors":[{"partition":2,"error":"…","leader_addr":"…"}]}
   //
-  // `at`: where to go on; `scanned`: records that were looked at now; `left`: those that are behind
-  // `at`, about.
+  // `at`: where to continue. `scanned`: records checked by this call. `left`: about how many
+  // records follow `at`.
   std::string Json() const;
 
  private:
   struct Place {
     std::shared_ptr<broker::Partition> partition;
     Offset next;
-    Offset end;  // when the search began
+    Offset end;  // at the start of the search
     std::vector<log::Entry> entries;
-    size_t at = 0;  // of the entries
+    size_t at = 0;  // index into the entries
   };
 
   bool IsLate() const { return clock_.MonotonicNs() >= deadline_ns_; }
-  // Where the search begins in a partition, and until where.
+  // Finds where the search begins and ends in a partition.
   absl::Status FindEnds(PartitionId number, Place& place) const;
-  // Until its next entry is there, or its end is reached. False: it has to be left for now.
+  // Reads until the partition has a next entry or is at its end. False: skip it for now.
   absl::StatusOr<bool> Fill(Place& place, size_t bytes) const;
   absl::Status Scan(PartitionId number, Place& place);
   // Partition::Read on this thread. Errors: also DEADLINE_EXCEEDED.
@@ -62,7 +62,7 @@ class RecordSearch {
   const env::Clock& clock_;
   const int64_t deadline_ns_;
   std::map<PartitionId, Place> places_;
-  std::map<PartitionId, Offset> left_;  // where to go on
+  std::map<PartitionId, Offset> left_;  // where to continue
   std::map<PartitionId, absl::Status> errors_;
   std::string rows_;
   size_t found_ = 0;

@@ -13,9 +13,9 @@
 namespace cairn::console {
 namespace {
 
-// What is read for one answer, about: a few milliseconds of the disk.
+// Approximate limit of the bytes read for one answer: a few milliseconds of the disk.
 constexpr size_t kMaxReadBytes = 4 << 20;
-// So long records that are there are waited for, whatever the query says.
+// How long a request waits for existing records, regardless of the query's wait.
 constexpr int64_t kArchiveWaitNs = 20'000'000'000;
 
 }  // namespace
@@ -24,15 +24,15 @@ struct RecordsEndpoint::Poll {
   http::Request request;
   http::RouteTable::Respond respond;
   int64_t start_ns = 0;
-  // What Admit has found.
+  // Set by Admit.
   RecordsQuery query;
   uint64_t guard_version = 0;
   std::shared_ptr<broker::Partition> partition;
   bool counted = false;  // in admitted_
 
-  // On the executor.
+  // Used on the executor.
   std::optional<decoding::RecordDecoder> decoder;
-  std::optional<RecordsWriter> writer;  // once the first read has found where to begin
+  std::optional<RecordsWriter> writer;  // set once the first read has found the start
   size_t read_bytes = 0;
   bool finished = false;
   broker::Reading reading;
@@ -84,7 +84,7 @@ absl::Status RecordsEndpoint::Admit(Poll& poll) {
                                                   {.topic = poll.query.topic}));
   CAIRN_ASSIGN_OR_RETURN(
       poll.partition, dependencies_.broker->FindPartition(poll.query.topic, poll.query.partition));
-  // Given back by Release.
+  // Release decrements the count.
   poll.counted = true;
   if (++admitted_ <= kMaxPolls) return absl::OkStatus();
   return base::MakeError(absl::StatusCode::kResourceExhausted,
@@ -100,7 +100,7 @@ void RecordsEndpoint::Begin(const PollPtr& poll) {
   auto where = broker::LogPlace::At(query.offset);
   if (query.from == RecordsFrom::kEarliest) where = broker::LogPlace::Start();
   if (query.from == RecordsFrom::kLatest) where = broker::LogPlace::End();
-  // When another node has the records, it has to tell where they end.
+  // If another node has the records, it must tell where they end.
   const bool knows_ends = poll->partition->Find(broker::LogPlace::Start()).ok();
   const bool asks = !knows_ends && query.from != RecordsFrom::kEarliest;
   Read(poll, where, 0, {.end = asks ? broker::EndIs::kKnown : broker::EndIs::kAny});
@@ -125,7 +125,7 @@ void RecordsEndpoint::OnRead(const PollPtr& poll,
                              const absl::StatusOr<broker::FetchResult>& fetched) {
   if (poll->finished) return;
   dependencies_.executor->Cancel(poll->timer);
-  if (absl::IsCancelled(fetched.status()) && poll->writer) return Answer(poll);  // its time is over
+  if (absl::IsCancelled(fetched.status()) && poll->writer) return Answer(poll);  // the wait is over
   absl::Status status = fetched.ok() ? CheckAgain(*poll) : fetched.status();
   const bool is_first = !poll->writer;
   if (status.ok() && is_first) {
@@ -136,7 +136,8 @@ void RecordsEndpoint::OnRead(const PollPtr& poll,
   if (!status.ok()) return Finish(poll, status);
   const RecordsWriter& writer = *poll->writer;
   for (const log::Entry& entry : fetched->entries) poll->read_bytes += entry.size_bytes();
-  // It reads more than once, because values that will be cut may be many times what is shown.
+  // Several reads may be needed, because values that are cut may be many times larger than the
+  // answer.
   const bool has_more = !fetched->entries.empty() && !writer.full() &&
                         writer.next() < fetched->high_watermark && poll->read_bytes < kMaxReadBytes;
   const auto next = broker::LogPlace::At(writer.next());

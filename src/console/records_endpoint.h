@@ -1,10 +1,10 @@
-// RecordsEndpoint: GET /records.json: a few records of a partition, for a browser; waits for the
-// next ones, if it is asked to.
+// RecordsEndpoint: GET /records.json returns a few records of a partition to a browser, and can
+// wait for the next ones.
 //
-// Between the HTTP server, on the network's loop, and the partition, which is read on an executor
-// of the console's own: what people look at takes no reader's thread from clients. Each request
-// that was let in is a Poll, which lives on the executor until it is answered, its client goes, its
-// time is over, or the endpoint stops.
+// It stands between the HTTP server, on the network's loop, and the partition. The console's own
+// executor reads the partition, so viewers take no reader thread from clients. Each admitted
+// request is a Poll. It lives on the executor until it is answered, its client leaves, its time is
+// over, or the endpoint stops.
 #pragma once
 
 #include <atomic>
@@ -25,30 +25,30 @@
 
 namespace cairn::console {
 
-// Polls at a time. Fewer than the connections of the HTTP server, so that health checks and scrapes
-// find room whoever looks at records.
+// Limit of the polls. It is below the HTTP server's connection limit, so that health checks and
+// scrapes always find room.
 inline constexpr size_t kMaxPolls = 128;
 
-// Lives in a shared_ptr: answers come from the shards after whoever asked has gone.
+// Lives in a shared_ptr, because shards may answer after the client has gone.
 class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
  public:
   struct Dependencies {
     const broker::Broker* broker;
     env::Executor* executor;  // may block
     env::Clock* clock;
-    rpc::RpcObserver* observer;  // hears of each request as of an RPC
+    rpc::RpcObserver* observer;  // gets each request like an RPC
     monitoring::HttpGuard guard;
-    const monitoring::OwnHosts* own_hosts;  // nullptr: whatever the browser calls this node
-    std::string record_schemas;             // a folder, as RecordDecoder has it
+    const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
+    std::string record_schemas;             // the folder for RecordDecoder
   };
-  // All of it outlives the endpoint's Stop; the executor and the clock outlive the endpoint.
+  // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit RecordsEndpoint(Dependencies dependencies);
   ~RecordsEndpoint();
 
   void AddTo(http::RouteTable& routes);
 
-  // Answers what waits, and everything from then on, with SHUTTING_DOWN; touches no partition any
-  // more. `done` runs on the executor.
+  // Answers the waiting and all later requests with SHUTTING_DOWN, and stops using partitions.
+  // `done` runs on the executor.
   void Stop(absl::AnyInvocable<void()> done);
 
  private:
@@ -58,7 +58,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
   // On the network's loop.
   http::RouteTable::Abandon Ask(const http::Request& request, http::RouteTable::Respond respond);
   absl::Status Admit(Poll& poll);
-  // To the observer; any thread.
+  // Reports the request to the observer. Any thread.
   void Report(const Poll& poll, const absl::Status& status) const;
 
   // On the executor.
@@ -69,7 +69,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
   absl::Status CheckAgain(Poll& poll) const;
   void Answer(const PollPtr& poll);
   void Finish(const PollPtr& poll, const absl::Status& status, std::string json = {});
-  // Lets go of what the poll holds, without an answer.
+  // Releases the poll's resources without an answer.
   void Release(const PollPtr& poll, const absl::Status& status);
 
   const Dependencies dependencies_;

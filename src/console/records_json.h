@@ -1,4 +1,4 @@
-// RecordsWriter: records as GET /records.json answers them.
+// RecordsWriter: writes records in the format of GET /records.json.
 #pragma once
 
 #include <cstddef>
@@ -18,29 +18,29 @@ inline constexpr size_t kMaxHeadersShown = 64;
 
 // Appends {"offset":7,"timestamp_ms":…,"key":"k","value":"v","headers":[{"name":"n","value":"v"}]}.
 //
-// Bytes that are not UTF-8 are "key_base64" and so on, as in `cairn consume --format json`. What is
-// longer than `limit` is cut, and has its whole size beside it: "value_bytes":100000; of more than
-// kMaxHeadersShown headers "headers_count" says how many there are. What `decoder` makes of a key
-// or value follows it as text, "value_json", with "value_note" where there is something to say.
+// Bytes that are not UTF-8 go into "key_base64" and so on, as in `cairn consume --format json`. A
+// part longer than `limit` is cut, and its full size is added: "value_bytes":100000. With more than
+// kMaxHeadersShown headers, "headers_count" gives their number. A decoded key or value follows as
+// text in "value_json", with any remark in "value_note".
 void AppendRecord(const log::RecordView& record, Offset offset, size_t limit,
                   const decoding::RecordDecoder& decoder, std::string& out);
 
-// Made for one answer; thread-compatible.
+// Created for one answer. Thread-compatible.
 class RecordsWriter {
  public:
   // Records before `from` are left out. `query` and `decoder` outlive the writer.
   RecordsWriter(const RecordsQuery& query, const decoding::RecordDecoder& decoder, Offset from)
       : query_(query), decoder_(decoder), next_(from) {}
 
-  // Takes the records of `fetched`, which begins at or before next(), as far as there is room.
-  // Errors: DATA_LOSS when a body is no records section.
+  // Takes the records of `fetched` until the answer is full. `fetched` begins at or before next().
+  // Errors: DATA_LOSS when a body is not a records section.
   absl::Status Add(const broker::FetchResult& fetched);
 
-  // Whether a limit of the query is reached; never without a record.
+  // True if a limit of the query is reached. Never true before the first record.
   bool full() const { return records_ >= query_.limit || rows_.size() >= query_.max_bytes; }
-  Offset next() const { return next_; }  // behind the last record
+  Offset next() const { return next_; }  // after the last record
   uint64_t records() const { return records_; }
-  uint64_t bytes() const { return bytes_; }  // of keys, values and headers, whole
+  uint64_t bytes() const { return bytes_; }  // of keys, values and headers, uncut
 
   // The answer, after an Add:
   //

@@ -1,4 +1,4 @@
-// What GET /records.json asks for, checked.
+// The checked query of GET /records.json.
 #pragma once
 
 #include <cstddef>
@@ -11,14 +11,14 @@
 
 namespace cairn::console {
 
-// Bounds of one answer, and what holds where the query says nothing. A page of a browser has a few
-// hundred rows; who wants more uses `cairn consume`.
+// The limits and defaults of one answer. A browser page has a few hundred rows; `cairn consume`
+// reads more.
 inline constexpr int64_t kMaxRecordsShown = 500;
 inline constexpr int64_t kRecordsShown = 50;
 inline constexpr int64_t kMaxAnswerBytes = 1 << 20;
 inline constexpr int64_t kAnswerBytes = 256 << 10;
 inline constexpr int64_t kCutBytes = 4 << 10;
-// Below HttpLimits::wait_timeout_ns, and below the minute after which proxies lose patience.
+// Below HttpLimits::wait_timeout_ns, and below the one-minute timeout of proxies.
 inline constexpr int64_t kMaxWaitMs = 20'000;
 
 enum class RecordsFrom { kOffset, kEarliest, kLatest };
@@ -29,12 +29,12 @@ struct RecordsQuery {
   RecordsFrom from = RecordsFrom::kEarliest;
   Offset offset;                    // kOffset
   size_t limit = kRecordsShown;     // records; 1 … kMaxRecordsShown
-  size_t max_bytes = kAnswerBytes;  // of the answer, about
-  size_t cut_bytes = kCutBytes;     // keys, values and headers that are longer are cut
-  int64_t wait_ns = 0;              // for a record, when there is none
+  size_t max_bytes = kAnswerBytes;  // approximate limit of the answer
+  size_t cut_bytes = kCutBytes;     // longer keys, values and headers are cut
+  int64_t wait_ns = 0;              // how long to wait when there is no record
 
-  // Of "topic=T&partition=P&offset=N|earliest|latest&limit=K&max_bytes=B&cut=C&wait_ms=W", of which
-  // only the topic has to be there. Errors: INVALID_ARGUMENT, also for a name that no topic has.
+  // Parses "topic=T&partition=P&offset=N|earliest|latest&limit=K&max_bytes=B&cut=C&wait_ms=W". Only
+  // the topic is required. Errors: INVALID_ARGUMENT, also for an invalid topic name.
   static absl::StatusOr<RecordsQuery> Parse(std::string_view query);
 };
 

@@ -19,7 +19,7 @@ constexpr int64_t kSearchNs = 900'000'000;
 struct SearchEndpoint::Search {
   http::Request request;
   int64_t start_ns = 0;
-  std::unique_ptr<SearchQuery> query;  // null: it was refused before it was read
+  std::unique_ptr<SearchQuery> query;  // null: the request was refused before parsing
   std::atomic<bool> abandoned{false};
 };
 

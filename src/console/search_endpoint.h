@@ -1,9 +1,8 @@
-// SearchEndpoint: GET /search.json: the records of a topic that somebody looks for, from all of its
-// partitions that this node can read.
+// SearchEndpoint: GET /search.json searches all partitions of a topic that this node can read.
 //
-// A request searches for a second at most, and its answer says where the next one goes on: so a
-// page shows how far the search is, and ends it by not asking any more. Searches run one at a time
-// on an executor of their own, and take no more than one processor from clients.
+// A request searches for one second at most, and its answer tells where the next request continues.
+// So the page can show progress, and cancels a search by not asking again. Searches run one at a
+// time on their own executor, and take at most one processor from clients.
 #pragma once
 
 #include <atomic>
@@ -22,27 +21,27 @@
 
 namespace cairn::console {
 
-// Searches that wait for their turn: the last one is answered before its browser gives up.
+// Limit of the queued searches, so that the last one is answered before its browser gives up.
 inline constexpr size_t kMaxSearches = 8;
 
-// Lives in a shared_ptr: a search may be under way when whoever asked has gone.
+// Lives in a shared_ptr, because a search may still run after its client has gone.
 class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
  public:
   struct Dependencies {
     const broker::Broker* broker;
-    env::Executor* executor;  // may block, and is used by nobody else
+    env::Executor* executor;  // may block; used for nothing else
     env::Clock* clock;
     rpc::RpcObserver* observer;
     monitoring::HttpGuard guard;
-    const monitoring::OwnHosts* own_hosts;  // nullptr: whatever the browser calls this node
-    std::string record_schemas;             // a folder, as RecordDecoder has it
+    const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
+    std::string record_schemas;             // the folder for RecordDecoder
   };
-  // All of it outlives Stop; the executor and the clock outlive the endpoint.
+  // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit SearchEndpoint(Dependencies dependencies) : dependencies_(dependencies) {}
 
   void AddTo(http::RouteTable& routes);
 
-  // The search under way ends first. `done` runs on the executor; no partition is touched any more.
+  // Lets the running search end, and stops using partitions. `done` runs on the executor.
   void Stop(absl::AnyInvocable<void()> done);
 
  private:

@@ -1,4 +1,4 @@
-// GET /search.json: what it finds, and how one answer leads to the next.
+// GET /search.json: the matches, and how one answer leads to the next.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -39,7 +39,7 @@ class SearchTest : public ServerFixture {
     ASSERT_TRUE(Produce(request).ok());
   }
 
-  // Everything, answer by answer: "PARTITION:OFFSET".
+  // Collects all matches, answer by answer, as "PARTITION:OFFSET".
   std::vector<std::string> SearchAll(const std::string& query, int& answers) {
     std::vector<std::string> found;
     std::string at;

@@ -1,7 +1,8 @@
-// StatusEndpoint: GET /status.json: how the cluster is, for who may describe it.
+// StatusEndpoint: GET /status.json returns the state of the cluster. The caller needs the right to
+// describe the cluster.
 //
-// Between the HTTP server, on the network's loop, and the node, which asks the controller. Each
-// request is gathered and written on an executor of the console's own.
+// It stands between the HTTP server, on the network's loop, and the node, which asks the
+// controller. The console's own executor gathers and writes each answer.
 #pragma once
 
 #include <functional>
@@ -22,11 +23,11 @@
 
 namespace cairn::console {
 
-// How long the controller has to answer. Less than an HTTP request has, and than anybody wants to
-// look at what is old.
+// How long the controller may take. It is below the HTTP timeout, and keeps the page from showing
+// old data for long.
 inline constexpr int64_t kStatusTimeoutNs = 3'000'000'000;
 
-// Lives in a shared_ptr: the controller's answer may come after whoever asked has gone.
+// Lives in a shared_ptr, because the controller may answer after the client has gone.
 class StatusEndpoint : public std::enable_shared_from_this<StatusEndpoint> {
  public:
   struct Dependencies {
@@ -35,22 +36,22 @@ class StatusEndpoint : public std::enable_shared_from_this<StatusEndpoint> {
     env::Clock* clock;
     std::function<std::vector<http::HealthCheck>()> checks;
     monitoring::HttpGuard guard;
-    const monitoring::OwnHosts* own_hosts;  // nullptr: whatever the browser calls this node
+    const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
     std::string node_name;
   };
-  // All of it outlives the endpoint's Stop; the executor outlives the endpoint.
+  // All dependencies outlive Stop. The executor outlives the endpoint.
   explicit StatusEndpoint(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   void AddTo(http::RouteTable& routes);
 
-  // From then on answers SHUTTING_DOWN and asks nobody. `done` runs on the executor.
+  // Afterwards every request gets SHUTTING_DOWN. `done` runs on the executor.
   void Stop(absl::AnyInvocable<void()> done);
 
  private:
   struct Question;
   using QuestionPtr = std::shared_ptr<Question>;
 
-  // On the network's loop. Reads what is asked for into `question`.
+  // Checks the request and parses it into `question`. Runs on the network's loop.
   absl::Status Admit(const http::Request& request, Question& question) const;
   // On the executor.
   void Ask(const QuestionPtr& question);

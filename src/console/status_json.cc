@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "base/json.h"
 #include "base/strings.h"
 #include "cairn/v1/admin.pb.h"
 #include "rpc/cluster_codec.h"
@@ -17,7 +18,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// 0 stands for nobody.
+// 0 stands for no node.
 Json NodeOrNull(int32_t node) { return node == 0 ? Json() : Json(node); }
 
 std::string_view NameOf(v1::NodeState state) {
@@ -89,7 +90,7 @@ class StatusWriter {
             {"checks", std::move(checks)}};
   }
 
-  // Whether a node answers only the controller knows.
+  // Only the controller knows whether a node answers.
   Json Nodes() const {
     Json rows = Json::array();
     for (const v1::Node& node : cluster_.nodes()) {
@@ -137,7 +138,7 @@ class StatusWriter {
     size_t count() const { return static_cast<size_t>(end - begin); }
   };
 
-  // What the partitions of all topics add up to, and the topics that are asked for.
+  // Adds the totals over all partitions, and the requested topics.
   void AddTopics(Json& json) const {
     const TopicPage& page = sources_.page;
     const std::string find = absl::AsciiStrToLower(page.find);
@@ -217,8 +218,8 @@ class StatusWriter {
     return LeaderAsKnownHere(topic.group(static_cast<size_t>(state.partition())));
   }
 
-  // Where the controller has not heard of a leader, or is not there: whom this node knows, unless
-  // that one is gone. 0: nobody.
+  // For a partition without a leader from the controller: the leader that this node knows, unless
+  // that node is gone. 0: none.
   int32_t LeaderAsKnownHere(GroupId group) const {
     const NodeId leader = sources_.node.LeaderOf(group);
     if (!sources_.report.ok()) return leader.value();
@@ -256,7 +257,7 @@ class StatusWriter {
 
 std::string StatusJson(const StatusSources& sources) {
   // Names and tags of foreign members may be any bytes.
-  return StatusWriter(sources).Write().dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return base::DumpJson(StatusWriter(sources).Write()) + "\n";
 }
 
 }  // namespace cairn::console

@@ -1,4 +1,4 @@
-// What GET /status.json answers.
+// The answer of GET /status.json.
 #pragma once
 
 #include <optional>
@@ -14,30 +14,30 @@
 
 namespace cairn::console {
 
-// Of an answer: a browser draws it every other second. What is left out is counted; a topic alone
-// is never left out.
+// Limits of an answer, which a browser draws every other second. Omitted rows are counted. A single
+// topic is never omitted.
 inline constexpr size_t kMaxTopicsShown = 1'000;
 inline constexpr size_t kMaxPartitionsShown = 2'000;
 
 // Which topics an answer lists.
 struct TopicPage {
-  std::string find;     // in their names, in capital or small letters
-  bool unwell = false;  // only those with partitions that lack a leader or a replica
-  size_t skip = 0;      // so many of them come before
+  std::string find;     // a part of their names, in any letter case
+  bool unwell = false;  // only topics with a partition that lacks a leader or a replica
+  size_t skip = 0;      // how many matching topics to skip
   size_t limit = kMaxTopicsShown;
 };
 
 struct StatusSources {
   const cluster::Node& node;
   std::string node_name;  // of this node
-  std::string topic;      // only this one and its partitions; "": the whole cluster
+  std::string topic;      // only this topic and its partitions; "": the whole cluster
   TopicPage page;
-  // What the controller says, or why it says nothing: then the answer has what this node knows.
+  // The controller's report or error. After an error, the answer has only this node's knowledge.
   absl::StatusOr<cluster::ClusterReport> report;
   std::map<NodeId, cluster::GossipObservation> gossip;
   absl::StatusOr<std::vector<cluster::GossipMember>> members;
   std::vector<http::HealthCheck> checks;
-  bool with_checks = true;  // not only whether the node is ready
+  bool with_checks = true;  // false: tell only whether the node is ready
   int64_t now_ms = 0;       // the wall clock
 };
 

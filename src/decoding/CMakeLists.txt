@@ -1,6 +1,6 @@
 cairn_layer(decoding
   SOURCES avro_schema.cc cbor.cc json_text.cc message_pack.cc protobuf_schema.cc record_decoder.cc
-  DEPENDS cairn::env cairn::api nlohmann_json::nlohmann_json absl::strings)
+  DEPENDS cairn::env cairn::api cairn::json absl::strings)
 cairn_test(decoding
   SOURCES record_decoder_test.cc self_described_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/numeric/int128.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -20,7 +21,7 @@ const std::map<std::string, Kind, std::less<>> kPrimitives = {
     {"long", Kind::kLong},   {"float", Kind::kFloat},     {"double", Kind::kDouble},
     {"bytes", Kind::kBytes}, {"string", Kind::kString}};
 
-constexpr size_t kMaxSchemaDepth = 100;  // of types within types; people write far fewer
+constexpr size_t kMaxSchemaDepth = 100;  // of nested types; real schemas have far fewer
 // 38 digits, the most that databases have.
 constexpr size_t kMaxDecimalBytes = 16;
 constexpr int kMaxScale = 38;
@@ -30,12 +31,12 @@ std::string TextOf(const Json& of, const char* name) {
   return found != of.end() && found->is_string() ? found->get<std::string>() : "";
 }
 
-// Makes types of a schema's JSON.
+// Builds types from a schema's JSON.
 class SchemaParser {
  public:
   explicit SchemaParser(std::deque<AvroType>& types) : types_(types) {}
 
-  // `space`: the namespace of what is around it.
+  // `space` is the enclosing namespace.
   absl::StatusOr<const AvroType*> Parse(const Json& schema, const std::string& space,
                                         size_t depth) {
     if (depth > kMaxSchemaDepth) {
@@ -49,7 +50,7 @@ class SchemaParser {
       return &type;
     }
     if (!schema.is_object() || !schema.contains("type")) {
-      return absl::InvalidArgumentError(base::StrCat("this is no type: ", schema.dump()));
+      return absl::InvalidArgumentError(base::StrCat("this is no type: ", base::DumpJson(schema)));
     }
     const Json& what = schema["type"];
     if (!what.is_string()) return Parse(what, space, depth + 1);
@@ -98,7 +99,7 @@ class SchemaParser {
       return absl::InvalidArgumentError(base::StrCat("a type \"", what, "\" has no name"));
     const std::string own = schema.contains("namespace") ? TextOf(schema, "namespace") : space;
     const std::string full = FullName(name, own);
-    named_[full] = &type;  // its fields may be of it
+    named_[full] = &type;  // its fields may refer to it
     if (what == "fixed") {
       type.kind = Kind::kFixed;
       const Json size = schema.value("size", Json());
@@ -136,8 +137,8 @@ class SchemaParser {
   std::map<std::string, const AvroType*> named_;
 };
 
-// Bytes, or the decimal number that they are: a whole number in two's complement, the highest byte
-// first, of which the last `scale` digits are behind the point.
+// Writes bytes, or the decimal number that they encode: a big-endian integer in two's complement,
+// with its last `scale` digits after the point.
 absl::Status WriteBytes(std::string_view bytes, int scale, JsonText& out) {
   if (scale < 0 || bytes.empty() || bytes.size() > kMaxDecimalBytes) return out.Bytes(bytes);
   absl::int128 number = static_cast<int8_t>(bytes.front());
@@ -166,7 +167,7 @@ absl::StatusOr<size_t> ReadIndex(ByteReader& bytes, size_t count, std::string_vi
   return absl::InvalidArgumentError(base::StrCat("the schema has no ", of, " ", index));
 }
 
-// Floating point numbers have the lowest byte first, as this machine has.
+// Floating point numbers are little-endian, like this machine.
 template <typename Real>
 absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
   CAIRN_ASSIGN_OR_RETURN(const std::string_view bits, bytes.Take(sizeof(Real)));
@@ -178,7 +179,7 @@ absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
 }  // namespace
 
 absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view text) {
-  const Json parsed = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const Json parsed = base::ParseJson(text);
   if (parsed.is_discarded()) return absl::InvalidArgumentError("it is no JSON");
   AvroSchema schema;
   CAIRN_ASSIGN_OR_RETURN(schema.root_, SchemaParser(schema.types_).Parse(parsed, "", 0));
@@ -238,7 +239,7 @@ absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText&
   return absl::OkStatus();
 }
 
-// Blocks of items, each with their number before it, up to an empty one. A negative number is
+// Items come in blocks, each preceded by its count, up to an empty block. A negative count is
 // followed by the size of the block.
 absl::Status AvroSchema::ReadItems(const AvroType& type, ByteReader& bytes, JsonText& out) {
   CAIRN_RETURN_IF_ERROR(out.Begin(type.kind == Kind::kMap ? '{' : '['));

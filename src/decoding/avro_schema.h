@@ -1,8 +1,7 @@
-// AvroSchema: reads records that Avro has written
-// (https://avro.apache.org/docs/1.11.1/specification).
+// AvroSchema: reads records in Avro's encoding (https://avro.apache.org/docs/1.11.1/specification).
 //
-// avro-c would do this too, but has no limit for depth: a record of a type that holds itself can be
-// a million levels deep, and end the node.
+// avro-c could do this, but has no depth limit. A record of a recursive type can be a million
+// levels deep, and would crash the node.
 #pragma once
 
 #include <cstddef>
@@ -37,15 +36,15 @@ struct AvroType {
   };
   Kind kind = Kind::kNull;
   size_t size = 0;                  // kFixed: bytes
-  int scale = -1;                   // of a decimal number in kBytes or kFixed; -1: they are bytes
+  int scale = -1;                   // of a decimal in kBytes or kFixed; -1: plain bytes
   std::vector<std::string> names;   // kEnum: symbols; kRecord: fields
-  std::vector<const AvroType*> of;  // kRecord: of the fields; kUnion: branches; kArray, kMap: one
+  std::vector<const AvroType*> of;  // kRecord: field types; kUnion: branches; kArray, kMap: item
 };
 
 // Immutable; any thread.
 class AvroSchema {
  public:
-  // Of a schema's JSON, as in an .avsc file. Errors: INVALID_ARGUMENT, with what is wrong.
+  // Parses a schema's JSON, as in an .avsc file. Errors: INVALID_ARGUMENT, naming the fault.
   static absl::StatusOr<AvroSchema> Parse(std::string_view json);
 
   // Writes the next record of `bytes` to `out`. The value of a union is shown without its type, a

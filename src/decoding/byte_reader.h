@@ -1,5 +1,4 @@
-// ByteReader: takes numbers and pieces from the front of a record's bytes, and never more than
-// there are.
+// ByteReader: takes numbers and pieces from the front of a record's bytes, with bounds checks.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +17,7 @@ class ByteReader {
 
   bool empty() const { return left_.empty(); }
   size_t size() const { return left_.size(); }
-  uint8_t Peek() const { return static_cast<uint8_t>(left_.front()); }  // not when it is empty
+  uint8_t Peek() const { return static_cast<uint8_t>(left_.front()); }  // requires a byte
 
   // Errors: INVALID_ARGUMENT when there are fewer bytes.
   absl::StatusOr<std::string_view> Take(uint64_t size) {
@@ -28,7 +27,7 @@ class ByteReader {
     return taken;
   }
 
-  // A number of `size` bytes, up to eight, the highest first. Errors: as Take.
+  // Reads a big-endian number of `size` bytes, up to eight. Errors: as Take.
   absl::StatusOr<uint64_t> BigEndian(size_t size) {
     const absl::StatusOr<std::string_view> bytes = Take(size);
     if (!bytes.ok()) return bytes.status();
@@ -37,7 +36,7 @@ class ByteReader {
     return number;
   }
 
-  // As Protobuf and Avro write numbers: seven bits a byte, the lowest first. Errors:
+  // Reads a varint of Protobuf and Avro: seven bits a byte, the lowest first. Errors:
   // INVALID_ARGUMENT when it ends early, or has more than 64 bits.
   absl::StatusOr<uint64_t> Varint() {
     uint64_t number = 0;

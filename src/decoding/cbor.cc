@@ -23,12 +23,12 @@ enum CborMajor : uint8_t {
   kCborSimple
 };
 
-constexpr uint8_t kBreak = 0xff;  // ends what has no length
+constexpr uint8_t kBreak = 0xff;  // ends an item of indefinite length
 
 struct CborHead {
   CborMajor major;
   uint8_t info;                      // the lower five bits
-  std::optional<uint64_t> argument;  // nullopt: no length was known
+  std::optional<uint64_t> argument;  // nullopt: indefinite length
 };
 
 absl::StatusOr<CborHead> ReadCborHead(ByteReader& bytes) {
@@ -78,12 +78,12 @@ absl::Status WriteCborSimple(const CborHead& head, JsonText& out) {
       std::memcpy(&value, &*head.argument, sizeof(value));
       return out.Real(value);
     }
-    default:  // simple values that nobody has given a meaning
+    default:  // unassigned simple values
       return out.Unsigned(*head.argument);
   }
 }
 
-// Of a length, or in pieces up to a break.
+// Reads a string with a length, or in pieces up to a break.
 absl::StatusOr<std::string> ReadCborString(const CborHead& head, ByteReader& bytes) {
   std::string text;
   if (head.argument) {
@@ -123,7 +123,7 @@ absl::Status DecodeCbor(ByteReader& bytes, JsonText& out) {
     case kCborUnsigned:
       return out.Unsigned(*head.argument);
     case kCborNegative:
-      // The least of them has 65 bits.
+      // The smallest negative number needs 65 bits.
       if (*head.argument == std::numeric_limits<uint64_t>::max()) {
         return out.Literal("-18446744073709551616");
       }

@@ -13,7 +13,7 @@ namespace {
 
 template <typename Number>
 std::string Digits(Number value) {
-  char text[40];  // more than any double has
+  char text[40];  // enough for any double
   return {text, std::to_chars(text, text + sizeof(text), value).ptr};
 }
 

@@ -1,7 +1,7 @@
-// JsonText: the JSON that a record of another format becomes, written value by value.
+// JsonText: writes the JSON form of a decoded record, value by value.
 //
-// Records may be anything, whatever their schema says, so depth and size have limits: a megabyte
-// can be lists a million levels deep, or stand for an endless list of nothing.
+// Depth and size are limited, because a record may hold any bytes, whatever its schema says. One
+// megabyte can encode lists a million levels deep, or an endless list of nulls.
 #pragma once
 
 #include <cstddef>
@@ -14,32 +14,32 @@
 
 namespace cairn::decoding {
 
-// Decoders call themselves for what is within: some kilobytes of stack for each level.
+// Decoders recurse into nested values, with some kilobytes of stack for each level.
 inline constexpr size_t kMaxDecodedDepth = 64;
-// Of the JSON of a key or value: more than a page shows and less than a search may hold.
+// Limit of the JSON of a key or value: more than a page shows, and less than a search may hold.
 inline constexpr size_t kMaxDecodedBytes = 4 << 20;
 
 class JsonText {
  public:
-  // '{' or '['. Errors of all: OUT_OF_RANGE when a limit is reached.
+  // `bracket` is '{' or '['. Every function returns OUT_OF_RANGE when a limit is reached.
   absl::Status Begin(char bracket);
   void End();
 
-  // Before each value of an object.
+  // Call it before each value of an object.
   absl::Status Key(std::string_view name);
-  // The same for a text, number or other value without parts, as `key` has it.
+  // Like Key, for a text, number or other scalar that was written to `key`.
   absl::Status KeyOf(const JsonText& key);
 
   absl::Status Null() { return Literal("null"); }
   absl::Status Bool(bool value) { return Literal(value ? "true" : "false"); }
   absl::Status Integer(int64_t value);
   absl::Status Unsigned(uint64_t value);
-  // The fewest digits that are this number; "NaN", "Infinity" and "-Infinity" as texts.
+  // Writes the shortest exact form. "NaN", "Infinity" and "-Infinity" become texts.
   absl::Status Real(float value);
   absl::Status Real(double value);
-  // INVALID_ARGUMENT when it is no UTF-8.
+  // Errors: INVALID_ARGUMENT when `value` is not UTF-8.
   absl::Status Text(std::string_view value);
-  // In base64 (RFC 4648, section 4), as Protobuf's JSON has them.
+  // Writes base64 (RFC 4648, section 4), like Protobuf's JSON.
   absl::Status Bytes(std::string_view value);
   // A value that is JSON already.
   absl::Status Literal(std::string_view json);
@@ -48,12 +48,12 @@ class JsonText {
   std::string Take() && { return std::move(text_); }
 
  private:
-  // What separates the next value from the one before.
+  // Writes the separator before the next value.
   void Separate();
   absl::Status CheckSize(size_t more) const;
 
   std::string text_;
-  std::vector<char> ends_;  // of what is open
+  std::vector<char> ends_;  // the closing brackets of the open values
 };
 
 }  // namespace cairn::decoding

@@ -7,7 +7,7 @@
 namespace cairn::decoding {
 namespace {
 
-// What an item is, whichever of its sizes it was written in.
+// The kind of an item, regardless of its encoded size.
 enum class PackKind {
   kNil,
   kFalse,
@@ -28,11 +28,11 @@ struct PackItem {
   uint64_t argument = 0;  // the number, or how many bytes, items or pairs follow
 };
 
-// Of the first bytes from 0xc0 to 0xdf: what follows, and in how many bytes its argument is.
+// For first bytes from 0xc0 to 0xdf: the kind of the item, and the size of its argument.
 struct PackFormat {
   PackKind kind;
   size_t argument_bytes;
-  uint64_t argument = 0;  // where none follows
+  uint64_t argument = 0;  // used when no argument follows
 };
 constexpr PackFormat kPackFormats[] = {
     {PackKind::kNil, 0},           {PackKind::kNil, 0},          {PackKind::kFalse, 0},
@@ -93,7 +93,7 @@ absl::Status WriteExtension(const PackItem& item, ByteReader& bytes, JsonText& o
   return absl::OkStatus();
 }
 
-// All but lists, maps and extensions.
+// Writes any item except lists, maps and extensions.
 absl::Status WritePackScalar(const PackItem& item, ByteReader& bytes, JsonText& out) {
   switch (item.kind) {
     case PackKind::kNil:

@@ -16,7 +16,7 @@ namespace {
 
 namespace pb = google::protobuf;
 
-// Keeps the first thing that is wrong with a descriptor file.
+// Keeps the first error of a descriptor file.
 class FirstError : public pb::DescriptorPool::ErrorCollector {
  public:
   void AddError(const std::string& file, const std::string& element, const pb::Message* /*of*/,
@@ -26,7 +26,7 @@ class FirstError : public pb::DescriptorPool::ErrorCollector {
   std::string text;
 };
 
-// An empty message takes two bytes, and a hundred when it is read.
+// An empty message takes two bytes on the wire, and a hundred in memory.
 constexpr size_t kMaxMessageBytes = 1 << 20;
 
 }  // namespace

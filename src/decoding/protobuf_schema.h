@@ -1,4 +1,4 @@
-// ProtobufSchema: reads records that are messages of Protobuf, by a descriptor file:
+// ProtobufSchema: reads Protobuf records with the help of a descriptor file:
 //
 //   protoc --include_imports --descriptor_set_out=orders.desc FILE
 #pragma once
@@ -19,8 +19,8 @@ class FileDescriptor;
 
 namespace cairn::decoding {
 
-// What a record says. `json` is "" where it cannot be read, and `note` has the reason, or what else
-// there is to know.
+// A decoded record. `json` is "" if the record cannot be read. `note` holds the reason, or another
+// remark.
 struct DecodedRecord {
   std::string json;
   std::string note;
@@ -29,15 +29,15 @@ struct DecodedRecord {
 // Immutable; any thread.
 class ProtobufSchema {
  public:
-  // `message`: "shop.v1.Order"; "": the first one of the file that protoc was called with. Errors:
-  // INVALID_ARGUMENT, with what is wrong.
+  // `message` is a name like "shop.v1.Order"; "" selects the first message of the file that protoc
+  // was given. Errors: INVALID_ARGUMENT, naming the fault.
   static absl::StatusOr<ProtobufSchema> Parse(const std::string& descriptors,
                                               std::string_view message);
   ProtobufSchema(ProtobufSchema&&) noexcept;
   ~ProtobufSchema();
 
-  // `path` leads to a message of the file, and those within it, by their numbers; empty: that of
-  // the schema.
+  // `path` selects a message of the file, and then nested messages, by index. An empty path selects
+  // the schema's message.
   DecodedRecord Decode(std::string_view bytes, const std::vector<int64_t>& path) const;
 
  private:

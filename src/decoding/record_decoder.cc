@@ -18,12 +18,13 @@
 namespace cairn::decoding {
 namespace {
 
-constexpr uint64_t kMaxSchemaBytes = 8 << 20;  // a descriptor file has all that it imports
-// Of one topic, since the decoder was made. Each release of a program adds one at most.
+constexpr uint64_t kMaxSchemaBytes = 8 << 20;  // a descriptor file includes its imports
+// Limit of the registry schemas that one decoder loads. Each release of a producer adds one at
+// most.
 constexpr size_t kMaxRegistered = 1'000;
 constexpr size_t kMaxMessagePath = 16;  // messages within messages
 
-// What a schema registry's clients write before a record: 0, and the schema's number.
+// Clients of a schema registry write a prefix before each record: 0, and the schema's id.
 constexpr size_t kIdBytes = 5;
 std::optional<uint32_t> RegisteredId(std::string_view bytes) {
   ByteReader reader(bytes);
@@ -35,8 +36,8 @@ DecodedRecord Refused(const absl::Status& why) {
   return {.json = "", .note = std::string(base::StdView(why.message()))};
 }
 
-// The messages' numbers that follow the schema's in Protobuf's records. A lone 0 stands for the
-// first one.
+// Reads the message indexes that follow the schema's id in Protobuf records. A lone 0 stands for
+// the first message.
 absl::StatusOr<std::vector<int64_t>> ReadMessagePath(ByteReader& bytes) {
   CAIRN_ASSIGN_OR_RETURN(const int64_t count, bytes.ZigZag());
   if (count == 0) return std::vector<int64_t>{0};
@@ -54,7 +55,7 @@ absl::StatusOr<std::vector<int64_t>> ReadMessagePath(ByteReader& bytes) {
 
 class RecordFormat {
  public:
-  // By the file PATH.avsc, PATH.desc and so on, of which there should be one. nullptr: none.
+  // Reads the one file among PATH.avsc, PATH.desc and so on. Returns nullptr if there is none.
   static std::unique_ptr<RecordFormat> Read(const std::string& path) {
     const auto disk = env::NewPosixFileSystem();
     for (const auto& [ending, kind] : kEndings) {
@@ -72,7 +73,7 @@ class RecordFormat {
   enum Kind { kAvro, kProtobuf, kCbor, kMessagePack, kJson };
   explicit RecordFormat(Kind kind) : kind_(kind) {}
 
-  // `behind_id`: a registry's number was before the bytes.
+  // `behind_id`: a registry's id preceded the bytes.
   DecodedRecord Decode(std::string_view bytes, bool behind_id) const {
     if (!error_.empty()) return {.json = "", .note = error_};
     if (kind_ == kProtobuf) return DecodeMessage(bytes, behind_id);
@@ -124,7 +125,7 @@ class RecordFormat {
   }
 
   const Kind kind_;
-  std::string error_;  // what is wrong with its file
+  std::string error_;  // the fault of its file
   std::optional<AvroSchema> avro_;
   std::optional<ProtobufSchema> protobuf_;
 };

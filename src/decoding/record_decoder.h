@@ -1,5 +1,5 @@
-// RecordDecoder: shows binary records of a topic as JSON, by the schemas that somebody has put into
-// a folder. The console's pages and search use it, and `cairn consume`.
+// RecordDecoder: shows binary records of a topic as JSON, using the schemas in a folder. The
+// console's pages and search use it, and so does `cairn consume`.
 //
 //   orders.avsc      values of the topic "orders" are Avro, of this schema
 //   orders.desc      Protobuf, of this descriptor file; orders.message names the message, if it is
@@ -21,21 +21,22 @@
 
 namespace cairn::decoding {
 
-// How bytes are read.
+// The format of a key or value.
 class RecordFormat;
 
-// Thread-safe. Files are read when the decoder is made, those in ids/ when a record asks for them.
+// Thread-safe. The constructor reads the topic's files. A file in ids/ is read when a record names
+// it.
 class RecordDecoder {
  public:
-  // `folder` "": there are no schemas. Blocks for the disk. What is wrong with a file is told with
+  // An empty `folder` means no schemas. Blocks for the disk. The fault of a file is reported with
   // each record.
   RecordDecoder(std::string folder, const std::string& topic);
   ~RecordDecoder();
 
-  // False: no key or value can be read, whatever it holds.
+  // False if no key or value can be decoded, whatever it holds.
   bool may_decode() const { return key_ != nullptr || value_ != nullptr || has_ids_; }
 
-  // An empty json and note: there is no schema for it.
+  // Both json and note are empty when there is no schema.
   DecodedRecord Key(std::string_view bytes) const { return Decode(key_.get(), bytes); }
   DecodedRecord Value(std::string_view bytes) const { return Decode(value_.get(), bytes); }
 
@@ -45,7 +46,7 @@ class RecordDecoder {
   const RecordFormat* Registered(uint32_t id) const;
 
   std::string folder_;
-  std::unique_ptr<RecordFormat> key_;  // null: no file says what it is
+  std::unique_ptr<RecordFormat> key_;  // null: no file gives its format
   std::unique_ptr<RecordFormat> value_;
   bool has_ids_ = false;
   mutable base::Mutex mutex_;

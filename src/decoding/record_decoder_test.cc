@@ -29,7 +29,8 @@ constexpr char kOrder[] = R"({"type": "record", "name": "Order", "namespace": "s
   {"name": "weight", "type": "double"},
   {"name": "hash", "type": {"type": "fixed", "name": "Hash", "size": 2}}]})";
 
-// Of kOrder: 17, "ann", PAID, one item for 12.34, none before it, {"mon": -2}, 0.5, two bytes.
+// A record of kOrder: 17, "ann", PAID, one item for 12.34, no earlier order, {"mon": -2}, 0.5, two
+// bytes.
 const std::string kOrderBytes =
     "\x22\x02\x06"
     "ann"
@@ -141,7 +142,7 @@ TEST_F(RecordDecoderTest, ReadsSelfDescribedRecordsWhereAFileSaysSo) {
             R"({"a":1})");
 }
 
-// The file that declares `message`, behind those that it imports.
+// The file that declares `message`, after the files that it imports.
 void AddFiles(const google::protobuf::FileDescriptor& file,
               google::protobuf::FileDescriptorSet& files) {
   for (int i = 0; i < file.dependency_count(); ++i) AddFiles(*file.dependency(i), files);

@@ -1,7 +1,7 @@
 // CBOR (RFC 8949) and MessagePack (https://github.com/msgpack/msgpack/blob/master/spec.md) as JSON.
 //
-// Both say themselves what they hold. JSON has texts for keys alone: a key that is a number becomes
-// its digits. Bytes are in base64. Pure; any thread.
+// Both formats describe themselves. JSON allows only texts as keys, so a numeric key becomes its
+// digits. Bytes become base64. Pure; any thread.
 #pragma once
 
 #include <string_view>
@@ -13,7 +13,7 @@
 namespace cairn::decoding {
 
 // Writes the next value of `bytes` to `out`. A tag is left out, and its value shown. Errors:
-// INVALID_ARGUMENT when the bytes are no CBOR; those of JsonText.
+// INVALID_ARGUMENT when the bytes are not CBOR; those of JsonText.
 absl::Status DecodeCbor(ByteReader& bytes, JsonText& out);
 
 // An extension, such as a time, is {"type":-1,"bytes":"base64"}. Errors: as above.

@@ -11,7 +11,7 @@ namespace {
 
 using Decoder = absl::Status(ByteReader&, JsonText&);
 
-// The JSON of bytes in hexadecimal, all of which are read; or what is wrong.
+// Decodes all of the hexadecimal bytes, and returns the JSON or the error.
 std::string Read(Decoder decode, const char* hex) {
   const std::string bytes = absl::HexStringToBytes(hex);
   ByteReader reader(bytes);

@@ -56,11 +56,11 @@ ConsumerGroup::ConsumerGroup(std::string id, int32_t epoch,
     Renew(member, now_ns);
   }
   changed_.clear();
-  // Targets are not stored: they follow from what members want and have.
+  // Targets are not stored, because they follow from the members' subscriptions and partitions.
   Retarget();
 }
 
-// ---- who speaks ----
+// ---- checking the sender ----
 
 void ConsumerGroup::Beat(ConsumerBeat beat, int64_t now_ns, ConsumerDone done) {
   const int32_t said = beat.who.generation;
@@ -104,7 +104,7 @@ ErrorCode ConsumerGroup::Admit(const ConsumerBeat& beat, Member*& member) {
   const MemberRef& who = beat.who;
   const auto named = who.instance.empty() ? ids_.end() : ids_.find(who.instance);
   if (named != ids_.end() && named->second != who.member) {
-    // Another process is this instance. It has to be gone.
+    // Another process has this instance id, and must have left first.
     const std::string old_id = named->second;
     if (!members_.at(old_id).is_away()) return ErrorCode::kUnreleasedInstance;
     auto node = members_.extract(old_id);
@@ -119,7 +119,7 @@ ErrorCode ConsumerGroup::Admit(const ConsumerBeat& beat, Member*& member) {
   member = &members_[who.member];
   member->stored.group = id_;
   member->stored.id = who.member;
-  // Whoever joins has nothing any more, also when the group knows it.
+  // A joining member holds no partitions, even if the group knows it.
   Hold(*member, {}, {});
   member->stored.instance = who.instance;
   member->stored.epoch = 0;
@@ -139,7 +139,7 @@ ErrorCode ConsumerGroup::Find(const ConsumerBeat& beat, Member*& member) {
   member = &known->second;
   const ConsumerRecord& stored = member->stored;
   if (who.generation == stored.epoch) return ErrorCode::kNone;
-  // It may not have heard the last answer.
+  // The member may have missed the last answer.
   const bool missed_one = who.generation == stored.previous_epoch && beat.owned &&
                           AreAmong(*beat.owned, member->assigned);
   return missed_one ? ErrorCode::kNone : ErrorCode::kFencedMemberEpoch;
@@ -211,7 +211,7 @@ ErrorCode ConsumerGroup::MayCommit(const MemberRef& who) const {
                                                        : ErrorCode::kStaleMemberEpoch;
 }
 
-// ---- who is to read what ----
+// ---- assigning partitions ----
 
 bool ConsumerGroup::TopicsHaveChanged() {
   if (topics_version_ == catalog_.version()) return false;
@@ -296,7 +296,7 @@ std::vector<Places> ConsumerGroup::ShareByRange() const {
   return targets;
 }
 
-// ---- from what a member has to its target ----
+// ---- moving a member to its target ----
 
 void ConsumerGroup::Hold(Member& member, Places assigned, Places revoking) {
   for (const Places* had : {&member.assigned, &member.revoking}) {
@@ -311,7 +311,7 @@ void ConsumerGroup::Hold(Member& member, Places assigned, Places revoking) {
 }
 
 void ConsumerGroup::Reconcile(Member& member, const std::optional<Places>& owned, int64_t now_ns) {
-  // Only the member knows that it has given up what it was to.
+  // Only the member can confirm that it has given up the revoked partitions.
   if (!member.revoking.empty() && (!owned || !InBoth(*owned, member.revoking).empty())) return;
   const Places kept = InBoth(member.assigned, member.target);
   if (kept.size() < member.assigned.size()) {
@@ -331,7 +331,7 @@ void ConsumerGroup::Reconcile(Member& member, const std::optional<Places>& owned
   Change(member);
 }
 
-// ---- signs of life, and their absence ----
+// ---- heartbeats and timeouts ----
 
 void ConsumerGroup::Renew(Member& member, int64_t now_ns) {
   member.expires_ns = now_ns + kConsumerSessionMs * kNsPerMs;
@@ -380,7 +380,7 @@ void ConsumerGroup::Save(absl::AnyInvocable<void(ErrorCode error)> done) {
     records.emplace_back(std::move(record));
   }
   if (records.empty()) {
-    // What this answer tells may still be on its way to the disk.
+    // The state in this answer may still be on its way to the disk.
     if (saves_done_ == saves_begun_) return done(ErrorCode::kNone);
     behind_.emplace(saves_begun_, std::move(done));
     return;

@@ -1,16 +1,15 @@
-// ConsumerGroup: a group whose coordinator decides who reads what (KIP-848).
+// ConsumerGroup: a group whose coordinator assigns the partitions (KIP-848).
 //
-// Members say in their heartbeats which topics they want and which partitions they have. For each
-// member there is a target. It first gives up what is not in it, and then gets the rest, as others
-// give it up: nobody waits for the slowest, and no partition has two readers.
+// Members report their subscriptions and partitions in heartbeats. Each member has a target. It
+// first gives up the partitions outside its target, and then gets the missing ones as other members
+// give them up. No member waits for the slowest, and no partition has two readers.
 //
 //   a member:  joins ─▶ has its target ─the target changes─▶ gives up ─▶ has its target
 //
-// *Epoch*: the number of the targets. A member's is that of the last target for which it had
-// nothing to give up. With another one it commits nothing.
+// *Epoch*: the version of the targets. A member's epoch is that of the last target for which it had
+// nothing to give up. A commit with another epoch is refused.
 //
-// Pure, as Group: time comes in as an argument, what is to be stored goes to a ConsumerGroupStore.
-// Thread-compatible.
+// Pure, like Group: time is an argument, and changes go to a ConsumerGroupStore. Thread-compatible.
 #pragma once
 
 #include <cstdint>
@@ -31,12 +30,12 @@
 
 namespace cairn::groups {
 
-// What members say in place of their epoch.
+// Special values of a member's epoch.
 inline constexpr int32_t kJoins = 0;
 inline constexpr int32_t kLeaves = -1;
 inline constexpr int32_t kComesBack = -2;  // a static member that leaves for a while
 
-// How the coordinator shares.
+// The coordinator's assignors.
 inline constexpr std::string_view kUniform = "uniform";
 inline constexpr std::string_view kByRange = "range";
 
@@ -47,12 +46,12 @@ struct KnownTopic {
   friend bool operator==(const KnownTopic&, const KnownTopic&) = default;
 };
 
-// The topics that there are.
+// The existing topics.
 class TopicCatalog {
  public:
   virtual ~TopicCatalog() = default;
   virtual std::optional<KnownTopic> Find(std::string_view name) const = 0;
-  // Another one whenever a topic may have changed.
+  // Changes whenever a topic may have changed.
   virtual int64_t version() const = 0;
 };
 
@@ -61,13 +60,13 @@ class ConsumerGroup;
 class ConsumerGroupStore {
  public:
   virtual ~ConsumerGroupStore() = default;
-  // Stores the records; of a group that has no members any more, that, too. In the order of the
-  // calls. `done` is called once, also at once.
+  // Stores the records, and notes it if the group has become empty. Calls take effect in their
+  // order. `done` is called once, possibly within the call.
   virtual void Keep(const ConsumerGroup& group, const std::vector<AnyRecord>& records,
                     absl::AnyInvocable<void(ErrorCode error)> done) = 0;
 };
 
-// What is not there is as it was.
+// A heartbeat. Absent fields are unchanged.
 struct ConsumerBeat {
   MemberRef who;  // its epoch is the generation
   std::string client_id;
@@ -77,7 +76,7 @@ struct ConsumerBeat {
   std::optional<std::string> regex;
   std::optional<std::string> assignor;
   std::optional<Places> owned;
-  // The topics whose names a regular expression matches and that this client may read.
+  // Returns the topics that match a regular expression and that this client may read.
   std::function<std::vector<std::string>(const std::string& regex)> match;
 };
 
@@ -86,7 +85,7 @@ struct ConsumerAnswer {
   std::string member;
   int32_t epoch = 0;
   int32_t heartbeat_ms = 0;
-  std::optional<Places> assigned;  // when the member may not know it
+  std::optional<Places> assigned;  // set when the member may not know it
 };
 using ConsumerDone = absl::AnyInvocable<void(const ConsumerAnswer& answer)>;
 
@@ -97,52 +96,52 @@ class ConsumerGroup {
     Places assigned;
     Places revoking;
     Places target;
-    int64_t expires_ns = 0;        // without a sign of life
-    int64_t revoke_by_ns = 0;      // or it is out
+    int64_t expires_ns = 0;        // the end of its session
+    int64_t revoke_by_ns = 0;      // it is removed if it has not revoked by then
     int64_t matched_version = -1;  // of the catalog
 
     bool is_away() const { return stored.epoch == kComesBack; }
   };
 
-  // The referents outlive it. `epoch`: of the group's last life.
+  // The references outlive the group. `epoch` is the last epoch of an earlier group with this id.
   ConsumerGroup(std::string id, int32_t epoch, const GroupOptions& options,
                 const TopicCatalog& catalog, ConsumerGroupStore& store);
-  // As its members were stored; every session begins anew.
+  // Restores the group from its stored members. Every session begins anew.
   ConsumerGroup(std::string id, int32_t epoch, const std::vector<ConsumerRecord>& members,
                 const GroupOptions& options, const TopicCatalog& catalog, ConsumerGroupStore& store,
                 int64_t now_ns);
 
   // `done` is called once, at once or later.
   void Beat(ConsumerBeat beat, int64_t now_ns, ConsumerDone done);
-  // By its id, or its instance alone: at the request of an operator.
+  // Removes a member at an operator's request, by its id or by its instance alone.
   ErrorCode Leave(const MemberRef& who, int64_t now_ns);
-  // Whether it may store offsets, and read them.
+  // Checks whether the member may store and read offsets.
   ErrorCode MayCommit(const MemberRef& who) const;
 
-  // Drops members that are silent or late. To be called at next_look_ns().
+  // Drops members that are silent or late. Call it at next_look_ns().
   void Look(int64_t now_ns);
   int64_t next_look_ns() const { return next_look_ns_; }
-  // Answers everybody who waits with `error`.
+  // Answers all waiting requests with `error`.
   void Dismiss(ErrorCode error);
 
   const std::string& id() const { return id_; }
   int32_t epoch() const { return epoch_; }
-  // As Kafka calls it.
+  // Kafka's name of the state.
   std::string_view state_name() const;
   bool has_members() const { return !members_.empty(); }
   bool is_unused() const { return members_.empty() && epoch_ == 0; }
   const std::string& assignor() const { return assignor_; }
   const std::map<std::string, Member>& members() const { return members_; }
-  // Of what members want.
+  // The names of the subscribed topics.
   std::map<base::Uuid, std::string> TopicNames() const;
-  // As a group of the classic protocol would have it.
+  // The group as a record of the classic protocol.
   GroupRecord Record(int64_t now_ms) const;
 
  private:
   ErrorCode Admit(const ConsumerBeat& beat, Member*& member);
   ErrorCode Find(const ConsumerBeat& beat, Member*& member);
   ErrorCode GoAway(const MemberRef& who, int64_t now_ns);
-  // Both: whether the member wants something else now.
+  // Both return true if the member's subscription has changed.
   bool TakeOver(Member& member, ConsumerBeat& beat);
   bool Match(Member& member, const ConsumerBeat& beat);
 
@@ -157,7 +156,7 @@ class ConsumerGroup {
   void Renew(Member& member, int64_t now_ns);
   void Change(const Member& member) { changed_.insert(member.stored.id); }
   void LookAt(int64_t ns) { next_look_ns_ = next_look_ns_ < ns ? next_look_ns_ : ns; }
-  // `done` runs when everything is stored that changed until now.
+  // `done` runs when all changes so far are stored.
   void Save(absl::AnyInvocable<void(ErrorCode error)> done);
 
   const std::string id_;
@@ -170,14 +169,14 @@ class ConsumerGroup {
   std::map<std::string, Member> members_;                    // by id
   std::map<std::string, std::string> ids_;                   // of static members, by instance
   std::map<Place, std::string> holders_;                     // members' ids
-  std::map<std::string, std::optional<KnownTopic>> topics_;  // that somebody wants, by name
+  std::map<std::string, std::optional<KnownTopic>> topics_;  // subscribed topics, by name
   int64_t topics_version_ = -1;                              // of the catalog
   std::set<std::string> changed_;                            // members, since the last Save
   int64_t next_look_ns_ = kNever;
 
   int64_t saves_begun_ = 0;
   int64_t saves_done_ = 0;
-  // What waits for a save that somebody else began, by the number of that.
+  // Callbacks that wait for a save already under way, by its number.
   std::multimap<int64_t, absl::AnyInvocable<void(ErrorCode error)>> behind_;
 };
 

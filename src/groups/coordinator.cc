@@ -6,13 +6,13 @@
 namespace cairn::groups {
 namespace {
 
-// How long clients wait for the log to be read, before they are told to come again.
+// How long clients wait for the log to be read before they are told to retry.
 constexpr int64_t kLoadNs = 5'000 * kNsPerMs;
 constexpr int64_t kExpiryNs = 600'000 * kNsPerMs;
 
-// The topic's retention counts on it (groups_topic.h).
+// The topic's retention relies on this limit (groups_topic.h).
 constexpr size_t kMaxStateBytes = 32 << 20;
-// Of one group: with its other record they are written anew together, in one batch.
+// Limit of one group's offsets, which are rewritten in one batch with the group's record.
 constexpr size_t kMaxOffsetBytes = 8 << 20;
 constexpr size_t kMaxCommitBytes = 4 << 20;
 
@@ -55,7 +55,7 @@ void Coordinator::WhenReady(Task task) {
 
 void Coordinator::OnLost(const absl::Status& why) {
   if (why.ok()) return End();
-  // All else passes.
+  // All other errors are temporary.
   if (absl::IsDataLoss(why) || absl::IsUnimplemented(why)) dependencies_.on_failure(why);
   End(ErrorCode::kCoordinatorNotAvailable);
 }
@@ -105,7 +105,7 @@ void Coordinator::ReadOffsets(const std::string& group, Read read) {
   });
 }
 
-// ---- what is asked about groups ----
+// ---- calls about groups ----
 
 Coordinator::Description Coordinator::Describe(const std::string& group) const {
   if (const auto live = FindLive(group); live != nullptr) {
@@ -174,7 +174,7 @@ void Coordinator::Expire() {
     }
     GoneRecord without{.group = id};
     for (const auto& [place, offset] : entry.offsets) {
-      // A topic that is not there at all may only not be known yet.
+      // A missing topic may only be unknown to this node so far.
       const auto topic = dependencies_.topics.Find(offset.topic);
       if (topic && topic->id != offset.topic_id) {
         without.offsets.push_back({.topic = offset.topic, .partition = offset.partition});

@@ -1,9 +1,10 @@
-// Coordinator: the groups of one partition of the topic of groups, while this node leads it.
+// Coordinator: serves the groups of one partition of the groups' topic, while this node leads that
+// partition.
 //
-// The partition's log is the state (broker/state_log.h): an answer goes out when what it says is
+// The partition's log holds the state (broker/state_log.h). An answer is sent when its content is
 // committed there.
 //
-// Lives in a shared_ptr, which its partition does not keep. All of it belongs to the executor.
+// Lives in a shared_ptr, which its partition does not hold. Belongs to the executor.
 #pragma once
 
 #include <cstdint>
@@ -29,17 +30,17 @@ namespace cairn::groups {
 
 struct CoordinatorOptions {
   GroupOptions group;
-  int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // behind the end of a group's last member
+  int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // after a group's last member has left
 };
 
 class Coordinator final : public GroupStore,
                           public ConsumerGroupStore,
                           public std::enable_shared_from_this<Coordinator> {
  public:
-  // All of it outlives the coordinator.
+  // All dependencies outlive the coordinator.
   struct Dependencies {
     env::Executor& executor;
-    env::Executor& reader;  // for what blocks on the disk
+    env::Executor& reader;  // for blocking reads
     env::Clock& clock;
     env::Random& random;
     const TopicCatalog& topics;
@@ -52,31 +53,29 @@ class Coordinator final : public GroupStore,
   Coordinator(const Dependencies& dependencies, const CoordinatorOptions& options,
               std::shared_ptr<broker::Partition> partition, LeadsRecord leads);
 
-  // Reads the log. What is asked meanwhile waits, for a while.
+  // Reads the log. Requests wait meanwhile, for a limited time.
   void Start();
-  // Somebody else coordinates, or nobody: all who wait are told so, and nothing is answered any
-  // more.
+  // Ends the coordinator. All waiting requests get `error`, and no further request is answered.
   void End(ErrorCode error = ErrorCode::kNotCoordinator);
   bool ended() const { return state_ == State::kEnded; }
   Term term() const { return Term(leads_.term); }
 
-  // Runs `task` once the log is read; without a coordinator, and with an error, if that does not
-  // happen.
+  // Runs `task` once the log is read. If that fails, `task` gets an error and no coordinator.
   void WhenReady(Task task);
 
-  // ---- from here on only when it is ready ----
+  // ---- requests that need a loaded log ----
   void Join(const std::string& group, JoinRequest request, JoinDone done);
   void Sync(const std::string& group, const SyncRequest& request, SyncDone done);
   ErrorCode Heartbeat(const std::string& group, const MemberRef& who);
-  // For clients that know topics by their names only: leaves out what belongs to a topic that was
-  // deleted since the group's members have shared.
+  // For clients that know topics only by name: removes the offsets of topics that were deleted
+  // since the group's last assignment.
   void Sift(const std::string& group, std::vector<CommittedOffset>& offsets) const;
   ErrorCode Leave(const std::string& group, const MemberRef& who);
-  // Of members whose coordinator assigns.
+  // Handles a heartbeat of the KIP-848 protocol.
   void Beat(const std::string& group, ConsumerBeat beat, ConsumerDone done);
   void Commit(const std::string& group, const MemberRef& who, std::vector<CommittedOffset> offsets,
               Done done);
-  // `read` gets what is committed, null for nothing: nobody can know more than it.
+  // `read` gets the group's latest committed state, or null if there is none.
   using Read = absl::AnyInvocable<void(const GroupTable::Entry* entry, ErrorCode error)>;
   void ReadOffsets(const std::string& group, Read read);
 
@@ -86,10 +85,10 @@ class Coordinator final : public GroupStore,
     GroupRecord group;
   };
   Description Describe(const std::string& group) const;
-  // Null: there is no such group whose coordinator assigns.
+  // Returns null unless this is a KIP-848 group.
   const ConsumerGroup* FindConsumers(const std::string& group) const;
   std::vector<Description> List() const;
-  // Offsets, or the whole group when there are none.
+  // Deletes the given offsets, or the whole group if the list is empty.
   void Forget(const std::string& group, std::vector<GoneRecord::Offset> offsets, Done done);
 
   // ---- for groups ----
@@ -109,7 +108,7 @@ class Coordinator final : public GroupStore,
     }
 
     std::variant<Group, ConsumerGroup> group;
-    SharedTopics topics;  // of members that share among themselves
+    SharedTopics topics;  // of members that assign among themselves
     env::Executor::TimerId timer = 0;
     int64_t timer_ns = kNever;
   };
@@ -118,8 +117,9 @@ class Coordinator final : public GroupStore,
   void OnLost(const absl::Status& why);
 
   void OpenStored(const std::string& group, const GroupTable::Entry& entry);
-  // Of this kind, if need be made anew: a group without members becomes what the next one wants.
-  // Null, and an error: it is of the other kind, or there are too many groups.
+  // Returns the group as `Kind`, and creates it if needed. An empty group takes the kind of its
+  // next member. Returns null and an error for a group of the other kind, or when there are too
+  // many groups.
   template <typename Kind>
   std::shared_ptr<Live> Open(const std::string& group, ErrorCode& error);
   std::shared_ptr<Live> FindLive(const std::string& group) const;
@@ -129,9 +129,9 @@ class Coordinator final : public GroupStore,
   }
   void Schedule(const std::shared_ptr<Live>& live);
   void LookAtTopics(const std::shared_ptr<Live>& live);
-  // Whether the partition may hold so much more.
+  // True if the partition has room for this many more bytes.
   bool HasRoomFor(size_t bytes) const;
-  // `done` when they are applied.
+  // Calls `done` when the records are applied.
   void Write(std::vector<std::string> records, Done done);
   void ExpireLater();
   void Expire();
@@ -141,13 +141,13 @@ class Coordinator final : public GroupStore,
   const LeadsRecord leads_;
   State state_ = State::kLoading;
   ErrorCode ended_with_ = ErrorCode::kNone;
-  std::vector<Task> waiting_;  // until it is ready
+  std::vector<Task> waiting_;  // until the log is read
   env::Executor::TimerId load_timer_ = 0;
   env::Executor::TimerId expiry_timer_ = 0;
 
-  GroupTable table_;  // what is committed
+  GroupTable table_;  // the committed state
   broker::StateLog log_;
-  std::map<std::string, std::shared_ptr<Live>> live_;  // shared with what is on its way
+  std::map<std::string, std::shared_ptr<Live>> live_;  // shared with pending writes
 };
 
 }  // namespace cairn::groups

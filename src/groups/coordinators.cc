@@ -9,14 +9,14 @@
 namespace cairn::groups {
 namespace {
 
-// How often a coordinator makes sure that it is one.
+// How often a coordinator checks that it still leads.
 constexpr int64_t kLookNs = 1'000'000'000;
-// How long a partition that cannot be used is left alone: clients ask again many times a second.
+// How long an unusable partition is left alone. Clients retry many times a second.
 constexpr int64_t kFailedNs = 30'000'000'000;
 
 }  // namespace
 
-// All but `dependencies` belongs to the executor.
+// Every member except `dependencies` belongs to the executor.
 struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
   class NodeTopics final : public TopicCatalog {
    public:
@@ -47,7 +47,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
               .topics = topics,
               .on_failure = {}} {}
 
-  // Who leads the partition; an error when there is no such topic.
+  // Returns the partition's leader, or an error when the topic does not exist.
   absl::StatusOr<cluster::GroupLeadership> LeadershipOf(int32_t partition) const {
     const auto view = dependencies.node.metadata();
     const cluster::Topic* topic = view->metadata.FindTopic(broker::kGroupsTopic);
@@ -57,7 +57,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
     return dependencies.node.LeadershipOf(topic->group(static_cast<size_t>(partition)));
   }
 
-  // Null, and an error, when this node does not lead the partition.
+  // Returns null and an error when this node does not lead the partition.
   std::shared_ptr<Coordinator> Find(int32_t partition, ErrorCode& error) {
     error = ErrorCode::kNotCoordinator;
     const auto leads = LeadershipOf(partition);
@@ -72,7 +72,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
       error = ErrorCode::kCoordinatorNotAvailable;
       return nullptr;
     }
-    // Not through another node: that one has a coordinator of its own when it leads.
+    // Never go through another node: a node that leads has its own coordinator.
     auto log = dependencies.node.FindPartition(broker::kGroupsTopic, PartitionId(partition),
                                                cluster::ReadsFrom::kHere);
     if (!log.ok()) return nullptr;
@@ -97,7 +97,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
     coordinator->WhenReady(std::move(task));
   }
 
-  // Members that wait hear of a new leader without asking.
+  // Checks periodically, so that waiting members learn of a new leader.
   void LookLater() {
     if (std::exchange(looks, true)) return;
     dependencies.executor.PostAfter(kLookNs, [self = shared_from_this()] {
@@ -119,7 +119,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
   const NodeTopics topics;
   const Coordinator::Dependencies parts;
   std::map<int32_t, std::shared_ptr<Coordinator>>
-      coordinators;                      // by partition; shared with what is posted
+      coordinators;                      // by partition; shared with posted tasks
   std::map<int32_t, int64_t> failed_ns;  // by partition: when its log could not be used
   bool looks = false;
   bool stopped = false;
@@ -145,7 +145,7 @@ void Coordinators::Locate(const std::string& group,
     to(std::move(found));
   };
   if (shared_->LeadershipOf(partition).ok()) return answer(done);
-  // Whoever else makes it at the same time has made it, too.
+  // If another caller creates the topic at the same time, that counts as success.
   shared_->dependencies.node.CreateTopic(
       std::string(broker::kGroupsTopic), kGroupsPartitions, 0, GroupsTopicSettings(),
       [answer, done = std::move(done)](const absl::StatusOr<broker::TopicInfo>& /*made*/) mutable {

@@ -8,7 +8,7 @@
 namespace cairn::groups {
 namespace {
 
-// Whatever members say, so that waiting for them takes time.
+// The shortest rebalance timeout, whatever members ask for.
 constexpr int64_t kMinRebalanceMs = 1000;
 
 const std::string* MetadataFor(const std::vector<GroupProtocol>& protocols, std::string_view name) {
@@ -59,7 +59,7 @@ Group::Group(const GroupRecord& stored, const GroupOptions& options, GroupStore&
   }
 }
 
-// ---- who speaks ----
+// ---- checking the sender ----
 
 std::string Group::NewId() {
   const uint64_t high = random_.Next();
@@ -115,7 +115,7 @@ bool Group::HasCommonProtocol(const JoinRequest& request) const {
       });
 }
 
-// What members say of themselves takes half of a record at most, what the leader decides the other.
+// The members' metadata may take half of a record, and the leader's assignments the other half.
 bool Group::HasRoomFor(const JoinRequest& request) const {
   size_t bytes = 0;
   const auto add = [&bytes](const std::string& client_id, const std::string& instance,
@@ -144,7 +144,7 @@ void Group::JoinNew(JoinRequest request, int64_t now_ns, JoinDone done) {
   const std::string id =
       base::StrCat(instance.empty() ? request.client_id : instance, "-", NewId());
   if (instance.empty() && request.joins_twice) {
-    // Whoever does not hear this answer leaves no member behind.
+    // A client that misses this answer leaves no member behind.
     expected_ns_[id] = now_ns + request.session_ms * kNsPerMs;
     LookAt(expected_ns_[id]);
     return done({.error = ErrorCode::kMemberIdRequired, .member = id});
@@ -165,7 +165,7 @@ void Group::Add(const std::string& id, JoinRequest request, int64_t now_ns, Join
   Wait(member, std::move(request), now_ns, std::move(done));
 }
 
-// With what the member says now, until all are there.
+// Updates the member from its request, and holds the answer until all members have joined.
 void Group::Wait(Member& member, JoinRequest request, int64_t now_ns, JoinDone done) {
   if (member.join) member.join({.error = ErrorCode::kUnknownMember, .member = member.stored.id});
   member.stored.protocols = std::move(request.protocols);
@@ -180,7 +180,8 @@ void Group::Wait(Member& member, JoinRequest request, int64_t now_ns, JoinDone d
 void Group::JoinAgain(Member& member, JoinRequest request, int64_t now_ns, JoinDone done) {
   const bool same = member.stored.protocols == request.protocols;
   const bool leads = member.stored.id == leader_;
-  // It has not heard the last answer. A leader that joins a stable group wants to decide anew.
+  // The member has missed the last answer. But a leader that joins a stable group wants a new
+  // assignment.
   if (same && (state_ == GroupState::kCompleting || (state_ == GroupState::kStable && !leads))) {
     Renew(member, now_ns);
     return done(AnswerFor(member));
@@ -188,7 +189,7 @@ void Group::JoinAgain(Member& member, JoinRequest request, int64_t now_ns, JoinD
   Wait(member, std::move(request), now_ns, std::move(done));
 }
 
-// A static member begins again: it takes the place of its former life.
+// A static member has restarted, and takes the place of its old member id.
 void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_ns, JoinDone done) {
   auto node = members_.extract(old_id);
   Member& member = node.mapped();
@@ -212,7 +213,7 @@ void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_
   Renew(member, now_ns);
   JoinAnswer answer = AnswerFor(member);
   if (led) {
-    // It is not to decide anew. Older clients do so when they read that they lead.
+    // The leader must not assign anew. Older clients do so whenever they are named as leader.
     answer.skip_assigning = member.may_skip_assigning;
     if (!member.may_skip_assigning) {
       answer.leader = old_id;
@@ -284,7 +285,7 @@ void Group::Complete(int64_t now_ns) {
   };
   if (!has_joined(leader_)) {
     const auto next = std::find_if(order_.begin(), order_.end(), has_joined);
-    if (next == order_.end()) {  // static members only, and all away: their sessions end it
+    if (next == order_.end()) {  // only absent static members are left; their sessions will expire
       deadline_ns_ = now_ns + LongestRebalanceNs();
       return LookAt(deadline_ns_);
     }
@@ -303,7 +304,7 @@ void Group::Complete(int64_t now_ns) {
   }
 }
 
-// Of those that all know, the one that most like best.
+// The protocol that all members support and most prefer.
 std::string Group::ChooseProtocol() const {
   std::map<std::string, int> votes;
   for (const auto& [id, member] : members_) {
@@ -383,7 +384,7 @@ SyncAnswer Group::AssignmentOf(const Member& member) const {
           .assignment = member.stored.assignment};
 }
 
-// ---- signs of life, and their absence ----
+// ---- heartbeats and timeouts ----
 
 ErrorCode Group::Heartbeat(const MemberRef& who, int64_t now_ns) {
   if (state_ == GroupState::kEmpty) return ErrorCode::kUnknownMember;
@@ -431,7 +432,7 @@ void Group::Remove(const std::string& id) {
   if (node.mapped().sync) node.mapped().sync({.error = ErrorCode::kUnknownMember});
 }
 
-// After somebody has gone.
+// Continues after a member has left.
 void Group::GoOnWithout(int64_t now_ns) {
   if (state_ == GroupState::kStable || state_ == GroupState::kCompleting) Prepare(now_ns);
   TryToComplete(now_ns);
@@ -458,7 +459,7 @@ void Group::Look(int64_t now_ns) {
     TryToComplete(now_ns);
   }
 
-  // What is late by now waits for the disk.
+  // A deadline that has passed by now is waiting for the disk.
   if (deadline_ns_ <= now_ns) deadline_ns_ = now_ns + kMinRebalanceMs * kNsPerMs;
   next_look_ns_ =
       state_ == GroupState::kPreparing || state_ == GroupState::kCompleting ? deadline_ns_ : kNever;

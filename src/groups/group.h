@@ -1,16 +1,15 @@
-// Group: the members of one consumer group and who of them reads what, by Kafka's classic protocol.
+// Group: the members of one consumer group and their assignments, by Kafka's classic protocol.
 //
-// Members join; when all are there, one of them, the leader, gets what everybody subscribed to,
-// decides, and the group hands its decision out. Each such round is a generation. Assignments are
-// opaque: the members alone understand them.
+// Members join. When all have joined, one of them, the leader, gets all subscriptions and assigns
+// the partitions, and the group hands the assignments out. Each such round is a generation.
+// Assignments are opaque: only the members understand them.
 //
 //   kEmpty ─join─▶ kPreparing ─all have joined─▶ kCompleting ─the leader's decision is stored─▶
 //   kStable
 //                      ▲──────────── a member comes, goes, or wants something else
 //                      ────────────────┘
 //
-// Pure: time comes in as an argument, what is to be stored goes to a GroupStore.
-// Thread-compatible.
+// Pure: time is an argument, and changes go to a GroupStore. Thread-compatible.
 #pragma once
 
 #include <cstdint>
@@ -39,15 +38,15 @@ class Group;
 class GroupStore {
  public:
   virtual ~GroupStore() = default;
-  // Stores the group as it is. `done` is called once, also at once.
+  // Stores the group's current state. `done` is called once, possibly within the call.
   virtual void Keep(const Group& group, absl::AnyInvocable<void(ErrorCode error)> done) = 0;
 };
 
 enum class GroupState : uint8_t { kEmpty, kPreparing, kCompleting, kStable };
-// As Kafka calls it.
+// Kafka's name of the state.
 std::string_view ToString(GroupState state);
 
-// Who speaks: a member by its id and, when it is a static one, its instance.
+// The sender of a request: a member's id and, for a static member, its instance.
 struct MemberRef {
   std::string member;
   std::string instance;  // "": a dynamic member
@@ -66,11 +65,11 @@ struct JoinRequest {
   std::string client_id;
   std::string client_host;
   std::string protocol_type;
-  std::vector<GroupProtocol> protocols;  // in the order in which the member likes them
+  std::vector<GroupProtocol> protocols;  // in the member's order of preference
   int32_t session_ms = 0;
   int32_t rebalance_ms = 0;
   bool joins_twice = false;         // a new member is given its id, and joins again with it
-  bool may_skip_assigning = false;  // a leader that is told to does not decide anew
+  bool may_skip_assigning = false;  // as leader, it can be told not to assign anew
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -125,9 +124,9 @@ using JoinDone = absl::AnyInvocable<void(const JoinAnswer& answer)>;
 
 struct SyncRequest {
   MemberRef who;
-  std::string protocol_type;                                     // "": not said
-  std::string protocol;                                          // "": not said
-  std::vector<std::pair<std::string, std::string>> assignments;  // of the leader: by member
+  std::string protocol_type;                                     // "": not given
+  std::string protocol;                                          // "": not given
+  std::vector<std::pair<std::string, std::string>> assignments;  // from the leader, by member
 };
 struct SyncAnswer {
   ErrorCode error = ErrorCode::kNone;
@@ -145,7 +144,7 @@ struct SyncAnswer {
 };
 using SyncDone = absl::AnyInvocable<void(const SyncAnswer& answer)>;
 
-// How long the members of an empty group wait for each other, and how many there may be.
+// How long the members of an empty group wait for each other, and the limit of members.
 struct GroupOptions {
   int64_t initial_delay_ms = 500;
   size_t max_members = 1000;
@@ -154,32 +153,31 @@ struct GroupOptions {
 
 class Group {
  public:
-  // The referents outlive it.
+  // The references outlive the group.
   Group(std::string id, const GroupOptions& options, GroupStore& store, env::Random& random);
-  // As it was stored; every session begins anew.
+  // Restores a stored group. Every session begins anew.
   Group(const GroupRecord& stored, const GroupOptions& options, GroupStore& store,
         env::Random& random, int64_t now_ns);
 
-  // Each is answered once, at once or later.
+  // Each request is answered once, at once or later.
   void Join(JoinRequest request, int64_t now_ns, JoinDone done);
   void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done);
   ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns);
-  // By its id, or its instance alone.
+  // Removes a member by its id, or by its instance alone.
   ErrorCode Leave(const MemberRef& who, int64_t now_ns);
-  // Whether offsets may be stored in the group's name. A sign of life, too.
+  // Checks whether offsets may be stored for the group. Also renews the member's session.
   ErrorCode MayCommit(const MemberRef& who, int64_t now_ns);
 
-  // Has the members join again, when none of that is under way.
+  // Starts a rebalance, unless one is under way.
   void ShareAnew(int64_t now_ns) {
     if (state_ == GroupState::kStable) Prepare(now_ns);
   }
 
-  // Drops members that are silent or late, and goes on without them. To be called at
-  // next_look_ns().
+  // Drops members that are silent or late, and continues without them. Call it at next_look_ns().
   void Look(int64_t now_ns);
   int64_t next_look_ns() const { return next_look_ns_; }
 
-  // Answers everybody who waits with `error`.
+  // Answers all waiting requests with `error`.
   void Dismiss(ErrorCode error);
 
   const std::string& id() const { return id_; }
@@ -187,16 +185,16 @@ class Group {
   int32_t generation() const { return generation_; }
   std::string_view state_name() const { return ToString(state_); }
   bool has_members() const { return !members_.empty(); }
-  // Nobody was ever in it, or is about to be.
+  // True if the group never had a member and expects none.
   bool is_unused() const { return members_.empty() && expected_ns_.empty() && generation_ == 0; }
-  // `now_ms` is kept as the time since when it is empty.
+  // `now_ms` is stored as the time at which the group became empty.
   GroupRecord Record(int64_t now_ms) const;
   const std::string& protocol() const { return protocol_; }
 
  private:
   struct Member {
     GroupMember stored;
-    int64_t expires_ns = 0;   // without a sign of life
+    int64_t expires_ns = 0;   // the end of its session
     bool synced = false;      // in this generation
     JoinDone join = nullptr;  // waits for the others
     SyncDone sync = nullptr;  // waits for the leader's decision
@@ -242,12 +240,12 @@ class Group {
   std::map<std::string, Member> members_;   // by id
   std::map<std::string, std::string> ids_;  // of static members, by instance
   std::map<std::string, int64_t>
-      expected_ns_;                 // who was given an id and has not come back with it: until when
-  std::vector<std::string> order_;  // of joining: the first is asked to lead
-  int64_t deadline_ns_ = 0;         // of this phase: who is late then is out
-  int64_t latest_ns_ = 0;           // up to which a new group's members wait for each other
-  bool initial_ = false;            // it was empty until now
-  bool newcomers_ = false;          // somebody came since it was last looked at
+      expected_ns_;  // ids that were given out and have not joined yet, with their deadlines
+  std::vector<std::string> order_;  // of joining; the first member is asked to lead
+  int64_t deadline_ns_ = 0;         // of this phase; late members are removed
+  int64_t latest_ns_ = 0;           // the latest end of a new group's initial wait
+  bool initial_ = false;            // the group was empty until now
+  bool newcomers_ = false;          // a member has joined since the last Look
   int64_t next_look_ns_ = 0;
 };
 

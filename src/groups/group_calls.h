@@ -1,8 +1,8 @@
-// What is asked of the node that coordinates a consumer group, as bytes: by the node that a client
-// has called, which may be another one. docs/formats/peer.md.
+// The calls to the coordinator of a consumer group, as bytes. They come from the node that a client
+// has called, which may be another node. See docs/formats/peer.md.
 //
-// A call is a byte that says which, and its fields, listed as those of Kafka's messages
-// (kafka/fields.h). What comes later travels as tags, which older nodes pass over.
+// A call is a type byte and its fields, listed like those of Kafka's messages (kafka/fields.h).
+// Fields of later versions travel as tags, which older nodes skip.
 #pragma once
 
 #include <cstdint>
@@ -70,7 +70,7 @@ struct SyncCall {
   };
   std::string group;
   MemberRef who;
-  std::vector<Share> shares;  // of the leader
+  std::vector<Share> shares;  // from the leader
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -108,7 +108,7 @@ struct LeaveCall {
 
 // ---- offsets ----
 
-// As a member, or in the name of a group without members.
+// A commit by a member, or for a group without members.
 struct CommitCall {
   static constexpr CallKind kKind = CallKind::kCommit;
   using Answer = Outcome;
@@ -134,7 +134,7 @@ struct OffsetsAnswer {
     v("offsets", self.offsets);
   }
 };
-// All that the group has committed.
+// Reads all committed offsets of the group.
 struct ReadOffsetsCall {
   static constexpr CallKind kKind = CallKind::kReadOffsets;
   using Answer = OffsetsAnswer;
@@ -206,7 +206,7 @@ struct ListAnswer {
     v("groups", self.groups);
   }
 };
-// Those that the node coordinates.
+// Lists the groups that the node coordinates.
 struct ListCall {
   static constexpr CallKind kKind = CallKind::kList;
   using Answer = ListAnswer;
@@ -221,7 +221,7 @@ struct FoundOffset {
   ErrorCode error = ErrorCode::kNone;
   int64_t log_start = 0;
   int64_t end = 0;     // the high watermark
-  int64_t offset = 0;  // of the first record that is as late as was asked; the end without one
+  int64_t offset = 0;  // of the first record at or after the timestamp; else the end
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -277,12 +277,13 @@ std::string EncodeCall(const Call& call) {
 
 using CallDone = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
 
-// The way to whoever coordinates a group.
+// The route to a group's coordinator.
 class CallRoute {
  public:
   virtual ~CallRoute() = default;
-  // `done` runs on some thread, maybe at once. Errors: UNAVAILABLE with reason NOT_LEADER when it
-  // helps to ask again; UNIMPLEMENTED, in words for users, when the coordinator's node is too old.
+  // `done` runs on any thread, possibly within the call. Errors: UNAVAILABLE with reason NOT_LEADER
+  // when a retry may help; UNIMPLEMENTED, with a message for users, when the coordinator's node is
+  // too old.
   virtual void Carry(const std::string& group, std::string call, int64_t timeout_ns,
                      CallDone done) = 0;
 };
@@ -290,7 +291,7 @@ class CallRoute {
 template <typename Call>
 using AnswerDone = absl::AnyInvocable<void(absl::StatusOr<typename Call::Answer>)>;
 
-// What answers a call, for its bytes.
+// Returns a callback that decodes the answer for `done`.
 template <typename Call>
 CallDone Decoding(AnswerDone<Call> done) {
   return [done = std::move(done)](const absl::StatusOr<std::string>& bytes) mutable {

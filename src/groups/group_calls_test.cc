@@ -28,7 +28,7 @@ TEST(GroupCallsTest, ACallSaysWhichItIsAndReadsAsItWasWritten) {
   EXPECT_FALSE(read->join.may_skip_assigning);
 }
 
-// As docs/formats/peer.md has it.
+// The bytes that docs/formats/peer.md specifies.
 TEST(GroupCallsTest, AHeartbeatHasTheseBytes) {
   const std::string bytes =
       EncodeCall(HeartbeatCall{.group = "g", .who = {.member = "m", .generation = 258}});

@@ -16,7 +16,7 @@ absl::Status TryAgain(std::string_view why) {
   return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
 }
 
-// Gathers the answers of several nodes. Whoever holds it last tells the result. Thread-safe.
+// Gathers the answers of several nodes. The last holder delivers the result. Thread-safe.
 template <typename Result>
 class Gathering {
  public:
@@ -27,7 +27,7 @@ class Gathering {
   Gathering(const Gathering&) = delete;
   Gathering& operator=(const Gathering&) = delete;
 
-  // `take` puts a part into the result, or says why there is none.
+  // `take` adds a part to the result, or returns an error.
   template <typename Take>
   void Add(Take take) {
     const base::MutexLock lock(mutex_);

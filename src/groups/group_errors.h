@@ -1,4 +1,4 @@
-// What a coordinator refuses, by its code, as an error in words for clients of gRPC.
+// Turns a coordinator's error codes into errors with messages for gRPC clients.
 #pragma once
 
 #include <string_view>
@@ -8,14 +8,14 @@
 
 namespace cairn::groups {
 
-// `group` is the one that was asked about; "": several.
+// `group` is the group of the request; "" if there are several.
 absl::Status StatusOf(kafka::ErrorCode error, std::string_view group);
 
-// The error of a call to a coordinator on another node, in words for clients. UNAVAILABLE with
-// NOT_LEADER when the node does not answer, so that another one will.
+// The client's error for a failed call to a coordinator on another node. A silent node gives
+// UNAVAILABLE with NOT_LEADER, because another node will take over.
 absl::Status Unanswered(std::string_view node, const absl::Status& why);
 
-// Whether the same call may succeed in a moment: coordinators change, and have to read their log.
+// True if the same call may succeed soon: coordinators change, and must read their log first.
 bool IsPassing(kafka::ErrorCode error);
 bool IsPassing(const absl::Status& status);
 

@@ -1,5 +1,5 @@
-// GroupTable: what a log of groups says, read from its beginning: the last record of each group,
-// and the offsets that were committed in its name.
+// GroupTable: the state in a log of groups: the last record of each group, and its committed
+// offsets.
 #pragma once
 
 #include <cstddef>
@@ -21,28 +21,27 @@ class GroupTable final : public broker::StateLog::State {
  public:
   struct Entry {
     std::string stored;  // its last GroupRecord, as written; "": it never had members
-    // The last ConsumerRecord of each member, as written. With any of them, the coordinator
-    // assigns.
+    // The last ConsumerRecord of each member, as written. If there is one, this is a KIP-848 group.
     std::map<std::string, std::string> consumers;
     size_t consumer_bytes = 0;                                           // of these
-    int64_t committed_ms = 0;                                            // the last time
+    int64_t committed_ms = 0;                                            // of the last commit
     std::map<std::pair<std::string, int32_t>, CommittedOffset> offsets;  // by topic and partition
-    size_t offset_bytes = 0;  // of these, as records; about
+    size_t offset_bytes = 0;  // approximate size of the offsets as records
   };
 
-  // One record after the other. Errors: of Decode.
+  // Applies the next record. Errors: those of Decode.
   absl::Status Apply(std::string_view record) override;
 
   const std::map<std::string, Entry>& entries() const { return entries_; }
   const Entry* Find(const std::string& group) const;
 
-  // All that is in it, as records for a log; about.
+  // The approximate size of the whole table as records.
   size_t size_bytes() const override { return size_bytes_; }
-  // By how much these would make it larger; 0 when they do not.
+  // How many bytes these offsets would add, or 0.
   size_t GrowthBy(const std::string& group, const std::vector<CommittedOffset>& offsets) const;
 
-  // The records that stand for the groups behind `after`, in their order, until they have
-  // `max_bytes`. `after` becomes the last of them; "" when there is no other.
+  // Returns the records of the groups after `after`, in order, until they have `max_bytes`. Sets
+  // `after` to the last of these groups, or to "" when none is left.
   std::vector<std::string> RecordsBehind(std::string& after, size_t max_bytes) const override;
 
  private:

@@ -97,7 +97,7 @@ absl::StatusOr<std::string> Decompress(std::string_view bytes, Encoding encoding
     stream.next_out = reinterpret_cast<Bytef*>(out.data() + filled);
     stream.avail_out = static_cast<uInt>(out.size() - filled);
     result = inflate(&stream, Z_NO_FLUSH);
-    out.resize(out.size() - stream.avail_out);
+    out.erase(out.size() - stream.avail_out);
     if (out.size() > max_bytes) {
       return absl::ResourceExhaustedError(
           base::StrCat("a message has more than ", max_bytes, " bytes when it is decompressed"));

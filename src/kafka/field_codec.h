@@ -1,6 +1,6 @@
-// A struct that lists its fields (fields.h) as bytes, for what nodes tell each other.
+// Encodes a struct that lists its fields (fields.h), for calls between nodes.
 //
-// What comes later travels as tags, which older nodes pass over.
+// Fields of later versions travel as tags, which older nodes skip.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Kafka's clients that know one address: whichever node is behind it answers for the whole cluster.
+// Kafka's clients that know one address: any node behind it answers for the whole cluster.
 #include "server/kafka_gateway.h"
 
 #include <set>
@@ -31,7 +31,7 @@ class KafkaGatewayTest : public ClusterFixture {
     ASSERT_EQ(gateways_.size(), kNodes) << log;
   }
 
-  // Asks until no part has an error that passes.
+  // Asks until no part has a temporary error.
   template <typename Response, typename Request, typename IsAnswered>
   std::unique_ptr<kafka_rpc::Answered<Response>> Ask(const std::string& address,
                                                      const Request& request, int16_t version,
@@ -145,7 +145,7 @@ TEST_F(KafkaGatewayTest, AnswersForGroupsThatOtherNodesCoordinate) {
     EXPECT_EQ(seen.size(), names.size());
   }
 
-  // A list without the groups of a node that is away is no answer.
+  // A list that lacks the groups of an absent node must be an error.
   StopNode(2);
   TestClient asks(gateways_[0]);
   const auto listed = asks.Call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest(), 4);

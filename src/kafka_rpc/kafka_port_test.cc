@@ -1,4 +1,4 @@
-// Kafka's clients on the server's port: that they are served and counted, or not, as it was told.
+// Kafka's clients on the server's port are served and counted, or refused, as configured.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -60,7 +60,7 @@ TEST_F(KafkaPortTest, CountsRequestsAndWhatIsNotServed) {
   EXPECT_EQ(scrape["cairn_connections_accepted_total{protocol=\"kafka\"}"], 1);
 }
 
-// Most clients show their users no more than the number of the error.
+// Most clients show their users only the error code.
 TEST_F(KafkaPortTest, CountsAndLogsWhatItRefuses) {
   Start(false);
   kafka::CreateTopicsRequest request;

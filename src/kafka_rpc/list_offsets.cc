@@ -1,5 +1,5 @@
-// ListOffsets and OffsetForLeaderEpoch: where records are, by time and by epoch. Both may read the
-// disk, so workers answer them.
+// ListOffsets and OffsetForLeaderEpoch find offsets by time and by epoch. Both may read the disk,
+// so workers answer them.
 #include <algorithm>
 #include <limits>
 #include <memory>
@@ -22,16 +22,16 @@ using kafka::ListOffsetsResponse;
 using kafka::OffsetForLeaderEpochRequest;
 using kafka::OffsetForLeaderEpochResponse;
 
-// Instead of a time.
+// Special values of the timestamp.
 constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
 constexpr int64_t kLargestTime = -3;
-constexpr int64_t kEarliestLocal = -4;  // that is on disk here
+constexpr int64_t kEarliestLocal = -4;  // the first record on the local disk
 
-// Of the search for the largest time: half of what a 64-bit number of milliseconds needs.
+// The longest step of the search for the largest time, about 35 years.
 constexpr int64_t kMaxTimeStep = int64_t{1} << 40;
 
-// Tells the first record of a read. Nothing is set when there is none.
+// Puts the first record of a read into `out`. Sets nothing when there is no record.
 absl::Status TellFirstRecord(const broker::FetchResult& fetched,
                              ListOffsetsResponse::Partition& out) {
   if (fetched.entries.empty()) return absl::OkStatus();
@@ -51,7 +51,7 @@ absl::Status TellFirstRecord(const broker::FetchResult& fetched,
   return absl::OkStatus();
 }
 
-// The log on the disk here; null when there is none.
+// Returns the local log, or null.
 std::shared_ptr<const log::Log> LogOf(cluster::Node& node, GroupId group) {
   const auto hosted = node.host().Find(group);
   return hosted == nullptr || hosted->replica == nullptr ? nullptr : hosted->replica->log();
@@ -59,12 +59,12 @@ std::shared_ptr<const log::Log> LogOf(cluster::Node& node, GroupId group) {
 
 // The largest time of all records; nullopt when there is none.
 //
-// The log knows the largest time of its segments, so two questions are enough, unless that record
-// is not committed yet or the archive has a later one: then the time is a little off, and steps
-// that double find it.
+// The log knows the largest time of its segments, so two searches are usually enough. If that
+// record is not committed yet, or the archive has a later one, the time is slightly off, and
+// doubling steps find the right one.
 absl::StatusOr<std::optional<int64_t>> FindLargestTime(broker::Partition& partition,
                                                        int64_t largest_on_disk_ms) {
-  int64_t reached = -1;                                      // some record is as late as this
+  int64_t reached = -1;  // a record at or after this time exists
   int64_t beyond = std::numeric_limits<int64_t>::max() - 1;  // none is
   int64_t next = std::clamp<int64_t>(largest_on_disk_ms, 0, beyond - 1);
   for (int64_t step = 1; beyond - reached > 1; step = std::min(step * 2, kMaxTimeStep)) {
@@ -83,7 +83,7 @@ Offset DiskStart(cluster::Node& node, const Target& target) {
                                                            : hosted->partition->log_start();
 }
 
-// Sets `time_ms` when the answer is the first record of that time, which has to be read.
+// Sets `time_ms` when the answer needs a read of the first record at that time.
 ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
                                           const ListOffsetsRequest::Partition& asked,
                                           const Target& target, int16_t version,
@@ -91,7 +91,7 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
   ListOffsetsResponse::Partition out;
   out.partition = asked.partition;
   if (target.error != ErrorCode::kNone) {
-    // It leads, and does not know yet what was committed before it did.
+    // A new leader does not know yet which entries were committed before its term.
     const bool soon = target.error == ErrorCode::kNotLeader && target.leads.leads_here;
     out.error = Code(soon && version >= 5 ? ErrorCode::kOffsetNotAvailable : target.error);
     return out;
@@ -121,8 +121,8 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
   return out;
 }
 
-// The last term up to `epoch` in which records were written, and the offset behind them. Where the
-// disk has no record of such a term any more, `epoch` itself, which ended where the others begin.
+// Finds the last term up to `epoch` that has records, and the offset after them. If the disk has no
+// such record any more, the answer is `epoch` itself, ending where the later terms begin.
 absl::Status FindEnd(const log::Log& log, Term epoch, Offset high_watermark,
                      OffsetForLeaderEpochResponse::Partition& out) {
   CAIRN_ASSIGN_OR_RETURN(const auto terms, log.Terms());
@@ -158,7 +158,7 @@ OffsetForLeaderEpochResponse::Partition FindEpochEnd(
   return out;
 }
 
-// A request of topics and partitions, and its answer, which borrows the names.
+// A request for topics and partitions, and its answer, which borrows the names.
 template <typename Request, typename Response>
 struct Listing {
   const Services& services;
@@ -166,7 +166,7 @@ struct Listing {
   const Request request;
   Response response = {};
 
-  // `answer` looks at the partitions one by one.
+  // Calls `answer` for each partition.
   template <typename Each>
   void Fill(Each answer) {
     TargetFinder finder(services, call->client(), security::Action::kConsume);
@@ -182,7 +182,7 @@ struct Listing {
   }
 };
 
-// One ListOffsets. It reads the records that are asked for by time one after the other.
+// One ListOffsets request. It reads the records that are requested by time one after the other.
 class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
  public:
   OffsetListing(const Services& services, CallPtr call, ListOffsetsRequest request)
@@ -208,7 +208,7 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
   struct Timed {
     std::shared_ptr<broker::Partition> partition;
     int64_t time_ms;
-    size_t topic;  // places in the response
+    size_t topic;  // indexes into the response
     size_t place;
   };
 
@@ -221,7 +221,8 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
           auto& out = self->listing_.response.topics[one.topic].partitions[one.place];
           out.error =
               Code(CodeOf(fetched.ok() ? TellFirstRecord(*fetched, out) : fetched.status()));
-          // An error may come within the call: thousands of them must not pile up on the stack.
+          // Post the next read: an error may arrive within the call, and thousands of them would
+          // overflow the stack.
           self->listing_.call->loop().Post([self] { self->ReadNext(); });
         });
   }

@@ -1,4 +1,4 @@
-// GET /metrics of three nodes: who leads, who is gone, who is behind.
+// GET /metrics of three nodes: leaders, absent nodes and lagging replicas.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -26,7 +26,7 @@ TEST_F(ClusterMetricsTest, ShowWhoLeadsWhoFollowsAndWhoIsThere) {
   CreateTopic("orders");
   const int leader = LeaderOf("orders");
   const int follower = (leader + 1) % kNodes;
-  ASSERT_TRUE(ProduceAt(follower, "orders").ok());  // which hands it to the leader
+  ASSERT_TRUE(ProduceAt(follower, "orders").ok());  // the follower forwards it to the leader
 
   const auto is = [](double wanted) { return [wanted](double value) { return value == wanted; }; };
   const auto positive = [](double value) { return value > 0; };
@@ -84,7 +84,7 @@ TEST_F(ClusterMetricsTest, ShowThatANodeIsGone) {
     };
     return gone("left") + gone("failed") == 1;
   }));
-  // What the others write the one that is gone does not have.
+  // The absent node lacks the records that the others write.
   ASSERT_TRUE(Await([&] { return ProduceAt(left, "orders").ok(); }));
   EXPECT_TRUE(Await([&] {
     const auto lag = monitoring::OfPartition("cairn_raft_follower_lag_entries", "orders");
@@ -105,7 +105,7 @@ TEST_F(ClusterMetricsTest, ShowThatAMajorityIsGone) {
   ExpectAt(0, "cairn_replicas_without_leader", positive);
   ExpectAt(0, "cairn_replicas{role=\"candidate\"}", positive);
   ExpectAt(0, "cairn_peer_messages_refused_total", positive);
-  // After a start there is nobody who could say what of the log is committed.
+  // After a start, no leader can tell how much of the log is committed.
   StopNode(0);
   StartNode(0);
   ExpectAt(0, "cairn_controller_commit_lag_entries", positive);

@@ -1,4 +1,4 @@
-// Exporter: traces and metrics of this node on their way to a collector by OTLP, if there is one.
+// Exporter: sends this node's traces and metrics to a collector by OTLP, if one is configured.
 #pragma once
 
 #include <memory>
@@ -18,18 +18,18 @@ class Exporter {
   // `logger` outlives it.
   explicit Exporter(Logger& logger) : logger_(logger) {}
 
-  // Finds out what goes where, tells that in the log, and begins with traces.
+  // Resolves and logs the destinations, and starts the export of traces.
   void Start(const otel::Settings& settings, const otel::Variables& variables,
              const otel::Identity& identity);
-  // Begins with metrics.
+  // Starts the export of metrics.
   void Push(otel::MetricPusher::Collect collect);
 
-  // Null when traces go nowhere.
+  // Null when traces are not exported.
   otel::OtlpTracer* tracer() const { return tracer_.get(); }
   // Thread-safe.
   void AddTo(telemetry::Samples& samples) const { counters_->AddTo(samples); }
 
-  // Each sends what is left, for otel::kStopMs at most. Idempotent.
+  // Each sends its remaining data, for otel::kStopMs at most. Idempotent.
   void StopPushing();
   void StopTracing();
 

@@ -1,4 +1,4 @@
-// For tests: consumer groups on a server without TLS, made as Kafka's clients make them.
+// For tests: creates consumer groups on a server without TLS, as Kafka's clients do.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@
 
 namespace cairn::monitoring {
 
-// What a consumer is told to read, as the leader of its group writes it.
+// A consumer's assignment, as the leader of its group encodes it.
 inline std::string AssignmentOf(const std::string& topic, const std::vector<int32_t>& partitions) {
   std::string bytes;
   const auto add = [&](int64_t number, int size) {
@@ -26,11 +26,11 @@ inline std::string AssignmentOf(const std::string& topic, const std::vector<int3
   bytes += topic;
   add(static_cast<int64_t>(partitions.size()), 4);
   for (const int32_t partition : partitions) add(partition, 4);
-  add(-1, 4);  // no data of the user
+  add(-1, 4);  // no user data
   return bytes;
 }
 
-// A frame of its own, for connections that are not plain.
+// Builds a whole frame, for connections that are not plain.
 template <typename Request>
 std::string KafkaFrame(const Request& request, int16_t version, int32_t correlation) {
   env::SliceBuffer body;
@@ -56,13 +56,13 @@ inline kafka::OffsetCommitRequest CommitOf(std::string_view group, std::string_v
   return commit;
 }
 
-// One client, of one node.
+// One client of one node.
 class GroupClient {
  public:
   explicit GroupClient(const std::string& address) : client_(address) {}
 
-  // The address of the node that coordinates the group; "" while there is none. The first question
-  // makes the topic of groups.
+  // The address of the group's coordinator, or "" while there is none. The first call creates the
+  // groups' topic.
   std::string Coordinator(const std::string& group) {
     kafka::FindCoordinatorRequest request;
     request.keys = {group};
@@ -71,7 +71,7 @@ class GroupClient {
     return only.error == 0 ? base::StrCat(std::string(only.host), ":", only.port) : "";
   }
 
-  // As a tool does, for a group without members. Kafka's error code.
+  // Commits for a group without members, as a tool does. Returns Kafka's error code.
   int16_t Commit(const std::string& group, const std::string& topic, int32_t partition,
                  int64_t offset) {
     const auto done =
@@ -79,7 +79,7 @@ class GroupClient {
     return (*done)->topics.at(0).partitions.at(0).error;
   }
 
-  // As the only member, for half an hour or until Leave; its id.
+  // Joins as the only member, for half an hour or until Leave. Returns the member's id.
   std::string Join(const std::string& group, const std::string& assignment) {
     kafka::JoinGroupRequest join;
     join.group = group;

@@ -25,7 +25,7 @@ using telemetry::Metric;
 using telemetry::Samples;
 
 constexpr std::chrono::seconds kPatience(1);
-// Names are up to 32 KiB long; our own parser takes lines of 64.
+// Group names may have 32 KiB, and our own parser takes lines of up to 64 KiB.
 constexpr size_t kMaxLabelBytes = 255;
 constexpr std::array kStates = {GroupState::kEmpty, GroupState::kPreparing, GroupState::kCompleting,
                                 GroupState::kStable};
@@ -44,14 +44,14 @@ std::string GroupLabel(std::string_view group) {
   return text + checksum;
 }
 
-// What the coordinators have said. A partition that has not answered yet is not asked again, and
-// what it says when its scrape is over is old.
+// The coordinators' answers. A partition with a pending answer is not asked again, and an answer
+// that arrives after its scrape is dropped.
 struct GroupMetrics::Answers {
   base::Mutex mutex;
   base::CondVar changed;
   uint64_t scrape CAIRN_GUARDED_BY(mutex) = 0;
   std::array<bool, groups::kGroupsPartitions> busy CAIRN_GUARDED_BY(mutex) = {};
-  size_t missing CAIRN_GUARDED_BY(mutex) = 0;  // of those that this scrape has asked
+  size_t missing CAIRN_GUARDED_BY(mutex) = 0;  // answers that this scrape still awaits
   bool complete CAIRN_GUARDED_BY(mutex) = true;
   std::vector<GroupSummary> groups CAIRN_GUARDED_BY(mutex);
 };
@@ -93,7 +93,7 @@ std::vector<GroupSummary> GroupMetrics::Ask(size_t max_offsets, bool& complete) 
     answers_->changed.WaitFor(answers_->mutex, until - std::chrono::steady_clock::now());
   }
   complete = answers_->complete && answers_->missing == 0;
-  ++answers_->scrape;  // what comes now is too late
+  ++answers_->scrape;  // later answers are dropped
   return std::exchange(answers_->groups, {});
 }
 

@@ -1,8 +1,8 @@
-// GroupMetrics: the consumer groups that this node coordinates, for a scrape: who is in them, and
-// how far behind they are.
+// GroupMetrics: the members and the lag of the consumer groups that this node coordinates, for a
+// scrape.
 //
-// Between the scrape and the coordinators, which live on an executor of their own and may have to
-// read a log first. Whoever does not answer soon is left out of this scrape.
+// It stands between the scrape and the coordinators, which have their own executor and may have to
+// read a log first. A coordinator that does not answer soon is left out of this scrape.
 #pragma once
 
 #include <memory>
@@ -17,7 +17,7 @@
 
 namespace cairn::monitoring {
 
-// The name of a group as a label: UTF-8, bounded, and of this group alone.
+// The name of a group as a label: valid UTF-8, bounded, and unique.
 std::string GroupLabel(std::string_view group);
 
 // Used by one thread, which may wait.
@@ -26,20 +26,20 @@ class GroupMetrics {
   // Both outlive the last scrape.
   GroupMetrics(groups::Coordinators& coordinators, const cluster::Node& node);
 
-  // Waits for up to a second while logs of groups are read, which is once after each change of
-  // their leaders; otherwise for a round to a majority.
+  // Waits for a round to a majority. After a change of leaders it waits up to a second, while the
+  // groups' logs are read.
   void AddTo(telemetry::Samples& samples);
 
  private:
   struct Answers;
 
-  // All that answer in time. `complete`: nobody is missing.
+  // Returns the groups that answer in time. `complete`: no group is missing.
   std::vector<groups::GroupSummary> Ask(size_t max_offsets, bool& complete);
   void Add(telemetry::Samples& samples, const groups::GroupSummary& group) const;
 
   groups::Coordinators& coordinators_;
   const cluster::Node& node_;
-  const std::shared_ptr<Answers> answers_;  // shared with what is on its way
+  const std::shared_ptr<Answers> answers_;  // shared with pending requests
 };
 
 }  // namespace cairn::monitoring

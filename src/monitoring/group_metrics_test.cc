@@ -1,4 +1,4 @@
-// What GET /metrics says of consumer groups.
+// The metrics of consumer groups.
 #include "monitoring/group_metrics.h"
 
 #include <gmock/gmock.h>
@@ -143,7 +143,7 @@ class ClusterGroupMetricsTest : public ClusterFixture {
     return static_cast<int>(std::find(addresses_.begin(), addresses_.end(), address) -
                             addresses_.begin());
   }
-  // Commits where the group is coordinated; the index of that node.
+  // Commits at the group's coordinator, and returns that node's index.
   int Commit(const std::string& group, const std::string& topic, int64_t offset) {
     int coordinator = -1;
     EXPECT_TRUE(Await([&] {
@@ -163,7 +163,7 @@ TEST_F(ClusterGroupMetricsTest, ComeFromTheNodeThatCoordinatesTheGroup) {
   const int coordinator = Commit("billing", "orders", 1);
   EXPECT_TRUE(Await([&] { return Showing(lag) == std::vector<int>{coordinator}; }));
   EXPECT_TRUE(Await([&] { return monitoring::ScrapeOf(Address(coordinator))[lag] == 2; }));
-  // Whoever takes over says the same, without being asked by a client of the group.
+  // The next coordinator shows the same, without a request from a client of the group.
   StopNode(coordinator);
   EXPECT_TRUE(Await([&] {
     const std::vector<int> nodes = Showing(lag);

@@ -6,7 +6,7 @@ namespace cairn::monitoring {
 
 std::optional<int64_t> KnownEnd(const cluster::Node& node, std::string_view topic,
                                 int32_t partition) {
-  // Others are not asked: there may be thousands of partitions in a scrape.
+  // Other nodes are not asked, because a scrape may have thousands of partitions.
   const auto view = node.metadata();
   const cluster::Topic* const known = view->metadata.FindTopic(topic);
   const auto number = static_cast<size_t>(partition);

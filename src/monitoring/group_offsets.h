@@ -1,4 +1,4 @@
-// How far a consumer group has read, beside how far there is to read.
+// A consumer group's committed offsets, compared with the ends of the logs.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,11 @@ namespace cairn::monitoring {
 std::optional<int64_t> KnownEnd(const cluster::Node& node, std::string_view topic,
                                 int32_t partition);
 
-// Records that are left; nullopt when the end is not known, or a replica that has not come as far
-// as the group does not know how far behind it is.
+// The records left to read. nullopt when the end is unknown, or the local replica is behind the
+// group's offset.
 std::optional<int64_t> LagOf(int64_t committed, std::optional<int64_t> end);
 
-// Without those of topics that are gone: one that was made again begins without offsets.
+// Leaves out the offsets of deleted topics, because a recreated topic begins without offsets.
 std::vector<groups::CommittedOffset> CurrentOffsets(const cluster::Node& node,
                                                     std::vector<groups::CommittedOffset> offsets);
 

@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "base/error_info.h"
 #include "base/hex.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_survey.h"
@@ -22,13 +23,14 @@ constexpr size_t kBytesPerName = (cluster::kMaxInquiryNameBytes - kGroupQuestion
 
 struct PartitionOfGroup {
   std::optional<int64_t> committed;
-  const std::string* member = nullptr;  // who reads it now
+  const std::string* member = nullptr;  // its current reader
 };
 
-// The partitions that are shown of a group: assignments are bytes of its members, and may name any.
+// The partitions that are shown for a group. Members write the assignments, and may name any
+// partition.
 class PartitionsOfGroup {
  public:
-  // Null, and counted, when there is no room.
+  // When there is no room, returns null and counts the partition.
   PartitionOfGroup* At(const std::string& topic, int32_t partition) {
     const auto found = rows_.find({topic, partition});
     if (found != rows_.end()) return &found->second;
@@ -55,12 +57,12 @@ GroupJson DetailsJson(const groups::GroupDetails& details, const cluster::Node& 
   for (const groups::CommittedOffset& offset : CurrentOffsets(node, details.offsets)) {
     if (auto* row = partitions.At(offset.topic, offset.partition)) row->committed = offset.offset;
   }
-  // Others, as Kafka Connect, share something else.
+  // Other groups, such as Kafka Connect's, assign other things than partitions.
   const bool consumes = group.protocol_type == kafka::kConsumerProtocol;
   GroupJson members = GroupJson::array();
   for (const groups::GroupMember& member : group.members) {
     GroupJson reads = GroupJson::array();
-    // Members write what they like there: nothing of it is shown when it cannot be read.
+    // Members may write any bytes there. An unreadable assignment is not shown.
     const auto assignment = kafka::DecodeAssignment(consumes ? member.assignment : "");
     for (const kafka::TopicPartitions& assigned :
          assignment.value_or(std::vector<kafka::TopicPartitions>())) {
@@ -138,7 +140,7 @@ bool IsGroupReport(std::string_view answer) { return answer.starts_with("{\"grou
 
 std::string HideTopics(const std::string& report,
                        absl::FunctionRef<bool(const std::string& topic)> may_see) {
-  GroupJson json = GroupJson::parse(report, nullptr, /*allow_exceptions=*/false);
+  GroupJson json = base::ParseOrderedJson(report);
   if (!json.is_object()) return report;
   const auto hide = [&](GroupJson& rows) {
     if (!rows.is_array()) return;
@@ -150,7 +152,7 @@ std::string HideTopics(const std::string& report,
   };
   hide(json["partitions"]);
   for (GroupJson& member : json["members"]) hide(member["reads"]);
-  return json.dump(-1, ' ', false, GroupJson::error_handler_t::replace);
+  return base::DumpJson(json);
 }
 
 void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
@@ -167,7 +169,7 @@ void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
         if (details.description.state == "Dead") {
           return done(absl::NotFoundError("there is no such consumer group"));
         }
-        done(DetailsJson(details, node).dump(-1, ' ', false, GroupJson::error_handler_t::replace));
+        done(base::DumpJson(DetailsJson(details, node)));
       });
 }
 

@@ -1,9 +1,9 @@
-// What a node says of one consumer group that it coordinates: who is in it, who reads what, and
-// what is left to read. JSON, for the console.
+// A coordinator's report on one consumer group: its members, their partitions, and the lag. JSON,
+// for the console.
 //
-// Another node asks with the inquiry for diagnostics, and names: "group:" and the name of the group
-// in hexadecimal digits, in several parts when it is long. Whoever asks has checked that the caller
-// may see the group.
+// Another node asks with an inquiry for diagnostics. Its names hold "group:" and the group's name
+// in hexadecimal, in several parts if it is long. The asking node has checked that the caller may
+// see the group.
 #pragma once
 
 #include <optional>
@@ -19,14 +19,14 @@
 namespace cairn::monitoring {
 
 inline constexpr std::string_view kGroupQuestion = "group:";
-// Others are counted as "left_out".
+// Further partitions are counted as "left_out".
 inline constexpr size_t kMaxGroupPartitionsShown = 2000;
 
-// Errors: INVALID_ARGUMENT for a name that is too long to be asked for (3,904 bytes).
+// Errors: INVALID_ARGUMENT for a name that is too long for an inquiry (3,904 bytes).
 absl::StatusOr<cluster::Inquiry> InquiryAboutGroup(std::string_view group);
-// The group that such names ask about. Errors: INVALID_ARGUMENT for malformed ones.
+// Returns the group that these names encode. Errors: INVALID_ARGUMENT for malformed names.
 absl::StatusOr<std::string> GroupOfInquiry(std::span<const std::string> names);
-// Whether this is the answer: an older node passes over the names and tells all about itself.
+// True if `answer` is a group report. An older node ignores the names and sends its diagnostics.
 bool IsGroupReport(std::string_view answer);
 
 // `report`, an answer of ReportGroup, without the topics that `may_see` denies.
@@ -35,7 +35,7 @@ std::string HideTopics(const std::string& report,
 
 // {"group", "state", "protocol", "generation", "members": [{"id", "instance", "client_id", "host",
 // "reads": [{"topic", "partitions"}]}], "partitions": [{"topic", "partition", "committed", "end",
-// "lag", "member"}], "left_out"}: null is what is not known, or not there. `done` runs on the
+// "lag", "member"}], "left_out"}. Unknown and absent values are null. `done` runs on the
 // coordinators' executor. Errors: NOT_FOUND when there is no such group; UNAVAILABLE (NOT_LEADER)
 // when this node does not coordinate it, or not yet.
 void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,

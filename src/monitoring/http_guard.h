@@ -1,5 +1,5 @@
-// HttpGuard: who may see what is served over HTTP, beside health checks: the same questions to the
-// same policy as for RPCs.
+// HttpGuard: checks the rights for HTTP routes other than health checks, with the same policy as
+// for RPCs.
 #pragma once
 
 #include <cstdint>
@@ -14,34 +14,35 @@ namespace cairn::monitoring {
 // Thread-safe; a value.
 class HttpGuard {
  public:
-  // Without `access`, and until there is a policy, everyone may who is let in; or of them who has
-  // `shown_a_name`, where HTTP lets in others, too. `users`: null without passwords. The referents
-  // outlive the guard.
+  // Without `access`, and until there is a policy, every admitted caller is allowed. With
+  // `shown_a_name` the caller must also have an identity, because HTTP admits anonymous callers,
+  // too. `users` is null without passwords. The pointers outlive the guard.
   HttpGuard(const security::Access* access, bool shown_a_name,
             const security::CurrentUsers* users = nullptr)
       : access_(access), shown_a_name_(shown_a_name || users != nullptr), users_(users) {}
 
-  // Whether the caller may; audited like an RPC. Errors: UNAUTHENTICATED, PERMISSION_DENIED.
+  // Checks the caller's right, and audits it like an RPC. Errors: UNAUTHENTICATED,
+  // PERMISSION_DENIED.
   absl::Status Check(const http::Request& request, security::Action action,
                      const security::Object& object) const;
-  // The same without words and audit, for lists that leave out what the caller may not see.
+  // The same without message and audit, for lists that omit items the caller may not see.
   bool May(const http::Request& request, security::Action action,
            const security::Object& object) const;
-  // Whether the caller may describe the cluster: for what a page tells beside its answer.
+  // True if the caller may describe the cluster. Pages add details to their answer in that case.
   bool MaySeeCluster(const http::Request& request) const {
     return May(request, security::Action::kDescribe, {});
   }
-  // For what everyone may whom we know. Errors: UNAUTHENTICATED.
+  // For routes that every authenticated caller may use. Errors: UNAUTHENTICATED.
   absl::Status CheckIdentity(const http::Request& request) const;
 
-  // Changes with the policy and the users: what was allowed has to be asked again.
+  // Changes with the policy and the users. Earlier decisions must then be checked again.
   uint64_t version() const {
     return (access_ == nullptr ? 0 : access_->version()) +
            (users_ == nullptr ? 0 : users_->version());
   }
 
  private:
-  // Whether the password that the request has shown still counts.
+  // Checks that the request's password is still valid.
   absl::Status CheckPassword(const http::Request& request) const;
   bool enforced() const { return access_ != nullptr && access_->enforced(); }
 

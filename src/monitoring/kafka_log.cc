@@ -39,7 +39,7 @@ void KafkaLog::OnRequest(const kafka_rpc::RequestOutcome& outcome) {
                {"duration_ns", outcome.duration_ns}});
 }
 
-// The protocol has no place where a client could say for which trace it asks.
+// Kafka's protocol has no field for a client's trace context.
 void KafkaLog::Trace(std::string_view api, const kafka_rpc::RequestOutcome& outcome) {
   const base::TraceContext context = tracer_->Begin({});
   if (!context.sampled) return;

@@ -1,4 +1,4 @@
-// KafkaLog: counts, times and traces the requests of Kafka's clients, and logs what they do.
+// KafkaLog: counts, times, traces and logs the requests of Kafka's clients.
 #pragma once
 
 #include <array>
@@ -20,14 +20,14 @@
 
 namespace cairn::monitoring {
 
-// Thread-safe. A line at debug for each request; for connections that end because of what the
-// client did, one a second at most, with the number of those that had none.
+// Thread-safe. Each request gets a line at level debug. Connections that end by the client's fault
+// get at most one line a second, with the number of skipped lines.
 class KafkaLog final : public kafka_rpc::KafkaObserver {
  public:
   // `logger` outlives it.
   explicit KafkaLog(Logger& logger) : logger_(logger) {}
 
-  // Requests are traced from now on. Before the first of them; `tracer` outlives the last.
+  // Starts tracing. Call it before the first request; `tracer` outlives the last.
   void TraceTo(telemetry::HeadTracer* tracer) { tracer_ = tracer; }
 
   void AddTo(telemetry::Samples& samples) const;
@@ -45,22 +45,22 @@ class KafkaLog final : public kafka_rpc::KafkaObserver {
     telemetry::Histogram duration_ns{telemetry::Metric::kKafkaDuration};
   };
 
-  // Keys of the protocol are small; all others are counted together.
+  // The protocol's API keys are small. All larger keys are counted together.
   static constexpr size_t kUnsupportedKeys = 128;
 
   Logger& logger_;
   telemetry::HeadTracer* tracer_ = nullptr;
   std::array<Api, kafka::kApis.size()> apis_;
   std::array<telemetry::Counter, kUnsupportedKeys + 1> unsupported_;
-  // What was refused, by API and error. Users see no more than the error, so that the log has to
-  // say why: the first lines of each minute.
+  // Refusals by API and error. Users see only the error code, so the log gives the cause, for the
+  // first few refusals of each minute.
   struct Refusals {
     uint64_t count = 0;
     int64_t minute = -1;
     int lines = 0;  // in that minute
   };
   mutable base::Mutex refused_mutex_;
-  // The one of records that are too large is there from the beginning, so that the metric is, too.
+  // The entry for oversized records exists from the start, so that its metric does, too.
   std::map<std::pair<int16_t, int16_t>, Refusals> refused_ CAIRN_GUARDED_BY(refused_mutex_) = {
       {{static_cast<int16_t>(kafka::ApiKey::kProduce),
         static_cast<int16_t>(kafka::ErrorCode::kMessageTooLarge)},

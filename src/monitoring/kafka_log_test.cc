@@ -35,7 +35,7 @@ TEST(KafkaLogTest, TracesTheRequestsThatAreChosen) {
                                         .version = 11,
                                         .client_id = "billing",
                                         .duration_ns = 5'000};
-  log.OnRequest(fetch);  // nobody traces yet
+  log.OnRequest(fetch);  // tracing is still off
   log.TraceTo(&tracer);
   log.OnRequest(fetch);
   log.OnRequest(fetch);

@@ -11,7 +11,7 @@ class LogGate {
  public:
   explicit LogGate(int64_t interval_ns = 1'000'000'000) : interval_ns_(interval_ns) {}
 
-  // How many lines were held back before this one; -1: it is held back, too.
+  // Returns how many lines were held back before this line, or -1 if this line is held back, too.
   int64_t Pass();
 
  private:

@@ -1,4 +1,4 @@
-// LogLevels: which lines are logged, by the module that they are about.
+// LogLevels: the log level of each module.
 #pragma once
 
 #include <array>
@@ -14,7 +14,7 @@ namespace cairn::monitoring {
 enum class LogLevel : uint8_t { kDebug, kInfo, kWarn, kError };
 std::string_view ToString(LogLevel level);
 
-// Who has something to tell.
+// The source of a log line.
 enum class LogModule : uint8_t {
   kServer,    // start, stop, configuration
   kRpc,       // calls and streams of clients, their connections, gRPC itself
@@ -26,19 +26,19 @@ enum class LogModule : uint8_t {
 inline constexpr size_t kLogModules = 6;
 std::string_view ToString(LogModule module);
 
-// The least level that is logged, for each module.
+// The lowest logged level of each module.
 class LogLevels {
  public:
-  // The same for all of them.
+  // Uses one level for all modules.
   LogLevels(LogLevel everywhere) : everywhere_(everywhere) {
     levels_.fill(everywhere);
   }  // NOLINT: it means that
 
-  // "info,rpc=debug,gossip=warn": a level for all, at most one, and levels of modules, which count
-  // more wherever they stand. Without the first, info. Errors: INVALID_ARGUMENT listing the names
-  // that there are.
+  // Parses "info,rpc=debug,gossip=warn": at most one default level, and levels of modules, which
+  // override it in any order. The default is info. Errors: INVALID_ARGUMENT, listing the valid
+  // names.
   static absl::StatusOr<LogLevels> Parse(std::string_view text);
-  // What Parse would take.
+  // The levels in the form that Parse takes.
   std::string Text() const;
 
   LogLevel of(LogModule module) const { return levels_[static_cast<size_t>(module)]; }
@@ -46,7 +46,7 @@ class LogLevels {
   friend bool operator==(const LogLevels&, const LogLevels&) = default;
 
  private:
-  LogLevel everywhere_;  // what Text says of most
+  LogLevel everywhere_;  // the default level, for Text
   std::array<LogLevel, kLogModules> levels_{};
 };
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "base/json.h"
 #include "base/printable.h"
 #include "base/strings.h"
 
@@ -35,8 +36,7 @@ std::string JsonLine(const LogLine& line) {
   for (const LogField& field : line.fields) {
     json[std::string(field.name)] = std::visit(ToJson(), field.value);
   }
-  return base::WithoutSteering(
-      json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
+  return base::WithoutSteering(base::DumpJson(json));
 }
 
 struct ToText {

@@ -1,4 +1,4 @@
-// How a line of the log looks.
+// The format of a log line.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// For tests: what a server logs, readable while it logs.
+// For tests: a server's log lines, readable while it runs.
 #pragma once
 
 #include <ostream>

@@ -1,4 +1,4 @@
-// LogRing: the last lines of the log, in memory, for whoever asks what happened here.
+// LogRing: keeps the last lines of the log in memory, for diagnostics.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ namespace cairn::monitoring {
 // Thread-safe. A line costs a copy and a mutex that is held for a moment.
 class LogRing {
  public:
-  // Some minutes of a busy cluster at the usual level, and no more memory than that of one log.
+  // Holds some minutes of a busy cluster at the usual level, in no more memory than one log takes.
   static constexpr size_t kMaxLines = 2'000;
   static constexpr size_t kMaxBytes = 1 << 20;
 

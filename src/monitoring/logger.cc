@@ -69,7 +69,7 @@ class Logger::StreamOutput final : public Output {
 
 class Logger::QueueOutput final : public Output {
  public:
-  // `fs` is what the sink works with, if it does.
+  // `fs` is the sink's file system, if it uses one.
   QueueOutput(std::unique_ptr<env::FileSystem> fs, std::unique_ptr<env::LineSink> sink,
               const LogOptions& options)
       : Output(options.format),
@@ -112,7 +112,7 @@ class Logger::QueueOutput final : public Output {
                           format());
   }
 
-  // There is no better place. When nobody reads that either, it is lost.
+  // Stderr is the last resort. If it is not read either, the message is lost.
   void TellStderr(const absl::Status& why) const {
     const LogField error[] = {{"error", std::string(base::StdView(why.message()))}};
     std::string line = FormatLogLine({.time_us = NowUs(),
@@ -125,7 +125,7 @@ class Logger::QueueOutput final : public Output {
 
   const std::unique_ptr<env::FileSystem> fs_;
   env::LineLog lines_;
-  env::EventLoop thread_{"cairn-log"};  // last: its thread is gone before what it uses
+  env::EventLoop thread_{"cairn-log"};  // last, so its thread ends before the other members
 };
 
 Logger::Logger(const LogLevels& levels, std::unique_ptr<Output> output)

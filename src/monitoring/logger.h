@@ -3,9 +3,9 @@
 // A JSON line is one object: ts (UTC, ISO 8601), level, module, msg, then the fields. Secrets, keys
 // and payloads are never fields.
 //
-// Whoever logs never waits: lines are queued, and written on a thread of the logger's own, in their
-// order. When the queue is full, because the disk is or nobody reads stderr, lines are dropped, and
-// a line at the place of the gap says how many.
+// Logging never blocks. Lines are queued, and the logger's own thread writes them in order. The
+// queue fills up when the disk is full or stderr is not read. Lines are then dropped, and a line in
+// their place gives the count.
 #pragma once
 
 #include <array>
@@ -37,29 +37,28 @@ struct LogField {
   std::variant<std::string, int64_t, double, bool> value;
 };
 
-// Of a text that is longer than this the beginning is logged, with "..." behind it: bounds what a
-// full queue takes.
+// A longer text is cut and ends with "...". This bounds the memory of a full queue.
 inline constexpr size_t kMaxLogTextBytes = 4096;
 
 struct LogOptions {
   LogLevels levels = LogLevel::kInfo;
   LogFormat format = LogFormat::kAuto;  // kAuto: text when stderr is a terminal, otherwise JSON
   std::string file;                     // "": stderr
-  // Lines that wait: a second of 16,000 RPCs with lines of their own; some 5 MB.
+  // Limit of the queued lines: one second of 16,000 logged RPCs, about 5 MB.
   size_t max_queued = 16'384;
 };
 
 // Thread-safe.
 class Logger {
  public:
-  // Opens the file, or makes it (mode 0600). Blocking. Errors: those of the file system. When the
-  // file cannot be written later, stderr is told.
+  // Opens or creates the file (mode 0600). Blocking. Errors: those of the file system. Later write
+  // errors go to stderr.
   static absl::StatusOr<std::unique_ptr<Logger>> Open(LogOptions options);
-  // As Open without a file, to another descriptor, which outlives the logger.
+  // Like Open without a file, but writes to `descriptor`, which outlives the logger.
   static std::unique_ptr<Logger> ToDescriptor(int descriptor, LogOptions options);
   // For tests: without a queue. `stream` outlives the logger.
   static std::unique_ptr<Logger> ToStream(std::ostream& stream, LogLevels levels, LogFormat format);
-  // Writes what is queued; what cannot be written, or is not read, is dropped.
+  // Writes the queued lines. Lines that cannot be written are dropped.
   ~Logger();
 
   bool Enabled(LogModule module, LogLevel level) const {
@@ -75,16 +74,16 @@ class Logger {
     Log(module, level, message, std::span<const LogField>(fields.begin(), fields.size()));
   }
 
-  // Opens the file again, after somebody has renamed it.
+  // Opens the file again, after it was renamed.
   void Reopen();
-  // For an end of the process without the destructor: waits until everything is written, kFlushMs
-  // at most. On the logger's own thread it does not wait.
+  // Waits up to kFlushMs until all lines are written, for an exit that skips the destructor. On the
+  // logger's own thread it does not wait.
   static constexpr int64_t kFlushMs = 1000;
   void Flush();
 
   env::LineCounters counters() const;
 
-  // The last lines that were logged, whether they could be written or not, as they were formatted.
+  // The last formatted lines, including lines that could not be written.
   std::string LastLines() const { return ring_.Text(); }
 
  private:

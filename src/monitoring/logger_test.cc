@@ -95,7 +95,7 @@ RC_GTEST_PROP(LoggerPropertyTest, EveryLineIsOneObjectOfJson,
   RC_ASSERT(parsed["number"] == number);
 }
 
-// What rapidcheck's strings are not: long, and of any bytes alike.
+// Unlike rapidcheck's strings, these are long and use all bytes equally.
 RC_GTEST_PROP(LoggerPropertyTest, AnyBytesStayInTheirLine, (const std::vector<uint8_t>& bytes)) {
   std::string value(bytes.begin(), bytes.end());
   for (int i = 0; i < 6; ++i) value += value;
@@ -148,7 +148,7 @@ TEST(LogLevelsTest, NamesWhatThereIsForWhatThereIsNot) {
   EXPECT_THAT(refused(""), HasSubstr("is not a level"));
 }
 
-// A pipe as stderr is one.
+// A pipe stands in for stderr.
 class LoggerPipeTest : public testing::Test {
  protected:
   void SetUp() override { ASSERT_EQ(pipe(ends_), 0); }
@@ -173,7 +173,7 @@ TEST_F(LoggerPipeTest, WhatNobodyReadsIsDroppedAndCountedAndBlocksNobody) {
   }
   EXPECT_GT(logger->counters().dropped, 0u);
 
-  // Somebody reads again.
+  // The pipe is read again.
   uint64_t seen = 0;
   uint64_t told = 0;
   std::string rest;

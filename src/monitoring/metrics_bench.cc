@@ -1,5 +1,5 @@
-// What a scrape of /metrics costs with as many partitions as the argument says: over HTTP, from the
-// request to the last byte.
+// Measures a scrape of /metrics over HTTP, from the request to the last byte. The argument is the
+// number of partitions.
 #include <benchmark/benchmark.h>
 
 #include <chrono>

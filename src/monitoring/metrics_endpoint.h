@@ -1,8 +1,9 @@
-// MetricsEndpoint: GET /metrics, for who may describe the cluster. With `node=ID` those of another
-// node, which is asked for them; with `names=PREFIX,PREFIX` some of them. And GET /history.txt, in
-// the same way: some of them as they were in the last hour.
+// MetricsEndpoint: GET /metrics, for callers that may describe the cluster. `node=ID` fetches the
+// metrics of another node, and `names=PREFIX,PREFIX` selects metrics. GET /history.txt works in the
+// same way, and returns some metrics of the last hour.
 //
-// Between the HTTP server, on the network's loop, and who knows the metrics: nobody waits here.
+// It stands between the HTTP server, on the network's loop, and the sources of the metrics. It
+// never blocks.
 #pragma once
 
 #include <functional>
@@ -19,14 +20,14 @@ namespace cairn::monitoring {
 
 class MetricsEndpoint {
  public:
-  // Asks a node, 0 for this one, and gives its answer on any thread. As cluster::Reports::Ask.
+  // Asks a node (0: this node) and answers on any thread, like cluster::Reports::Ask.
   using AskNode = std::function<void(NodeId, cluster::Inquiry, cluster::InquiryDone)>;
 
-  // `own_hosts`: by which names browsers may ask; nullopt: any.
+  // `own_hosts`: the host names that browsers may use; nullopt: any.
   MetricsEndpoint(HttpGuard guard, std::optional<OwnHosts> own_hosts, AskNode ask_node)
       : guard_(guard), own_hosts_(std::move(own_hosts)), ask_node_(std::move(ask_node)) {}
 
-  // The routes are used no more when the endpoint is destroyed.
+  // The routes must be out of use before the endpoint is destroyed.
   void AddTo(http::RouteTable& routes);
 
  private:

@@ -1,4 +1,4 @@
-// GET /metrics of a node that has trouble: the metrics that operators are woken for.
+// GET /metrics of a node in trouble: the metrics behind the alerts.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -18,7 +18,7 @@ class FaultMetricsTest : public ServerFixture {
  protected:
   monitoring::Scrape Now() { return monitoring::ScrapeOf(server_->address()); }
 
-  // Stops the server, has `change` do something to the replica of `topic`, starts it again.
+  // Stops the server, applies `change` to the replica of `topic`, and starts the server again.
   template <typename Change>
   void ChangeReplica(const std::string& topic, Change change) {
     server_->Stop();
@@ -58,7 +58,7 @@ TEST_F(FaultMetricsTest, TellOfARottenBit) {
     store.seekp(static_cast<std::streamoff>(std::filesystem::file_size(first) / 2));
     store.put('y');
   });
-  // Found by whoever reads it first.
+  // The first read finds the damage.
   logapi::v1::ConsumeRequest request;
   request.set_topic("old");
   request.set_offset(1);  // in the middle of the segment
@@ -68,7 +68,7 @@ TEST_F(FaultMetricsTest, TellOfARottenBit) {
   }));
 }
 
-// Nothing acknowledges faster than the disk: under load something always waits.
+// Acknowledgements wait for the disk, so under load some request always waits.
 TEST_F(FaultMetricsTest, TellWhatWaitsForTheDisk) {
   std::atomic<bool> enough{false};
   std::vector<std::thread> clients;

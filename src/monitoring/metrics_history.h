@@ -1,8 +1,8 @@
-// MetricsHistory: what a node's metrics were in the last hour, minute by minute, for the charts of
-// the console: who opens it in an outage wants to see how that began.
+// MetricsHistory: a node's metrics of the last hour, minute by minute. With it, the console's
+// charts show how an outage began.
 //
-// Counters are kept as they were, summed over partitions; the page makes rates of them. An hour
-// takes some 200 KB of memory.
+// Counters are summed over partitions, and the page computes the rates. An hour takes about 200 KB
+// of memory.
 #pragma once
 
 #include <cstdint>
@@ -18,26 +18,25 @@
 
 namespace cairn::monitoring {
 
-// Begins the question for it among the names of an inquiry.
+// The first name of an inquiry that asks for the history.
 inline constexpr std::string_view kHistoryQuestion = "history:";
 
 class MetricsHistory {
  public:
   static constexpr int64_t kEveryMs = 60'000;
-  static constexpr size_t kReadings = 61;  // an hour has two ends
+  static constexpr size_t kReadings = 61;  // both ends of an hour
 
-  // All of it outlives Stop; `executor` may block.
+  // All arguments outlive Stop. `executor` may block.
   MetricsHistory(env::Executor& executor, telemetry::Registry& registry, const env::Clock& clock)
       : executor_(executor), registry_(registry), clock_(clock) {}
 
-  // Reads once a minute from now on: at full minutes, so that the readings of all nodes are of the
-  // same times.
+  // Starts reading at every full minute, so that the readings of all nodes have the same times.
   void Start();
-  // No source is read any more when `done` runs, on the executor.
+  // `done` runs on the executor, after the last read of a source.
   void Stop(absl::AnyInvocable<void()> done);
 
-  // The readings, the oldest first, each in the format of Prometheus behind a line "# AT MS".
-  // Thread-safe.
+  // The readings, the oldest first. Each is a line "# AT MS" and the metrics in Prometheus's
+  // format. Thread-safe.
   std::string Text() const;
 
  private:
@@ -47,14 +46,14 @@ class MetricsHistory {
   env::Executor& executor_;
   telemetry::Registry& registry_;
   const env::Clock& clock_;
-  bool stopped_ = false;  // on the executor, as the timer
+  bool stopped_ = false;  // used on the executor, like the timer
   env::Executor::TimerId timer_ = 0;
 
   mutable base::Mutex mutex_;
   std::deque<std::string> readings_ CAIRN_GUARDED_BY(mutex_);
 };
 
-// Some metrics without their labels, but for the code of answers: what a reading keeps.
+// Builds a reading: selected metrics, summed over all labels except the status code.
 std::string Summed(const telemetry::Samples& samples);
 
 }  // namespace cairn::monitoring

@@ -1,5 +1,5 @@
-// GET /metrics: every metric of the table is there, moves when what it measures happens, and is
-// shown to whom it concerns.
+// GET /metrics: every metric of the table exists, moves with its event, and is shown only to
+// permitted callers.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -52,7 +52,7 @@ class Follower {
   std::unique_ptr<grpc::ClientReader<logapi::v1::ConsumeResponse>> reader_;
 };
 
-// A server that has everything there are metrics of: TLS, a policy, an audit log, an archive.
+// A server with every feature that has metrics: TLS, a policy, an audit log, an archive.
 class MetricsTest : public SecureFixture {
  protected:
   void SetUp() override {
@@ -78,7 +78,7 @@ class MetricsTest : public SecureFixture {
 
   monitoring::Scrape Now() { return monitoring::Scrape(GetOver(scraper_, "/metrics")); }
 
-  // Waits until the series has grown by `more`, to the last digit.
+  // Waits until the series has grown by exactly `more`.
   void ExpectGrown(const monitoring::Scrape& before, const std::string& series, double more) {
     EXPECT_TRUE(Await([&] { return Now()[series] == before[series] + more; }))
         << series << " was " << before[series] << ", is " << Now()[series];
@@ -92,12 +92,12 @@ class MetricsTest : public SecureFixture {
     ASSERT_TRUE(stub->Consume(&context, {}, &response).ok());
   }
 
-  // Until a consumer group has read something.
+  // Waits until a consumer group has read a record.
   void MakeGroup() {
     const security::TlsFiles alice = Issue(ClientRequest("alice"));
     kafka::FindCoordinatorRequest find;
     find.keys = {"readers"};
-    const std::string no_frame(4, '\xff');  // which ends the connection
+    const std::string no_frame(4, '\xff');  // it ends the connection
     const std::string requests =
         monitoring::KafkaFrame(find, 4, 1) +
         monitoring::KafkaFrame(monitoring::CommitOf("readers", "default", 0, 0), 8, 2) + no_frame;
@@ -178,7 +178,7 @@ TEST_F(MetricsTest, CountsWhatIsProducedAndConsumed) {
   EXPECT_EQ(after[monitoring::OfPartition("cairn_partition_segments")], 1);
 }
 
-// A client that reads nothing takes what fits into gRPC's windows, and no more.
+// A client that reads nothing gets only as much as gRPC's windows hold.
 TEST_F(MetricsTest, TellsHowFarTheSlowestConsumerIsBehind) {
   const std::string consumers = monitoring::OfPartition("cairn_partition_consumers");
   const std::string lag = monitoring::OfPartition("cairn_consumer_lag_records");
@@ -299,7 +299,7 @@ class LostAuditTest : public MetricsTest {
 TEST_F(LostAuditTest, CountsWhatTheAuditLogLost) {
   const auto mallory = ChannelOf("mallory");
   EXPECT_EQ(Now()["cairn_audit_failures_total"], 0);
-  // What cannot be opened again, as after a rotation that went wrong.
+  // The file cannot be opened again, as after a failed rotation.
   std::filesystem::remove(File("audit.log"));
   std::filesystem::create_directory(File("audit.log"));
   server_->Reload(Config());

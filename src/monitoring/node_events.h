@@ -1,4 +1,4 @@
-// What a node reports of itself, as lines of the log.
+// Writes a node's events to the log.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@ namespace cairn::monitoring {
 void LogEvent(Logger& logger, LogModule module, cluster::EventLevel level, const std::string& event,
               const cluster::EventFields& fields);
 
-// What was found when a partition's log was opened.
+// Logs the findings from opening a partition's log.
 void LogRecovery(Logger& logger, const std::string& topic, PartitionId partition,
                  const log::RecoveryReport& report);
 

@@ -32,7 +32,7 @@ std::string_view RoleName(RaftState state) {
 
 uint64_t Behind(Index last, Index at) { return last > at ? last - at : 0; }
 
-// What the slowest of the others does not have; `match` is empty but on the leader.
+// The entries that the slowest follower lacks. Only the leader has `match`.
 uint64_t FollowerLag(const ReplicaStatus& status) {
   uint64_t lag = 0;
   for (const auto& [node, match] : status.match) {
@@ -50,7 +50,7 @@ void AddPartition(Samples& samples, const broker::HostedReplica& hosted,
   };
   add(Metric::kRaftRole, status.open ? static_cast<double>(status.state) : -1.0);
   add(Metric::kRaftHasLeader, status.leader.value() != 0 ? 1.0 : 0.0);
-  if (hosted.replica == nullptr) return;  // could not be opened: there is no more to know
+  if (hosted.replica == nullptr) return;  // it could not be opened, so it has no more metrics
   add(Metric::kRaftTerm, static_cast<double>(status.term.value()));
   add(Metric::kRaftCommitLag, Behind(status.last_index, status.commit_index));
   add(Metric::kRaftFollowerLag, FollowerLag(status));

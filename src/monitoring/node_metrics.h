@@ -1,4 +1,4 @@
-// Where a scrape finds what a node knows: its partitions and their groups, the other nodes, gossip,
+// Collects a node's metrics for a scrape: its partitions and their groups, the other nodes, gossip,
 // connections and the log.
 #pragma once
 
@@ -13,8 +13,8 @@
 
 namespace cairn::monitoring {
 
-// Each adds its metrics. The first two block for the loops of the shards and of the network, so
-// they are not for those.
+// Each function adds its metrics. The first two wait for the loops of the shards and of the
+// network, so do not call them on those loops.
 void AddNodeMetrics(telemetry::Samples& samples, cluster::Node& node,
                     const rpc::ConsumerLags& consumers,
                     const cluster::ArchiveService::Archived& archived);

@@ -1,4 +1,4 @@
-// docs/ops: alert rules, the runbook and the dashboard fit the metrics that there are.
+// docs/ops: the alert rules, the runbook and the dashboard match the existing metrics.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <yaml-cpp/yaml.h>
@@ -24,7 +24,7 @@ std::string ReadOpsFile(const std::string& name) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// Names that the text may use for the metrics of the table: of a histogram those of its series.
+// The metric names that the text may use. A histogram has the names of its series.
 std::set<std::string> KnownNames() {
   std::set<std::string> names;
   for (const telemetry::MetricSpec& metric : telemetry::MetricTable()) {
@@ -54,7 +54,7 @@ std::set<std::string> AlertNames() {
   return names;
 }
 
-// Expects that promtool has nothing to say against it.
+// Expects that promtool accepts it.
 void ExpectPromtoolAgrees(const std::string& arguments) {
   env::TemporaryDirectory directory;
   const std::string said_file = directory.path() + "/said";
@@ -123,7 +123,7 @@ TEST(OpsFilesTest, WhatTheRunbookQuotesIsWhatTheProgramSays) {
   EXPECT_GT(words, 30);
 }
 
-// By a test that looks at it from outside, as an operator does.
+// Each needs a test that checks it from outside, as an operator does.
 TEST(OpsFilesTest, EachMetricIsMovedByATest) {
   std::string tests;
   for (const char* folder : {SOURCE_DIRECTORY "/src/server", SOURCE_DIRECTORY "/src/monitoring",

@@ -15,7 +15,7 @@ constexpr size_t kShownBytes = 100;
 
 std::string Lower(std::string_view text) { return absl::AsciiStrToLower(base::AbslView(text)); }
 
-// Without the port, and an IPv6 address without its brackets.
+// Removes the port, and the brackets of an IPv6 address.
 std::string_view NameOf(std::string_view host) {
   if (host.starts_with('[')) return host.substr(1, std::max<size_t>(host.find(']'), 1) - 1);
   return host.substr(0, host.rfind(':'));
@@ -39,8 +39,8 @@ absl::Status OwnHosts::Check(std::string_view host) const {
       "--advertise-addr"));
 }
 
-// Browsers say in which languages their user reads, whatever a page does, and whose page makes a
-// POST. Prometheus and other scrapers say neither.
+// Browsers always send the user's languages, and the page's origin with a POST. Prometheus and
+// other scrapers send neither.
 absl::Status OwnHosts::CheckBrowser(const http::Request& request) const {
   const bool is_browser = std::ranges::any_of(request.headers, [](const auto& header) {
     return header.first == "accept-language" || header.first == "origin";

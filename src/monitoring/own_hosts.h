@@ -1,8 +1,8 @@
-// OwnHosts: whether a browser means this node.
+// OwnHosts: checks that a browser's request is meant for this node.
 //
-// Any page may name a host that resolves to 127.0.0.1, and the visitor's browser then takes this
-// node for a part of that page ("DNS rebinding"). With TLS the certificate does not fit. Without
-// TLS the name in the header Host shows it.
+// Any web page can use a host name that resolves to 127.0.0.1, and the visitor's browser then
+// treats this node as a part of that page ("DNS rebinding"). With TLS, the certificate does not
+// match. Without TLS, the Host header reveals it.
 #pragma once
 
 #include <set>
@@ -17,13 +17,14 @@ namespace cairn::monitoring {
 // A value.
 class OwnHosts {
  public:
-  // `names`: what the node is called beside IP addresses and "localhost".
+  // `names`: the node's host names, beside IP addresses and "localhost".
   explicit OwnHosts(const std::set<std::string>& names);
 
-  // `host` is a header Host: "NAME", "NAME:PORT". Errors: PERMISSION_DENIED, with what to open.
+  // `host` is a Host header: "NAME" or "NAME:PORT". Errors: PERMISSION_DENIED, with the address to
+  // open instead.
   absl::Status Check(std::string_view host) const;
-  // The same for browsers alone. Scrapers, whose targets may have any name, are no danger: they
-  // show nothing to the page of a stranger.
+  // The same, for browsers only. Scrapers may use any name, because they show nothing to a foreign
+  // page.
   absl::Status CheckBrowser(const http::Request& request) const;
 
  private:

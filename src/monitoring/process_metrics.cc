@@ -24,7 +24,7 @@ double Seconds(const timeval& time) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) * 1e-6;
 }
 
-// Files of /proc that stay open: they are read when no descriptor is left, too.
+// Keeps files of /proc open, so that they can be read when no descriptor is left.
 class ProcFiles {
  public:
   uint64_t Descriptors() { return EntriesOf(descriptors_); }
@@ -38,7 +38,7 @@ class ProcFiles {
   }
 
  private:
-  // 0 without /proc.
+  // Returns 0 without /proc.
   uint64_t EntriesOf(DIR* directory) {
     if (directory == nullptr) return 0;
     base::MutexLock lock(mutex_);
@@ -50,13 +50,13 @@ class ProcFiles {
     return count;
   }
 
-  base::Mutex mutex_;  // one at a time reads a directory
+  base::Mutex mutex_;  // serialises the reads of a directory
   DIR* const descriptors_ = ::opendir("/proc/self/fd");
   DIR* const tasks_ = ::opendir("/proc/self/task");
   const int memory_ = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
 };
 
-// Of the process, and as long as it.
+// One instance that lives as long as the process.
 ProcFiles& Proc() {
   static ProcFiles& files = *new ProcFiles;
   return files;

@@ -1,4 +1,4 @@
-// What the process takes of the machine, from the operating system.
+// The resources that the process uses, as the operating system reports them.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@ struct ProcessUse {
   uint64_t descriptors = 0;
   uint64_t threads = 0;
 };
-// Reads /proc. The first call opens what it reads; later ones need no descriptor.
+// Reads /proc. The first call opens the files; later calls need no new descriptor.
 ProcessUse UseOfProcess();
 
-// What this program was compiled with.
+// The compiler that built this program.
 std::string_view Compiler();
 
 // CPU, memory, descriptors, threads, `start_ms` (since 1970), version and compiler. Reads /proc.

@@ -1,9 +1,9 @@
-// RefusalLog: says in the node's log whom it turned away and why, though somebody may try again and
-// again.
+// RefusalLog: logs refused clients and the cause, at a limited rate, because clients may retry
+// without end.
 //
-// At warn, each cause at once and then every ten seconds at most, with the number of clients that
-// had no line. Limits are raised by those who read this; the client may be of a protocol that has
-// no words for it.
+// Each cause is logged at level warn at once, and then at most every ten seconds, with the number
+// of skipped clients. Operators need these lines to raise a limit, because the client's protocol
+// may have no way to name it.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ namespace cairn::monitoring {
 // Thread-safe.
 class RefusalLog {
  public:
-  // `message` is that of each line; `logger` outlives this.
+  // `message` is the text of each line. `logger` outlives this object.
   RefusalLog(Logger& logger, LogModule module, std::string_view message)
       : logger_(logger), module_(module), message_(message) {}
 
@@ -29,7 +29,7 @@ class RefusalLog {
 
  private:
   static constexpr int64_t kSayEveryNs = 10'000'000'000;
-  // Some causes have a certificate's name in them. When there are more, all are forgotten.
+  // Some causes contain a certificate's name. Beyond this limit, all causes are forgotten.
   static constexpr size_t kMaxCauses = 64;
 
   std::shared_ptr<LogGate> GateOf(std::string_view why);

@@ -6,7 +6,7 @@
 
 namespace cairn::monitoring {
 
-// At debug what went well or was cancelled by the client; at warn what failed. Thread-safe.
+// Successes and client cancellations are logged at level debug, failures at warn. Thread-safe.
 class RpcLog final : public rpc::RpcObserver {
  public:
   // `logger` outlives this.

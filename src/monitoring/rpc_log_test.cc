@@ -1,4 +1,4 @@
-// What the log says of RPCs: a line each, of streams one at either end.
+// The log has one line for each RPC, and one at each end of a stream.
 #include "monitoring/rpc_log.h"
 
 #include <nlohmann/json.hpp>

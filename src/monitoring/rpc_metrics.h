@@ -1,4 +1,4 @@
-// RpcMetrics: counts and times every RPC, by method and code, on the way to who logs it.
+// RpcMetrics: counts and times every RPC by method and code, and passes it on to the next observer.
 #pragma once
 
 #include <array>
@@ -15,11 +15,11 @@
 
 namespace cairn::monitoring {
 
-// Thread-safe. The methods are those of the API's services, all there from the start: a lookup and
-// two atomic additions for each RPC.
+// Thread-safe. All methods of the API's services exist from the start, so an RPC costs one lookup
+// and two atomic additions.
 class RpcMetrics final : public rpc::RpcObserver {
  public:
-  // `next` hears everything, too; it outlives this.
+  // `next` gets every event, too, and outlives this object.
   explicit RpcMetrics(rpc::RpcObserver& next);
 
   void AddTo(telemetry::Samples& samples) const;

@@ -1,4 +1,4 @@
-// For tests: what GET /metrics answered, as numbers by series.
+// For tests: the answer of GET /metrics, as numbers by series.
 #pragma once
 
 #include <gmock/gmock.h>
@@ -34,12 +34,12 @@ class Scrape {
   const std::string& head() const { return head_; }
   const std::string& text() const { return text_; }
   bool Has(const std::string& series) const { return values_.contains(series); }
-  // Of `name{label="value",...}`; a series that is not there counts as 0.
+  // The value of `name{label="value",...}`. A missing series counts as 0.
   double operator[](const std::string& series) const {
     const auto found = values_.find(series);
     return found == values_.end() ? 0 : found->second;
   }
-  // Of all series of a metric that has labels.
+  // The sum of all series of a metric with labels.
   double Sum(const std::string& metric) const {
     double sum = 0;
     for (auto it = values_.lower_bound(metric + "{"); it != values_.end(); ++it) {
@@ -63,14 +63,14 @@ class Scrape {
   std::map<std::string, double> values_;
 };
 
-// What GET /metrics answers at `address`, without TLS.
+// Scrapes `address` without TLS.
 inline Scrape ScrapeOf(const std::string& address) {
   env::RawClient client(address);
   client.Send("GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
   return Scrape(client.ReceiveAll());
 }
 
-// The series of a metric that is told of each partition.
+// The series of a per-partition metric.
 inline std::string OfPartition(const std::string& name, const std::string& topic = "default",
                                int partition = 0) {
   return base::StrCat(name, "{topic=\"", topic, "\",partition=\"", partition, "\"}");

@@ -1,5 +1,5 @@
-// TlsRefusals: tells of handshakes that failed: all of them to the metrics, some to the log,
-// because somebody may try again and again.
+// TlsRefusals: reports failed handshakes. The metrics count all of them. The log gets only some,
+// because a client may retry without end.
 #pragma once
 
 #include <string>

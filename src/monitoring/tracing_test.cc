@@ -1,5 +1,5 @@
-// A node whose collector is down, silent or mad: it serves, counts what was lost, and stops in
-// time. What arrives at a collector that is well is in tests/interop/otlp_test.js.
+// A node whose collector is down, silent or broken still serves, counts the lost data, and stops in
+// time. tests/interop/otlp_test.js checks the data that a healthy collector gets.
 #include <chrono>
 #include <string>
 

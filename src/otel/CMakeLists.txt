@@ -1,5 +1,5 @@
 cairn_layer(otel
-  SOURCES export_failure.cc export_retry.cc grpc_log.cc metric_pusher.cc options.cc otlp_tracer.cc sdk_log.cc
+  COLD export_failure.cc export_retry.cc grpc_log.cc metric_pusher.cc options.cc otlp_tracer.cc sdk_log.cc
   DEPENDS cairn::telemetry cairn::env cairn::base absl::strings)
 # Not for whoever links this: no header here has anything of it.
 target_link_libraries(cairn_otel PRIVATE opentelemetry-cpp::trace opentelemetry-cpp::metrics opentelemetry-cpp::otlp_grpc_exporter
@@ -12,5 +12,5 @@ if(BUILD_TESTING)
 endif()
 cairn_test(otel SOURCES export_retry_test.cc metric_unit_test.cc options_test.cc otlp_exporters_test.cc DEPENDS cairn::otel_testing gRPC::grpc++)
 cairn_benchmark(tracer_bench tracer_bench.cc cairn::otel cairn::otel_testing)
-# The SDK has one vocabulary for spans and metrics, and so have the files that use it.
-set_target_properties(cairn_otel PROPERTIES UNITY_BUILD OFF)
+# The SDK has one vocabulary for spans and metrics, and so have the two files that use it.
+set_source_files_properties(metric_pusher.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

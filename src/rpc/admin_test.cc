@@ -27,7 +27,7 @@ class AdminTest : public ServerFixture {
     topic = response.topic();
     return status;
   }
-  // What the node at `address_` says first.
+  // The first answer of the node at `address_`.
   cairn::v1::Topic DescribeFirst(const std::string& name) {
     cairn::v1::DescribeTopicRequest request;
     request.set_name(name);
@@ -35,7 +35,7 @@ class AdminTest : public ServerFixture {
     grpc::Status status;
     do {
       grpc::ChannelArguments arguments;
-      arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // no pause after a refused one
+      arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // no backoff after a refusal
       const auto stub = cairn::v1::Admin::NewStub(
           grpc::CreateCustomChannel(address_, grpc::InsecureChannelCredentials(), arguments));
       grpc::ClientContext context;
@@ -95,8 +95,8 @@ TEST_F(AdminTest, CreatesDescribesAltersListsAndDeletesTopics) {
   EXPECT_EQ(Reason(api::FromGrpcStatus(Describe("orders", topic))), base::reason::kUnknownTopic);
 }
 
-// Programs go on from what the description says, and end when a partition has an error. The port is
-// open before the logs are.
+// Programs continue from the description, and exit when a partition has an error. The port opens
+// before the logs do.
 TEST_F(AdminTest, ANodeThatIsStartingDescribesItsPartitionsWithoutError) {
   ASSERT_TRUE(CreateTopic("orders", 200).ok());
   ASSERT_TRUE(ProduceValue("x", "orders").ok());
@@ -141,7 +141,7 @@ TEST_F(AdminTest, DeletesRecordsOfAllPartitionsThatAreAskedForOrOfNone) {
   EXPECT_EQ(remove(request), 999u);
 }
 
-// Its log begins with entries that are no records, and is older than that when the first one comes.
+// The log begins with control entries, and is older than that limit when the first record comes.
 TEST_F(AdminTest, ATopicWhoseSegmentsAgeAtOnceTakesRecords) {
   cairn::v1::TopicSettings settings;
   settings.set_segment_ms(1);
@@ -226,7 +226,7 @@ TEST_F(AdminTest, ReflectionListsTheServicesByTheirWireNames) {
   EXPECT_THAT(services, HasSubstr("cairn.v1.Admin"));
   // file_containing_symbol = 4: the descriptor of the wire package is found.
   EXPECT_THAT(ask("\x22\x0alog.v1.Log"), HasSubstr("ConsumeResponse"));
-  // The details of a status, by the name that they have there.
+  // The details of a status are found by their type name.
   EXPECT_THAT(ask("\x22\x14google.rpc.ErrorInfo"),
               AllOf(HasSubstr("google/rpc/error_details.proto"),
                     HasSubstr(".google.rpc.ErrorInfo.MetadataEntry")));

@@ -18,7 +18,7 @@ class CompactedTopicTest : public ServerFixture {
  protected:
   ServerConfig Config() override {
     ServerConfig config = ServerFixture::Config();
-    config.retention_interval_ms = 50;  // which closes files, too
+    config.retention_interval_ms = 50;  // it closes files, too
     return config;
   }
 
@@ -102,7 +102,7 @@ TEST_F(CompactedTopicTest, ReadersOfBatchesSayThatTheyKnowGaps) {
                          {18, "18 gone before"}, {19, "0 gone before"}, {20, "0 gone before"}}));
 }
 
-// As `cairn restore` writes what a backup has.
+// Writes as `cairn restore` writes the records of a backup.
 TEST_F(CompactedTopicTest, TakesABatchWithGaps) {
   logapi::v1::ProduceRequest request;
   request.set_topic("table");

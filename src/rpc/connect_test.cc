@@ -1,4 +1,4 @@
-// Calls by plain requests of HTTP: Connect's protocol and gRPC-Web.
+// Calls by plain HTTP requests: Connect's protocol and gRPC-Web.
 #include "absl/strings/escaping.h"
 #include "base/strings.h"
 #include "env/raw_client_testing.h"

@@ -8,6 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "api/status_codec.h"
+#include "base/json.h"
 #include "base/strings.h"
 #include "http2/grpc_wire.h"
 
@@ -49,7 +50,7 @@ http::Response ConnectError(const api::EncodedStatus& status) {
   }
   return {.status = error.http_status,
           .content_type = "application/json",
-          .body = body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+          .body = base::DumpJson(body)};
 }
 
 http::Response WebResponse(ConnectWire wire, std::string body, const api::EncodedStatus& status) {

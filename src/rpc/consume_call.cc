@@ -35,7 +35,7 @@ class ConsumeCall final : public CallEvents {
     if (!found.ok()) return End(found.status());
     input_ = *std::move(input);
     partition_ = *std::move(found);
-    input_.stop_at_end = false;  // which means nothing here
+    input_.stop_at_end = false;  // has no meaning for a unary call
     partition_->Read(PlaceOf(input_), input_.max_bytes,
                      {.end = EndNeededBy(input_), .at_end = broker::ReadUntil::AtEnd::kConfirm},
                      context_.readers, [this](absl::StatusOr<broker::FetchResult> fetched) {
@@ -46,7 +46,7 @@ class ConsumeCall final : public CallEvents {
   void OnMessage(std::string_view /*message*/) override {}
   void OnNoMessage() override {}
   void OnWritten(bool /*ok*/) override {}
-  void OnCancel() override {}  // what was begun is carried out
+  void OnCancel() override {}  // a started read runs to its end
   void OnDone() override {
     report_.Done(status_, 1, status_.ok() ? 1 : 0);
     delete this;
@@ -55,8 +55,8 @@ class ConsumeCall final : public CallEvents {
  private:
   absl::Status Build(broker::FetchResult fetched) {
     const Offset from = fetched.from;
-    // At the very end there is nothing to put into `record`; the other modes answer with no records
-    // and say where the end is.
+    // At the end of the log there is no record to return. The other modes answer without records
+    // and tell the end.
     if (fetched.entries.empty() && input_.mode == ConsumeMode::kSingleRecord) {
       return OutOfRange(from, *partition_);
     }

@@ -11,7 +11,7 @@ namespace cairn::rpc {
 // Fetches on a reader thread and answers `call`.
 void StartConsume(const ServiceContext& context, ServerCall& call, std::string_view request);
 
-// Errors: INTERNAL when it is no ConsumeRequest; those of ReadConsumeRequest.
+// Errors: INTERNAL when the message is not a ConsumeRequest; those of ReadConsumeRequest.
 absl::StatusOr<ConsumeInput> ParseConsumeRequest(std::string_view message);
 
 }  // namespace cairn::rpc

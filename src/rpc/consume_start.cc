@@ -12,7 +12,7 @@ absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(const broker::B
                                                                  const ConsumeInput& input) {
   auto found = broker.FindPartition(input.topic, input.partition);
   if (!found.ok() || !input.topic_id) return found;
-  // After the partition: a topic that is deleted in between is noticed.
+  // Describe the topic after finding the partition, so that a deletion in between is noticed.
   CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, broker.DescribeTopic(input.topic));
   if (topic.id == *input.topic_id) return found;
   return base::MakeError(

@@ -1,4 +1,4 @@
-// Where a consumer begins, and the errors that a fetch can bring it.
+// The start position of a consumer, and the errors of its fetches.
 #pragma once
 
 #include <memory>
@@ -13,11 +13,11 @@
 namespace cairn::rpc {
 
 // The partition that `input` names. Errors: NOT_FOUND as Broker::FindPartition, or with reason
-// TOPIC_RECREATED when the name belongs to another topic than the one asked for.
+// TOPIC_RECREATED when the name now belongs to another topic.
 absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(const broker::Broker& broker,
                                                                  const ConsumeInput& input);
 
-// Where `input` begins, and how well the end of the log has to be known before.
+// The start of `input`, and how well the end of the log must be known first.
 broker::LogPlace PlaceOf(const ConsumeInput& input);
 broker::EndIs EndNeededBy(const ConsumeInput& input);
 

@@ -16,7 +16,7 @@
 namespace cairn::rpc {
 namespace {
 
-// What the stream can start.
+// The operations that the stream can start now.
 struct ConsumeWork {
   bool write = false;
   bool fetch = false;
@@ -28,10 +28,10 @@ struct ConsumeWork {
   }
 };
 
-// The stream has up to one write and one fetch under way. A fetch reads from the partition, which
-// may wait for records, and builds responses on a reader thread. While a response is being written
-// the next fetch already runs, so that at most two fetches' worth of bytes are held; with the
-// client's window closed nothing runs at all.
+// The stream has at most one write and one fetch under way. A fetch reads from the partition, may
+// wait for records, and builds responses on a reader thread. The next fetch runs while a response
+// is being written, so the stream holds the bytes of two fetches at most. While the client's window
+// is closed, nothing runs.
 class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, CallEvents> {
  public:
   ConsumeStream(const ServiceContext& context, ServerCall& call)
@@ -59,7 +59,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     });
   }
 
-  // What is on its way to the client was allowed when it was read.
+  // Responses that are being sent were allowed when they were read.
   void Recheck() override {
     absl::Status may = report_.Check(security::Action::kConsume, input_.requested_topic);
     if (may.ok()) return;
@@ -83,8 +83,8 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
  private:
   struct Response {
     Message message;
-    // Of the last one of a fetch: the offset behind it. What was read at once counts as sent when
-    // all of it is, so a client that takes nothing falls behind.
+    // Set in the last response of a fetch: the offset after it. A fetch counts as sent only when
+    // all its responses are, so a client that reads nothing shows as lagging.
     std::optional<Offset> end;
   };
 
@@ -105,8 +105,8 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     return report_.Check(security::Action::kConsume, input_.requested_topic);
   }
 
-  // The first fetch only finds where the stream begins. So does one that has entries left from the
-  // fetch before it, to get to a reader thread.
+  // The first fetch only finds the start of the stream. A fetch with entries left from the previous
+  // one does the same, only to get onto a reader thread.
   broker::Reading Fetch() {
     auto done = [self = shared_from_this()](absl::StatusOr<broker::FetchResult> fetched) {
       self->OnFetched(std::move(fetched));
@@ -116,7 +116,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
                               std::move(done));
     }
     using AtEnd = broker::ReadUntil::AtEnd;
-    // Compaction may have left no record before `end_`, which only an answer tells.
+    // Compaction may have removed all records before `end_`, and only an answer shows that.
     const AtEnd at_end = end_.has_value() && !was_empty_ ? AtEnd::kAnswer : AtEnd::kWait;
     return partition_->Read(
         broker::LogPlace::At(next_fetch_), builder_->empty() ? input_.max_bytes : 0,
@@ -124,7 +124,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
         context_.readers, std::move(done));
   }
 
-  // The client is to know that its position is fixed, although there is nothing to send yet.
+  // Tells the client that its position is fixed, although there is nothing to send yet.
   void OnWait() {
     Advance([&]() CAIRN_REQUIRES(mutex_) { waited_ = true; });
   }
@@ -231,29 +231,29 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   ServerCall& call_;
   CallReport report_;
   ConsumeInput input_;
-  std::atomic<uint64_t> security_version_{0};  // at which the caller was allowed to
+  std::atomic<uint64_t> security_version_{0};  // the version of the last permission check
   std::shared_ptr<broker::Partition> partition_;
 
-  // Of the one fetch.
+  // Used by the running fetch.
   std::optional<ResponseBuilder> builder_;
   std::optional<Offset> end_;
   Offset start_;
   Offset next_fetch_;
-  bool was_empty_ = false;            // the last one brought no records
+  bool was_empty_ = false;            // the last fetch brought no records
   std::atomic<uint64_t> records_{0};  // built into responses
 
   Message outgoing_;  // of the one pending write
 
   std::deque<Response> ready_ CAIRN_GUARDED_BY(mutex_);
   std::optional<Offset> outgoing_end_ CAIRN_GUARDED_BY(mutex_);
-  // Ends the stream once everything ready is written.
+  // Ends the stream once all ready responses are written.
   std::optional<absl::Status> end_status_ CAIRN_GUARDED_BY(mutex_);
   std::optional<broker::Reading> reading_ CAIRN_GUARDED_BY(mutex_);  // of the last fetch
   bool fetching_ CAIRN_GUARDED_BY(mutex_) = false;
   bool waited_ CAIRN_GUARDED_BY(mutex_) = false;  // a fetch had to wait for records
   bool headers_sent_ CAIRN_GUARDED_BY(mutex_) = false;
   std::shared_ptr<ConsumerPositions::Position> position_ CAIRN_GUARDED_BY(mutex_);  // it follows
-  absl::Status denied_ CAIRN_GUARDED_BY(mutex_);  // the caller may no more
+  absl::Status denied_ CAIRN_GUARDED_BY(mutex_);  // set when the caller has lost its right
   uint64_t responses_ CAIRN_GUARDED_BY(mutex_) = 0;
 };
 

@@ -239,7 +239,8 @@ TEST_F(ConsumeTest, WaitingStreamsCostNoProcessorTime) {
            (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1000;
   };
   const auto before = cpu_ms();
-  std::this_thread::sleep_for(std::chrono::seconds(1));  // what is measured is time itself
+  // the test measures processor time during this second
+  std::this_thread::sleep_for(std::chrono::seconds(1));
   // One polling stream would use about 1000 ms; Proglog's did.
   EXPECT_LT(cpu_ms() - before, 200);
   for (auto& stream : streams) {

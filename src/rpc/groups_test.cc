@@ -1,4 +1,4 @@
-// cairn.v1.Groups, as clients of gRPC see it: members by the stream itself, offsets and groups.
+// cairn.v1.Groups, as gRPC clients see it: streams as members, offsets and groups.
 #include <absl/cleanup/cleanup.h>
 
 #include <set>
@@ -39,7 +39,7 @@ class Member {
     if (!stream_->Read(&response)) ended_ = api::FromGrpcStatus(stream_->Finish());
     return response;
   }
-  // Lets go as often as it is asked to, until it has so many partitions.
+  // Gives up partitions whenever it is asked to, until it has the given number.
   std::set<int32_t> AwaitPartitions(size_t count) {
     std::set<int32_t> partitions;
     ReadUntil([&](std::set<int32_t> share) {
@@ -49,7 +49,7 @@ class Member {
     EXPECT_EQ(ended_, absl::OkStatus());
     return partitions;
   }
-  // Until what it is given is `enough`, or the stream ends.
+  // Waits until its assignment is `enough`, or the stream ends.
   void ReadUntil(const std::function<bool(std::set<int32_t>)>& enough) {
     while (ended_.ok()) {
       const JoinResponse response = Read();
@@ -61,7 +61,7 @@ class Member {
       if (enough(std::move(partitions))) return;
     }
   }
-  // By any thread.
+  // May be called from any thread.
   void Cancel() { context_.TryCancel(); }
   void LetGo() {
     JoinRequest request;
@@ -135,7 +135,7 @@ class GroupsTest : public ServerFixture {
   }
 
   std::unique_ptr<Groups::Stub> groups_;
-  std::shared_ptr<Client> client_;  // shared with whoever uses it
+  std::shared_ptr<Client> client_;  // shared with its users
 };
 
 TEST_F(GroupsTest, MembersGoOnWhereTheGroupHasStopped) {
@@ -200,7 +200,7 @@ TEST_F(GroupsTest, WhatAMemberCannotBeIsSaidAtOnce) {
               for (int i = 0; i < 1001; ++i) open.add_topics("orders");
             }).code(),
             absl::StatusCode::kInvalidArgument);
-  // `revoked` without having been asked.
+  // Sends `revoked` without a request.
   Member eager(channel_);
   eager.AwaitPartitions(4);
   eager.LetGo();
@@ -211,7 +211,7 @@ TEST_F(GroupsTest, WhatAMemberCannotBeIsSaidAtOnce) {
 TEST_F(GroupsTest, AClientThatBreaksOffIsGoneAtOnce) {
   auto one = std::make_unique<Member>(NewChannel());
   one->AwaitPartitions(4);
-  one.reset();  // its connection ends, and nobody has said goodbye
+  one.reset();  // its connection ends without a leave
   Member two(channel_);
   EXPECT_THAT(two.AwaitPartitions(4), SizeIs(4));
   EXPECT_TRUE(Await([&] { return server_->open_streams() == 1; }));
@@ -293,7 +293,8 @@ TEST_F(ClusterGroupsTest, AnyNodeHasMembersOfOneGroup) {
   CreateTopic("orders", 3);
   std::vector<std::unique_ptr<Member>> members;
   for (int i = 0; i < kNodes; ++i) members.push_back(std::make_unique<Member>(ChannelTo(i)));
-  // Each reads to the end: who comes later gets a partition only when the others let go.
+  // Each member reads to the end, because a later member gets a partition only when the others give
+  // it up.
   absl::Mutex mutex;
   std::array<std::set<int32_t>, kNodes> shares;
   std::vector<std::thread> readers;
@@ -330,7 +331,7 @@ TEST_F(ClusterGroupsTest, AnyNodeHasMembersOfOneGroup) {
   }
 }
 
-// As one of a version without groups for gRPC answers: it does not know the method.
+// Answers like a version without groups for gRPC, which does not know the method.
 TEST_F(ClusterGroupsTest, ANodeThatIsTooOldIsNamed) {
   std::promise<absl::StatusOr<std::string>> answered;
   NodeAt(0).CallPeer(

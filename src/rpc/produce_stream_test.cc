@@ -59,7 +59,7 @@ class SmallBudgetTest : public ProduceStreamTest {
   }
 };
 
-// It is read more slowly, instead of being told that the broker is overloaded.
+// The stream is read more slowly instead of getting an OVERLOADED error.
 TEST_F(SmallBudgetTest, WhoSendsMoreThanTheBudgetIsReadMoreSlowly) {
   constexpr int kCount = 200;
   auto stream = Open();
@@ -203,7 +203,7 @@ TEST_F(ProduceStreamTest, AClientThatDoesNotReadItsAnswersIsNotServedFurther) {
     while (stream->rpc->Write(request)) ++written;
   });
   int before = -1;
-  // Still for a quarter of a second means stuck.
+  // No progress for a quarter of a second means stuck.
   EXPECT_TRUE(Await([&] {
     const int now = written;
     const bool still = now == before && now > 1000;

@@ -1,7 +1,7 @@
 # The client of S3. libcurl stops here (scripts/check-layers).
 find_package(CURL 7.88 REQUIRED)
 cairn_layer(s3
-  SOURCES answers.cc bucket_url.cc credentials.cc digest.cc http_transfer.cc refusal.cc s3_store.cc signature.cc
+  COLD answers.cc bucket_url.cc credentials.cc digest.cc http_transfer.cc refusal.cc s3_store.cc signature.cc
   DEPENDS cairn::env cairn::base CURL::libcurl OpenSSL::Crypto)
 cairn_test(s3
   SOURCES answers_test.cc bucket_url_test.cc credentials_test.cc refusal_test.cc s3_store_test.cc signature_test.cc

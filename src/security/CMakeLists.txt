@@ -7,7 +7,7 @@ cairn_layer(security
           tls/certificate_authority.cc tls/node_rule.cc tls/openssl.cc tls/peer_certificate.cc tls/refusal.cc tls/revocation_lists.cc
           tls/tls_acceptor.cc tls/tls_connection.cc tls/tls_context.cc tls/tls_identity.cc
           users/basic.cc users/current_users.cc users/logins.cc users/password.cc users/password_file.cc users/sasl.cc users/scram.cc users/user.cc
-  DEPENDS cairn::base cairn::env OpenSSL::SSL OpenSSL::Crypto absl::flat_hash_map absl::hash absl::time nlohmann_json::nlohmann_json PkgConfig::cairn_re2)
+  DEPENDS cairn::base cairn::env OpenSSL::SSL OpenSSL::Crypto absl::flat_hash_map absl::hash absl::time cairn::json PkgConfig::cairn_re2)
 cairn_test(security
   SOURCES access_test.cc audit_log_test.cc
           casbin/enforcer_test.cc casbin/expression_test.cc casbin/functions_test.cc casbin/model_test.cc

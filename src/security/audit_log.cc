@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 
 namespace cairn::security {
@@ -19,7 +20,7 @@ std::string Rfc3339(int64_t time_ms) {
 // ASCII only: what a peer calls itself neither ends the line nor steers the terminal of whoever
 // reads it.
 void AppendLine(const Json& json, std::string& text) {
-  text += json.dump(-1, ' ', true, Json::error_handler_t::replace);
+  text += base::DumpJson(json, {.ascii_only = true});
   text += '\n';
 }
 

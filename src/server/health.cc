@@ -28,7 +28,7 @@ std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
       {.name = "active", .status = std::move(health.active)},
       {.name = "disk", .status = std::move(health.disk)},
       {.name = "descriptors", .status = descriptors.Check()},
-      // One damaged topic does not take the node away from the clients of the others.
+      // One damaged topic must not make the node unready for the clients of other topics.
       {.name = "logs",
        .status = none_serves ? absl::UnavailableError(
                                    "no partition serves: the disk failed or every log is damaged")

@@ -1,4 +1,4 @@
-// What a server can say about itself: the checks behind /readyz and grpc.health.v1.
+// The health checks of a server, for /readyz and grpc.health.v1.
 #pragma once
 
 #include <array>
@@ -17,20 +17,19 @@
 
 namespace cairn::server {
 
-// Every check by name. `serving` is whether the server has started and does not stop. Does not
+// Returns every check by name. `serving`: the server has started and is not stopping. Does not
 // block.
 std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
                                            const Descriptors& descriptors, bool serving);
 
-// Whether a service of rpc::kHealthServices serves: the log when everything is so that clients
-// should come here; Admin as soon as the node is a member, because it is what repairs the rest.
+// True if a service of rpc::kHealthServices serves. The log service serves when clients should use
+// this node. Admin serves as soon as the node is a member, because operators need it for repairs.
 bool Serves(std::string_view service, const std::vector<http::HealthCheck>& checks);
 
-// HealthWatch: looks at the checks again and again, and tells grpc.health.v1 and the log of what
-// has changed.
+// HealthWatch: polls the checks, and reports changes to grpc.health.v1 and the log.
 //
-// Nobody says when a leader is lost or the disk is full: the state is spread over the shards. A
-// look costs a lookup per partition.
+// It polls because no event announces a lost leader or a full disk: that state is spread over the
+// shards. A poll costs one lookup per partition.
 class HealthWatch {
  public:
   static constexpr int64_t kIntervalNs = 200'000'000;
@@ -40,12 +39,12 @@ class HealthWatch {
   using OnChange = std::function<void(const http::HealthCheck& check)>;
 
   // `executor` outlives the watch. The functions run there, and once in Start; they must not block.
-  // `on_change` hears of checks that fail, and of those that pass again.
+  // `on_change` gets the checks that fail, and those that pass again.
   HealthWatch(env::Executor& executor, Checks checks, SetServing set, OnChange on_change);
 
-  // Looks at once, and every kIntervalNs from then on. Once.
+  // Polls at once, and then every kIntervalNs. Call it once.
   void Start();
-  // No service serves any more, and nobody looks; then `done` runs on the executor.
+  // Marks all services as not serving and stops polling. `done` then runs on the executor.
   void Stop(absl::AnyInvocable<void()> done);
 
  private:
@@ -57,7 +56,7 @@ class HealthWatch {
   const Checks checks_;
   const SetServing set_;
   const OnChange on_change_;
-  // The executor's, after Start.
+  // Used on the executor, after Start.
   std::array<std::optional<bool>, rpc::kHealthServices.size()> told_;
   std::set<std::string_view> failing_;  // names of checks
   env::Executor::TimerId timer_ = 0;

@@ -1,4 +1,4 @@
-// What a server says about itself: /readyz with its checks, and grpc.health.v1, which follows them.
+// A server's health: /readyz with its checks, and grpc.health.v1, which follows them.
 #include "server/health.h"
 
 #include <atomic>
@@ -51,8 +51,8 @@ TEST_F(HealthTest, EveryCheckIsNamed) {
   }
 }
 
-// Whoever watches never ends the call: it is ended at once, not when the server's patience is over
-// (as UNAVAILABLE).
+// A watcher never ends its call. The server ends it at once, not with UNAVAILABLE after the drain
+// timeout.
 TEST_F(HealthTest, AStopWaitsForNobodyWhoWatches) {
   HealthStream watch(server_->address(), kLog);
   ASSERT_TRUE(watch.Becomes(kServing));
@@ -113,7 +113,7 @@ TEST_F(HealthTest, ANewTopicDoesNotTakeTheNodeAway) {
   creator.join();
 }
 
-// It is to join a cluster that is not there.
+// The node is told to join a cluster that does not exist.
 class LonelyHealthTest : public HealthTest {
  protected:
   ServerConfig Config() override {
@@ -144,7 +144,7 @@ TEST_F(ClusterHealthTest, FollowsTheLossOfLeadersAndTheirReturn) {
   StopNode(2);
   other.join();
   EXPECT_TRUE(log.Becomes(kNotServing));
-  // The two may have gone one after the other, with a leader in between.
+  // The two nodes may have stopped one after the other, with a leader in between.
   EXPECT_TRUE(Await([this] {
     return GetReady(Address(0), "?verbose").find("[-]leaders failed: ") != std::string::npos;
   }));
@@ -155,7 +155,7 @@ TEST_F(ClusterHealthTest, FollowsTheLossOfLeadersAndTheirReturn) {
 }
 
 TEST_F(ClusterHealthTest, ANodeThatIsDrainedSendsClientsElsewhere) {
-  CreateTopic("t");  // whose three replicas keep the node from being emptied, and then removed
+  CreateTopic("t");  // its three replicas keep the node from being drained and removed
   HealthStream log(Address(1), kLog);
   EXPECT_TRUE(log.Becomes(kServing));
   ASSERT_TRUE(admin_->DrainNode(2).ok());

@@ -1,5 +1,5 @@
-// For tests: grpc.health.v1 without its generated code, of which two messages with one field each
-// are needed: {string service = 1} asks, {ServingStatus status = 1} answers.
+// For tests: grpc.health.v1 without generated code. It needs two messages with one field each: the
+// request {string service = 1} and the answer {ServingStatus status = 1}.
 #pragma once
 
 #include <grpcpp/generic/generic_stub.h>
@@ -42,7 +42,7 @@ class HealthStream {
     }
   }
 
-  // Waits until the server ends it, and says how.
+  // Waits until the server ends the stream, and returns its status.
   grpc::Status End() {
     while (Next() != kNowhere) {
     }
@@ -57,7 +57,7 @@ class HealthStream {
     if (!Step() || !received.DumpToSingleSlice(&bytes).ok()) return kNowhere;
     return bytes.size() == 2 ? bytes.begin()[1] : 0;
   }
-  // Waits until it is `status`; false when the stream ends before.
+  // Waits for `status`. Returns false if the stream ends first.
   bool Becomes(int status) {
     int next = kNowhere;
     do next = Next();
@@ -88,7 +88,7 @@ class HealthStream {
   grpc::Status status_;
 };
 
-// What a server serves now.
+// The current status of a service.
 inline int HealthOf(const std::string& address, const std::string& service) {
   return HealthStream(address, service).Next();
 }

@@ -1,4 +1,4 @@
-// Whom a scrape asks.
+// The sources of a scrape.
 #pragma once
 
 #include <functional>
@@ -22,7 +22,7 @@
 
 namespace cairn::server {
 
-// The parts of a server that have something to say. All of it outlives the last scrape.
+// The parts of a server that have metrics. All of them outlive the last scrape.
 struct MetricSources {
   monitoring::RpcMetrics* rpc;
   monitoring::KafkaLog* kafka;

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/validate.h"
@@ -31,7 +32,7 @@ absl::StatusOr<std::optional<cluster::AccessPolicy>> ReadPolicyCopy(env::FileSys
   const auto text = env::ReadChecksummedFile(fs, path, kMaxCopyBytes);
   if (absl::IsNotFound(text.status())) return std::nullopt;
   CAIRN_RETURN_IF_ERROR(text.status());
-  const OrderedJson json = OrderedJson::parse(*text, nullptr, /*allow_exceptions=*/false);
+  const OrderedJson json = base::ParseOrderedJson(*text);
   if (!IsCopy(json)) {
     return absl::DataLossError(base::StrCat(
         path,
@@ -46,7 +47,7 @@ absl::Status WritePolicyCopy(env::FileSystem& fs, const std::string& path,
                              const cluster::AccessPolicy& policy) {
   const OrderedJson json = {
       {"version", policy.version}, {"model", policy.model}, {"policy", policy.policy}};
-  return env::ReplaceChecksummedFile(fs, path, json.dump(2) + "\n");
+  return env::ReplaceChecksummedFile(fs, path, base::DumpJson(json, {.indent = 2}) + "\n");
 }
 
 }  // namespace cairn::server

@@ -31,7 +31,7 @@ ProcessEvents::~ProcessEvents() {
 
 int ProcessEvents::Next() {
   while (true) {
-    // Whoever else takes a signal (the watch over a stop) may be quicker than the read.
+    // The watchdog of a stop also takes signals, and may be quicker than this read.
     signalfd_siginfo info;
     if (read(signals_, &info, sizeof(info)) == sizeof(info))
       return static_cast<int>(info.ssi_signo);
@@ -44,7 +44,7 @@ int ProcessEvents::Next() {
 }
 
 void ProcessEvents::Wake() {
-  // A full counter is a wake that nobody has taken yet.
+  // A full counter means that a wake-up is already pending.
   while (eventfd_write(wakes_, 1) != 0 && errno == EINTR) {
   }
 }

@@ -1,5 +1,5 @@
-// ProcessEvents: what the main thread of a server waits for: the signals that end it or have it
-// read its files again, and what its own threads want of it.
+// ProcessEvents: the events that a server's main thread waits for: signals to stop or to reload
+// files, and wake-ups from its own threads.
 #pragma once
 
 #include <csignal>
@@ -8,14 +8,15 @@ namespace cairn::server {
 
 class ProcessEvents {
  public:
-  // Keeps SIGTERM, SIGINT and SIGHUP from this thread, and from those that it starts later: they
-  // wait until Next takes them.
+  // Blocks SIGTERM, SIGINT and SIGHUP in this thread and in the threads that it starts later. The
+  // signals stay pending until Next takes them.
   ProcessEvents();
   ~ProcessEvents();
   ProcessEvents(const ProcessEvents&) = delete;
   ProcessEvents& operator=(const ProcessEvents&) = delete;
 
-  // Waits; returns a signal, or 0 when Wake was called since the last 0. Of one thread.
+  // Waits and returns a signal, or 0 if Wake was called since the last 0. Only one thread may call
+  // it.
   int Next();
   // Any thread.
   void Wake();

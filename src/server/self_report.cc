@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/error_info.h"
+#include "base/json.h"
 #include "base/strings.h"
 #include "monitoring/process_metrics.h"
 #include "telemetry/prometheus_text.h"
@@ -30,7 +31,7 @@ OrderedJson Limit(int which) {
   return limit.rlim_cur;
 }
 
-// Not its command line, nor its environment: --encrypt may stand there.
+// Leaves out the command line and the environment, because they may hold the key of --encrypt.
 OrderedJson Process() {
   const monitoring::ProcessUse use = monitoring::UseOfProcess();
   return {{"pid", getpid()},
@@ -83,7 +84,7 @@ OrderedJson Health(const std::vector<http::HealthCheck>& checks) {
 }  // namespace
 
 void SelfReport::Answer(cluster::Inquiry inquiry, cluster::InquiryDone done) {
-  // Clients choose the names of metrics that they ask for, but none in a question for diagnostics.
+  // Clients choose the names in an inquiry for metrics, but never in an inquiry for diagnostics.
   if (inquiry.what == cluster::Inquiry::What::kDiagnostics) {
     if (const auto* answer = sources_.registry->FindAnswer(inquiry.names)) {
       return (*answer)(inquiry.names, std::move(done));
@@ -100,7 +101,7 @@ void SelfReport::Answer(cluster::Inquiry inquiry, cluster::InquiryDone done) {
                                 base::StrCat("more than ", kMaxWaiting, " questions are waiting"),
                                 base::reason::kOverloaded));
   }
-  // Otherwise the answer that is on its way begins later.
+  // If others wait, AnswerWaiting is already posted.
   if (others == 0) sources_.executor->Post([this] { AnswerWaiting(); });
 }
 
@@ -134,14 +135,14 @@ void SelfReport::AnswerWaiting() {
 std::string SelfReport::Diagnostics() const {
   const std::string now =
       absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
-  return OrderedJson{{"time", now},
-                     {"build", {{"version", CAIRN_VERSION}, {"compiler", monitoring::Compiler()}}},
-                     {"process", Process()},
-                     {"machine", Machine(sources_.config->data_dir)},
-                     {"config", Config(*sources_.config)},
-                     {"health", Health(sources_.health())},
-                     {"log", sources_.logger->LastLines()}}
-      .dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
+  return base::DumpJson(
+      OrderedJson{{"time", now},
+                  {"build", {{"version", CAIRN_VERSION}, {"compiler", monitoring::Compiler()}}},
+                  {"process", Process()},
+                  {"machine", Machine(sources_.config->data_dir)},
+                  {"config", Config(*sources_.config)},
+                  {"health", Health(sources_.health())},
+                  {"log", sources_.logger->LastLines()}});
 }
 
 void SelfReport::Stop(absl::AnyInvocable<void()> done) {

@@ -1,9 +1,8 @@
-// SelfReport: what this node says of itself to operators: its metrics, and what it takes to find
-// out from elsewhere what is wrong with it.
+// SelfReport: this node's report on itself for operators: its metrics, and diagnostics for remote
+// troubleshooting.
 //
-// Between whoever asks (a client, or another node on behalf of one) and what is gathered, on the
-// executor of the scrapes: some of it waits for the shards. Questions that come together share what
-// is gathered.
+// A client asks, or another node on a client's behalf. The scrapes' executor gathers the data,
+// because some of it waits for the shards. Inquiries that arrive together share the data.
 #pragma once
 
 #include <functional>
@@ -23,7 +22,7 @@ namespace cairn::server {
 
 class SelfReport {
  public:
-  // All of it outlives the report's Stop, and is used on `executor`, which may block.
+  // All sources outlive Stop. They are used on `executor`, which may block.
   struct Sources {
     env::Executor* executor;
     telemetry::Registry* registry;
@@ -33,7 +32,7 @@ class SelfReport {
   };
   explicit SelfReport(Sources sources) : sources_(std::move(sources)) {}
 
-  // Questions that wait. Each has a call or a connection, of which there may be more.
+  // Limit of the waiting inquiries. A node may have more calls and connections than this.
   static constexpr size_t kMaxWaiting = 1024;
 
   // As cluster::Node::Dependencies::answer_inquiry. Any thread. Errors: RESOURCE_EXHAUSTED with

@@ -1,4 +1,4 @@
-// What a node says of itself, asked through another: metrics by HTTP and RPC, diagnostics.
+// A node's report on itself, fetched through another node: metrics by HTTP and RPC, diagnostics.
 #include <gmock/gmock.h>
 
 #include <algorithm>
@@ -117,11 +117,11 @@ void SelfReportTest::ExpectANodeThatIsAwayToBeSaidSo() {
               AllOf(StartsWith("HTTP/1.1 503 "), HasSubstr("node 3 does not answer")));
   EXPECT_EQ(ErrorReason(admin_->GetDiagnostics(3).status()), "NODE_UNREACHABLE");
   EXPECT_EQ(MetricsOf(2, {"cairn_build_info"}).size(), 1u) << "the others go on";
-  // The client does not try again what another broker would say, too: its timeout is 30 s.
+  // The client does not retry an error that every broker would give. Its timeout is 30 s.
   EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(25));
 }
 
-// One cluster for all of it: to start one takes seconds.
+// All checks share one cluster, because a start takes seconds.
 TEST_F(SelfReportTest, AnyNodeTellsOfAnother) {
   ExpectMetricsOfAnyNode();
   ExpectErrorsThatSayWhatIsWrong();

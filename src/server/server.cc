@@ -23,7 +23,7 @@ namespace {
 constexpr int kReadyPolls = 60'000;
 constexpr auto kReadyPoll = std::chrono::milliseconds(1);
 
-// Of what stops on another thread, if it was started.
+// Stops a component that runs on another thread, if it was started, and waits for it.
 template <typename Pointer>
 void StopAndWait(const Pointer& stopping) {
   if (stopping == nullptr) return;
@@ -48,7 +48,7 @@ absl::Status Server::Impl::Start() {
   CAIRN_RETURN_IF_ERROR(ValidateConfig(config_));
   TuneProcess();
   base::GiveMemoryBackWithin(MemoryLimit());
-  monitoring::UseOfProcess();  // opens what it reads while there are descriptors
+  monitoring::UseOfProcess();  // opens its files while descriptors are available
   const int64_t start_ns = env::SystemClock().MonotonicNs();
   CAIRN_RETURN_IF_ERROR(OpenSecurity());
   CAIRN_ASSIGN_OR_RETURN(auto listener, Listen());
@@ -125,7 +125,7 @@ void Server::Impl::Reload(const ServerConfig& config) {
 }
 
 void Server::Impl::WaitWhenAlone() {
-  // Without descriptors it would wait in vain.
+  // Without descriptors the node cannot become ready, so do not wait.
   for (int i = 0; i < kReadyPolls && !node_->ended() && !node_->health().Readiness().ok() &&
                   node_->StandsAlone() && descriptors_.CheckStart().ok();
        ++i) {
@@ -136,13 +136,13 @@ void Server::Impl::WaitWhenAlone() {
 std::vector<http::HealthCheck> Server::Impl::Health() const {
   std::vector<http::HealthCheck> checks = CheckHealth(*node_, descriptors_, serving_);
   if (security_->tls() != nullptr) {
-    // Whoever is still let in is served.
+    // Tolerated, because admitted clients are still served.
     checks.push_back(
         {.name = "revocations",
          .status = CheckRevocationLists(*security_->tls()->Get(), env::SystemClock().WallMs()),
          .tolerated = true});
   }
-  // Clients are served without it.
+  // Tolerated, because clients are served without the archive.
   if (archive_ != nullptr) {
     checks.push_back({.name = "archive", .status = archive_->Check(), .tolerated = true});
   }

@@ -1,5 +1,5 @@
-// ServerGroups: the consumer groups of a server: the coordinators that it has, and the way to those
-// of other nodes.
+// ServerGroups: the consumer groups of a server: its own coordinators, and the route to those of
+// other nodes.
 #pragma once
 
 #include <atomic>
@@ -16,11 +16,12 @@ namespace cairn::server {
 // Thread-safe, as its parts are.
 class ServerGroups {
  public:
-  // The coordinators run on `loop`, and read their logs on `reader`. Everything outlives it.
+  // The coordinators run on `loop`, and read their logs on `reader`. All arguments outlive this
+  // object.
   ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
                env::EventLoop& reader, monitoring::Logger& logger);
 
-  // What other nodes ask about consumer groups; `here` is null while the server starts.
+  // Adds the calls of other nodes about consumer groups. `here` is null while the server starts.
   static void AddMethods(cluster::PeerMethods& methods, const std::atomic<ServerGroups*>& here);
 
   groups::Coordinators& coordinators() { return coordinators_; }
@@ -28,7 +29,7 @@ class ServerGroups {
   groups::GroupClient& client() { return client_; }
 
  private:
-  // In the order of dependence.
+  // In dependency order.
   groups::Coordinators coordinators_;
   groups::CallDesk desk_;
   groups::GroupClient client_;

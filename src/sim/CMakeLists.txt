@@ -1,10 +1,10 @@
 # The simulator of whole clusters: a library for `cairn sim` and its tests, and a program of its own
 # that needs no gRPC: build/dev/bin/cluster_sim. Its clients of HTTP/2 are those of the tests of http2.
 cairn_layer(sim
-  SOURCES client.cc clients.cc consumer_member.cc faults.cc group_member.cc heirs.cc history.cc http_caller.cc http_port.cc last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc restored_topic.cc sim_cluster.cc
-          sim_run.cc stream_reader.cc why_check.cc workload.cc world.cc archive_check.cc
-          ../http2/client_testing.cc
-  DEPENDS cairn::rpc cairn::archive cairn::cluster cairn::groups cairn::base nlohmann_json::nlohmann_json absl::flat_hash_map
+  COLD ../http2/client_testing.cc archive_check.cc client.cc clients.cc consumer_member.cc faults.cc group_member.cc heirs.cc
+       history.cc http_caller.cc http_port.cc last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc
+       restored_topic.cc sim_cluster.cc sim_run.cc stream_reader.cc why_check.cc workload.cc world.cc
+  DEPENDS cairn::rpc cairn::archive cairn::cluster cairn::groups cairn::base cairn::json absl::flat_hash_map
           absl::str_format)
 add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)

@@ -49,7 +49,7 @@ TEST_F(CutNetworkTest, AReaderAtTheTailLeavesAReplicaThatHearsNoLeader) {
   CutOff(lonely);
   ASSERT_TRUE(RunUntil([&] { return ended.has_value(); }));
   EXPECT_TRUE(absl::IsUnavailable(*ended)) << *ended;
-  // The next one is sent on, too, but not at once: there may be no other replica to go to.
+  // The next reader is sent on, too, but later, because there may be no other replica to go to.
   ended.reset();
   const int64_t asked_ms = world_.now_ms();
   partition->AwaitRecords(partition->high_watermark(),
@@ -69,8 +69,8 @@ TEST_F(CutNetworkTest, AReaderAtTheTailLeavesAReplicaThatHearsNoLeader) {
   EXPECT_TRUE(ended->ok()) << *ended;
 }
 
-// Otherwise the second of two appends of a coordinator that was replaced could fit behind the first
-// one of its successor.
+// Otherwise the second of two appends of a replaced coordinator could fit after the first append of
+// its successor.
 TEST_F(CutNetworkTest, ACoordinatorAppendsOnlyWhereItsNodeLeads) {
   const size_t follower = (Leader() + 1) % cluster_.size();
   for (const auto reads : {cluster::ReadsFrom::kHere, cluster::ReadsFrom::kAnyReplica}) {
@@ -99,7 +99,7 @@ TEST_F(CutNetworkTest, ANodeThatReachesNoLeaderSendsClientsElsewhere) {
   EXPECT_TRUE(RunUntil([&] { return HealthOf(lonely).reaches_leaders; }));
 }
 
-// The controller hears both, and nobody else lacks anything.
+// The controller hears both nodes, and no other node has a problem.
 TEST_F(CutNetworkTest, WhyNamesNodesThatDoNotReachEachOther) {
   size_t controller = cluster_.size();
   ASSERT_TRUE(RunUntil([&] {
@@ -126,7 +126,7 @@ class SplitClusterTest : public SimClusterTest {
   SplitClusterTest() : SimClusterTest(1, 5) {}
 };
 
-// Some partition has most of its replicas in the other part: it leaves the node ready.
+// Some partition has its majority in the other part of the network. The node stays ready.
 TEST_F(SplitClusterTest, TheLargerPartStaysReady) {
   cluster_.machine(0).node().CreateTopic("u", 10, 3, {}, [](const auto&) {});
   ASSERT_TRUE(RunUntil([&] {

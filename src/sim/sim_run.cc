@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_format.h"
+#include "base/json.h"
 #include "base/strings.h"
 #include "cluster/plan/command.h"
 #include "groups/groups_topic.h"
@@ -275,7 +276,7 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
     json["finding"] = result.finding;
     json["replay"] = ReplayCommand(options);
   }
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return base::DumpJson(json);
 }
 
 }  // namespace cairn::sim

@@ -2,11 +2,13 @@
 
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "apps/number_flag.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -163,7 +165,7 @@ absl::Status UsageMeter::Print(const BenchFlags& flags, const BenchResult& resul
                        {"bytes_per_second", static_cast<double>(floor->bytes) / floor->seconds},
                        {"latency_ms", QuantilesMs(floor->latency)}};
     }
-    std::cout << json.dump() << '\n';
+    std::cout << base::DumpJson(json) << '\n';
     return absl::OkStatus();
   }
   char seconds[32];

@@ -1,5 +1,6 @@
 // cairn acl: what a model and a policy say, and the cluster's policy.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "apps/number_flag.h"
 #include "apps/policy_check.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
@@ -40,9 +42,7 @@ struct AclFlags {
   ClientFlags client;
 };
 
-void Print(const Json& json) {
-  std::cout << json.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
-}
+void Print(const Json& json) { std::cout << base::DumpJson(json) << '\n'; }
 
 absl::StatusOr<PolicyTexts> ReadTexts(const AclFlags& flags) {
   const auto fs = env::NewPosixFileSystem();

@@ -1,6 +1,7 @@
 // cairn archive check | inherit: whether a bucket or a directory can hold an archive, and whose it
 // is.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,6 +14,7 @@
 #include "apps/report.h"
 #include "archive/store_check.h"
 #include "archive/tree_owner.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -54,10 +56,9 @@ void PrintJson(const std::vector<archive::CheckedRequest>& requests) {
     if (!one.status.ok()) row["error"] = std::string(base::StdView(one.status.message()));
     rows.push_back(std::move(row));
   }
-  std::cout << Json{{"usable", archive::IsUsable(requests)},
-                    {"usable_for_backups", archive::CanHoldBackup(requests)},
-                    {"requests", rows}}
-                   .dump(-1, ' ', false, Json::error_handler_t::replace)
+  std::cout << base::DumpJson(Json{{"usable", archive::IsUsable(requests)},
+                                   {"usable_for_backups", archive::CanHoldBackup(requests)},
+                                   {"requests", rows}})
             << '\n';
 }
 
@@ -106,7 +107,8 @@ int RunInherit(const Chosen& chosen, const InheritFlags& flags) {
   const auto heir = Inherit(flags);
   if (!heir.ok()) return Fail(chosen, heir.status());
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << Json{{"cluster", flags.cluster}, {"heir", heir->ToString()}}.dump() << '\n';
+    std::cout << base::DumpJson(Json{{"cluster", flags.cluster}, {"heir", heir->ToString()}})
+              << '\n';
   } else {
     std::cout << "cluster " << heir->ToString() << " has inherited the archive of " << flags.cluster
               << '\n';

@@ -1,5 +1,6 @@
 // cairn archive status | flush | repair: what a cluster does for its archive.
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
 #include <iostream>
@@ -14,6 +15,7 @@
 #include "apps/command.h"
 #include "apps/number_flag.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -59,9 +61,7 @@ void PrintStatusJson(const std::vector<ArchivedPartition>& rows) {
                           {"waiting_bytes", row.waiting_bytes},
                           {"error", row.error}});
   }
-  std::cout << ArchiveJson{{"partitions", std::move(partitions)}}.dump(
-                   -1, ' ', false, ArchiveJson::error_handler_t::replace)
-            << '\n';
+  std::cout << base::DumpJson(ArchiveJson{{"partitions", std::move(partitions)}}) << '\n';
 }
 
 void PrintStatus(const ArchivedPartition& row) {
@@ -153,7 +153,7 @@ absl::Status FlushArchive(Admin& admin, const ArchiveAdminFlags& flags) {
     std::this_thread::sleep_for(kFlushLooksEvery);
   }
   if (flags.json()) {
-    std::cout << ArchiveJson{{"partitions", goals.partitions()}}.dump() << '\n';
+    std::cout << base::DumpJson(ArchiveJson{{"partitions", goals.partitions()}}) << '\n';
   } else {
     std::cout << "archived what was there: " << goals.partitions()
               << (goals.partitions() == 1 ? " partition\n" : " partitions\n");
@@ -164,10 +164,9 @@ absl::Status FlushArchive(Admin& admin, const ArchiveAdminFlags& flags) {
 absl::Status RepairArchive(Admin& admin, const ArchiveAdminFlags& flags) {
   CAIRN_RETURN_IF_ERROR(admin.RepairArchive(flags.topic, flags.partition, flags.offset));
   if (flags.json()) {
-    std::cout << ArchiveJson{{"topic", flags.topic},
-                             {"partition", flags.partition},
-                             {"offset", flags.offset}}
-                     .dump()
+    std::cout << base::DumpJson(ArchiveJson{{"topic", flags.topic},
+                                            {"partition", flags.partition},
+                                            {"offset", flags.offset}})
               << '\n';
   } else {
     std::cout << "wrote the object at offset " << WithCommas(flags.offset) << " of " << flags.topic

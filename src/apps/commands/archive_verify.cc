@@ -1,6 +1,7 @@
 // cairn archive verify | accept: whether what a store holds is whole, and what to do when it is not
 // and nobody has the records.
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <iostream>
 #include <memory>
@@ -15,6 +16,7 @@
 #include "apps/report.h"
 #include "apps/store_verify.h"
 #include "archive/chain_start.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/waiting.h"
@@ -63,10 +65,9 @@ void PrintVerifiedJson(const archive::ChainVerifier& verifier) {
                       {"records", chain.records},
                       {"skipped", chain.skipped}});
   }
-  std::cout << VerifyJson{{"whole", verifier.findings().empty()},
-                          {"partitions", std::move(chains)},
-                          {"findings", verifier.findings()}}
-                   .dump(-1, ' ', false, VerifyJson::error_handler_t::replace)
+  std::cout << base::DumpJson(VerifyJson{{"whole", verifier.findings().empty()},
+                                         {"partitions", std::move(chains)},
+                                         {"findings", verifier.findings()}})
             << '\n';
 }
 
@@ -133,7 +134,7 @@ int Accept(const Chosen& chosen, const VerifyFlags& flags) {
               << " begins at offset " << WithCommas(chain.first.value()) << " from now on\n";
   }
   if (flags.output == OutputFormat::kJson) {
-    std::cout << VerifyJson{{"partitions", std::move(rows)}}.dump() << '\n';
+    std::cout << base::DumpJson(VerifyJson{{"partitions", std::move(rows)}}) << '\n';
   } else if (accepted->empty()) {
     std::cout << "nothing is missing at the beginning\n";
   }

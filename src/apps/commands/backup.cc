@@ -1,6 +1,7 @@
 // cairn backup DEST [TOPIC…]: copies what topics hold to a directory or a bucket, and next time
 // what is new.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -20,6 +21,7 @@
 #include "archive/sole_writer.h"
 #include "archive/topic_list.h"
 #include "archive/tree_owner.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/topic.h"
@@ -199,12 +201,11 @@ void PrintJson(const base::Uuid& cluster, const BackupResult& result) {
                     {"skipped", row.done.skipped},
                     {"copied_anew", row.done.copied_anew}});
   }
-  std::cout << Json{{"cluster", cluster.ToString()},
-                    {"new", result.is_new},
-                    {"whole", result.findings.empty()},
-                    {"partitions", std::move(rows)},
-                    {"findings", result.findings}}
-                   .dump(-1, ' ', false, Json::error_handler_t::replace)
+  std::cout << base::DumpJson(Json{{"cluster", cluster.ToString()},
+                                   {"new", result.is_new},
+                                   {"whole", result.findings.empty()},
+                                   {"partitions", std::move(rows)},
+                                   {"findings", result.findings}})
             << '\n';
 }
 

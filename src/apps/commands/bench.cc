@@ -1,5 +1,6 @@
 // cairn bench produce|consume|latency: measures a running server.
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <iostream>
 #include <memory>

@@ -1,5 +1,6 @@
 // cairn certs init|issue|revoke: a certificate authority for development, in a directory.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -10,6 +11,7 @@
 #include "apps/certificate_files.h"
 #include "apps/command.h"
 #include "apps/number_flag.h"
+#include "base/json.h"
 #include "env/posix.h"
 
 namespace cairn::apps {
@@ -29,8 +31,7 @@ struct CertsFlags {
 
 void Print(const std::vector<std::string>& files, OutputFormat output) {
   if (output == OutputFormat::kJson) {
-    std::cout << Json{{"files", files}}.dump(-1, ' ', false, Json::error_handler_t::replace)
-              << '\n';
+    std::cout << base::DumpJson(Json{{"files", files}}) << '\n';
     return;
   }
   for (const std::string& file : files) std::cout << file << '\n';

@@ -1,5 +1,6 @@
 // cairn cluster status|why|may-stop|transfer|drain|resume|remove|confirm-clock
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <charconv>
 #include <iostream>
@@ -12,6 +13,7 @@
 #include "apps/number_flag.h"
 #include "apps/report.h"
 #include "apps/why_text.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -135,7 +137,7 @@ void PrintText(const ClusterInfo& cluster) {
 absl::Status Status(Admin& admin, const ClusterFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster(flags.topic));
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << ToJson(cluster).dump() << '\n';
+    std::cout << base::DumpJson(ToJson(cluster)) << '\n';
   } else {
     PrintText(cluster);
   }
@@ -145,7 +147,7 @@ absl::Status Status(Admin& admin, const ClusterFlags& flags) {
 absl::Status Why(Admin& admin, const ClusterFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<WaitInfo> waits, admin.ExplainCluster());
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << ToJson(waits).dump() << '\n';
+    std::cout << base::DumpJson(ToJson(waits)) << '\n';
     return absl::OkStatus();
   }
   std::cout << WhyText(waits);
@@ -160,9 +162,9 @@ absl::Status Transfer(Admin& admin, const ClusterFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const int32_t leader,
                          admin.TransferLeadership(flags.topic, flags.partition, to));
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout
-        << Json{{"topic", flags.topic}, {"partition", flags.partition}, {"leader", leader}}.dump()
-        << '\n';
+    std::cout << base::DumpJson(Json{
+                     {"topic", flags.topic}, {"partition", flags.partition}, {"leader", leader}})
+              << '\n';
   } else {
     std::cout << flags.topic << "/" << flags.partition << " is led by node " << leader << '\n';
   }
@@ -195,11 +197,10 @@ absl::Status MayStop(Admin& admin, const ClusterFlags& flags) {
   }
   const cluster::StopCheck check = cluster::CheckStop(groups, NodeId(node));
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << Json{{"node", node},
-                      {"may_stop", check.reasons.empty()},
-                      {"reasons", check.reasons},
-                      {"losses", check.losses}}
-                     .dump()
+    std::cout << base::DumpJson(Json{{"node", node},
+                                     {"may_stop", check.reasons.empty()},
+                                     {"reasons", check.reasons},
+                                     {"losses", check.losses}})
               << '\n';
   }
   if (!check.reasons.empty()) {
@@ -221,7 +222,7 @@ absl::Status ChangeNode(Admin& admin, const ClusterFlags& flags,
   CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
   CAIRN_RETURN_IF_ERROR((admin.*change)(node));
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << Json{{key, node}}.dump() << '\n';
+    std::cout << base::DumpJson(Json{{key, node}}) << '\n';
   } else {
     std::cout << "node " << node << " " << text << '\n';
   }

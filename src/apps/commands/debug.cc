@@ -1,5 +1,6 @@
 // cairn debug bundle: everything that somebody needs who is to help, in one file.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -16,6 +17,7 @@
 #include "apps/command.h"
 #include "apps/report.h"
 #include "apps/tar_writer.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -32,9 +34,7 @@ struct DebugFlags {
   bool force = false;
 };
 
-std::string Pretty(const Json& json) {
-  return json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
-}
+std::string Pretty(const Json& json) { return base::DumpJson(json, {.indent = 2}) + "\n"; }
 
 // What was gathered, in memory: a file is only begun when there is something for it.
 class Bundle {
@@ -67,7 +67,7 @@ void AddDiagnostics(Admin& admin, int32_t node, const std::string& folder, Bundl
   const std::string whole = folder + "/diagnostics.json";
   const auto text = admin.GetDiagnostics(node);
   if (!text.ok()) return bundle.Miss(whole, text.status());
-  Json json = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
+  Json json = base::ParseOrderedJson(*text);
   if (!json.is_object()) {
     return bundle.Miss(whole, absl::InternalError("the node did not answer with an object"));
   }
@@ -166,10 +166,9 @@ absl::Status MakeBundle(Admin& admin, const DebugFlags& flags) {
   }
   CAIRN_RETURN_IF_ERROR(written);
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << Json{{"file", file},
-                      {"files", bundle.files().size() + 1},
-                      {"missing", bundle.missing()}}
-                     .dump(-1, ' ', false, Json::error_handler_t::replace)
+    std::cout << base::DumpJson(Json{{"file", file},
+                                     {"files", bundle.files().size() + 1},
+                                     {"missing", bundle.missing()}})
               << '\n';
     return absl::OkStatus();
   }

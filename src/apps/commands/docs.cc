@@ -1,5 +1,6 @@
 // cairn docs man | completion SHELL | commands | config | metrics
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <string>

@@ -1,5 +1,6 @@
 // cairn cluster members|event|keys|keygen
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -8,6 +9,7 @@
 #include "apps/cluster_json.h"
 #include "apps/command.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "cairn/admin.h"
 #include "env/posix.h"
@@ -30,7 +32,7 @@ bool WantsJson(const GossipFlags& flags) { return flags.client.output == OutputF
 absl::Status Members(Admin& admin, const GossipFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<MemberInfo> members, admin.ListMembers());
   if (WantsJson(flags)) {
-    std::cout << ToJson(members).dump() << '\n';
+    std::cout << base::DumpJson(ToJson(members)) << '\n';
     return absl::OkStatus();
   }
   for (const MemberInfo& member : members) {
@@ -45,7 +47,7 @@ absl::Status Members(Admin& admin, const GossipFlags& flags) {
 absl::Status SendEvent(Admin& admin, const GossipFlags& flags) {
   CAIRN_RETURN_IF_ERROR(admin.SendEvent(flags.name, flags.payload));
   if (WantsJson(flags)) {
-    std::cout << Json{{"event", flags.name}}.dump() << '\n';
+    std::cout << base::DumpJson(Json{{"event", flags.name}}) << '\n';
   } else {
     std::cout << "event " << flags.name << " was sent\n";
   }
@@ -55,10 +57,12 @@ absl::Status SendEvent(Admin& admin, const GossipFlags& flags) {
 absl::Status Keys(Admin& admin, const GossipFlags& flags, KeyOperation operation) {
   CAIRN_ASSIGN_OR_RETURN(const KeysInfo keys, admin.ChangeKeys(operation, flags.key));
   if (WantsJson(flags)) {
-    std::cout << Json{{"members", keys.members}, {"answers", keys.answers},
-                      {"errors", keys.errors},   {"messages", keys.messages},
-                      {"keys", keys.keys},       {"primary_keys", keys.primary_keys}}
-                     .dump()
+    std::cout << base::DumpJson(Json{{"members", keys.members},
+                                     {"answers", keys.answers},
+                                     {"errors", keys.errors},
+                                     {"messages", keys.messages},
+                                     {"keys", keys.keys},
+                                     {"primary_keys", keys.primary_keys}})
               << '\n';
   } else {
     std::cout << keys.answers << " of " << keys.members << " members answered\n";

@@ -1,5 +1,6 @@
 // cairn group list|describe|reset|delete: consumer groups.
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <charconv>
 #include <iostream>
@@ -14,6 +15,7 @@
 #include "apps/command.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/group_admin.h"
@@ -40,7 +42,7 @@ absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
     json.push_back({{"group", one.group}, {"state", one.state}});
     if (!flags.json()) std::cout << Printable(one.group) << "  " << one.state << '\n';
   }
-  if (flags.json()) std::cout << GroupJson{{"groups", json}}.dump() << '\n';
+  if (flags.json()) std::cout << base::DumpJson(GroupJson{{"groups", json}}) << '\n';
   return absl::OkStatus();
 }
 
@@ -62,12 +64,11 @@ void PrintGroupJson(const GroupInfo& info,
     }
     partitions.push_back(std::move(one));
   }
-  std::cout << GroupJson{{"group", info.group},
-                         {"state", info.state},
-                         {"assignor", info.assignor},
-                         {"members", info.members.size()},
-                         {"partitions", partitions}}
-                   .dump()
+  std::cout << base::DumpJson(GroupJson{{"group", info.group},
+                                        {"state", info.state},
+                                        {"assignor", info.assignor},
+                                        {"members", info.members.size()},
+                                        {"partitions", partitions}})
             << '\n';
 }
 
@@ -146,8 +147,8 @@ absl::Status ResetGroup(GroupAdmin& admin, const GroupFlags& flags) {
     }
   }
   if (flags.json()) {
-    std::cout << GroupJson{{"group", flags.group}, {"dry_run", flags.dry_run}, {"partitions", json}}
-                     .dump()
+    std::cout << base::DumpJson(GroupJson{
+                     {"group", flags.group}, {"dry_run", flags.dry_run}, {"partitions", json}})
               << '\n';
   }
   return absl::OkStatus();
@@ -156,7 +157,8 @@ absl::Status ResetGroup(GroupAdmin& admin, const GroupFlags& flags) {
 absl::Status DeleteGroup(GroupAdmin& admin, const GroupFlags& flags) {
   if (!flags.dry_run) CAIRN_RETURN_IF_ERROR(admin.DeleteGroup(flags.group));
   if (flags.json()) {
-    std::cout << GroupJson{{"deleted", flags.group}, {"dry_run", flags.dry_run}}.dump() << '\n';
+    std::cout << base::DumpJson(GroupJson{{"deleted", flags.group}, {"dry_run", flags.dry_run}})
+              << '\n';
   } else {
     std::cout << (flags.dry_run ? "would delete " : "deleted ") << Printable(flags.group) << '\n';
   }

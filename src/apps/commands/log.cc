@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <limits>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "apps/records/record_json.h"
 #include "apps/report.h"
 #include "apps/stored_log.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/posix.h"
@@ -49,11 +51,13 @@ void Print(const VerifyResult& result, OutputFormat output) {
     Json torn_tails = Json::array();
     for (const Finding& finding : result.findings) findings.push_back(FindingJson(finding));
     for (const Finding& tail : result.torn_tails) torn_tails.push_back(FindingJson(tail));
-    std::cout << Json{{"files", result.files},        {"bytes", result.bytes},
-                      {"entries", result.entries},    {"records", result.records},
-                      {"torn_tails", torn_tails},     {"findings", findings},
-                      {"ok", result.findings.empty()}}
-                     .dump(-1, ' ', false, Json::error_handler_t::replace)
+    std::cout << base::DumpJson(Json{{"files", result.files},
+                                     {"bytes", result.bytes},
+                                     {"entries", result.entries},
+                                     {"records", result.records},
+                                     {"torn_tails", torn_tails},
+                                     {"findings", findings},
+                                     {"ok", result.findings.empty()}})
               << '\n';
     return;
   }
@@ -145,7 +149,7 @@ class Dumper {
 
  private:
   void AppendLine(const Json& json) {
-    out_.text() += json.dump(-1, ' ', false, Json::error_handler_t::replace);
+    out_.text() += base::DumpJson(json);
     out_.text() += '\n';
   }
 

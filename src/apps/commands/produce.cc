@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <atomic>
 #include <iostream>
 #include <memory>
@@ -16,6 +17,7 @@
 #include "apps/records/produce_source.h"
 #include "apps/report.h"
 #include "apps/separator_flag.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/producer.h"
@@ -88,13 +90,12 @@ void PrintSummary(const ProduceFlags& flags, uint64_t records, uint64_t bytes, d
   const double per_second = seconds > 0 ? static_cast<double>(records) / seconds : 0;
   const double bytes_per_second = seconds > 0 ? static_cast<double>(bytes) / seconds : 0;
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << nlohmann::ordered_json{{"topic", flags.topic},
-                                        {"records", records},
-                                        {"bytes", bytes},
-                                        {"seconds", seconds},
-                                        {"records_per_second", per_second},
-                                        {"bytes_per_second", bytes_per_second}}
-                     .dump()
+    std::cout << base::DumpJson(nlohmann::ordered_json{{"topic", flags.topic},
+                                                       {"records", records},
+                                                       {"bytes", bytes},
+                                                       {"seconds", seconds},
+                                                       {"records_per_second", per_second},
+                                                       {"bytes_per_second", bytes_per_second}})
               << '\n';
     return;
   }

@@ -1,11 +1,13 @@
 // cairn cluster recover: brings groups back that lost most of their voters for good.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "cluster/replicas/recovery.h"
 #include "env/lmdb_store.h"
@@ -47,15 +49,14 @@ void PrintJson(const cluster::RecoveryPlan& plan, bool dry_run) {
                       {"members_after", group.after.ToString()},
                       {"may_lack_records", !group.whole}});
   }
-  std::cout << Json{{"cluster", plan.cluster.ToString()},
-                    {"node", plan.self},
-                    {"lost", plan.lost},
-                    {"recovered", groups},
-                    {"healthy", plan.healthy},
-                    {"gone", plan.gone},
-                    {"damaged", plan.damaged},
-                    {"dry_run", dry_run}}
-                   .dump(-1, ' ', false, Json::error_handler_t::replace)
+  std::cout << base::DumpJson(Json{{"cluster", plan.cluster.ToString()},
+                                   {"node", plan.self},
+                                   {"lost", plan.lost},
+                                   {"recovered", groups},
+                                   {"healthy", plan.healthy},
+                                   {"gone", plan.gone},
+                                   {"damaged", plan.damaged},
+                                   {"dry_run", dry_run}})
             << '\n';
 }
 

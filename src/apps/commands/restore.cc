@@ -1,5 +1,6 @@
 // cairn restore --from SOURCE [--list | --copy]: what a backup or an archive holds, and topics made
 // from it.
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -16,6 +17,7 @@
 #include "apps/records/start_position.h"
 #include "apps/report.h"
 #include "archive/tree_owner.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -51,10 +53,9 @@ void PrintJson(const RestoreWork& work, bool dry_run) {
                     {"written", one.written},
                     {"left_out", one.chain.left_out}});
   }
-  std::cout << Json{{"dry_run", dry_run},
-                    {"partitions", std::move(rows)},
-                    {"findings", work.findings}}
-                   .dump(-1, ' ', false, Json::error_handler_t::replace)
+  std::cout << base::DumpJson(Json{{"dry_run", dry_run},
+                                   {"partitions", std::move(rows)},
+                                   {"findings", work.findings}})
             << '\n';
 }
 

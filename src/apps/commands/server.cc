@@ -1,5 +1,6 @@
 // cairn server
 
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>

@@ -1,5 +1,6 @@
 // cairn sim: a simulated cluster under faults, by seed.
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <string>

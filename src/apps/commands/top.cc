@@ -3,6 +3,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
 #include <cmath>
@@ -25,6 +26,7 @@
 #include "apps/terminal.h"
 #include "apps/top_screen.h"
 #include "base/check.h"
+#include "base/json.h"
 #include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -267,10 +269,9 @@ absl::Status Print(const TopFlags& flags, absl::Duration interval, SortKey sort,
   while (!WaitInterrupted(absl::ToInt64Milliseconds(interval))) {
     CAIRN_ASSIGN_OR_RETURN(ClusterSample now, Look(admin));
     ClusterView view = MakeView(&before, now);
-    const std::string text =
-        flags.client.output == OutputFormat::kJson
-            ? ToJson(view).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n"
-            : ToPaper(std::move(view), sort);
+    const std::string text = flags.client.output == OutputFormat::kJson
+                                 ? base::DumpJson(ToJson(view)) + "\n"
+                                 : ToPaper(std::move(view), sort);
     const absl::Status written = output.Write(text);
     if (absl::IsCancelled(written)) break;  // nobody reads any more
     CAIRN_RETURN_IF_ERROR(written);

@@ -1,5 +1,6 @@
 // cairn topic create|list|describe|alter|delete|delete-records
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -10,6 +11,7 @@
 #include "apps/number_flag.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -102,7 +104,7 @@ void PrintText(const TopicInfo& topic) {
 
 void Print(const TopicInfo& topic, OutputFormat output) {
   if (output == OutputFormat::kJson) {
-    std::cout << ToJson(topic).dump() << '\n';
+    std::cout << base::DumpJson(ToJson(topic)) << '\n';
   } else {
     PrintText(topic);
   }
@@ -110,7 +112,7 @@ void Print(const TopicInfo& topic, OutputFormat output) {
 
 void PrintList(const std::vector<TopicInfo>& topics, OutputFormat output) {
   if (output == OutputFormat::kJson) {
-    std::cout << ToJson(topics).dump() << '\n';
+    std::cout << base::DumpJson(ToJson(topics)) << '\n';
     return;
   }
   for (const TopicInfo& topic : topics) {
@@ -155,7 +157,7 @@ absl::Status DeleteRecords(Admin& admin, const TopicFlags& flags) {
               << WithCommas(log_start) << '\n';
   }
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << Json{{"topic", flags.topic.name}, {"partitions", rows}}.dump() << '\n';
+    std::cout << base::DumpJson(Json{{"topic", flags.topic.name}, {"partitions", rows}}) << '\n';
   }
   return absl::OkStatus();
 }
@@ -225,7 +227,7 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
         absl::Status status = admin.DeleteTopic(flags.topic.name);
         if (status.ok()) {
           if (flags.client.output == OutputFormat::kJson) {
-            std::cout << Json{{"deleted", flags.topic.name}}.dump() << '\n';
+            std::cout << base::DumpJson(Json{{"deleted", flags.topic.name}}) << '\n';
           } else {
             std::cout << "deleted " << flags.topic.name << '\n';
           }

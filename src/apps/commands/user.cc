@@ -1,6 +1,7 @@
 // cairn user: the users of a cluster, who log in with a name and a password.
 #include "security/users/user.h"
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,6 +14,7 @@
 #include "apps/command.h"
 #include "apps/new_password.h"
 #include "apps/report.h"
+#include "base/json.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "env/posix.h"
@@ -23,7 +25,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::string_view kNotInUse =
+constexpr std::string_view kPasswordsNotInUse =
     "the node that answered lets nobody log in with a password: start it with --passwords";
 
 struct UserFlags {
@@ -33,7 +35,7 @@ struct UserFlags {
 };
 
 // Only what proves the password leaves this machine.
-absl::Status Set(Admin& admin, const UserFlags& flags) {
+absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
   CAIRN_RETURN_IF_ERROR(security::ValidateUserName(flags.name));
   std::string password;
   if (flags.new_password_file.empty()) {
@@ -62,9 +64,7 @@ absl::Status List(Admin& admin, const UserFlags& flags) {
       users.push_back(
           {{"name", user.name}, {"mechanisms", user.mechanisms}, {"set_ms", user.set_ms}});
     }
-    std::cout << Json{{"users", std::move(users)}, {"in_use", info.in_use}}.dump(
-                     -1, ' ', false, Json::error_handler_t::replace)
-              << '\n';
+    std::cout << base::DumpJson(Json{{"users", std::move(users)}, {"in_use", info.in_use}}) << '\n';
     return absl::OkStatus();
   }
   for (const UserInfo& user : info.users) {
@@ -72,7 +72,7 @@ absl::Status List(Admin& admin, const UserFlags& flags) {
               << "  set " << Rfc3339(user.set_ms) << '\n';
   }
   if (info.users.empty()) std::cerr << "the cluster has no users\n";
-  if (!info.in_use) std::cerr << kNotInUse << '\n';
+  if (!info.in_use) std::cerr << kPasswordsNotInUse << '\n';
   return absl::OkStatus();
 }
 
@@ -88,7 +88,7 @@ void AddUserCommand(CLI::App& app, Chosen& chosen) {
         *user, chosen, "set",
         "Give a user a password, whether there is one or not. Asks for it, or reads a line of "
         "standard input. Connections that the old one has let in end",
-        Set);
+        SetPassword);
     command->add_option("NAME", flags->name, "The user, as the policy names it")->required();
     command
         ->add_option("--new-password-file", flags->new_password_file, "Read the password from here")

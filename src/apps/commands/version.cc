@@ -1,10 +1,12 @@
 // cairn version
 
+#include <CLI/CLI.hpp>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
+#include "base/json.h"
 
 namespace cairn::apps {
 
@@ -14,9 +16,9 @@ void AddVersionCommand(CLI::App& app, Chosen& chosen) {
   AddOutputFlag(*command, *output);
   OnChosen(*command, chosen, *output, [output] {
     if (*output == OutputFormat::kJson) {
-      std::cout
-          << nlohmann::ordered_json{{"version", CAIRN_VERSION}, {"compiler", __VERSION__}}.dump()
-          << '\n';
+      std::cout << base::DumpJson(nlohmann::ordered_json{{"version", CAIRN_VERSION},
+                                                         {"compiler", __VERSION__}})
+                << '\n';
     } else {
       std::cout << "cairn " << CAIRN_VERSION << '\n';
     }

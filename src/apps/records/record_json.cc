@@ -7,6 +7,7 @@
 #include <span>
 
 #include "absl/strings/escaping.h"
+#include "base/json.h"
 #include "base/json_bytes.h"
 #include "base/nearest_name.h"
 #include "base/status_macros.h"
@@ -124,7 +125,7 @@ void AppendJson(const ConsumedRecord& record, int32_t partition, std::string& ou
 }
 
 absl::Status JsonRecord::Parse(std::string_view line) {
-  const Json object = Json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
+  const Json object = base::ParseJson(line);
   if (!object.is_object()) {
     return absl::InvalidArgumentError(base::StrCat(
         R"(expected one JSON object, as in {"key":"k","value":"v"})", LayoutHint(line)));
@@ -188,7 +189,7 @@ absl::Status JsonRecord::TakeKcatHeaders(const Json& headers) {
 }
 
 absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& key_field) {
-  const Json json = Json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
+  const Json json = base::ParseJson(line);
   if (json.is_discarded()) {
     return absl::InvalidArgumentError(base::StrCat("this is not JSON", LayoutHint(line)));
   }

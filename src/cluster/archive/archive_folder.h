@@ -1,4 +1,4 @@
-// Where the archive has the records of a partition of this node.
+// The archive folder of a local partition.
 #pragma once
 
 #include <string>
@@ -21,7 +21,7 @@ inline std::string ArchiveFolder(const base::Uuid& cluster, const broker::Replic
                               spec.partition);
 }
 
-// Where the node has none and needs it.
+// The error of a node that needs an archive and has none.
 inline absl::Status NoArchive(std::string_view topic) {
   return base::MakeError(
       absl::StatusCode::kUnavailable,

@@ -83,7 +83,7 @@ bool ArchiveReads::is_stopped() const {
   return stopped_;
 }
 
-// Without Stop, as after a crash: whoever waits is gone, too.
+// Without a Stop, as in a simulated crash, the waiting readers are gone, too.
 ArchiveReads::~ArchiveReads() {
   for (const auto& [group, reader] : TakeReaders()) reader->Abandon();
 }

@@ -1,5 +1,4 @@
-// ArchiveReads: reads from the archive what the disks of this node have no more, for its
-// partitions.
+// ArchiveReads: reads a partition's records from the archive after they have left this node's disk.
 //
 // Thread-safe.
 #pragma once
@@ -26,53 +25,54 @@ namespace cairn::cluster {
 
 class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
  public:
-  // All of it outlives Stop.
+  // All dependencies outlive Stop.
   struct Dependencies {
     env::ObjectStore* store;
     env::Clock* clock;
-    env::Executor* loop;  // of the store
+    env::Executor* loop;  // the store's executor
     size_t cache_bytes;
-    std::function<std::optional<absl::Status>()> check_store;  // as of archive::ChainReader
+    std::function<std::optional<absl::Status>()> check_store;  // see archive::ChainReader
   };
   explicit ArchiveReads(Dependencies dependencies);
   ~ArchiveReads();
 
-  // Of the group whose chain is in `folder`.
+  // Returns the reader of the group, whose chain is in `folder`.
   std::shared_ptr<archive::ChainReader> Find(GroupId group, const std::string& folder);
 
-  // What a restored partition remembers of the producers of its older records, as
-  // producers.snapshot; "": nothing. `done` runs on the loop, unless this is stopped first. Errors:
-  // of the store; UNAVAILABLE while nothing can be said.
+  // Reads the producer states of a restored partition's older records, in the format of
+  // producers.snapshot; "" if there are none. `done` runs on the loop, unless Stop comes first.
+  // Errors: those of the store; UNAVAILABLE while the answer is unknown.
   void ReadProducers(const std::string& folder,
                      absl::AnyInvocable<void(absl::StatusOr<std::string>)> done);
 
-  // As archive::ReadEntries, of the chain in `folder`; also UNAVAILABLE while nothing can be said.
-  // `done` runs on the loop, unless this is stopped first.
+  // Like archive::ReadEntries, for the chain in `folder`. Also fails with UNAVAILABLE while the
+  // answer is unknown. `done` runs on the loop, unless Stop comes first.
   void ReadEntries(const std::string& folder, const archive::EntryRange& range,
                    archive::EntriesDone done);
 
-  // What is wrong with this node's archive, in words, for `cairn cluster why`; "": nothing.
+  // Sets the archive's problem for `cairn cluster why`; "" means none.
   void SetTrouble(std::string words);
   std::string trouble() const;
 
-  // Up to where the groups that are led here are archived.
+  // Sets the archived end of each group that this node leads.
   void SetArchivedEnds(std::map<GroupId, Offset> ends);
   Offset ArchivedEnd(GroupId group) const;  // 0: not known
 
-  // So much was read from the store.
+  // Bytes read from the store.
   uint64_t read_bytes() const { return cache_->added_bytes(); }
   uint64_t read_blocks() const { return cache_->added_blocks(); }
-  // So often there was something in memory.
+  // Reads that were served from memory.
   uint64_t cache_hits() const { return cache_->reads(); }
 
-  // Whoever waits is told, and nothing is read any more.
+  // Fails the waiting readers and all later reads.
   void Stop();
 
  private:
   using Readers = std::map<GroupId, std::shared_ptr<archive::ChainReader>>;
 
   Readers TakeReaders();
-  // Runs `read` on the loop once it is known that this is the store to be read; else tells `done`.
+  // Runs `read` on the loop once the store is known to be the right one. Otherwise `done` gets the
+  // error.
   template <typename Done, typename Read>
   void ReadLater(Done done, Read read);
   bool is_stopped() const;

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -18,7 +19,7 @@ absl::Status MalformedReport() {
   return absl::InvalidArgumentError("a node's report of its archive is malformed");
 }
 
-// Negative numbers and other types are no offsets, sizes or ages.
+// Refuses negative numbers and other types: the members are offsets, sizes and ages.
 bool TakeNumber(const nlohmann::json& json, const char* name, uint64_t& to) {
   const auto found = json.find(name);
   if (found == json.end() || !found->is_number_unsigned()) return false;
@@ -85,11 +86,11 @@ std::string Encode(const ArchiveReport& report) {
   }
   nlohmann::json json = {{"partitions", std::move(partitions)}};
   if (!report.unusable.empty()) json["unusable"] = report.unusable;
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<ArchiveReport> DecodeArchiveReport(std::string_view text) {
-  const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const auto json = base::ParseJson(text);
   if (!json.is_object()) return MalformedReport();
   ArchiveReport report;
   const auto partitions = json.find("partitions");

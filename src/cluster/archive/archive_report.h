@@ -1,4 +1,4 @@
-// What a node says of the archive of the partitions that it leads, to other nodes: JSON, as the
+// A node's report on the archive of the partitions that it leads. Other nodes get it as JSON, in
 // answer to an Inquiry.
 #pragma once
 
@@ -14,7 +14,7 @@
 
 namespace cairn::cluster {
 
-// What the archive has of a partition. Absent: not known yet.
+// The archived offsets of a partition. Absent: not known yet.
 struct ArchivedRange {
   std::optional<Offset> start;
   std::optional<Offset> end;
@@ -25,34 +25,34 @@ struct ArchivedRange {
 
 struct PartitionArchive {
   GroupId group;
-  Offset log_start;  // on the disk of the node that says this
+  Offset log_start;  // on the reporting node's disk
   ArchivedRange archived;
-  Offset end;                  // of what is committed
-  int64_t waiting_ms = 0;      // the oldest record that is not archived
+  Offset end;                  // the high watermark
+  int64_t waiting_ms = 0;      // age of the oldest record that is not archived
   uint64_t waiting_bytes = 0;  // about
-  std::string trouble;         // why the last try to write failed; "": it did not
+  std::string trouble;         // why the last write failed; "" after a success
 
   bool operator==(const PartitionArchive&) const = default;
 };
 
 struct ArchiveReport {
-  std::string unusable;  // why the node writes nothing at all; "": it writes
+  std::string unusable;  // why the node cannot archive at all; "" if it can
   std::vector<PartitionArchive> partitions;
 
   bool operator==(const ArchiveReport&) const = default;
 };
 std::string Encode(const ArchiveReport& report);
-// Errors: INVALID_ARGUMENT for what Encode does not write.
+// Errors: INVALID_ARGUMENT for text that Encode would not write.
 absl::StatusOr<ArchiveReport> DecodeArchiveReport(std::string_view text);
 
-// What the node is to do before it answers.
+// An action that the node takes before it answers.
 struct ArchiveQuestion {
   enum class Deed : uint8_t {
     kNothing,
-    kFlush,   // write what is committed now, without delay; the answer does not wait for it
-    kRepair,  // write the object of `group` that begins at `offset` anew; the answer waits
-    // Make sure that there is something in the folder of `topic`, which is to be restored from it,
-    // and have the cluster know that it needs this archive; the answer waits.
+    kFlush,   // archive all committed records now; the answer does not wait
+    kRepair,  // rewrite the object of `group` that begins at `offset`; the answer waits
+    // Check that the folder of `topic` has objects to restore from, and note in the metadata that
+    // the cluster needs this archive. The answer waits.
     kNeed,
   };
   Deed deed = Deed::kNothing;
@@ -63,7 +63,7 @@ struct ArchiveQuestion {
   bool operator==(const ArchiveQuestion&) const = default;
 };
 Inquiry InquiryAboutArchive(const ArchiveQuestion& question);
-// Errors: UNIMPLEMENTED for a deed of a newer version; INVALID_ARGUMENT.
+// Errors: UNIMPLEMENTED for an action of a newer version; INVALID_ARGUMENT.
 absl::StatusOr<ArchiveQuestion> ReadArchiveQuestion(const std::vector<std::string>& names);
 
 }  // namespace cairn::cluster

@@ -16,7 +16,7 @@ namespace {
 
 constexpr int64_t kLookEveryMs = 1'000;
 constexpr int64_t kCheckEveryMs = 3'600'000;
-constexpr int64_t kCheckAgainMs = 10'000;  // a store that was not usable
+constexpr int64_t kCheckAgainMs = 10'000;  // after a failed check of the store
 
 // "t/0: from offset 0 to 3000".
 std::string InWords(const archive::ChainRetention::Missing& missing, const std::string& partition) {
@@ -24,12 +24,11 @@ std::string InWords(const archive::ChainRetention::Missing& missing, const std::
                       missing.to ? base::StrCat(" to ", missing.to->value()) : " on");
 }
 
-// Objects under way at a time: 256 MiB of memory, and as many as the client of S3 has connections
-// for.
+// Objects written at a time. They take 256 MiB of memory and all connections of the S3 client.
 constexpr size_t kMaxWrites = 4;
 constexpr size_t kMaxRemovals = 2;
 
-// Requests that wait for the first look at the store.
+// Limit of the requests that wait for the first check of the store.
 constexpr size_t kMaxAfterCheck = 1'000;
 
 }  // namespace
@@ -190,7 +189,7 @@ void ArchiveService::Need(const std::string& topic_directory,
 
 void ArchiveService::Tick() {
   if (stopped_) return;
-  // A node without a cluster has nothing to archive, and no name for it.
+  // A node without a cluster has no records to archive and no folder name.
   if (dependencies_.node->cluster_id().is_nil()) return TickLater();
   if (!checking_ && NowMs() >= next_check_ms_) Check();
   if (const auto store = CheckStore(); IsReady() && store && !store->ok()) SetUsable(*store);
@@ -238,7 +237,7 @@ void ArchiveService::OnChecked(const std::vector<archive::CheckedRequest>& reque
   Claim();
 }
 
-// Nothing is written there, but it may still be read.
+// Reads the archive's name from a store that takes no writes: it may still serve reads.
 void ArchiveService::ReadName(const absl::Status& failure) {
   archive::ReadTree(*dependencies_.store, dependencies_.node->cluster_id(),
                     archive::TreeOwner::kArchive,
@@ -292,7 +291,7 @@ bool ArchiveService::IsNamed() {
   dependencies_.node->commands().Run(NameArchive{*store_id_},
                                      [weak = weak_from_this(), loop = dependencies_.loop](
                                          const absl::StatusOr<CommandResult>& /*result*/) {
-                                       // In vain: the next round tries again.
+                                       // After a failure, the next round tries again.
                                        loop->Post([weak] {
                                          if (const auto self = weak.lock()) self->naming_ = false;
                                        });
@@ -305,7 +304,7 @@ void ArchiveService::SetUsable(absl::Status usable) {
   next_check_ms_ = NowMs() + (usable.ok() ? kCheckEveryMs : kCheckAgainMs);
   if (stopped_) return;
   if (usable.ok() && !IsReady()) Event(EventLevel::kInfo, "archive ready", {});
-  // Once: each check names another object.
+  // Log only when the code changes, because each check's message names another object.
   if (!usable.ok() && usable.code() != totals_.usable.code()) {
     Event(EventLevel::kError, "archive unusable", {{"error", std::string(usable.message())}});
   }
@@ -321,7 +320,7 @@ void ArchiveService::Look() {
     if (hosted->replica != nullptr && hosted->replica->serves())
       led[hosted->loop].push_back({hosted, {}});
   }
-  // A partition that is not led here any more is in no answer.
+  // The results leave out partitions that this node no longer leads.
   const auto all = std::make_shared<std::vector<Led>>();
   const auto loops = std::make_shared<size_t>(led.size());
   if (led.empty()) return TakeLook({});
@@ -348,7 +347,7 @@ void ArchiveService::TakeLook(const std::vector<Led>& led) {
     if (one.committed.log == nullptr) continue;  // being opened again after a fault of the disk
     const GroupId group = one.hosted->spec.group;
     const auto before = work_.find(group);
-    // A replica that was opened again is another one.
+    // A reopened replica is a new object and gets new work.
     Work now = before != work_.end() && before->second.hosted.lock() == one.hosted
                    ? before->second
                    : MakeWork(one.hosted);
@@ -407,7 +406,7 @@ ArchiveService::Work ArchiveService::MakeWork(
                                                          *dependencies_.random)};
 }
 
-// One task at a time on a node: a base holds an object in memory.
+// Only one task runs on a node at a time, because a base holds an object in memory.
 void ArchiveService::KeepBases() {
   if (stopped_ || !IsReady() || keeps_base_) return;
   const auto view = dependencies_.node->metadata();
@@ -456,7 +455,8 @@ void ArchiveService::RemoveDue() {
     const archive::ChainRetention::Behind behind = work.BehindOldest();
     if (!work.retention->IsDue(policy, behind)) continue;
     ++removing_;
-    // A store that refuses is asked again a minute later: until then there is more than need be.
+    // If the store refuses, retention tries again in a minute. Until then the archive only holds
+    // too much.
     work.retention->Work(policy, behind, [weak = weak_from_this()](const absl::Status& /*status*/) {
       const auto self = weak.lock();
       if (self == nullptr) return;

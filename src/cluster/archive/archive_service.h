@@ -1,11 +1,11 @@
-// ArchiveService: archives the partitions that this node leads, and removes there what retention
-// lets go; frees disks here of what is archived, and reads it for those who still want it.
+// ArchiveService: archives the partitions that this node leads and applies retention to their
+// archives. It also frees the local disk of archived records, and reads them back for consumers.
 //
-// Looks once a second which they are and what of them is committed, and has their archivers write
-// what is due, the longest waiting first. Makes sure before, and every hour, that the store is one
-// that an archive can rest on.
+// Once a second it finds the led partitions and their committed records, and lets the archivers
+// write the due objects, the longest waiting first. It checks that the store is fit for an archive
+// before the first write, and then every hour.
 //
-// Belongs to an executor of its own, on which the store answers: no shard ever waits for the store.
+// Belongs to its own executor, on which the store answers, so no shard ever waits for the store.
 #pragma once
 
 #include <cstdint>
@@ -40,18 +40,18 @@ class Node;
 
 class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
  public:
-  // All of it outlives the service's Stop. What the loop has queued then has no effect, but may
-  // have to run before the node goes.
+  // All dependencies outlive Stop. Tasks that are still queued then have no effect, but may have to
+  // run before the node is destroyed.
   struct Dependencies {
     env::ObjectStore* store;
     env::Executor* loop;
     env::Clock* clock;
     env::Random* random;
     Node* node;
-    int64_t delay_ms;                // as of archive::Archiver
-    int64_t least_age_ms;            // as of archive::ChainRetention
+    int64_t delay_ms;                // see archive::Archiver
+    int64_t least_age_ms;            // see archive::ChainRetention
     size_t cache_bytes = 256 << 20;  // for reading
-    int64_t trim_every_ms = 60'000;  // looks for records that the disks here need no more
+    int64_t trim_every_ms = 60'000;  // how often the local disk is trimmed
     archive::BaseOptions bases = {};
     EventSink events;
   };
@@ -59,26 +59,28 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
 
   // Any thread.
   void Start();
-  // On the loop.
+  // Runs on the loop.
   void Stop();
   ArchiveStatus status() const;  // any thread
-  // Of the partitions that are led here. Any thread; shared with later calls.
+  // The archived ranges of the partitions that this node leads. Any thread; later calls may share
+  // the result.
   using Archived = std::map<GroupId, ArchivedRange>;
   std::shared_ptr<const Archived> archived() const;
-  // Of each partition that is led here.
+  // Reports on each partition that this node leads.
   ArchiveReport Report() const;
-  // Has what is committed now written without delay.
+  // Archives all committed records without the usual delay.
   void Flush();
-  // As archive::RepairObject, one at a time: each holds an object in memory. Errors: UNAVAILABLE
-  // with NOT_LEADER when another node leads; ABORTED while another repair is under way.
+  // Runs archive::RepairObject. Only one repair runs at a time, because each holds an object in
+  // memory. Errors: UNAVAILABLE with NOT_LEADER when another node leads; ABORTED while another
+  // repair is under way.
   void Repair(GroupId group, Offset first, absl::AnyInvocable<void(absl::Status)> done);
-  // Makes sure that the archive has objects in the folder of a topic that is to be restored, and
-  // has the cluster know that it needs this archive. It waits until the store was tried. Errors:
-  // NOT_FOUND; of the store.
+  // Checks that the archive has objects in the folder of a topic to restore, and notes in the
+  // metadata that the cluster needs this archive. Waits for the first check of the store. Errors:
+  // NOT_FOUND; those of the store.
   void Need(const std::string& topic_directory, absl::AnyInvocable<void(absl::Status)> done);
 
  private:
-  // A partition that is led here, and what of it is committed.
+  // A partition that this node leads, and its committed records.
   struct Led {
     std::shared_ptr<const broker::HostedReplica> hosted;
     archive::CommittedLog committed;
@@ -102,15 +104,15 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   void Tick();
   void TickLater();
   void Check();
-  // An object could not be written: is it the store?
+  // Checks the store again soon, because an object could not be written.
   void CheckSoon();
   void OnChecked(const std::vector<archive::CheckedRequest>& requests);
   void ReadName(const absl::Status& failure);
   void Claim();
   void LookForHeir();
-  // Whether the records that no disk has are in this store; nullopt: it was not asked yet.
+  // OK if this store is the archive that the cluster depends on; nullopt before the first check.
   std::optional<absl::Status> CheckStore() const;
-  // Has the cluster know that they will be.
+  // True if the metadata names this store as the cluster's archive. Otherwise it proposes the name.
   bool IsNamed();
   void SetUsable(absl::Status usable);
   void Look();
@@ -130,18 +132,18 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   bool checking_ = false;
   bool checked_ = false;
   std::vector<absl::AnyInvocable<void()>> after_check_;
-  std::optional<base::Uuid> store_id_;  // absent: the store has not said which one it is
+  std::optional<base::Uuid> store_id_;  // absent until the store has told its id
   bool naming_ = false;
   int64_t next_check_ms_ = 0;
   int64_t checked_ms_ = 0;      // when the last check began
-  int64_t check_pause_ms_ = 0;  // before the next one, while objects fail and the store is fine
+  int64_t check_pause_ms_ = 0;  // until the next check, while writes fail and checks pass
   std::map<GroupId, Work> work_;
   size_t writing_ = 0;
   size_t removing_ = 0;
   bool repairing_ = false;
   bool keeps_base_ = false;  // a task of one BaseWriter is under way
   ArchiveStatus totals_;
-  // Shared with what the store has under way.
+  // Shared with running requests to the store.
   std::shared_ptr<TopicListWriter> topics_;
   std::shared_ptr<DiskTrimmer> trimmer_;
   const std::shared_ptr<ArchiveReads> reads_;  // shared with the node

@@ -5,8 +5,8 @@
 namespace cairn::cluster {
 namespace {
 
-// Records wait for delay_ms, and a while for others that are written first. Behind this something
-// is wrong.
+// Records wait for delay_ms, and then for other partitions' writes. A longer wait than this is a
+// fault.
 constexpr int64_t kLateMs = 600'000;
 // A partition that cannot be written is tried again within a minute.
 constexpr int64_t kFailingMs = 120'000;

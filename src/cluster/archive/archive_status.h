@@ -1,4 +1,4 @@
-// What a node says of its archive as a whole, to whoever watches it.
+// The overall state of a node's archive, for health checks and metrics.
 #pragma once
 
 #include <cstdint>
@@ -9,22 +9,22 @@
 namespace cairn::cluster {
 
 struct ArchiveStatus {
-  absl::Status usable;     // why nothing is archived; OK also before the store was asked
-  int64_t lag_ms = 0;      // for how long the oldest record waits, of all that this node leads
-  int64_t failing_ms = 0;  // the same, of partitions whose last object could not be written
+  absl::Status usable;     // why nothing is archived; OK before the first check
+  int64_t lag_ms = 0;      // the longest wait of a record in the led partitions
+  int64_t failing_ms = 0;  // the same, in partitions whose last write failed
   uint64_t waiting_bytes = 0;
-  uint64_t conflicts = 0;  // partitions of which the archive has other records
-  uint64_t missing = 0;    // partitions of which it has lost the oldest records
-  std::string lost;        // the first of them, in words
-  absl::Status removal;    // why the store does not remove what retention lets go
+  uint64_t conflicts = 0;  // partitions whose archive has different records
+  uint64_t missing = 0;    // partitions whose archive has lost its oldest records
+  std::string lost;        // describes the first such partition
+  absl::Status removal;    // why the store refuses to remove expired objects
   uint64_t objects = 0;    // written since the node started
   uint64_t bytes = 0;
-  uint64_t read_bytes = 0;  // of old records, for those who want them
+  uint64_t read_bytes = 0;  // old records read for consumers
   uint64_t read_blocks = 0;
   uint64_t cache_hits = 0;  // reads that found them in memory
-  absl::Status trouble;     // why the last object that could not be written was not
+  absl::Status trouble;     // the error of the last failed write
 
-  // OK, or the worst that is wrong. Records may wait for `delay_ms` by design.
+  // Returns OK or the worst fault. Records may wait for `delay_ms` by design.
   absl::Status Check(int64_t delay_ms) const;
 };
 

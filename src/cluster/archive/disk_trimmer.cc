@@ -52,14 +52,14 @@ void DiskTrimmer::Trim(const Due& due, const broker::HostedReplica& hosted) {
                           });
 }
 
-// What is wrong with the store or the chain the partition's leader tells, who writes there.
+// Errors are not reported here. The partition's leader writes to the chain and reports them.
 void DiskTrimmer::OnFound(const Due& due,
                           const absl::StatusOr<std::optional<archive::LastObject>>& last) {
   const HostedPtr hosted = due.hosted.lock();
   if (stopped_ || hosted == nullptr || !last.ok() || !*last) return End();
   const archive::ObjectSummary& summary = (*last)->tail.summary;
   const archive::ChainEnd end = summary.end;
-  // A replica that is behind looks again when it has what the archive has.
+  // A lagging replica checks again when it has caught up with the archive.
   if (summary.chain.topic_id != hosted->spec.topic.id ||
       end.offset > hosted->partition->high_watermark()) {
     return End();

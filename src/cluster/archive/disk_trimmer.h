@@ -1,8 +1,9 @@
 // DiskTrimmer: frees this node's disk of records that are in the archive, as the settings
 // local_retention_ms and local_retention_bytes say.
 //
-// Believes nobody, and no memory of its own: records go when the archive's last object ends with an
-// entry that the log here has, too. While the store is away the disk keeps what it has.
+// The trimmer relies on no report and no cached state. It removes records only when the archive's
+// last object ends with an entry that the local log has, too. While the store is unreachable, the
+// disk keeps all records.
 //
 // Belongs to the executor on which the store answers. Lives in a shared_ptr, which requests to the
 // store keep.
@@ -27,19 +28,19 @@ class Node;
 
 class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
  public:
-  // All of it outlives Stop.
+  // All dependencies outlive Stop.
   struct Dependencies {
     env::ObjectStore* store;
     env::Clock* clock;
     env::Executor* loop;
     Node* node;
-    int64_t interval_ms;  // between two looks at all partitions
-    // Whether the cluster knows which store it depends on from now on.
+    int64_t interval_ms;  // between two rounds over all partitions
+    // True once the metadata names the store that the cluster depends on.
     std::function<bool()> is_named;
   };
   explicit DiskTrimmer(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // To be called about once a second.
+  // Call it about once a second.
   void Look();
   void Stop() {
     stopped_ = true;

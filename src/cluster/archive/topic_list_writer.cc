@@ -12,13 +12,13 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kWriteEveryMs = 60'000;
-// So long a deleted topic can be restored.
+// How long a deleted topic can be restored.
 constexpr int64_t kKeepDeletedMs = 7 * 86'400'000LL;
 constexpr size_t kRemovedAtATime = 100;
 constexpr int64_t kRemoveAgainMs = 3'600'000;  // when the store refuses
 
-// The folders of a deleted topic go in this order: its chains, their bases, the notes of where they
-// began. "": that was the last one.
+// Returns the next folder of a deleted topic to remove, or "" after the last. The order is: chains,
+// bases, notes of the chains' starts.
 std::string FolderBehind(std::string_view folder) {
   std::string bases = archive::BaseFolder(folder);
   if (!bases.empty()) return bases;
@@ -49,7 +49,7 @@ archive::ArchivedTopic ToArchived(const Topic& topic) {
 void TopicListWriter::Look() {
   auto view = dependencies_.metadata();
   if (view == nullptr) {
-    last_.reset();  // another node goes on
+    last_.reset();  // another node takes over
     written_.reset();
     removal_ = absl::OkStatus();
     return;
@@ -120,7 +120,7 @@ void TopicListWriter::RemoveFolder(std::string folder, const base::Uuid& topic) 
 }
 
 void TopicListWriter::Forget(const base::Uuid& topic) {
-  if (!last_ || written_ == nullptr) {  // another node goes on
+  if (!last_ || written_ == nullptr) {  // another node takes over
     busy_ = false;
     return;
   }
@@ -130,7 +130,7 @@ void TopicListWriter::Forget(const base::Uuid& topic) {
   Put(std::move(next), written_);
 }
 
-// One after the other. The others are for the next Look.
+// Removes these objects one by one. The next Look lists the remaining objects.
 void TopicListWriter::RemoveObjects(std::vector<env::ObjectInfo> objects) {
   if (objects.empty()) {
     busy_ = false;
@@ -156,7 +156,7 @@ void TopicListWriter::FailToRemove(const absl::Status& status) {
 
 void TopicListWriter::Fail(const absl::Status& status) {
   busy_ = false;
-  last_.reset();  // it may be there, or another node has written one
+  last_.reset();  // the write may have succeeded, or another node's
   written_.reset();
   if (absl::IsAlreadyExists(status)) return;
   next_ms_ = NowMs() + kWriteEveryMs;

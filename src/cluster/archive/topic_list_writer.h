@@ -1,9 +1,9 @@
-// TopicListWriter: has the archive know which topics there are, and their settings: a restore makes
-// them anew. Removes the records of topics that were deleted a week ago.
+// TopicListWriter: writes the list of topics and their settings to the archive, so that a restore
+// can create them again. It also removes the records of topics that were deleted a week ago.
 //
-// The controller's node writes the list when it has changed, at most once a minute. Lists are
-// created, never replaced: of two nodes that both think they are the controller's one wins, and the
-// other goes on behind it.
+// The controller writes the list when it has changed, at most once a minute. Lists are created,
+// never replaced. If two nodes both act as controller, one write wins, and the other node continues
+// from that list.
 //
 // Belongs to the executor on which the store answers.
 #pragma once
@@ -26,26 +26,26 @@ namespace cairn::cluster {
 
 class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
  public:
-  // All of it outlives the writer, and what the store has under way of it.
+  // All dependencies outlive the writer and its running requests to the store.
   struct Dependencies {
     env::ObjectStore* store;
     env::Clock* clock;
-    // The metadata, while this node is the controller's; else nullptr.
+    // Returns the metadata while this node is the controller, else nullptr.
     std::function<std::shared_ptr<const MetadataView>()> metadata;
     std::function<void(const absl::Status&)> on_failure;
   };
   explicit TopicListWriter(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Writes the list if it is time to, or removes some objects. To be called about once a second.
+  // Writes the list if it is due, or removes some objects. Call it about once a second.
   void Look();
 
-  // Writes the list now, if it has changed: a topic is restored only when the list has it.
+  // Writes the list now if it has changed. A restore finds only topics that are in the list.
   void Flush() {
     flushes_next_ = true;
     Look();
   }
 
-  // Why the store did not remove what is left of deleted topics; OK: it did, or there was nothing.
+  // Why the store did not remove the objects of deleted topics; OK if it did, or there were none.
   const absl::Status& removal() const { return removal_; }
 
  private:
@@ -53,7 +53,7 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   void Write(std::shared_ptr<const MetadataView> view);
   void Put(archive::StoredTopicList next, std::shared_ptr<const MetadataView> view);
   void RemoveDeleted();
-  // What is left of a deleted topic, and then the topic from the list.
+  // Removes the remaining objects of a deleted topic, and then its entry in the list.
   void RemoveFolder(std::string folder, const base::Uuid& topic);
   void Forget(const base::Uuid& topic);
   void RemoveObjects(std::vector<env::ObjectInfo> objects);
@@ -63,11 +63,11 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   const Dependencies dependencies_;
   bool busy_ = false;
   int64_t next_ms_ = 0;
-  bool flushes_next_ = false;  // whatever next_ms_ says
+  bool flushes_next_ = false;  // regardless of next_ms_
   int64_t next_removal_ms_ = 0;
   absl::Status removal_;
-  std::optional<archive::StoredTopicList> last_;  // absent: the store is to be asked
-  // What `last_` was made from, so that nothing is compared while nothing changes.
+  std::optional<archive::StoredTopicList> last_;  // absent: read it from the store
+  // The metadata that `last_` was made from. An unchanged view needs no comparison.
   std::shared_ptr<const MetadataView> written_;
 };
 

@@ -15,7 +15,7 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 
 class TopicListWriterTest : public testing::Test {
  protected:
-  // The metadata with one topic more.
+  // The metadata with one more topic.
   void AddTopic(const std::string& name) {
     auto next = std::make_shared<MetadataView>(*view_);
     const uint64_t number = next->metadata.topics.size() + 1;
@@ -83,7 +83,7 @@ TEST_F(TopicListWriterTest, AFlushDoesNotWaitForTheMinute) {
   AddTopic("logs");
   writer_->Flush();
   AddTopic("events");
-  writer_->Flush();  // while the first one is under way
+  writer_->Flush();  // while the first write is under way
   LookFor(2);
   EXPECT_NE(Stored().list.Find("logs"), nullptr);
   EXPECT_NE(Stored().list.Find("events"), nullptr);

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
@@ -11,7 +12,7 @@
 namespace cairn::cluster {
 namespace {
 
-// 16 keys of 44 characters, however they are laid out.
+// Room for 16 keys of 44 characters in any layout.
 constexpr uint64_t kMaxKeyringBytes = 16 << 10;
 // 20,000 members of at most 300 bytes.
 constexpr uint64_t kMaxGossipSnapshotBytes = 8 << 20;
@@ -28,7 +29,7 @@ absl::StatusOr<std::optional<std::vector<std::string>>> ReadKeyring(env::FileSys
         base::StrCat("keyring file ", path, " ", why, "; expected a JSON array of 1 to ",
                      gossip::Keyring::kMaxKeys, " keys as `cairn cluster keygen` makes them"));
   };
-  const auto json = nlohmann::json::parse(*text, nullptr, /*allow_exceptions=*/false);
+  const auto json = base::ParseJson(*text);
   if (!json.is_array()) return wrong("is no JSON array");
   if (json.empty() || json.size() > gossip::Keyring::kMaxKeys) {
     return wrong(base::StrCat("holds ", json.size(), " keys"));
@@ -47,7 +48,7 @@ absl::Status WriteKeyring(env::FileSystem& fs, const std::string& path,
                           const std::vector<std::string>& keys) {
   nlohmann::json json = nlohmann::json::array();
   for (const std::string& key : keys) json.push_back(gossip::FormatKey(key));
-  return env::ReplacePrivateFile(fs, path, json.dump(2) + "\n");
+  return env::ReplacePrivateFile(fs, path, base::DumpJson(json, {.indent = 2}) + "\n");
 }
 
 absl::StatusOr<std::optional<gossip::SerfSnapshot>> ReadGossipSnapshot(env::FileSystem& fs,

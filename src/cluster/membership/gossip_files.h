@@ -1,4 +1,4 @@
-// What gossip keeps on disk: the keyring in Serf's own format, and the snapshot. Blocking.
+// The files of gossip: the keyring in Serf's own format, and the snapshot. All functions block.
 #pragma once
 
 #include <optional>
@@ -12,12 +12,12 @@
 
 namespace cairn::cluster {
 
-// A JSON array of base64 keys, the primary first: as `serf agent -keyring-file` reads and writes
-// it. nullopt when there is no file. Errors, which name the file and never show a key:
-// INVALID_ARGUMENT for what is no such array or holds none or too many keys; those of FileSystem.
+// Reads a JSON array of base64 keys, the primary first, as `serf agent -keyring-file` writes it.
+// Returns nullopt when there is no file. Errors name the file and never show a key:
+// INVALID_ARGUMENT for another format, no key or too many keys; those of FileSystem.
 absl::StatusOr<std::optional<std::vector<std::string>>> ReadKeyring(env::FileSystem& fs,
                                                                     const std::string& path);
-// Durable on return; for the owner's eyes only (mode 0600).
+// Durable on return. Only the owner can read the file (mode 0600).
 absl::Status WriteKeyring(env::FileSystem& fs, const std::string& path,
                           const std::vector<std::string>& keys);
 

@@ -1,6 +1,5 @@
-// A hundred nodes on a network that loses a third of all packets: what gossip says and the peers'
-// connections show is wrong again and again, and the controller removes nobody who lives, whichever
-// node it is.
+// A hundred nodes on a network that loses a third of all packets. Gossip and the peers' connections
+// give false alarms again and again, but no node, as controller, would remove a living node.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -26,13 +25,13 @@ namespace {
 constexpr size_t kNodes = 100;
 constexpr double kLoss = 0.3;
 constexpr int64_t kNsPerMs = 1'000'000;
-// As the supervisor and the peers' transport have them.
+// The same values as in the supervisor and the peers' transport.
 constexpr int64_t kPingMs = 1000;
 constexpr int64_t kRedialMs = 5000;
 
-// When one node heard another last, who pings it every second by TCP: what is lost is sent again
-// after 0.2 s, 0.4 s, … (RFC 6298, with Linux's least timeout), and what comes behind it waits. A
-// connection that is silent for too long is made anew, which begins with 1 s.
+// Models when a node last heard another node that pings it every second by TCP. A lost packet is
+// sent again after 0.2 s, 0.4 s, … (RFC 6298, with Linux's shortest timeout), and later packets
+// wait for it. A connection that is silent for too long is opened again, beginning with 1 s.
 class LossyConnection {
  public:
   void Ping(int64_t now_ms, env::SimRandom& random) {
@@ -82,7 +81,7 @@ class ControllerSerfSimTest : public testing::Test {
     }
   }
 
-  // The input of the controller, were it node `seer`.
+  // The controller's input, if node `seer` were the controller.
   Observed SeenBy(size_t seer) {
     Observed observed{.since_ms = started_ms_, .wall_ms = now_ms(), .nodes = {}};
     for (const auto& [id, node] : metadata_.nodes) {
@@ -111,14 +110,14 @@ class ControllerSerfSimTest : public testing::Test {
     return observed;
   }
 
-  // What each node would have done to whom, were it the controller now.
+  // Notes the commands that each node would propose if it were the controller now.
   std::vector<std::string> Removals() {
     std::vector<std::string> removals;
     for (size_t seer = 0; seer < kNodes; ++seer) {
       if (seer == dead_) continue;
       for (const Command& command : Reconcile(metadata_, SeenBy(seer), now_ms()).commands) {
         const auto* set = std::get_if<SetReplicas>(&command);
-        if (set != nullptr && SameNodes(*set)) continue;  // another of them should lead
+        if (set != nullptr && SameNodes(*set)) continue;  // only the leader changes
         removals.push_back(Encode(command));
       }
     }
@@ -136,7 +135,7 @@ class ControllerSerfSimTest : public testing::Test {
   Metadata metadata_;
   gossip::SerfCluster gossip_{{.seed = 3, .loss = kLoss}};
   env::SimRandom random_{3};
-  LossyConnection connections_[kNodes][kNodes];  // what [from] says to [to]
+  LossyConnection connections_[kNodes][kNodes];  // indexed by [from][to]
   int64_t started_ms_ = 0;
   size_t dead_ = kNobody;
   size_t silent_ = 0;  // how often a living node did not answer, and counted as failed
@@ -153,11 +152,11 @@ TEST_F(ControllerSerfSimTest, TheControllerRemovesNobodyWhoLives) {
       "100 nodes, 30 %% loss, 600 s, seen 60 times by each: living nodes were silent %zu times, "
       "counted as failed %zu times; 0 were removed\n",
       silent_, failed_);
-  // It was not for want of false alarms.
+  // The run did have false alarms.
   EXPECT_GT(silent_, 0u);
   EXPECT_GT(failed_, 0u);
 
-  // Whoever is really dead is removed by all, when the grace time is over.
+  // Every node removes a node that is really dead, after the grace time.
   dead_ = 41;
   gossip_.Kill(dead_);
   RunFor(static_cast<int>(metadata_.settings.grace_ms / 1000) + 30);

@@ -20,15 +20,15 @@ using gossip::Serf;
 using gossip::SerfMember;
 
 constexpr int64_t kLookNs = 250'000'000;
-// The snapshot is written at most so often.
+// The shortest interval between two writes of the snapshot.
 constexpr int64_t kSaveNs = 1'000'000'000;
-// That nobody answers is said again after so long.
+// The interval at which the warning "no member answers" is repeated.
 constexpr int64_t kSayAgainNs = 60'000'000'000;
 // A stop waits for the leave: each of its two messages gets half a second to go around.
 constexpr int64_t kLeaveBroadcastNs = 500'000'000;
 constexpr int64_t kLeavePropagateNs = 200'000'000;
 constexpr int64_t kLeaveLimitNs = 2'000'000'000;
-// Whoever forges members should not make the joiner ask for ever.
+// Limits the candidates, so that forged members cannot keep the joiner asking for ever.
 constexpr size_t kMaxCandidates = 100;
 constexpr size_t kMaxStrangers = 1000;
 constexpr size_t kMaxPrunedAtOnce = 16;
@@ -89,7 +89,7 @@ absl::StatusOr<std::shared_ptr<GossipMembership>> GossipMembership::Start(
   config.keys = wanted.keys;
   config.broadcast_timeout_ns = kLeaveBroadcastNs;
   config.leave_propagate_ns = kLeavePropagateNs;
-  // Whoever calls the callback is owned by the membership.
+  // The membership owns the object that calls the callback.
   CAIRN_ASSIGN_OR_RETURN(auto node, gossip::GossipNode::Start(
                                         wanted.bind_address, std::move(config), *with.network,
                                         *with.executor, *with.clock, *with.random,
@@ -102,7 +102,7 @@ absl::StatusOr<std::shared_ptr<GossipMembership>> GossipMembership::Start(
   membership->address_ = wanted.advertised_ip.empty()
                              ? node->local_address()
                              : env::FormatHostPort(wanted.advertised_ip, bound->port);
-  // From here on the node is the executor's.
+  // From here on, only the executor uses the gossip node.
   with.executor->Post([membership, node = std::move(node)]() mutable {
     membership->gossip_ = std::move(node);
     membership->Tick();
@@ -119,7 +119,7 @@ void GossipMembership::Attach(GossipOwner* node) {
   });
 }
 
-// ---- what others ask ----
+// ---- calls of other nodes ----
 
 std::vector<std::string> GossipMembership::JoinCandidates() const {
   base::MutexLock lock(mutex_);
@@ -168,7 +168,7 @@ void GossipMembership::ChangeKeys(
   dependencies_.executor->Post([self = shared_from_this(), operation, key = std::move(key),
                                 done = std::move(done)]() mutable {
     if (self->gossip_ == nullptr) return done(Stopped());
-    // Either the query is refused at once, or its end is told.
+    // Either the query fails at once or its callback runs, never both.
     auto shared = std::make_shared<decltype(done)>(std::move(done));
     const absl::Status asked = self->gossip_->With([&](Serf& serf) {
       return serf.AskKeys(operation, key,
@@ -198,7 +198,7 @@ void GossipMembership::Leave(absl::AnyInvocable<void()> done) {
       self->left_ = true;
       return self->EndLeave();
     }
-    self->SaveSnapshot();  // whom to ask after the next start
+    self->SaveSnapshot();  // the members to ask after the next start
     self->left_ = true;
     self->dependencies_.executor->PostAfter(kLeaveLimitNs, [self] { self->EndLeave(); });
     self->gossip_->With([&](Serf& serf) { serf.Leave([self] { self->EndLeave(); }); });
@@ -223,7 +223,7 @@ void GossipMembership::Stop(absl::AnyInvocable<void()> done) {
   });
 }
 
-// ---- what happens ----
+// ---- events ----
 
 void GossipMembership::OnEvent(const gossip::SerfEvent& event) {
   if (const auto* change = std::get_if<gossip::MemberEvent>(&event)) {
@@ -253,7 +253,7 @@ void GossipMembership::OnMemberEvent(const gossip::MemberEvent& event) {
   if (node_ != nullptr) node_->Wake();
 }
 
-// Many events may come at once: one look is enough.
+// One check covers all events that arrive together.
 void GossipMembership::LookSoon() {
   if (std::exchange(look_is_due_, true)) return;
   dependencies_.executor->Post([self = shared_from_this()] {
@@ -323,9 +323,9 @@ void GossipMembership::ObserveMembers() {
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   std::vector<std::string> candidates;
   for (const std::string& address : options_.join_addresses) {
-    // Where gossip does not answer may be the address of RPC.
+    // An address that does not answer gossip may be an RPC address.
     if (!joins_.ErrorOf(address).empty()) candidates.push_back(address);
-    // The node has to see for itself that it is told to join another cluster than its own.
+    // The node must find out for itself that the join address belongs to another cluster.
     if (std::string other = FindOtherClusterAt(address); !other.empty()) {
       candidates.push_back(std::move(other));
     }
@@ -354,8 +354,8 @@ void GossipMembership::ObserveMembers() {
   observed_ = std::move(observed);
 }
 
-// Where the member that answered at `join_address` takes calls, if it is of another cluster; else
-// "".
+// Returns the RPC address of the member that answered at `join_address` if it belongs to another
+// cluster, else "".
 std::string GossipMembership::FindOtherClusterAt(const std::string& join_address) const {
   const auto reached = reached_.find(join_address);
   if (reached == reached_.end()) return "";
@@ -378,7 +378,7 @@ void GossipMembership::NameStranger(const SerfMember& member) {
          {"hint", "it is not used; gossip of two clusters should not mix"}});
 }
 
-// ---- whom to gossip with ----
+// ---- joining ----
 
 void GossipMembership::JoinMore() {
   const bool alone = AliveOthers() == 0;
@@ -408,7 +408,7 @@ void GossipMembership::JoinMore() {
   }
 }
 
-// The joiner says of its addresses that they do not answer; this is for everybody else.
+// Warns that no member answers. The joiner gives that warning while the node is in no cluster.
 void GossipMembership::SayAlone(bool wanted) {
   if (!wanted || cluster_.is_nil()) return;
   const int64_t now_ns = dependencies_.clock->MonotonicNs();
@@ -443,7 +443,7 @@ void GossipMembership::JoinAddress(const std::string& address) {
   });
 }
 
-// One address of a name after the other, until one answers.
+// Tries the addresses of a host name in turn, until one answers.
 void GossipMembership::TryEach(const std::string& address, std::vector<gossip::Address> left) {
   if (left.empty()) return OnJoinEnd(address, absl::UnavailableError("no usable IP address"));
   const gossip::Address next = left.front();
@@ -468,7 +468,7 @@ void GossipMembership::OnJoinEnd(const std::string& address, const absl::Status&
   LookSoon();
 }
 
-// ---- members that are no more ----
+// ---- departed members ----
 
 void GossipMembership::FollowRemovals() {
   if (node_ == nullptr || cluster_.is_nil()) return;
@@ -500,7 +500,7 @@ void GossipMembership::SaveSnapshot() {
   if (node_ == nullptr || left_) return;
   saved_ns_ = dependencies_.clock->MonotonicNs();
   gossip::SerfSnapshot snapshot = gossip_->serf().snapshot();
-  // Who is left alone needs those that were there the most.
+  // A node that is left alone keeps the earlier members, because it needs them to rejoin.
   if (snapshot.members.empty()) {
     snapshot.members = known_;
   } else {
@@ -518,7 +518,7 @@ void GossipMembership::SaveSnapshot() {
 }
 
 void GossipMembership::SaveKeyring() {
-  // Before the data directory is ours; Attach makes up for it.
+  // The data directory may not be locked yet. Attach then writes the keyring.
   if (node_ == nullptr || gossip_ == nullptr || !gossip_->serf().keyring().enabled()) return;
   dependencies_.files->Post([self = shared_from_this(), keys = gossip_->serf().keyring().keys()] {
     const absl::Status written =

@@ -1,18 +1,17 @@
-// GossipMembership: the node among those that gossip: who is there, and how nodes find their
+// GossipMembership: this node's part in gossip. It knows the members, and helps nodes to find their
 // cluster.
 //
 //   gossip::GossipNode   the protocol, on the network's executor
-//   JoinSchedule         whom to gossip with, until somebody answers
-//   gossip_files.h       what outlives a restart: the keyring, and whom it knew
+//   JoinSchedule         the addresses to join, until a member answers
+//   gossip_files.h       the state that outlives a restart: the keyring and the known members
 //
-// A member that carries the tags rpc_addr and cluster is a node of a cluster; any other is an agent
-// that only gossips: seen, never a broker. What gossip says decides nothing (docs/adr/0011): it
-// tells a new node whom to ask, over the peers' connections, to be let in; and operators who is
-// there.
+// A member with the tags rpc_addr and cluster is a node of a cluster. Any other member is an agent
+// that only gossips and never becomes a broker. Gossip decides nothing (docs/adr/0011). It gives a
+// new node the addresses at which to ask for admission, and shows operators the members.
 //
-// Looks again every kLookNs at what is and what should be (tags, members to join or forget, the
-// snapshot), whatever event was missed. Threads: what is public is thread-safe; the rest runs on
-// the network's executor, and files and the resolver on `files`.
+// Every kLookNs it compares the actual and the wanted state (tags, members to join or forget, the
+// snapshot), so a missed event does no harm. Threads: public functions are thread-safe. Files and
+// the resolver use `files`; everything else runs on the network's executor.
 #pragma once
 
 #include <cstdint>
@@ -45,19 +44,18 @@ namespace cairn::cluster {
 
 struct MembershipOptions {
   std::string bind_address;   // host:port, UDP and TCP; port 0 takes a free one
-  std::string advertised_ip;  // "": the one it is bound to
+  std::string advertised_ip;  // "": the bound address
   NodeDescription description;
-  // Where to begin: addresses of gossip, or of RPC, which the joiner tries when gossip does not
-  // answer there.
+  // Addresses to join. If gossip does not answer at one, the joiner tries it as an RPC address.
   std::vector<std::string> join_addresses;
   std::vector<std::string> keys;  // the primary first; empty: gossip is not encrypted
-  bool keys_on_disk = false;      // they are those of the keyring file
+  bool keys_on_disk = false;      // the keys came from the keyring file
   std::string keyring_file;       // where the keys are written when they change
   std::string snapshot_file;
   gossip::SerfSnapshot restored;
 };
 
-// What a member of the gossip is to this node.
+// The kind of a gossip member, as seen from this node.
 enum class MemberKind : uint8_t {
   kBroker,   // of this node's cluster
   kJoining,  // a node that is in no cluster yet
@@ -74,7 +72,7 @@ struct GossipMember {
   gossip::Tags tags;
 };
 
-// What gossip sees and has counted since it began.
+// The members that gossip sees, and its counters since the start.
 struct GossipState {
   std::map<std::pair<gossip::MemberStatus, MemberKind>, uint64_t> members;
   gossip::SwimCounters swim;
@@ -84,7 +82,7 @@ struct GossipState {
 
 class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
  public:
-  // All of it outlives the membership's Stop.
+  // All dependencies outlive Stop.
   struct Dependencies {
     env::FileSystem* fs;
     const env::Clock* clock;
@@ -92,29 +90,29 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
     env::Network* network;
     env::Executor* executor;  // the network's
     env::Executor* files;     // may block
-    // A host name to IP addresses; blocking, called on `files`.
+    // Resolves a host name to IP addresses. Blocking; called on `files`.
     std::function<absl::StatusOr<std::vector<std::string>>(const std::string& host)> resolve;
     EventSink events;
   };
 
-  // Binds and begins to gossip. Blocking for the binding. Errors: ALREADY_EXISTS when the address
-  // is in use; INVALID_ARGUMENT for a name or tags that gossip cannot carry.
+  // Binds and begins to gossip. Blocks while it binds. Errors: ALREADY_EXISTS when the address is
+  // in use; INVALID_ARGUMENT for a name or tags that gossip cannot carry.
   static absl::StatusOr<std::shared_ptr<GossipMembership>> Start(Dependencies dependencies,
                                                                  MembershipOptions options);
 
-  // "ip:port" that others are told.
+  // The advertised "ip:port".
   const std::string& address() const { return address_; }
 
-  // The node whose membership this is; files are written from here on, since its data directory is
-  // there and locked. It lives until Stop is done.
+  // Sets the node that owns this membership. Files are written from here on, because the node has
+  // locked its data directory. The node lives until Stop is done.
   void Attach(GossipOwner* node);
 
-  // RPC addresses of nodes that may let this one in, as of now.
+  // The current RPC addresses of nodes that may let this node in.
   std::vector<std::string> JoinCandidates() const;
-  // What gossip says of the nodes of the cluster.
+  // The gossip state of each node of the cluster.
   std::map<NodeId, GossipObservation> Observe() const;
 
-  // The answers come on some thread. UNAVAILABLE once it has stopped.
+  // Callbacks run on any thread. Errors: UNAVAILABLE after Stop.
   void List(absl::AnyInvocable<void(absl::StatusOr<std::vector<GossipMember>>)> done);
   void Count(absl::AnyInvocable<void(absl::StatusOr<GossipState>)> done);
   void ChangeKeys(gossip::KeyOperation operation, std::string key,
@@ -122,10 +120,10 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
   void SendEvent(std::string name, std::string payload,
                  absl::AnyInvocable<void(absl::Status)> done);
 
-  // Tells the others that this node goes on purpose; `done` when they have heard it, or after two
-  // seconds at most. Nothing is joined any more. Called again, it waits for the same.
+  // Announces that this node leaves on purpose, and stops joining. `done` runs when the members
+  // have heard it, or after two seconds. A second call waits for the same announcement.
   void Leave(absl::AnyInvocable<void()> done);
-  // Ends it all, the snapshot written; `done` runs on the files' executor. Once.
+  // Writes the snapshot and stops gossip. `done` runs on the files' executor. Call it once.
   void Stop(absl::AnyInvocable<void()> done);
 
  private:
@@ -161,21 +159,21 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
   const Dependencies dependencies_;
   const MembershipOptions options_;
   std::string address_;
-  std::unique_ptr<gossip::GossipNode> gossip_;  // none once it is stopped
+  std::unique_ptr<gossip::GossipNode> gossip_;  // null after Stop
   GossipOwner* node_ = nullptr;
   gossip::Tags tags_;
   JoinSchedule joins_;
-  std::map<std::string, gossip::Address> reached_;  // who answered, by the address to join
+  std::map<std::string, gossip::Address> reached_;  // the member that answered at each join address
   env::Executor::TimerId timer_ = 0;
   base::Uuid cluster_;  // this node's; nil: none yet
   bool look_is_due_ = false;
-  bool left_ = false;  // at least it is leaving
+  bool left_ = false;  // has left, or is leaving
   bool leave_ended_ = false;
   std::vector<absl::AnyInvocable<void()>> when_left_;
   int64_t alone_said_ns_ = 0;
   int64_t saved_ns_ = 0;
   std::set<std::string> strangers_;  // members of other clusters, by name and cluster
-  std::vector<gossip::SerfSnapshot::Known> known_;  // whom the last snapshot names
+  std::vector<gossip::SerfSnapshot::Known> known_;  // the members in the last snapshot
   std::string saved_snapshot_;
   struct Since {
     gossip::MemberStatus status = gossip::MemberStatus::kNone;

@@ -83,7 +83,7 @@ TEST_F(MembershipTest, NodesFindEachOtherThroughANameOfWhichOneAddressAnswers) {
   executor_.RunFor(60 * kSecond);
   for (const auto& membership : {first, second, third}) {
     EXPECT_THAT(Alive(*membership), ElementsAre("n1", "n2", "n3"));
-    // None of them is in a cluster: none can let another in.
+    // No node is in a cluster, so none can let another in.
     EXPECT_THAT(membership->JoinCandidates(), IsEmpty());
   }
 }
@@ -91,7 +91,7 @@ TEST_F(MembershipTest, NodesFindEachOtherThroughANameOfWhichOneAddressAnswers) {
 TEST_F(MembershipTest, ANodeThatStartsLaterIsFoundByThoseThatWait) {
   const auto second = Start(2, {"10.0.0.1:8401"});
   executor_.RunFor(60 * kSecond);
-  // Gossip does not answer there: perhaps RPC does.
+  // Gossip does not answer there, but RPC might.
   EXPECT_THAT(second->JoinCandidates(), ElementsAre("10.0.0.1:8401"));
   Start(1, {});
   executor_.RunFor(60 * kSecond);
@@ -116,7 +116,7 @@ TEST_F(MembershipTest, WhoLeavesIsSeenToHaveLeft) {
   executor_.RunFor(3 * kSecond);
   EXPECT_TRUE(left);
   EXPECT_THAT(Alive(*first), ElementsAre("n1"));
-  // Alone, there is nobody to wait for.
+  // A lone node has no member to wait for.
   left = false;
   first->Leave([&] { left = true; });
   executor_.RunFor(kSecond / 10);

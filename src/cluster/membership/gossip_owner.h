@@ -1,4 +1,4 @@
-// GossipOwner: what gossip has to know of the node that it belongs to. Thread-safe.
+// GossipOwner: the facts that gossip needs about its node. Thread-safe.
 #pragma once
 
 #include <memory>
@@ -11,8 +11,8 @@ namespace cairn::cluster {
 
 class GossipOwner {
  public:
-  virtual base::Uuid cluster_id() const = 0;  // nil: in none yet
-  virtual NodeId id() const = 0;              // once it is in a cluster
+  virtual base::Uuid cluster_id() const = 0;  // nil: not in a cluster yet
+  virtual NodeId id() const = 0;              // valid once the node is in a cluster
   virtual std::shared_ptr<const MetadataView> metadata() const = 0;
   virtual NodeId LeaderOf(GroupId group) const = 0;
   // Some member has come, gone or changed.

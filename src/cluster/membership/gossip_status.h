@@ -1,4 +1,4 @@
-// What the gossip protocol calls a member, in the words of the controller.
+// Translates a member's gossip status into the controller's terms.
 #pragma once
 
 #include "cluster/plan/observed.h"

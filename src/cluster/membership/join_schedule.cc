@@ -28,12 +28,12 @@ void JoinSchedule::Answered(const std::string& address, const std::string& error
   Attempt& attempt = attempts_[address];
   attempt.under_way = false;
   attempt.error = error;
-  // A join that succeeded brings the member in a moment; when it does not, it is no hurry.
+  // A successful join brings the member at once. If it does not, a quick retry would not help.
   attempt.failures = error.empty() ? 0 : std::min(attempt.failures + 1, 30);
   const int64_t pause_ns =
       error.empty() ? kLongestPauseNs
                     : std::min(kLongestPauseNs, kFirstPauseNs << std::min(attempt.failures, 10));
-  // Half to all of it, so that nodes that start together do not try together.
+  // Wait 50 to 100 % of the pause, so that nodes that start together do not retry together.
   attempt.next_ns = now_ns + pause_ns / 2 +
                     static_cast<int64_t>(random_.Next() % static_cast<uint64_t>(pause_ns / 2));
 }

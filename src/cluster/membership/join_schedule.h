@@ -1,5 +1,5 @@
-// JoinSchedule: which addresses to try to join through gossip now: each again and again while it is
-// wanted, with pauses that grow, until somebody answers.
+// JoinSchedule: decides which addresses to join through gossip now. Each wanted address is retried,
+// with growing pauses, until a member answers.
 //
 // Pure: time is an argument. Thread-compatible.
 #pragma once
@@ -23,13 +23,13 @@ class JoinSchedule {
 
   explicit JoinSchedule(env::Random& random) : random_(random) {}
 
-  // The addresses to try now, of those that are wanted; each counts as under way until Answered.
-  // What is no longer wanted is forgotten.
+  // Returns the wanted addresses that are due. Each counts as under way until Answered. Addresses
+  // that are no longer wanted are forgotten.
   std::vector<std::string> TakeDue(const std::set<std::string>& wanted, int64_t now_ns);
-  // The attempt has ended. `error` "": it succeeded.
+  // Ends an attempt. An empty `error` means success.
   void Answered(const std::string& address, const std::string& error, int64_t now_ns);
 
-  // What the last attempt failed with; "" when none has, or the last one did not.
+  // The error of the last attempt, or "" if it succeeded or there was none.
   std::string ErrorOf(const std::string& address) const;
 
  private:

@@ -13,7 +13,7 @@ constexpr int64_t kLongestJoinPauseMs = 2'000;
 constexpr int64_t kCallTimeoutNs = 10'000'000'000;
 // Addresses that are greeted at once.
 constexpr size_t kMaxGreeted = 32;
-// Whoever forges members should not make the joiner ask for ever.
+// Limits the members, so that forged ones cannot keep the joiner asking for ever.
 constexpr size_t kMaxHeard = 16;
 
 }  // namespace
@@ -29,8 +29,8 @@ void Joiner::Start() {
   });
 }
 
-// Whoever belongs to a cluster introduces itself with the answer. One address after the other would
-// take too long when the first is silent.
+// Greets all addresses at once, because a silent address would delay the rest. A cluster member
+// introduces itself in its answer.
 void Joiner::Greet() {
   std::vector<std::string> addresses = dependencies_.addresses();
   if (addresses.size() > kMaxGreeted) addresses.resize(kMaxGreeted);
@@ -49,7 +49,7 @@ void Joiner::HeardMember(const base::Uuid& cluster, const std::string& address) 
     if (known != heard.end()) heard.erase(known);
     heard.insert(heard.begin(), address);
     if (heard.size() > kMaxHeard) heard.pop_back();
-    // It may be the only one who is known.
+    // Ask the member at once: it may be the only known one.
     if (!first || self->pause_ == 0) return;
     self->dependencies_.executor->Cancel(std::exchange(self->pause_, 0));
     self->AskNext();

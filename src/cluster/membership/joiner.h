@@ -1,10 +1,10 @@
-// Joiner: brings a node without a number into a cluster. Asks the members it is told of, one after
-// the other and again, until one lets the node in.
+// Joiner: brings a node without an id into a cluster. It asks the known members in turn, round
+// after round, until one lets the node in.
 //
-// A node that may found a cluster does so when nobody who belongs to one was heard for a while. The
-// others may know it: one that lost its disk is still called by them at its address, and joins them
-// instead of misleading their clients. Since all of them may be away when it starts again, it keeps
-// in its data directory that they are there.
+// A node that may found a cluster does so when it has heard no cluster member for a while. A node
+// that lost its disk is still called at its address by its old cluster, and joins that cluster
+// instead of misleading its clients. All members may be away at its next start, so it notes in its
+// data directory that the cluster exists.
 //
 // Runs on one executor. The pause between rounds grows, with jitter, to a limit; it never gives up.
 #pragma once
@@ -29,17 +29,17 @@ class Joiner : public std::enable_shared_from_this<Joiner> {
     consensus::PeerTransport* transport;
     env::Executor* executor;
     env::Random* random;
-    // Whom to ask, looked up anew for each round; may be empty now.
+    // Returns the addresses to ask, for each round anew. The list may be empty.
     std::function<std::vector<std::string>()> addresses;
     JoinRequest request;
-    // Let in: on the executor. After an error, which is of the disk, it is called again.
+    // Called on the executor when the node is let in. Called again after a disk error.
     absl::AnyInvocable<absl::Status(const JoinResponse&)> joined;
-    // An address did not let us in, yet.
+    // Called when an address has not let this node in.
     absl::AnyInvocable<void(const std::string& address, const absl::Status& why)> refused;
-    // Founds a cluster, on the executor. After an error, which is of the disk, it is called again.
-    // Null: the node only joins.
+    // Founds a cluster, on the executor. Called again after a disk error. Null: the node only
+    // joins.
     absl::AnyInvocable<absl::Status()> found;
-    // A member of this cluster was heard: on the executor.
+    // Called on the executor when a member of `cluster` was heard.
     absl::AnyInvocable<void(const base::Uuid& cluster)> heard;
     int64_t found_after_ns = 0;
   };

@@ -17,10 +17,10 @@ namespace {
 constexpr size_t kReadBytes = 1 << 20;
 constexpr Term kFirstTerm{1};
 constexpr Index kFirstIndex{1};
-// Until a log that could not be read is tried again.
+// The pause before an unreadable log is read again.
 constexpr int64_t kApplyPauseNs = 500'000'000;
 
-// Whether trying again does not help: what is wrong is on the disk, not with it.
+// True if a retry cannot help, because the stored data is at fault and not the device.
 bool IsForGood(const absl::Status& stuck) {
   return absl::IsDataLoss(stuck) || absl::IsUnimplemented(stuck);
 }
@@ -111,7 +111,7 @@ std::shared_ptr<const MetadataView> Controller::view() const {
 void Controller::Propose(const Command& command, Done done) {
   if (!stuck_.ok()) return done(stuck_, applied_);
   const std::string encoded = Encode(command);
-  // What could not be read again would stand in the log for ever, and stop every node at it.
+  // A command that cannot be decoded would stay in the log for ever and stop every node there.
   if (const auto readable = DecodeCommand(encoded); !readable.ok()) {
     return done(absl::InvalidArgumentError(base::StrCat(
                     "impossible command: ", base::StdView(readable.status().message()))),
@@ -136,7 +136,7 @@ void Controller::WhenApplied(Offset offset, absl::AnyInvocable<void()> done) {
 
 void Controller::OnCommitted(Offset high_watermark) {
   high_watermark_ = high_watermark;
-  // The first call, at the start, says no more than where the log begins.
+  // The first call, at the start, tells only where the log begins.
   if (high_watermark > Offset() && high_watermark == applied_) informed_.store(true);
   if (!stuck_.ok() || high_watermark <= applied_) return;
   stuck_ = ApplyUpTo(high_watermark);
@@ -162,7 +162,7 @@ void Controller::ApplyAgain() {
   OnCommitted(high_watermark_);
 }
 
-// Everybody, of what applied_ is now.
+// Tells the listener and all waiting callers of the new applied_.
 void Controller::Tell() {
   Publish();
   while (!waiting_.empty() && waiting_.begin()->first <= applied_) {
@@ -227,8 +227,8 @@ void Controller::Publish() {
 
 // ---- snapshots ----
 
-// The state may be ahead of the snapshot's index: commands that follow and are in it already are
-// passed over by their offset.
+// The state may be ahead of the snapshot's index. Later commands that it already includes are
+// skipped by their offset.
 std::string Controller::SnapshotState() { return MetadataSnapshot::Encode(applied_, metadata_); }
 
 consensus::Replica::Owner::BeforeReset Controller::OnReset(Offset start, const std::string& state) {
@@ -241,14 +241,14 @@ consensus::Replica::Owner::BeforeReset Controller::OnReset(Offset start, const s
     listener_.on_stuck(status);
     return [status] { return status; };
   }
-  stuck_ = absl::OkStatus();  // what could not be applied is replaced
+  stuck_ = absl::OkStatus();  // the snapshot replaces the stuck command
   if (snapshot->applied > applied_) {
     metadata_ = std::move(snapshot->metadata);
     applied_ = snapshot->applied;
     Tell();
   }
-  // Also when nothing in it is new here: what is on the disk may be older. A log that begins
-  // without the state before it is lost.
+  // Write the snapshot even if memory has nothing new, because the file may be older. A log without
+  // the state before its start is useless.
   return [file = snapshot_, applied = applied_,
           encoded = MetadataSnapshot::Encode(applied_, metadata_)] {
     return file->Write(applied, encoded);
@@ -265,7 +265,8 @@ void Controller::MaybeCompact() {
         CAIRN_RETURN_IF_ERROR(file->Write(applied, encoded));
         return log.DeletePrefix(applied);
       },
-      // Tried again after as many commands; until then the log is longer than it need be.
+      // After a failure, the next attempt follows after as many commands again. Until then the log
+      // is only longer than necessary.
       [this](const absl::Status&) { compacting_ = false; });
 }
 

@@ -1,13 +1,13 @@
-// Controller: this node's replica of group 0, and the metadata that its log adds up to.
+// Controller: this node's replica of group 0, and the metadata that results from its log.
 //
-// Every node has one. On the leader of the group commands can be proposed; on every node they are
-// applied as they are committed, and whoever needs the metadata is handed an unchanging copy.
+// Every node has one. The group's leader proposes commands, and every node applies them as they are
+// committed. Readers of the metadata get an immutable copy.
 //
 //   controller/                     the log of group 0, as a partition's
 //   controller/metadata.snapshot    the metadata after a prefix of the log; what lets the log be
 //   cut
 //
-// Belongs to a shard's loop, but for what is marked.
+// Belongs to a shard's loop, except the marked functions.
 #pragma once
 
 #include <atomic>
@@ -34,17 +34,18 @@
 
 namespace cairn::cluster {
 
-// How the log of group 0 is kept. Metadata changes seldom: small segments let the log be cut soon.
+// Options of group 0's log. Metadata seldom changes, so segments are small and the log can be cut
+// soon.
 struct MetadataLogOptions {
   uint64_t segment_bytes = 1 << 20;
-  // After this many commands the metadata is written out and the log before it let go.
+  // After this many commands, the metadata is saved and the log before it is removed.
   uint64_t compact_every = 4096;
 };
 
-// The metadata at one point of the log. Unchanging, shared by all who read it.
+// The metadata at one point of the log. Immutable, and shared by all readers.
 struct MetadataView {
   Metadata metadata;
-  Offset applied;  // commands below are in it
+  Offset applied;  // includes the commands before this offset
 };
 
 class Controller final : public consensus::Replica::Owner,
@@ -57,24 +58,24 @@ class Controller final : public consensus::Replica::Owner,
     std::string data_dir;
     MetadataLogOptions log = {};
   };
-  // On the loop, after each change.
+  // Callbacks run on the loop, after each change.
   struct Listener {
     std::function<void(std::shared_ptr<const MetadataView>)> on_metadata;
     std::function<void(NodeId leader)> on_leader;
-    // The log holds a command that this program does not understand, or that is damaged or cannot
-    // be read: nothing more is applied before it is repaired, or read.
+    // Called when a command is unknown to this program, damaged or unreadable. Nothing more is
+    // applied until the command can be read.
     std::function<void(const absl::Status&)> on_stuck;
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<CommandResult>, Offset applied)>;
 
   Controller(Dependencies dependencies, Listener listener);
 
-  // The log of group 0, made when it is not there: with a first entry that names `first_voter`
-  // when that is not 0, empty otherwise. Loads the snapshot. Blocking; once, before SetReplica.
-  // Errors: DATA_LOSS, UNIMPLEMENTED (Metadata::Decode), those of the log.
+  // Opens the log of group 0 and loads the snapshot. A missing log is created: empty, or with a
+  // first entry that names `first_voter` if that is not 0. Blocking; call it once, before
+  // SetReplica. Errors: DATA_LOSS, UNIMPLEMENTED (Metadata::Decode), those of the log.
   struct Opened {
     std::unique_ptr<log::Log> log;
-    // DATA_LOSS: it is damaged where it says which terms it holds.
+    // DATA_LOSS if damage hides the log's terms.
     absl::StatusOr<consensus::CoreState> state;
   };
   absl::StatusOr<Opened> Open(consensus::StableStore& stable, const base::Uuid& cluster_id,
@@ -83,23 +84,24 @@ class Controller final : public consensus::Replica::Owner,
   consensus::RaftReplica& replica() { return *replica_; }
   // Null: it is not open yet. Any thread.
   std::shared_ptr<consensus::RaftReplica> shared_replica() const;
-  // The log while it is too damaged for a replica; null when it is not. Any thread.
+  // Returns the log while it is too damaged for a replica, else null. Any thread.
   std::shared_ptr<log::Log> damaged_log() const;
   void SetDamagedLog(std::shared_ptr<log::Log> log);
-  // The log is whole again: what could not be read of it can be applied.
+  // Resumes applying commands after the log was repaired.
   void OnRepaired();
 
-  // As the group's leader; `done` gets the outcome once the command is committed and applied, and
-  // the offset behind it, on the loop. Errors of Apply; UNAVAILABLE with NOT_LEADER.
+  // Proposes a command as the group's leader. Once it is committed and applied, `done` gets the
+  // result and the next offset, on the loop. Errors: those of Apply; UNAVAILABLE with NOT_LEADER.
   void Propose(const Command& command, Done done);
 
   // Any thread.
   std::shared_ptr<const MetadataView> view() const;
-  // Whether anything is known, in this run, of what the group has committed. Until then the view
-  // is that of the last snapshot, and what is not in it may well exist. Any thread.
+  // True once this run has learned what the group has committed. Until then the view is the last
+  // snapshot, and may lack topics and nodes that exist. Any thread.
   bool informed() const { return informed_.load(std::memory_order_acquire); }
 
-  // Calls `done` on the loop once the metadata here includes what is below `offset`. Any thread.
+  // Calls `done` on the loop once the local metadata includes the commands before `offset`. Any
+  // thread.
   void WhenApplied(Offset offset, absl::AnyInvocable<void()> done);
 
   // As consensus::Replica::DropWaiting.
@@ -110,7 +112,7 @@ class Controller final : public consensus::Replica::Owner,
   void OnAppended(std::span<const log::Entry>) override {}
   void OnTruncated(Offset) override {}
   void OnAbandoned(const absl::Status& error) override;
-  // Also when a damaged prefix of the log is dropped that others have no more.
+  // Also called when a damaged prefix is dropped because no other replica still has it.
   BeforeReset OnReset(Offset start, const std::string& state) override;
   std::string SnapshotState() override;
   void OnLeader(NodeId leader) override;

@@ -10,7 +10,7 @@
 namespace cairn::cluster {
 namespace {
 
-// kMaxPartitionsPerCluster at some 300 bytes each, with room.
+// kMaxPartitionsPerCluster at about 300 bytes each, plus a margin.
 constexpr uint64_t kMaxSnapshotBytes = 64 << 20;
 
 }  // namespace

@@ -1,5 +1,5 @@
-// MetadataSnapshot: the metadata after a prefix of the log of group 0, on disk and on the wire. It
-// is what lets the log be cut, and what a replica gets that lacks the beginning of the log.
+// MetadataSnapshot: the metadata after a prefix of group 0's log, on disk and on the wire. It
+// allows the log to be cut, and it is sent to replicas that lack the log's beginning.
 //
 //   cairn-metadata 1 applied <offset>    how far the log is in it
 //   <metadata>                           Metadata::Encode
@@ -18,15 +18,15 @@
 namespace cairn::cluster {
 
 struct MetadataSnapshot {
-  Offset applied;  // commands below are in it
+  Offset applied;  // includes the commands before this offset
   Metadata metadata;
 
   static std::string Encode(Offset applied, const Metadata& metadata);
-  // Errors: DATA_LOSS when it does not begin as one; of Metadata::Decode.
+  // Errors: DATA_LOSS for a wrong header; those of Metadata::Decode.
   static absl::StatusOr<MetadataSnapshot> Decode(const std::string& text);
 };
 
-// The file. Belongs to the place of the log's writer once the log is open.
+// The snapshot's file. Once the log is open, only the log's writer uses it.
 class MetadataSnapshotFile {
  public:
   // `fs` outlives it.
@@ -34,14 +34,14 @@ class MetadataSnapshotFile {
 
   // Empty metadata when there is none. Errors: DATA_LOSS, UNIMPLEMENTED (Metadata::Decode).
   absl::StatusOr<MetadataSnapshot> Load();
-  // Durable when it returns. A newer one that is there already stays: the log may begin behind what
-  // is in this one.
+  // Durable on return. A newer snapshot on disk is kept, because the log may already begin after
+  // this snapshot.
   absl::Status Write(Offset applied, const std::string& encoded);
 
  private:
   env::FileSystem& fs_;
   const std::string path_;
-  Offset applied_;  // of what is there
+  Offset applied_;  // of the snapshot on disk
 };
 
 }  // namespace cairn::cluster

@@ -19,7 +19,7 @@ class MetadataSnapshotTest : public testing::Test {
     return file.Write(Offset(applied),
                       MetadataSnapshot::Encode(Offset(applied), WithGrace(grace_ms)));
   }
-  // As the next run of the program does.
+  // Loads the file as the next run of the program does.
   absl::StatusOr<MetadataSnapshot> Load() { return MetadataSnapshotFile(fs_, "snapshot").Load(); }
 
   env::SimFileSystem fs_{1};
@@ -37,7 +37,7 @@ TEST_F(MetadataSnapshotTest, ComesBack) {
   EXPECT_EQ(Load()->metadata, WithGrace(70'000));
 }
 
-// A compaction and a snapshot from the leader meet in the writer's queue in any order.
+// A compaction and a snapshot from the leader may reach the writer's queue in any order.
 TEST_F(MetadataSnapshotTest, AnOlderOneDoesNotTakeTheNewersPlace) {
   MetadataSnapshotFile file(fs_, "snapshot");
   ASSERT_TRUE(Write(file, 7, 70'000).ok());

@@ -17,13 +17,12 @@ class ClockDesk {
 
   explicit ClockDesk(NodeCore& core);
 
-  // For a node that has its number. Blocking for the disk.
+  // Call it once the node has its id. Blocks for the disk.
   absl::StatusOr<std::shared_ptr<ClockWatch>> MakeWatch();
-  // An operator says that the wall clock of a node is right. `done` runs on some thread. Errors: as
+  // An operator confirms the wall clock of a node. `done` runs on any thread. Errors: as
   // Reports::Ask; FAILED_PRECONDITION when other clocks disagree.
   void ConfirmClock(NodeId node, DoneCallback done);
-  // How far the clock of the archive's store is ahead of the machine's, and how far off that may
-  // be.
+  // Notes how far the archive store's clock is ahead of this machine's, and the uncertainty.
   void TakeStoreClock(int64_t ahead_ms, int64_t uncertainty_ms);
 
  private:

@@ -96,7 +96,7 @@ void Commands::RunHere(Command command, Controller::Done done) {
 void Commands::OnControllerLeader(NodeId leader) {
   core_.Event(EventLevel::kInfo, "controller", {{"leader", base::StrCat(leader.value())}});
   if (leader != core_.id()) return;
-  // On the loop, but not from within the replica's call.
+  // Posted, so that it does not run inside the replica's call.
   core_.loop().Post([this] {
     const auto view = core_.metadata();
     if (!core_.controller->replica().is_leader()) return;
@@ -153,7 +153,7 @@ absl::Status Commands::Complete(Command& command) const {
       topic->id = base::Uuid::FromRandom(core_.dependencies.random->Next(),
                                          core_.dependencies.random->Next());
     }
-    // The very first topic is made behind the command that makes the first node.
+    // The first topic is proposed right after the command that registers the first node.
     if (metadata.cluster_id.is_nil()) {
       for (auto& replicas : topic->partitions) replicas = {core_.id()};
       return absl::OkStatus();
@@ -190,8 +190,8 @@ absl::Status Commands::Complete(Command& command) const {
   return absl::OkStatus();
 }
 
-// The client of a new topic may ask any node next. One whose disk is slow would say that there is
-// no such topic, or show records that were deleted.
+// The creator of a topic may ask any node next. A node with a slow disk would deny that the topic
+// exists, or show deleted records.
 void Commands::WhenSpread(Index index, int polls, absl::AnyInvocable<void()> done) {
   const auto status = core_.controller->replica().Status();
   const bool spread =

@@ -11,15 +11,15 @@ class Commands {
  public:
   explicit Commands(NodeCore& core);
 
-  // `done` runs on some thread, once this node has seen the outcome, too. Thread-safe. Errors: of
-  // Apply; UNAVAILABLE when there is no controller.
+  // `done` runs on any thread, after this node has applied the command, too. Thread-safe. Errors:
+  // those of Apply; UNAVAILABLE when there is no controller.
   using Done = absl::AnyInvocable<void(absl::StatusOr<CommandResult>)>;
   void Run(Command command, Done done);
   // The error for a cluster without a controller, with the causes that are known here. Thread-safe.
   absl::Status NoController() const;
 
   // ---- on the controller's loop ----
-  // For the node that is the controller.
+  // Runs the command on this node, which is the controller.
   void RunHere(Command command, Controller::Done done);
   // The first controller of a cluster writes its first metadata.
   void OnControllerLeader(NodeId leader);
@@ -28,7 +28,8 @@ class Commands {
   void OnCommand(PeerRequest request);
   // Fills in the values that only the controller knows: placement, time, ids.
   absl::Status Complete(Command& command) const;
-  // Calls `done` once every node that answers has the metadata log up to `index`, or after `polls`.
+  // Calls `done` when every answering node has the metadata log up to `index`, or after `polls`
+  // polls.
   void WhenSpread(Index index, int polls, absl::AnyInvocable<void()> done);
 
   NodeCore& core_;

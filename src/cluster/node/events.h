@@ -1,4 +1,4 @@
-// What an operator wants to read of a node: a name and fields.
+// An event of a node for operators: a name and fields.
 #pragma once
 
 #include <cstdint>

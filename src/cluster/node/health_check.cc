@@ -11,8 +11,7 @@
 namespace cairn::cluster {
 namespace {
 
-// A replica that is made while the node serves has so long to be opened and find its leader: the
-// others are served meanwhile.
+// How long a new replica may take to open and find its leader. The node stays ready meanwhile.
 constexpr int64_t kNewReplicaMs = 10'000;
 
 }  // namespace
@@ -37,7 +36,7 @@ NodeHealth HealthCheck::Health() const {
       CheckReplica(view->metadata, topic.group(i), /*alone=*/replicas.size() == 1, health);
     }
   }
-  // A node alone in its cluster is its controller: it takes commands once that has begun its term.
+  // A lone node is its own controller. It takes commands once its term has begun.
   const auto& nodes = view->metadata.nodes;
   const auto members = std::count_if(nodes.begin(), nodes.end(),
                                      [](const auto& node) { return node.second.is_member(); });
@@ -60,9 +59,9 @@ absl::Status HealthCheck::Readiness() const {
   return health.leaders;
 }
 
-// The leader of any partition answers, and so does a majority of its replicas: a leader that is cut
-// off does not know that it leads no more. Partitions of one replica do not count: when a node is
-// cut off from all others, clients do better elsewhere.
+// True if some partition's leader answers, and so does a majority of its replicas. The majority
+// matters because a leader that is cut off does not know that it was replaced. Partitions with one
+// replica do not count: clients of an isolated node do better elsewhere.
 bool HealthCheck::ReachesLeaders(const Metadata& metadata) const {
   const auto answers = [this](NodeId node) {
     return node == core_.id() || core_.answering.Hears(node);
@@ -85,7 +84,7 @@ bool HealthCheck::ReachesLeaders(const Metadata& metadata) const {
 
 bool HealthCheck::IsNew(const Metadata& metadata, GroupId group,
                         const broker::HostedReplica* hosted) const {
-  if (!started_well_) return false;  // it is the node that is new
+  if (!started_well_) return false;  // the whole node is still starting
   const int64_t now_ms = core_.NowMs();
   if (hosted != nullptr) return now_ms - hosted->opened_ms < kNewReplicaMs;
   const base::MutexLock lock(opening_mutex_);
@@ -95,7 +94,7 @@ bool HealthCheck::IsNew(const Metadata& metadata, GroupId group,
   return now_ms - opening_since_ms_.emplace(group, now_ms).first->second < kNewReplicaMs;
 }
 
-// Each answer names the first partition that is at fault.
+// Each status names the first partition at fault.
 void HealthCheck::CheckReplica(const Metadata& metadata, GroupId group, bool alone,
                                NodeHealth& health) const {
   const auto hosted = core_.host->Find(group);
@@ -105,9 +104,9 @@ void HealthCheck::CheckReplica(const Metadata& metadata, GroupId group, bool alo
     }
   };
   if (hosted == nullptr) return fail(health.replicas, " is being opened");
-  if (hosted->replica == nullptr) return;  // damaged: it will not come
+  if (hosted->replica == nullptr) return;  // damaged: it will never open
   if (hosted->replica->leader().value() == 0) return fail(health.leaders, " has no leader");
-  // A sole voter serves what it has as soon as it has begun its term.
+  // A sole voter serves its records as soon as its term has begun.
   if (alone && !hosted->replica->serves()) fail(health.replicas, " is being started");
 }
 

@@ -10,16 +10,17 @@
 
 namespace cairn::cluster {
 
-// OK, or why not. The parts that depend on the metadata are not known before the node is a member.
+// Each status is OK or names the fault. Parts that depend on the metadata are unknown until the
+// node is a member.
 struct NodeHealth {
-  absl::Status member;    // of a cluster whose metadata it has
-  absl::Status replicas;  // those it should have here are open
+  absl::Status member;    // the node is a member and has the metadata
+  absl::Status replicas;  // its replicas are open
   absl::Status leaders;   // their groups have leaders
-  absl::Status active;    // it is not being drained
-  absl::Status disk;      // takes writes, and has room for them
-  absl::Status logs;      // none here is damaged, none closed after a fault
-  // The node has started well, and reaches leaders: it serves clients, or passes their requests on.
-  // Then partitions without a leader, or a replica that is not open, keep no client away.
+  absl::Status active;    // the node is not being drained
+  absl::Status disk;      // the disk takes writes and has room
+  absl::Status logs;      // no log is damaged or closed after a fault
+  // True if the node has started well and reaches leaders, so it can serve or forward requests. It
+  // then stays ready, even if a partition has no leader or a replica is not open.
   bool reaches_leaders = false;
 };
 
@@ -28,8 +29,8 @@ class HealthCheck {
   explicit HealthCheck(const NodeCore& core) : core_(core) {}
 
   NodeHealth Health() const;
-  // OK once the node is a member, and each of its partitions is open and has a leader; otherwise
-  // the thing that it waits for.
+  // OK once the node is a member and all its partitions are open and have leaders. Otherwise the
+  // status names the missing part.
   absl::Status Readiness() const;
 
  private:

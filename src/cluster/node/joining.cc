@@ -17,7 +17,7 @@ namespace {
 
 constexpr NodeId kFirstNode{1};
 
-// Whether the cluster will say the same however often it is asked.
+// True if asking again cannot change the cluster's answer.
 bool IsRefusedForGood(const absl::Status& why) {
   const auto info = base::GetErrorInfo(why);
   return absl::IsInvalidArgument(why) || (info && info->reason == base::reason::kNodeRemoved);
@@ -51,7 +51,7 @@ consensus::PeerIdentity Joining::Identity() const {
 absl::Status Joining::EnterCluster() {
   const absl::Status described = ValidateDescription(core_.options.description);
   if (core_.directory->identity().has_joined()) {
-    // The cluster keeps its description of the node.
+    // The cluster keeps the node's previous description.
     if (!described.ok()) {
       core_.Event(EventLevel::kError, "the cluster refuses how this node describes itself",
                   {{"error", std::string(described.message())}});
@@ -146,13 +146,13 @@ absl::Status Joining::OnLetIn(const JoinResponse& response) {
   return absl::OkStatus();
 }
 
-// On the network's executor, before the peer is judged.
+// Runs on the network's executor, before the peer is validated.
 void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
                            const std::string& dialled) {
   if (peer.node_uuid == core_.directory->identity().node_uuid) return OnSameDirectory(peer);
   if (peer.cluster.is_nil()) return;
   if (joiner_ != nullptr && !core_.member) {
-    // Any member of a cluster that calls here, or is asked, can let this node in.
+    // Any cluster member that this node meets can let it in.
     if (peer.address.empty()) return;
     founding_ = false;
     return joiner_->HeardMember(peer.cluster, peer.address);
@@ -164,8 +164,8 @@ void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
   }
   const auto view = core_.metadata();
   const NodeInfo* known = view->metadata.FindNode(peer.node);
-  // The metadata here may be older than the node. One that has just joined, or was restarted, knows
-  // no member, and has to answer the controller before it can learn of any.
+  // The local metadata may be older than the peer. A node that has just joined or restarted knows
+  // no member yet, and must answer the controller to learn of them.
   const bool member = known == nullptr ? peer.node.value() != 0 && peer.node != core_.id()
                                        : known->uuid == peer.node_uuid && known->is_member();
   if (member && !peer.address.empty()) {
@@ -173,9 +173,9 @@ void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
   }
 }
 
-// Two processes with copies of one data directory are one node to everybody, and each would
-// acknowledge what the other never gets. The one that started later ends: both come to the same
-// answer, in whichever order they hear of it.
+// Two processes with copies of one data directory look like one node, and each would acknowledge
+// records that the other never gets. The process that started later ends. Both reach that decision,
+// in whichever order they learn of each other.
 void Joining::OnSameDirectory(const consensus::PeerIdentity& other) {
   if (other.run.is_nil() || other.run == core_.run) return;  // this process has called itself
   const auto age = [](int64_t started_ms, const base::Uuid& run) {
@@ -212,7 +212,7 @@ void Joining::GreetOthers() {
   }
   const bool alone = core_.LeaderOf(kControllerGroup).value() == 0;
   if (alone) {
-    // A node that was met may know where the leader is.
+    // A node that introduced itself may know the leader's address.
     for (std::string& address : core_.addresses.Met()) strange.insert(std::move(address));
   }
   strange.erase(core_.options.description.rpc_address);

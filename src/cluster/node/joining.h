@@ -18,22 +18,22 @@ class Joiner;
 
 class Joining {
  public:
-  // The steps of a start that Node takes when Joining says so.
+  // The steps of a start. Node implements them, and Joining decides when they run.
   struct Steps {
     std::function<void(consensus::PeerIdentity)> start_transport;
     std::function<absl::Status(NodeId first_voter)> start_member;
   };
   Joining(NodeCore& core, Commands& commands, Standing& standing, Steps steps);
 
-  // Starts as a member, founds a cluster, or begins to ask for one. Blocking for the disk.
+  // Starts as a member, founds a cluster, or begins to ask for admission. Blocks for the disk.
   absl::Status EnterCluster();
-  // On the controller's opener.
+  // Runs on the controller's opener.
   void Stop();
   // Whether the node waits to found a cluster. Any thread.
   bool founding() const { return founding_; }
   // As PeerTransport::Handler::OnIntroduced.
   void OnIntroduced(const consensus::PeerIdentity& peer, NodeId target, const std::string& dialled);
-  // On the controller's loop, every second.
+  // Runs on the controller's loop, every second.
   void GreetOthers();
 
  private:

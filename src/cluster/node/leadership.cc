@@ -11,7 +11,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kTransferTimeoutNs = 10'000'000'000;
-// A leader that hands over is looked at this often, for about three seconds.
+// A handover is polled this often, for about three seconds.
 constexpr int64_t kTransferPollNs = 5'000'000;
 constexpr int kTransferPolls = 600;
 
@@ -27,7 +27,7 @@ absl::Status NotAReplica(NodeId node, const std::string& partition,
                          base::reason::kNotAReplica, {{"replicas", names}});
 }
 
-// Looks until the replica follows another node.
+// Polls until the replica follows another node.
 void AwaitHandOver(std::shared_ptr<const broker::HostedReplica> hosted, NodeId self, int polls,
                    Leadership::LeaderDone done) {
   const NodeId leader = hosted->replica->leader();
@@ -60,7 +60,7 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   if (auto found = topics_.FindGroup(topic, partition); !found.ok()) return done(found.status());
   const auto view = core_.metadata();
   const Topic* info = view->metadata.FindTopic(topic);
-  if (info == nullptr) return done(commands_.NoController());  // deleted between the two
+  if (info == nullptr) return done(commands_.NoController());  // the topic was deleted meanwhile
   const auto index = static_cast<size_t>(partition.value());
   const GroupId group = info->group(index);
   std::vector<NodeId> replicas = info->partitions[index].replicas;
@@ -72,7 +72,8 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   const auto at = std::find(replicas.begin(), replicas.end(), to);
   if (at == replicas.end()) return done(NotAReplica(to, view->metadata.GroupText(group), replicas));
   if (at == replicas.begin()) return TransferGroup(group, to, std::move(done));
-  // The first one is the preferred leader: otherwise leadership would go back in a moment.
+  // The first replica is the preferred leader. Without the rotation, leadership would move back at
+  // once.
   std::rotate(replicas.begin(), at, at + 1);
   SetReplicas command;
   command.topic = info->number;
@@ -85,7 +86,7 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   });
 }
 
-// The next of the replicas that answers and does not lead; 0: there is none.
+// Returns the next replica that answers and does not lead, or 0.
 NodeId Leadership::OtherReplica(GroupId group, const std::vector<NodeId>& replicas) const {
   const NodeId leader = core_.LeaderOf(group);
   const int64_t now_ms = core_.NowMs();

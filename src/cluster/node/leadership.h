@@ -17,8 +17,8 @@ class Leadership {
  public:
   Leadership(NodeCore& core, Commands& commands, const Topics& topics);
 
-  // Makes `to`, or another replica for 0, the preferred leader and the leader. `done` runs on some
-  // thread, with the leader. Errors: NOT_FOUND as Topics::FindGroup; FAILED_PRECONDITION with
+  // Makes `to` the leader and the preferred leader; 0 picks another replica. `done` gets the new
+  // leader, on any thread. Errors: NOT_FOUND as Topics::FindGroup; FAILED_PRECONDITION with
   // NOT_A_REPLICA, or when `to` cannot lead; UNAVAILABLE with NOT_LEADER while no node leads;
   // ABORTED when `to` did not take over.
   using LeaderDone = absl::AnyInvocable<void(absl::StatusOr<NodeId>)>;

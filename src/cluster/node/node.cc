@@ -115,8 +115,8 @@ absl::Status Node::Start() {
   return absl::OkStatus();
 }
 
-// A copy of the data directory may run on a machine whose clock is behind: the start that the
-// original stored still tells which of the two came later.
+// A copy of the data directory may run on a machine whose clock is behind. The start time that the
+// original stored still shows which process started later.
 absl::Status Node::BeginRun() {
   CAIRN_ASSIGN_OR_RETURN(core_.last_run_ms, core_.stable->LastRunMs());
   core_.started_ms = std::max(core_.dependencies.clock->WallMs(), core_.last_run_ms + 1);
@@ -139,7 +139,7 @@ void Node::StartTransport(consensus::PeerIdentity identity) {
       consensus::PeerTransport::Options{.identity = std::move(identity)});
 }
 
-// The node has a number: the controller's Raft group runs here.
+// Starts the replica of the controller's Raft group. The node has its id by now.
 absl::Status Node::StartMember(NodeId first_voter) {
   const auto& identity = core_.directory->identity();
   CAIRN_ASSIGN_OR_RETURN(auto opened,
@@ -241,7 +241,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
           }});
   repair_desk_.Start();
   MakeCompactor();
-  // The metadata of the last run names the peers, and the replicas that are here.
+  // The metadata of the last run names the peers and the local replicas.
   const auto view = core_.controller->view();
   core_.loop().Post([this, view, replica] {
     OnMetadata(view);
@@ -269,7 +269,8 @@ void Node::MakeCompactor() {
       .self = core_.id(),
       .leader =
           [this](GroupId group) {
-            // A replica that is no member hears of no later leader.
+            // Raft does not tell a removed replica of later leaders, so the leaders' announcements
+            // count, too.
             const GroupLeadership known = core_.LeadershipOf(group);
             const LeaderTable::Entry told = core_.leaders.Find(group);
             return told.term > known.term ? told.leader : known.leader;
@@ -317,7 +318,8 @@ void Node::FindProducersBefore(const broker::ReplicaSpec& spec,
   const auto view = core_.metadata();
   const Metadata& metadata = view->metadata;
   const std::string own = archive::TopicFolder(metadata.cluster_id, "");
-  // Their ids are this cluster's, or those that it keeps free for them.
+  // Keep only producer ids of this cluster, or ids from the range that it reserves for restored
+  // producers.
   const bool are_own = spec.topic.restored_from.starts_with(own);
   reads->ReadProducers(ArchiveFolder(metadata.cluster_id, spec),
                        [ids = metadata.foreign_producers, are_own,
@@ -329,7 +331,7 @@ void Node::FindProducersBefore(const broker::ReplicaSpec& spec,
 
 void Node::HandOver() {
   if (core_.host == nullptr) return;
-  // The others hear it while this node hands over.
+  // The other nodes learn of the leave during the handover.
   if (gossips_) core_.dependencies.membership->Leave([] {});
   if (core_.member) {
     const std::vector<NodeId> others = core_.OtherMembers();
@@ -364,7 +366,7 @@ void Node::Stop() {
   const absl::Status reason = core_.CheckRunning();
   if (core_.arranger != nullptr) core_.arranger->Stop();
   broker::WaitGroup running(1);
-  // Nothing new begins: behind this, neither joiner nor supervisor does anything more.
+  // Stop new work first: after this task, the joiner and the supervisor do nothing more.
   core_.host->opener(kControllerGroup).Post([&] {
     joining_.Stop();
     core_.loop().Post([&] {
@@ -395,7 +397,7 @@ void Node::Stop() {
 
 bool Node::StandsAlone() const {
   if (joining_.founding()) return true;
-  // Others may hold replicas without which a partition here has no leader.
+  // Other nodes may hold replicas that a local partition needs for an election.
   return core_.member && core_.OtherMembers().empty() &&
          ControllerStatus().configuration.IsSoleVoter(core_.id());
 }

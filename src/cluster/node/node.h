@@ -2,11 +2,11 @@
 // (../README.md lists them), and passes the calls of broker::Broker on to them.
 //
 // A node with an empty data directory and no address to join founds a cluster of one, unless a
-// cluster that knows its address calls. With addresses to join it asks there until it is let in.
-// Afterwards it knows the other nodes from the metadata. The identity of a node is in its data
-// directory; its address may change.
+// cluster that knows its address calls. A node with addresses to join asks there until it is let
+// in. Afterwards it knows the other nodes from the metadata. The data directory holds the node's
+// identity; the address may change.
 //
-// Threads: the public functions are thread-safe but for Accept.
+// Threads: all public functions except Accept are thread-safe.
 #pragma once
 
 #include <memory>
@@ -38,25 +38,25 @@ class Node final : public broker::Broker {
  public:
   using Dependencies = NodeDependencies;
 
-  // Opens (or creates) the data directory, recovers every replica on it, and begins to take part.
-  // Blocking for the disk; waits for no other node. A damaged replica does not keep the others from
-  // opening. Errors: FAILED_PRECONDITION when another process uses the directory, it holds foreign
-  // files, or belongs to a node of another cluster; UNIMPLEMENTED for an unknown format version;
-  // PERMISSION_DENIED; DATA_LOSS when the cluster's metadata here is damaged.
+  // Opens (or creates) the data directory, recovers every replica on it, and joins the cluster.
+  // Blocks for the disk, but waits for no other node. A damaged replica does not keep the others
+  // from opening. Errors: FAILED_PRECONDITION when another process uses the directory, it holds
+  // foreign files, or belongs to a node of another cluster; UNIMPLEMENTED for an unknown format
+  // version; PERMISSION_DENIED; DATA_LOSS when the local metadata is damaged.
   static absl::StatusOr<std::unique_ptr<Node>> Open(Dependencies dependencies, NodeOptions options);
-  // The two halves of it, for callers without a thread to wait in: after an error of Start, Stop
-  // has to be called, or the executors have to be rid of their tasks.
+  // The two halves of Open, for callers that cannot block. If Start fails, the caller must call
+  // Stop or discard the executors' tasks.
   static std::unique_ptr<Node> New(Dependencies dependencies, NodeOptions options);
   absl::Status Start();
   ~Node() override;
 
   void Stop() override;
-  // Tells the other nodes that this one stops, gives leadership away where another node can take
-  // it, and waits a moment for that, so that no client waits for an election. Blocking. Stop does
-  // it once more, for the groups that the node leads by then.
+  // Announces the stop to the other nodes, hands leadership over where possible, and waits briefly
+  // for that, so that no client waits for an election. Blocking. Stop repeats it for the groups
+  // that the node leads by then.
   void HandOver();
 
-  // A connection whose first byte is a peer's. On the network's executor.
+  // Takes a connection from a peer. Runs on the network's executor.
   void Accept(std::unique_ptr<env::Connection> connection, std::string received) {
     core_.transport->Accept(std::move(connection), std::move(received));
   }
@@ -70,9 +70,9 @@ class Node final : public broker::Broker {
   ClockDesk& clock_desk() { return clock_desk_; }
   const HealthCheck& health() const { return health_; }
   broker::ReplicaHost& host() { return *core_.host; }
-  // Not for a node without NodeDependencies::membership.
+  // Requires NodeDependencies::membership.
   GossipMembership& membership() const { return *core_.dependencies.membership; }
-  // The machine's clock as all parts of this node should see it.
+  // The corrected clock that all parts of this node use.
   env::Clock& clock() { return core_.clock; }
   // Null before the node is a member.
   std::shared_ptr<consensus::RaftReplica> controller_replica() const {
@@ -116,7 +116,7 @@ class Node final : public broker::Broker {
 
   // ---- state; NodeCore explains the functions of the same name ----
   NodeId id() const { return core_.id(); }
-  // Nil while the node is no member. Known before the metadata is.
+  // Nil until the node is a member. Available before the metadata.
   base::Uuid cluster_id() const { return core_.cluster_id(); }
   bool ended() const { return core_.ended; }
   NodeId LeaderOf(GroupId group) const { return core_.LeaderOf(group); }
@@ -124,21 +124,21 @@ class Node final : public broker::Broker {
   std::string AddressOf(NodeId node) const { return core_.AddressOf(node); }
   // Whether the other node answers this one.
   bool Answers(NodeId node) const { return core_.answering.Has(node); }
-  // Whether the node needs no other one to serve: it is the only voter of the controller's Raft
-  // group, or waits to found a cluster. Blocking for the loop.
+  // True if the node can serve without other nodes: it is the only voter of the controller's Raft
+  // group, or waits to found a cluster. Waits for the loop.
   bool StandsAlone() const;
-  // Of this node's replica of the controller's Raft group. Blocking for the loop.
+  // The status of the local replica of the controller's Raft group. Waits for the loop.
   consensus::ReplicaStatus ControllerStatus() const;
   const broker::BrokerOptions& broker_options() const { return core_.options.broker; }
   DiskState disk() const { return core_.disk_watch->state(); }
-  // Of the disk with the data directory. Blocking. Errors: those of the FileSystem.
+  // Free space on the data directory's disk. Blocking. Errors: those of the FileSystem.
   absl::StatusOr<uint64_t> FreeDiskBytes() const {
     return core_.dependencies.fs->FreeBytes(core_.options.broker.data_dir);
   }
   const CompactionCounters& compaction() const { return compaction_counters_; }
   consensus::PeerCounters peer_counters() const { return core_.transport->counters(); }
 
-  // Has the supervisor look soon. Cheap, however often it is called.
+  // Makes the supervisor check the cluster soon. Repeated calls are cheap.
   void Wake() { core_.Wake(); }
   void SetArchiveReads(std::shared_ptr<ArchiveReads> reads) {
     core_.SetArchiveReads(std::move(reads));

@@ -12,7 +12,8 @@
 namespace cairn::cluster {
 namespace {
 
-// How long a stop waits for the other nodes to hear of it. Only nodes that hang take so long.
+// How long a stop waits for the other nodes to confirm its farewell. Only hung nodes take that
+// long.
 constexpr int64_t kFarewellTimeoutNs = 200'000'000;
 
 NodeDependencies WithClock(NodeDependencies dependencies, env::Clock& clock) {
@@ -20,11 +21,11 @@ NodeDependencies WithClock(NodeDependencies dependencies, env::Clock& clock) {
   return dependencies;
 }
 
-// The node that the client asked is there. The client has to hear that the other one is not.
+// Tells the client that the other node is silent, not the node that the client called.
 absl::Status AsUnreachable(NodeId node, absl::Status unanswered) {
   const bool silent = absl::IsUnavailable(unanswered) || absl::IsDeadlineExceeded(unanswered);
   const auto info = base::GetErrorInfo(unanswered);
-  // Its archive does not answer it.
+  // Pass on real answers, including "the archive is unreachable".
   if (!silent || (info && info->reason == base::reason::kArchiveUnreachable)) return unanswered;
   return base::MakeError(absl::StatusCode::kUnavailable,
                          base::StrCat("node ", node.value(),
@@ -63,7 +64,7 @@ GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
   const auto hosted = host->Find(group);
   if (hosted != nullptr && hosted->replica != nullptr) {
     const consensus::RaftReplica& replica = *hosted->replica;
-    // The term first: a leader is never given a term before its own.
+    // Read the term first, so that a leader is never paired with an earlier term.
     const Term term = replica.published_term();
     const NodeId leader = replica.leader();
     if (leader.value() != 0) return {leader, term, replica.is_leader(), replica.serves()};
@@ -104,7 +105,7 @@ absl::Status NodeCore::CheckMember() const {
     return absl::UnavailableError(
         "the log of the controller's group is damaged here, and being repaired from other nodes");
   }
-  // Clients try again when there is a reason with it.
+  // Clients retry only errors that carry a reason.
   const auto not_yet = [](std::string_view why) {
     return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
   };
@@ -138,7 +139,8 @@ void NodeCore::CallNode(NodeId node, PeerMethod method, std::string payload, int
                   });
 }
 
-// The next leader would otherwise give the lead back to a preferred leader that is still there.
+// Without the farewell, the next leader would hand the lead back to this node while it still
+// answers.
 void NodeCore::SayFarewell(NodeId to, absl::AnyInvocable<void()> heard) {
   transport->Call(
       to, static_cast<uint16_t>(PeerMethod::kFarewell), "", kFarewellTimeoutNs,

@@ -1,7 +1,7 @@
 // NodeCore: the parts that the components of a node share, and the questions that all of them ask.
 //
-// Node makes the parts when it starts, and the ones marked so when it becomes a member. A component
-// uses those only after it has seen `member`. The functions are thread-safe.
+// Node creates these parts at its start, and the marked parts when it becomes a member. A component
+// uses the marked parts only after it has seen `member`. The functions are thread-safe.
 #pragma once
 
 #include <atomic>
@@ -37,7 +37,7 @@ struct GroupLeadership {
   NodeId leader;  // 0: unknown
   Term term;
   bool leads_here = false;
-  bool serves_here = false;  // this node leads, and knows everything that was ever committed
+  bool serves_here = false;  // this node leads and knows all committed entries
 };
 
 class NodeCore final : public GossipOwner, public consensus::PeerLink {
@@ -56,7 +56,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   // ---- PeerLink ----
   bool Send(NodeId to, GroupId group, const consensus::Message& message,
             consensus::Urgency urgency) override {
-    return ended || transport->Send(to, group, message, urgency);  // lost, when the node has ended
+    // dropped after the node has ended
+    return ended || transport->Send(to, group, message, urgency);
   }
   void NotifyWritable(NodeId to, absl::AnyInvocable<void()> ready) override {
     transport->NotifyWritable(to, std::move(ready));
@@ -69,7 +70,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
     if (dependencies.events) dependencies.events(level, event, fields);
   }
 
-  // Of a partition's Raft group.
+  // The leader of a partition's Raft group.
   GroupLeadership LeadershipOf(GroupId group) const;
   std::string AddressOf(NodeId node) const;
   std::vector<NodeId> OtherMembers() const;
@@ -78,22 +79,23 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
 
   // Errors: UNAVAILABLE with SHUTTING_DOWN.
   absl::Status CheckRunning() const;
-  // As CheckRunning, but a node that was asked to stop still answers the requests that it accepted.
+  // Like CheckRunning, but stays OK during a stop, so that accepted requests are answered.
   absl::Status CheckNotEnded() const { return ended ? CheckRunning() : absl::OkStatus(); }
   // OK when the node runs and has the metadata of its cluster.
   absl::Status CheckMember() const;
   // Errors: NOT_FOUND with UNKNOWN_NODE, naming the members.
   absl::Status CheckMemberNode(NodeId node) const;
 
-  // As PeerTransport::Call, for a node that an operator named: a silent one is NODE_UNREACHABLE.
+  // Like PeerTransport::Call, for a node that an operator named. A silent node gives
+  // NODE_UNREACHABLE.
   void CallNode(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
                 InquiryDone done);
   // Asks a node not to give leadership back to this one.
   void SayFarewell(NodeId to, absl::AnyInvocable<void()> heard);
-  // The node takes no part any more, and tells NodeDependencies::on_end.
+  // Ends the node's part in the cluster and calls NodeDependencies::on_end.
   void End(NodeEnd end, const std::string& why);
 
-  // Reads the records that the disks here have let go. Null: there is no archive.
+  // Sets the reader of records that only the archive has. Null: there is no archive.
   void SetArchiveReads(std::shared_ptr<ArchiveReads> reads) {
     const base::MutexLock lock(archive_mutex_);
     archive_reads_ = std::move(reads);
@@ -106,7 +108,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   NodeClock clock;
   const NodeDependencies dependencies;  // with `clock` as its clock
   const NodeOptions options;
-  // This process: another one with the same data directory has a copy of it.
+  // Identifies this process. A process with the same node id and another run has a copy of the data
+  // directory.
   const base::Uuid run;
   int64_t started_ms = 0;   // later than any start that the data directory remembers
   int64_t last_run_ms = 0;  // the start of the process before this one
@@ -114,7 +117,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::atomic<bool> stopping{false};
   std::atomic<bool> member{false};  // the replica of the controller's Raft group runs
   std::atomic<bool> ended{false};   // by End
-  // On the controller's loop: false once the node is stopped. Timers look at it first.
+  // False once the node is stopped. Timers check it first. Used on the controller's loop.
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
 
   std::unique_ptr<broker::DataDirectory> directory;

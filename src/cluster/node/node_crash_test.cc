@@ -1,5 +1,5 @@
-// Power cuts at every write of a node's life: topics come and go, batches are produced, retried
-// and deleted by retention, the broker stops and starts. What clients were told stays true.
+// Power cuts at every write of a node's life: topics come and go, batches are produced, retried and
+// deleted by retention, the broker stops and starts. Every answer to a client stays true.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -36,7 +36,7 @@ class NodeScript {
     model.partitions.resize(1);
   }
 
-  // The number of crash states looked at.
+  // The number of checked crash states.
   uint64_t Run() {
     fs_.SetMutationHook([this](const env::SimCall& call) {
       call_ = "call " + std::to_string(call.number) + " of " + std::string(call.path);
@@ -48,7 +48,7 @@ class NodeScript {
     return states_;
   }
 
-  // The rest is for the tests of faults.
+  // The fault tests use the remaining functions.
   env::SimFileSystem& fs() { return fs_; }
   env::SimKeyValueStore& store() { return store_; }
   SimBroker& broker() { return *broker_; }
@@ -130,7 +130,7 @@ class NodeScript {
 
   const absl::Status& last_answer() const { return last_answer_; }
 
-  // After a start what was found is durable, and what was not found never comes back.
+  // After a start, recovered data is durable, and missing data never comes back.
   void Settle() {
     for (auto it = model_.begin(); it != model_.end();) {
       TopicModel& topic = it->second;
@@ -169,7 +169,7 @@ class NodeScript {
   std::string Where() const { return "seed " + std::to_string(seed_) + ", before " + call_ + ": "; }
 
  private:
-  // A producer whose batches did not all arrive begins anew, with an id of its own.
+  // A producer that has lost batches begins anew with a new id.
   static void RenumberProducer(PartitionModel& model) {
     for (const auto& sent : model.sent) {
       if (sent->batch.producer_id == model.producer_id && sent->fate == SentBatch::Fate::kRefused) {
@@ -189,7 +189,7 @@ class NodeScript {
       case 2:
         return Alter();
       case 3:
-        return broker_->executor().RunFor(31'000'000'000);  // retention comes round
+        return broker_->executor().RunFor(31'000'000'000);  // one round of retention
       case 4:
         return Restart();
       case 5:
@@ -386,7 +386,7 @@ TEST(NodeFaultTest, AFullDiskRefusesWritesServesReadsAndRecoversWithoutARestart)
       ASSERT_EQ(Compare(script.broker(), script.model(), false), "");
       if (script.Below(3) == 0) script.Kill();  // it also starts on a full disk
       script.fs().SetFreeBytes(1 << 30);
-      script.broker().executor().RunFor(1'000'000'000);  // it looks whether there is space
+      script.broker().executor().RunFor(1'000'000'000);  // it checks for space
       script.Send(topic, 0, true);
       script.broker().Run();
       ASSERT_TRUE(script.last_answer().ok()) << script.last_answer();
@@ -427,7 +427,7 @@ TEST(NodeFaultTest, AFailedSyncClosesThePartitionUntilItWasOpenedAgainFromTheDis
     script.broker().executor().RunFor(
         10'000'000'000);  // longer than the pauses before it opens again
     ASSERT_EQ(Compare(script.broker(), script.model(), false), "");
-    script.fs().ClearFaults();  // of two, the opening may not have met the second
+    script.fs().ClearFaults();  // of two faults, the opening may have met only one
     // The producer retries in order and each batch is stored once.
     script.Post(topic, 0, failed);
     if (more) script.Post(topic, 0, second);

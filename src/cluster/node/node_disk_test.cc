@@ -1,4 +1,4 @@
-// A node alone, whose disk does one task at a time when it is told to.
+// A lone node whose disk runs one task at a time, when the test says so.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -13,7 +13,7 @@
 namespace cairn::cluster {
 namespace {
 
-// A disk whose tasks run when they are told to.
+// A disk that runs its tasks when the test says so.
 class HeldDisk final : public env::Executor {
  public:
   explicit HeldDisk(env::Executor& executor) : executor_(executor) {}
@@ -56,7 +56,7 @@ class NodeDiskTest : public ::testing::Test {
     replica_ = node_->host().Find(group)->replica;
   }
 
-  ~NodeDiskTest() override { loop_.reset(); }  // what was still to be done is not done
+  ~NodeDiskTest() override { loop_.reset(); }  // drops the remaining tasks
 
   std::unique_ptr<Node> Open(std::vector<broker::ShardExecutors> shards, HeldDisk& opener,
                              NoDialer& dialer) {
@@ -80,7 +80,7 @@ class NodeDiskTest : public ::testing::Test {
     return *std::move(node);
   }
 
-  // What it is answered comes into the result.
+  // The answer arrives in the returned object.
   std::shared_ptr<std::optional<absl::Status>> Produce(std::optional<Offset> expected = {}) {
     log::BatchBuilder batch;
     batch.Add(std::nullopt, "v", clock_.WallMs());
@@ -111,7 +111,7 @@ class NodeDiskTest : public ::testing::Test {
 };
 
 // The refusal waits for the proof that this node leads, which needs the first entry of its term. It
-// was never answered, and neither was anybody behind it.
+// once got no answer, and neither did any later request.
 TEST_F(NodeDiskTest, ARefusalUnderWayIsAnsweredWhenTheNextEntryFindsNoRoomEither) {
   NextWriteFindsNoRoom();
   disk_.Hold();
@@ -123,7 +123,7 @@ TEST_F(NodeDiskTest, ARefusalUnderWayIsAnsweredWhenTheNextEntryFindsNoRoomEither
   ASSERT_TRUE(first->has_value());
   EXPECT_TRUE(absl::IsResourceExhausted(**first)) << **first;
 
-  // It begins again, and its first entry is on the way to the disk.
+  // The replica begins again, and its first entry is on the way to the disk.
   while (!replica_->is_leader()) {
     if (!disk_.RunOne()) loop_->RunFor(kMomentNs);
     loop_->RunUntilIdle();
@@ -145,7 +145,7 @@ TEST_F(NodeDiskTest, ARefusalUnderWayIsAnsweredWhenTheNextEntryFindsNoRoomEither
   }
 }
 
-// Its partitions may begin before the controller, whose disk is slower here.
+// The partitions may start before the controller, whose disk is slower in this test.
 TEST_F(NodeDiskTest, ANodeThatIsReadyAfterARestartTakesCommands) {
   std::atomic<bool> stopped = false;
   std::thread stopper([&] {
@@ -223,7 +223,7 @@ TEST_F(NodeDiskTest, ANewTopicWaitsForFewRemovalsOfALargeOne) {
   EXPECT_EQ(left->size(), 2u) << "all of it is removed in the end";
 }
 
-// Its entry waits for longer than a disk may hang, but the disk works all the time.
+// The entry waits longer than a disk may hang, but the disk works all the time.
 TEST_F(NodeDiskTest, AReplicaWaitsForItsTurnAtABusyDisk) {
   constexpr int kTasks = 4;
   constexpr int64_t kTaskNs = 1'500'000'000;

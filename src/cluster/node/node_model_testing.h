@@ -41,7 +41,7 @@ struct SimMachine {
   env::SimKeyValueStore* store;
 };
 
-// Nobody answers: the node is its cluster.
+// Reaches no peer: the node is a cluster of one.
 class NoDialer final : public consensus::PeerDialer {
  public:
   explicit NoDialer(env::Executor& executor) : executor_(executor) {}

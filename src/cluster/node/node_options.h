@@ -1,4 +1,4 @@
-// What a node is made with: its options, and the parts of the process that it uses.
+// The options of a node, and the parts of the process that it uses.
 #pragma once
 
 #include <cstdint>
@@ -30,8 +30,8 @@ struct NodeOptions {
   MetadataLogOptions metadata_log;
   CompactionLimits compaction;
   NodeDescription description;              // name, rpc_address, rack, version
-  std::vector<std::string> join_addresses;  // empty: nobody to join
-  // Found a cluster when there are addresses to join but nobody there belongs to one.
+  std::vector<std::string> join_addresses;  // empty: do not join
+  // Found a cluster if no node at the join addresses belongs to one.
   bool bootstrap = false;
   // How long a node listens for an existing cluster before it founds one. 0: no cluster can know
   // this address.
@@ -40,19 +40,19 @@ struct NodeOptions {
 
 // Why a node cannot go on.
 enum class NodeEnd : uint8_t {
-  kRemoved,  // from the cluster, as an operator or --leave-on-stop wanted
+  kRemoved,  // removed by an operator or by --leave-on-stop
   kCopied,   // another process runs with a copy of its data directory
-  kRefused,  // by the cluster that it is to join, for good
-  // It founded a cluster that holds nothing, where another cluster expects one of its nodes. To be
-  // started again, behind ForgetUnusedCluster.
+  kRefused,  // the cluster refuses it permanently
+  // The node founded an empty cluster at an address where another cluster expects a member. Call
+  // ForgetUnusedCluster and start it again.
   kGivesWay,
-  // Its flags name members of another cluster than that of its data directory.
+  // The node's flags name members of one cluster, and its data directory belongs to another.
   kOtherCluster,
 };
 
 using InquiryDone = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
 
-// All of it outlives the node.
+// All dependencies outlive the node.
 struct NodeDependencies {
   env::FileSystem* fs;
   env::Clock* clock;
@@ -63,19 +63,20 @@ struct NodeDependencies {
   // Opens the stable store in a directory that exists.
   std::function<absl::StatusOr<std::unique_ptr<env::KeyValueStore>>(const std::string&)> open_store;
   EventSink events;
-  // Belongs to the node: Stop ends it. Null: it does not gossip, as in a simulation.
+  // Node::Stop stops it. Null: the node does not gossip, as in a simulation.
   std::shared_ptr<GossipMembership> membership = nullptr;
-  // The cluster's policy, if it has one: with each change of the metadata, on a shard's loop.
+  // Gets the cluster's policy, if there is one, after each change of the metadata. Runs on a
+  // shard's loop.
   std::function<void(const AccessPolicy&)> on_access_policy = {};
-  // The cluster's users, likewise.
+  // Gets the cluster's users in the same way.
   std::function<void(const security::UserTable&)> on_users = {};
   telemetry::Tracer* tracer = nullptr;  // thread-safe; null: nothing is traced
-  // As of broker::ReplicaHost.
+  // See broker::ReplicaHost.
   std::vector<env::Executor*> openers = {};
-  // Tries whether the disk takes writes, and hangs when the disk does. Null: the first opener.
+  // Runs the write probes of the disk, and hangs if the disk does. Null: use the first opener.
   env::Executor* prober = nullptr;
-  // The node takes no part any more, refuses its clients and is to be stopped. Once at most, on
-  // any thread; must not block.
+  // Called when the node has left the cluster's work and refuses clients; the owner must then stop
+  // it. Called at most once, on any thread. Must not block.
   std::function<void(NodeEnd)> on_end = {};
   // Answers an inquiry about this node. Called on any thread, must not block; `done` is called
   // once, on any thread, at any time.

@@ -76,7 +76,7 @@ bool NodePartition::NeedsLeader(const std::shared_ptr<const broker::HostedReplic
   return topic != nullptr && broker::IsCompacted(topic->settings);
 }
 
-// A replica that came here later is behind the one that readers were given records of until now.
+// A replica that arrived later may be behind the remote log that has served the readers so far.
 bool NodePartition::HasCaughtUp(const broker::HostedReplica& local) const {
   if (has_caught_up_.load(std::memory_order_acquire)) return true;
   if (!local.partition->Find(LogPlace::End()).ok()) return false;
@@ -109,7 +109,7 @@ absl::Status NodePartition::NoReplica(
     const std::shared_ptr<const broker::HostedReplica>& local) const {
   if (const auto found = core_.host->Find(group_); found != nullptr && !found->status.ok()) {
     if (found->damaged_log == nullptr || SourcesOf(core_, group_).empty()) return found->status;
-    // Other nodes have the damaged records: the client is sent to them, when one of them leads.
+    // Other nodes have the damaged records. If one of them leads, the client is sent there.
     const auto damages = found->damaged_log->damages();
     if (core_.LeaderOf(group_).value() == 0 && !damages.empty()) {
       return log::DamagedWithoutLeader(damages.front());
@@ -180,10 +180,10 @@ absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
   const broker::TopicInfo& topic = local.spec.topic;
   const bool restored = !topic.restored_from.empty();
   const Offset disk_start = local.partition->log_start();
-  // Then a client has deleted all that the disk does not have.
+  // If these are equal, a client has deleted every record that the disk lacks.
   const bool deleted = disk_start == local.partition->deleted_before();
-  // The groups' own topic is read from the disk alone: it says everything again and again.
-  // The archive of a compacted topic has keys whose deletions the disk has dropped.
+  // The internal topic of consumer groups is read from disk only, because it repeats its whole
+  // state. The archive of a compacted topic has keys whose deletions the disk has dropped.
   if (deleted || local.partition->is_compacted() ||
       (disk_start <= local.spec.first_offset && !restored) || topic.name == broker::kGroupsTopic) {
     return nullptr;
@@ -195,7 +195,7 @@ absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
     }
   }
   if (archive_ != nullptr) return archive_;
-  // Where the disks of a cluster keep only what is new, the log does not begin there.
+  // In a cluster with an archive, the disk's first record may not be the log's first record.
   if (restored || !core_.metadata()->metadata.archive_store.is_nil()) return NoArchive(topic.name);
   const auto controller = core_.controller->shared_replica();
   if (controller == nullptr || !controller->CheckCommitKnown().ok()) {
@@ -240,12 +240,12 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadNow(Offset from, size_t m
   const auto is_on_disk = [&] { return from >= local->partition->log_start(); };
   if (is_on_disk()) {
     auto read = local->partition->ReadNow(from, max_bytes, source);
-    // Retention may have been faster.
+    // Retention may have removed the records meanwhile.
     if (!absl::IsOutOfRange(read.status()) || is_on_disk()) return read;
   }
   CAIRN_RETURN_IF_ERROR(local->partition->CheckOpen());
   CAIRN_ASSIGN_OR_RETURN(const auto archive, Archive(*local));
-  // Without an archive the replica says where the log begins.
+  // Without an archive, the replica reports where the log begins.
   return archive == nullptr ? local->partition->ReadNow(from, max_bytes, source)
                             : ReadArchived(*local, *archive, from, max_bytes);
 }
@@ -267,7 +267,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
   CAIRN_ASSIGN_OR_RETURN(auto batches, archive.Read(from, max_bytes));
   if (!batches) return result;
   result.entries = *std::move(batches);
-  // Archived records are committed, whether this replica knows it by now or not.
+  // Archived records are committed, even if this replica does not know that yet.
   result.high_watermark =
       std::max(result.high_watermark, result.entries.back().header.end_offset());
   return result;
@@ -275,7 +275,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
 
 void NodePartition::CountConsumed(uint64_t records, uint64_t bytes) {
   const auto local = Local();
-  // Records that another node has read for this one are counted there.
+  // Records that another node reads for this node are counted on that node.
   if (local != nullptr && Remote(local) == nullptr) local->partition->CountConsumed(records, bytes);
 }
 
@@ -383,7 +383,7 @@ void NodePartition::AwaitPlace(LogPlace place, EndIs end, Ready ready) {
   local->partition->AwaitPlace(place, end, std::move(then));
 }
 
-// The leader names the end of what is committed, and the replica here has to reach it.
+// Asks the leader for the high watermark, and waits until the local replica reaches it.
 void NodePartition::BarrierOfLeader(const std::shared_ptr<const broker::HostedReplica>& local,
                                     Ready done) {
   routes_.RemoteLogOf(group_, true)

@@ -1,5 +1,5 @@
-// NodePartition: a partition of the cluster, as this node serves it: reads from the replica here,
-// or through a node that has one, and appends through the leader wherever it is.
+// NodePartition: a partition of the cluster, as this node serves it. Reads use the local replica or
+// a node that has one. Appends go to the leader.
 #pragma once
 
 #include <atomic>
@@ -18,8 +18,8 @@ namespace cairn::cluster {
 class NodePartition final : public broker::Partition,
                             public std::enable_shared_from_this<NodePartition> {
  public:
-  // Lives in a shared_ptr: answers may come after the caller has let go of it. The node outlives
-  // it: streams are drained before a node stops.
+  // Lives in a shared_ptr, because answers may arrive after the caller has released it. The node
+  // outlives it, because streams are drained before a node stops.
   NodePartition(NodeCore& core, PartitionRoutes& routes, std::string name, GroupId group,
                 ReadsFrom reads);
 
@@ -36,37 +36,37 @@ class NodePartition final : public broker::Partition,
   void CountConsumed(uint64_t records, uint64_t bytes) override;
 
  private:
-  // The replica here, found again when it was not there before. Null: there is none, or it could
-  // not be opened.
+  // Returns the local replica, and looks it up again if it was missing. Null: there is none, or it
+  // could not be opened.
   std::shared_ptr<const broker::HostedReplica> Local() const;
-  // Reads what the disk here does not have. Null: nothing, or there is no archive. Errors:
-  // UNAVAILABLE when there has to be one.
+  // Returns the reader of records that the local disk lacks. Null: it lacks none, or there is no
+  // archive. Errors: UNAVAILABLE when an archive is needed and missing.
   absl::StatusOr<std::shared_ptr<archive::ChainReader>> Archive(
       const broker::HostedReplica& local) const;
   absl::StatusOr<broker::FetchResult> ReadArchived(const broker::HostedReplica& local,
                                                    archive::ChainReader& archive, Offset from,
                                                    size_t max_bytes) const;
-  // Where the log begins, on the disk here or in the archive.
+  // The start of the log, on the local disk or in the archive.
   absl::StatusOr<Offset> FindStart(const broker::HostedReplica& local) const;
   absl::StatusOr<Offset> FindTime(const broker::HostedReplica& local, int64_t timestamp_ms) const;
-  // Until Find can tell, whatever is known of the end.
+  // Waits until Find can resolve `place` in the archive. Does not wait for the end of the log.
   void AwaitArchive(broker::LogPlace place, Ready ready);
-  // Where records are read that this node does not serve. Null: it does, or nobody is known who has
-  // them.
+  // Returns the remote log if this node cannot serve the records. Null: it can, or no known node
+  // has them.
   std::shared_ptr<RemoteLog> Remote(
       const std::shared_ptr<const broker::HostedReplica>& local) const;
-  // Whether only the leader has the right records: for Kafka, and of compacted topics.
+  // True if only the leader may serve reads: for Kafka's clients and for compacted topics.
   bool NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const;
-  // Whether readers may go on with the replica here.
+  // True if readers may switch to the local replica.
   bool HasCaughtUp(const broker::HostedReplica& local) const;
-  // Asks there, and remembers what was learned; then `done`, on the shard's loop.
+  // Asks the remote log and notes that it has answered. `done` runs on the shard's loop.
   void AskRemote(const std::shared_ptr<RemoteLog>& remote, const ReadRequest& request, Ready done);
-  // OK when it is known where the log begins and ends.
+  // OK when the start and the end of the remote log are known.
   absl::Status CheckRemote(RemoteLog& remote) const;
   absl::StatusOr<Offset> FindRemote(RemoteLog& remote, broker::LogPlace place) const;
   void BarrierOfLeader(const std::shared_ptr<const broker::HostedReplica>& local, Ready done);
   absl::Status NoReplica(const std::shared_ptr<const broker::HostedReplica>& local) const;
-  // `error`, with the leader's address when it says that this node does not lead.
+  // Adds the leader's address to `error` if it is a NOT_LEADER error.
   absl::Status WithLeader(const absl::Status& error) const;
 
   NodeCore& core_;
@@ -80,8 +80,8 @@ class NodePartition final : public broker::Partition,
   // Shared with other readers of the partition.
   mutable std::shared_ptr<RemoteLog> remote_ CAIRN_GUARDED_BY(mutex_);
   mutable bool remote_is_leader_ CAIRN_GUARDED_BY(mutex_) = false;
-  mutable std::atomic<bool> has_caught_up_{false};      // it stays so
-  bool asked_remote_ CAIRN_GUARDED_BY(mutex_) = false;  // so where the log begins and ends is known
+  mutable std::atomic<bool> has_caught_up_{false};      // never reset
+  bool asked_remote_ CAIRN_GUARDED_BY(mutex_) = false;  // the log's start and end are known
   std::optional<std::pair<int64_t, Offset>> found_time_ CAIRN_GUARDED_BY(mutex_);  // there
 };
 

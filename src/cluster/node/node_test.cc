@@ -236,7 +236,7 @@ TEST_F(NodeTest, AnErrorAnswersItsOwnRequestInItsTurn) {
   EXPECT_EQ(partition->high_watermark(), Offset(6));
 }
 
-// What the sanitizers look for: a task that still knows a broker which has gone.
+// The sanitizers would find a task that still uses a destroyed broker.
 TEST_F(NodeTest, NoTaskOutlivesTheBrokerItKnows) {
   for (int i = 0; i < 200; ++i) {
     EXPECT_TRUE(Produce(*Find(), MakeBatch({"v"})).ok());
@@ -317,7 +317,7 @@ TEST_F(NodeTest, IllegalTopicNamesAreRefused) {
   EXPECT_TRUE(Create(std::string(249, 'x')).ok());
 }
 
-// A command that no node could read again once stopped the controller of the whole cluster.
+// A command that no node could decode once stopped the controller of the whole cluster.
 TEST_F(NodeTest, ACommandThatCouldNotBeReadAgainIsRefused) {
   for (const int32_t node : {0, -1}) {
     SetNodeState command;
@@ -368,7 +368,7 @@ TEST_F(NodeTest, ADamagedTopicLeavesTheOthersServing) {
   EXPECT_EQ(broker_->stats().failed_partitions, 1u);
 }
 
-// There is nobody to refetch it from, and nobody else who could lead.
+// No other replica could repair the log or lead.
 TEST_F(NodeTest, ANodeAloneServesWhatIsIntactOfADamagedLogAndTakesMore) {
   for (const char* value : {"aaaa", "bbbb", "cccc"}) {
     ASSERT_TRUE(Produce(*Find(), MakeBatch({value})).ok());
@@ -388,7 +388,7 @@ TEST_F(NodeTest, ANodeAloneServesWhatIsIntactOfADamagedLogAndTakesMore) {
     EXPECT_TRUE(partition->ReadNow(Offset(2), 1, broker::ReadSource::kDisk).ok());
     const auto more = Produce(*partition, MakeBatch({"more"}));
     EXPECT_TRUE(more.ok()) << more.status();
-    // Also when it was looked for damage.
+    // The same holds after a check for damage.
     std::this_thread::sleep_for(std::chrono::milliseconds(1'500));
     EXPECT_TRUE(Produce(*partition, MakeBatch({"more"})).ok());
     partition.reset();
@@ -420,7 +420,7 @@ TEST_F(NodeTest, MoreUnansweredBytesThanTheLimitAreRefused) {
   EXPECT_TRUE(Produce(*Find(), MakeBatch({"x"})).ok());
 }
 
-// An older program let a node go while a partition still counted on it.
+// An older version removed a node while a partition still relied on it.
 TEST_F(NodeTest, APartitionThatCountsOnARemovedNodeComesBackByRecovery) {
   ASSERT_TRUE(Produce(*Find(), MakeBatch({"acknowledged"})).ok());
   const auto run = [&](const Command& command) {

@@ -16,7 +16,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kProduceTimeoutNs = 30'000'000'000;
-// Beyond the time that the other node waits for records.
+// Added to the time that the other node waits for records.
 constexpr int64_t kReadTimeoutNs = 10'000'000'000;
 
 }  // namespace
@@ -45,7 +45,7 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
       [loop = core_.host->executors(group).loop, leader, span,
        done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
         span.End(answer.status(), leader);
-        // On the shard's thread, as if it had been answered here.
+        // Answer on the shard's thread, like a local append.
         loop->Post([answer = std::move(answer), done = std::move(done)]() mutable {
           if (!answer.ok()) return done(answer.status());
           done(DecodeProduceResult(*answer));
@@ -65,7 +65,7 @@ void PartitionRoutes::OnProduce(PeerRequest request) {
   PeerSpan span(core_.dependencies.tracer, *core_.dependencies.clock, telemetry::SpanKind::kServer,
                 produce->batch.trace);
   produce->batch.trace = span.context();
-  // Never forwarded again: a node that does not lead says so.
+  // A forwarded append is never forwarded again: a follower refuses it.
   hosted->partition->Produce(std::move(produce->batch), produce->expected_offset,
                              [responder = std::move(request.responder),
                               span](absl::StatusOr<broker::ProduceResult> result) mutable {
@@ -89,7 +89,8 @@ std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_l
   });
 }
 
-// The leader, or while there is none any other replica, which has committed records, too.
+// Returns the leader. Without a leader it returns any other replica, which has committed records,
+// too.
 NodeId PartitionRoutes::NodeWithRecords(GroupId group, bool of_leader) const {
   const NodeId leader = core_.LeaderOf(group);
   if (leader.value() != 0 && leader != core_.id()) return leader;
@@ -134,7 +135,7 @@ void PartitionRoutes::AskForRecords(const ReadRequest& request, RemoteLog::Answe
       node, static_cast<uint16_t>(PeerMethod::kRead), kafka::EncodeFields(request),
       kReadTimeoutNs + request.wait_ms * int64_t{1'000'000},
       [on_loop = std::move(on_loop), node](absl::StatusOr<std::string> answer) mutable {
-        // A node of an earlier version reads for its own clients only.
+        // Older versions do not serve reads for other nodes.
         if (absl::IsUnimplemented(answer.status())) {
           answer = base::MakeError(
               absl::StatusCode::kUnavailable,
@@ -178,7 +179,7 @@ void PartitionRoutes::OnRead(PeerRequest asked) {
 
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata) {
   if (hosted.replica->serves()) return true;
-  // It cannot begin its term while its disk is full, and is still read.
+  // A sole voter with a full disk cannot begin its term, but must still serve reads.
   const PartitionInfo* const partition = metadata.FindPartition(hosted.spec.group);
   return partition != nullptr && partition->replicas == std::vector{self} &&
          hosted.replica->knows_end() &&

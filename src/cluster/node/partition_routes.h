@@ -1,5 +1,5 @@
-// PartitionRoutes: takes appends and reads to the node that has a partition, and answers those of
-// other nodes.
+// PartitionRoutes: routes appends and reads to the node that has a partition, and answers the
+// appends and reads of other nodes.
 //
 // Thread-safe.
 #pragma once
@@ -14,11 +14,11 @@
 
 namespace cairn::cluster {
 
-// Where clients of this node read a partition. Appends go to the leader, but for kHere.
+// Where a partition is read. Appends go to the leader, except with kHere.
 enum class ReadsFrom : uint8_t {
-  kAnyReplica,  // the one here, or else through a node that has one; compacted topics: as kLeader
-  kLeader,      // through the leader, if it is not this node
-  kHere,        // nowhere else: for other nodes, and for coordinators
+  kAnyReplica,  // the local replica, else a remote one; kLeader for compacted topics
+  kLeader,      // the leader, local or remote
+  kHere,        // the local replica only: for other nodes and coordinators
 };
 
 class PartitionRoutes {
@@ -37,7 +37,7 @@ class PartitionRoutes {
                broker::Partition::ProduceCallback done) const;
   // `of_leader`: only the leader's records count.
   std::shared_ptr<RemoteLog> RemoteLogOf(GroupId group, bool of_leader);
-  // Another node with the records; 0: none answers.
+  // Returns another node that has the records and answers, or 0.
   NodeId NodeWithRecords(GroupId group, bool of_leader) const;
 
  private:
@@ -50,8 +50,8 @@ class PartitionRoutes {
   RemoteLogs remote_logs_;
 };
 
-// Whether the replica here has to have the last word on a compacted topic: it leads, or is the only
-// voter. A follower may show a key whose deletion the leader has dropped already.
+// True if the local replica may serve a compacted topic: it leads, or is the only voter. A follower
+// may still show a key whose deletion the leader has dropped.
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata);
 
 }  // namespace cairn::cluster

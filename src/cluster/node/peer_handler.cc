@@ -11,7 +11,8 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kSayAgainMs = 60'000;
-// Different errors in that time: a peer that sends garbage does not fill the log. All are counted.
+// Limits the different rejections that are logged in that time, so that a broken peer cannot fill
+// the log. All rejections are counted.
 constexpr size_t kMaxRejectionsSaid = 100;
 
 }  // namespace
@@ -22,7 +23,7 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
   if (peer.node.value() == 0) return absl::OkStatus();
   const auto view = core_.metadata();
   const NodeInfo* known = view->metadata.FindNode(peer.node);
-  if (known == nullptr) return absl::OkStatus();  // registered after what we have seen
+  if (known == nullptr) return absl::OkStatus();  // newer than the local metadata
   if (known->uuid != peer.node_uuid) {
     return absl::FailedPreconditionError(base::StrCat(
         "node ", peer.node.value(), " has the data directory ", known->uuid.ToString(), ", not ",
@@ -38,8 +39,8 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
 }
 
 void PeerHandler::OnMessage(NodeId from, GroupId group, consensus::Message message) {
-  // A node that was removed, or is a copy, may remember the members of long ago: two such nodes
-  // would be a majority of them.
+  // A removed node or a copy ignores Raft messages. Two such nodes could form a majority of an old
+  // configuration.
   if (!core_.member || core_.ended) return;
   if (const absl::Status sane = consensus::CheckMessage(message); !sane.ok()) {
     return core_.Event(EventLevel::kError, "impossible message",

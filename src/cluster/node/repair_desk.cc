@@ -127,7 +127,7 @@ void RepairDesk::ReportDamage(const DamageReport& report) {
     if (node == core_.id() || !info.is_member()) continue;
     core_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kDamage), payload,
                           kDamageTimeoutNs,
-                          [](const absl::StatusOr<std::string>&) {});  // the next one comes
+                          [](const absl::StatusOr<std::string>&) {});  // the report is repeated
   }
 }
 
@@ -150,8 +150,8 @@ void RepairDesk::OnEntries(PeerRequest asked) {
   const auto request = DecodeEntriesRequest(asked.payload);
   if (!request.ok()) return asked.responder.Respond(request.status());
   if (request->clean.value() == 0) return GiveEntries(*request, std::move(asked.responder));
-  // The log that asks has lost records which may still be here, and maybe the deletions behind
-  // them.
+  // The asking log is compacted further. This log may still have records whose deletions the asker
+  // has dropped, so it is compacted first.
   core_.loop().Post([this, request = *request, responder = std::move(asked.responder)]() mutable {
     const auto clean = core_.compactor->CleanOf(request.group);
     if (clean && *clean >= request.clean) return GiveEntries(request, std::move(responder));

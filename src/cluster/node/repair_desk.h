@@ -1,7 +1,8 @@
 // RepairDesk: connects the Repairer of a node with the other replicas and the archive, and gives
 // entries to the repairers of other nodes.
 //
-// Belongs to the controller's loop, but for Start and RepairController, which the start calls.
+// Belongs to the controller's loop, except Start and RepairController, which the node's start
+// calls.
 #pragma once
 
 #include <functional>

@@ -69,7 +69,7 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
     if (view.leader.value() == 0 || now_ms - view.reported_ms > kReportFreshMs) continue;
     report.groups.emplace(group, view);
   }
-  // As of now: the last round of the reconcile loop may not have seen the latest change.
+  // Plan again, because the last round of the reconcile loop may have missed the latest change.
   ReconcilePlan plan = Reconcile(core_.metadata()->metadata, observed, now_ms);
   report.waits = std::move(plan.waits);
   if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are about to be made"});

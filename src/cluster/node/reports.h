@@ -1,5 +1,5 @@
-// Reports: tells operators how the cluster and its nodes are. Every node answers, by asking the
-// node that knows.
+// Reports: tells operators the state of the cluster and its nodes. Any node answers, by asking the
+// controller or the node in question.
 //
 // Thread-safe. Callbacks run on some thread.
 #pragma once
@@ -14,12 +14,11 @@
 
 namespace cairn::cluster {
 
-// Of 1,000 partitions the metrics are 2 MB. A frame between nodes has more room; the calls of
-// clients usually do not.
+// The metrics of 1,000 partitions take 2 MB. A frame between nodes holds more than this limit; a
+// client's call usually does not.
 inline constexpr size_t kMaxInquiryAnswerBytes = 32u << 20;
 
-// A node gathers its metrics in milliseconds, and a stopped one is known as silent after five
-// seconds.
+// A node gathers its metrics in milliseconds. After five seconds it counts as silent.
 inline constexpr int64_t kInquiryTimeoutNs = 5'000'000'000;
 
 // A node of the cluster, as Proglog's clients see it.
@@ -35,12 +34,12 @@ class Reports {
 
   std::vector<ServerView> Servers() const;
   // The cluster as the controller sees it. Errors: UNAVAILABLE with NOT_LEADER when there is no
-  // controller; of the call to it.
+  // controller; those of the call to the controller.
   using ReportDone = absl::AnyInvocable<void(absl::StatusOr<ClusterReport>)>;
   void Report(ReportDone done);
-  // Asks a node about itself; 0: this one. The caller has checked the client's rights: the other
-  // node does not. Errors: INVALID_ARGUMENT as CheckInquiry; NOT_FOUND (UNKNOWN_NODE) naming the
-  // members; UNAVAILABLE with NODE_UNREACHABLE; RESOURCE_EXHAUSTED for an answer over
+  // Asks a node about itself; 0 means this node. The caller checks the client's rights; the other
+  // node does not check again. Errors: INVALID_ARGUMENT as CheckInquiry; NOT_FOUND (UNKNOWN_NODE)
+  // naming the members; UNAVAILABLE with NODE_UNREACHABLE; RESOURCE_EXHAUSTED for an answer over
   // kMaxInquiryAnswerBytes.
   void Ask(NodeId node, Inquiry inquiry, InquiryDone done, int64_t timeout_ns = kInquiryTimeoutNs);
 

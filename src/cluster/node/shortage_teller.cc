@@ -27,7 +27,8 @@ ShortageTeller::ShortageTeller(NodeCore& core) : core_(core) {
                    [this](PeerRequest request) { OnShortage(std::move(request)); });
 }
 
-// A node whose disk takes no writes leads nothing: others can store what it cannot.
+// A node whose disk takes no writes hands over all its leads, because other nodes can still store
+// records.
 void ShortageTeller::LookAtDisk() {
   core_.disk_watch->Look();
   const absl::Status disk = core_.disk_watch->state().status;
@@ -38,15 +39,13 @@ void ShortageTeller::LookAtDisk() {
                                    base::StdView(disk.message())),
                       base::reason::kDiskFailed));
   if (core_.controller->replica().is_leader()) {
-    core_.controller->replica()
-        .Transfer(NodeId())
-        .IgnoreError();  // no node may be there to take over
+    core_.controller->replica().Transfer(NodeId()).IgnoreError();  // there may be no successor
   }
-  // So that none is given back because this node should lead it.
+  // The farewell keeps other nodes from handing a lead back to this preferred leader.
   for (const NodeId other : core_.OtherMembers()) core_.SayFarewell(other, [] {});
 }
 
-// To every other node: any of them may be asked how the cluster is.
+// Tells every other node, because operators may ask any node about the cluster.
 void ShortageTeller::TellShortage() {
   const std::string words = Shortage();
   if (words.empty() && !std::exchange(told_shortage_, false)) return;
@@ -55,11 +54,11 @@ void ShortageTeller::TellShortage() {
   for (const NodeId node : core_.OtherMembers()) {
     core_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kShortage), words,
                           kShortageTimeoutNs,
-                          [](const absl::StatusOr<std::string>&) {});  // the next one comes
+                          [](const absl::StatusOr<std::string>&) {});  // the report is repeated
   }
 }
 
-// In words, a line for each cause; empty: it lacks nothing.
+// Returns one line for each cause, or "" if the node lacks nothing.
 std::string ShortageTeller::Shortage() const {
   std::string shortage = core_.clock_watch->trouble();
   const auto add = [&shortage](const std::string& one) {
@@ -83,7 +82,7 @@ std::string ShortageTeller::Shortage() const {
     add(compaction);
     return shortage;
   }
-  // The repairer tells of damage.
+  // Damage is left out: the Repairer reports it.
   for (const auto& hosted : core_.host->All()) {
     const bool opened = hosted->replica != nullptr;
     if (opened ? !hosted->replica->closed() : absl::IsDataLoss(hosted->status)) continue;

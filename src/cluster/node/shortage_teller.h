@@ -1,4 +1,5 @@
-// ShortageTeller: tells all nodes what this node lacks, such as room on its disk or a right clock.
+// ShortageTeller: tells all nodes when this node lacks a resource, such as disk space or a correct
+// clock.
 //
 // Belongs to the controller's loop.
 #pragma once
@@ -13,7 +14,7 @@ class ShortageTeller {
  public:
   explicit ShortageTeller(NodeCore& core);
 
-  // Each every second.
+  // Call both functions every second.
   void LookAtDisk();
   void TellShortage();
 

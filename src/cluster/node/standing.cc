@@ -12,7 +12,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr size_t kMaxClaims = 16;
-// When machines start together, some are later than others.
+// How long to wait for machines that start together with this one.
 constexpr int64_t kOthersStartMs = 60'000;
 
 }  // namespace
@@ -40,10 +40,10 @@ void Standing::DescribeSelf(const Metadata& metadata) {
     const NodeInfo* holder = metadata.FindNodeByName(name);
     return holder != nullptr && holder->id != self->id;
   };
-  // The node that has the name may want this node's, as after their disks were swapped. So this
-  // node gives its former name up, and takes the right one when it is free.
+  // The node that has the wanted name may want this node's name, for example after their disks were
+  // swapped. So this node gives up its old name, and takes the wanted name when it is free.
   if (is_taken(wanted.name)) wanted.name = NameWithId(wanted.name, self->id);
-  // Better under its former name than without its new address.
+  // Keep the old name if necessary, so that the new address still gets through.
   if (is_taken(wanted.name)) wanted.name = self->description.name;
   if (self->description == wanted) return;
   if (self->description.rpc_address != wanted.rpc_address) {
@@ -63,7 +63,7 @@ void Standing::DescribeSelf(const Metadata& metadata) {
     commands_.Run(std::move(update), [this](const absl::StatusOr<CommandResult>& result) {
       core_.loop().Post([this, failed = !result.ok()] {
         if (!failed || core_.stopping) return void(described_ = false);
-        // Tried again with the next change, or when there is a controller.
+        // Try again in a second: there may be a controller by then.
         core_.loop().PostAfter(1'000'000'000, [this, alive = core_.alive] {
           if (!*alive) return;
           described_ = false;
@@ -74,8 +74,8 @@ void Standing::DescribeSelf(const Metadata& metadata) {
   });
 }
 
-// A node of another cluster looks for one of its own at this address: clients may do so, too. This
-// node lost its disk, and founded a cluster while the others were not there to let it in.
+// Another cluster expects one of its members at this address, and so may its clients. This node
+// lost its disk, and founded a cluster while the other nodes were away.
 void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId as) {
   core_.loop().Post([this, peer, as] {
     if (core_.stopping || core_.ended) return;
@@ -103,9 +103,9 @@ void Standing::OnOtherClusterFound(const std::string& address, const base::Uuid&
   });
 }
 
-// A node that got the volume of an earlier installation would serve that one alone, and take
-// records that the cluster which it was told to join never gets. While others of its own cluster
-// answer, or may only be slow to start, the address may just as well be wrong.
+// A node that got the volume of an earlier installation would serve the old cluster alone, and
+// accept records that the intended cluster never gets. But while members of its own cluster answer,
+// or may still be starting, the join address may be the mistake.
 void Standing::CheckClusterToJoin() {
   if (elsewhere_.empty() || !core_.member || core_.ended) return;
   const std::vector<NodeId> others = core_.OtherMembers();
@@ -131,7 +131,7 @@ void Standing::CheckClusterToJoin() {
   }
 }
 
-// No other node was ever let in, and no client has left anything.
+// True if no other node ever joined and no client has stored anything.
 bool Standing::IsUnused(const Metadata& metadata) const {
   if (metadata.nodes.size() != 1 || metadata.access_policy.version != 0 ||
       metadata.users.changes != 0) {
@@ -153,11 +153,11 @@ absl::Status Standing::ForgetUnusedCluster() {
 }
 
 absl::Status Standing::BeginToLeave() {
-  leaving_ = false;  // it is the next run that comes back
+  leaving_ = false;  // only the next run may cancel the leave
   return core_.stable->SetLeaving(true);
 }
 
-// All nodes may have stopped at once, and none could leave: each takes its wish back.
+// If all nodes stopped at once, none could leave. Each node then cancels its own leave.
 void Standing::ComeBack(const Metadata& metadata) {
   if (!leaving_ || comes_back_ || core_.stopping || !core_.controller->informed()) return;
   const NodeInfo* const self = metadata.FindNode(core_.id());
@@ -165,7 +165,7 @@ void Standing::ComeBack(const Metadata& metadata) {
   if (self->state != NodeState::kDraining) {
     leaving_ = false;
     core_.host->opener(kControllerGroup).Post([stable = core_.stable.get()] {
-      stable->SetLeaving(false).IgnoreError();  // then the next start looks again
+      stable->SetLeaving(false).IgnoreError();  // if this fails, the next start checks again
     });
     return;
   }
@@ -173,7 +173,7 @@ void Standing::ComeBack(const Metadata& metadata) {
   commands_.Run(SetNodeState{.node = core_.id(), .state = NodeState::kActive, .time_ms = 0},
                 [this, alive = core_.alive](const absl::StatusOr<CommandResult>&) {
                   core_.loop().Post([this, alive] {
-                    if (*alive) comes_back_ = false;  // the next look sees what came of it
+                    if (*alive) comes_back_ = false;  // the next check sees the result
                   });
                 });
 }

@@ -1,7 +1,7 @@
-// Standing: keeps the place of this node in its cluster right. Tells the cluster a new address,
-// notices that the node was removed or belongs to another cluster, and comes back after a leave.
+// Standing: keeps this node's entry in the cluster correct. It reports a new address, notices that
+// the node was removed or belongs to another cluster, and cancels a leave after a restart.
 //
-// Belongs to the controller's loop, but for the functions marked otherwise.
+// Belongs to the controller's loop, except the functions marked otherwise.
 #pragma once
 
 #include <atomic>
@@ -17,27 +17,27 @@ class Standing {
  public:
   Standing(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {}
 
-  // Before the node is a member. Blocking for the disk.
+  // Call it before the node becomes a member. Blocks for the disk.
   absl::Status Load();
   // Every second.
   void Look();
-  // With each change of the metadata.
+  // Call it after each change of the metadata.
   void DescribeSelf(const Metadata& metadata);
-  // The address that the metadata had for this node before; "": the same.
+  // This node's previous address in the metadata, or "" if it has not changed.
   const std::string& former_address() const { return former_address_; }
-  // Other clusters that expect a node of theirs at this address, in words.
+  // Other clusters that expect a member at this address, each with a description.
   const std::map<base::Uuid, std::string>& claims() const { return claims_; }
 
   // ---- any thread ----
   void OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId as);
   void OnOtherClusterFound(const std::string& address, const base::Uuid& cluster);
   void OnRemoved();
-  // This node wants to leave its cluster while it is stopped. It comes back with its next start,
-  // whether the cluster has let it go by then or not. Blocking for the disk.
+  // Notes on disk that this node leaves its cluster as it stops. It comes back with its next start,
+  // whether or not the cluster has removed it by then. Blocks for the disk.
   absl::Status BeginToLeave();
-  // After Node::Stop: forgets a cluster that this node is alone in and that holds nothing, or that
-  // it has left, so that the next start joins anew. Errors: FAILED_PRECONDITION when the cluster
-  // holds something; of the disk.
+  // Call it after Node::Stop. Forgets an empty cluster of one, or a cluster that this node has
+  // left, so that the next start joins anew. Errors: FAILED_PRECONDITION when the cluster holds
+  // data; those of the disk.
   absl::Status ForgetUnusedCluster();
 
  private:
@@ -51,10 +51,10 @@ class Standing {
   std::string former_address_;
   std::map<base::Uuid, std::string> claims_;
   std::map<std::string, base::Uuid> elsewhere_;  // addresses of members of other clusters
-  std::atomic<bool> leaving_{false};             // as StableStore::IsLeaving, of the last run
-  bool comes_back_ = false;                      // the command is under way
-  bool left_ = false;      // the cluster removed this node as it had wanted when it stopped
-  base::Uuid claimed_by_;  // the cluster that this one gives way to
+  std::atomic<bool> leaving_{false};             // StableStore::IsLeaving of the last run
+  bool comes_back_ = false;                      // the command that cancels the leave is under way
+  bool left_ = false;                            // the cluster removed this node at its own request
+  base::Uuid claimed_by_;                        // the cluster that this one gives way to
 };
 
 }  // namespace cairn::cluster

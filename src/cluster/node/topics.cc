@@ -13,14 +13,14 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kServedPollNs = 5'000'000;
-constexpr int kServedPolls = 2'000;  // ten seconds: a busy disk takes some of them
-// A node that has just started has so long to open its replicas and to find their leaders.
+constexpr int kServedPolls = 2'000;  // ten seconds, for a busy disk
+// How long a starting node may take to open its replicas and find their leaders.
 constexpr int64_t kStartMs = 5'000;
-// Producer ids a node takes at once. The rest of a block is lost when the node stops.
+// How many producer ids a node reserves at once. The rest of a block is lost when the node stops.
 constexpr int64_t kProducerIdBlock = 1000;
 
-// A node that has just started knows the topics of its last snapshot: it does not say of others
-// that there are none, which would be final for the client.
+// A starting node knows only the topics of its last snapshot. It must not report other topics as
+// missing, because clients take that answer as final.
 absl::Status UnknownTopic(std::string_view name, bool informed) {
   if (!informed) {
     return base::MakeError(absl::StatusCode::kUnavailable,
@@ -238,7 +238,7 @@ void Topics::AllocateProducerId(ProducerIdCallback done) {
                 [this, done = std::move(done)](absl::StatusOr<CommandResult> block) mutable {
                   if (!block.ok()) return done(block.status());
                   {
-                    // Another call may have brought a block, too: this one is then used first.
+                    // If another call has fetched a block, too, this block replaces it.
                     base::MutexLock lock(producer_ids_mutex_);
                     next_producer_id_ = block->producer_ids;
                     end_producer_id_ = block->producer_ids + kProducerIdBlock;

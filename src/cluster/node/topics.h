@@ -24,19 +24,19 @@ class Topics {
                    broker::TopicSettingsChange settings, TopicCallback done);
   void RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
                     broker::TopicSettingsChange settings, TopicCallback done);
-  // As CreateTopic, with the replicas of each partition on these nodes, the preferred leader first.
-  // Errors: INVALID_ARGUMENT also when the lists differ in length, or name a node twice.
+  // Like CreateTopic, with each partition's replicas on the given nodes, the preferred leader
+  // first. Errors: also INVALID_ARGUMENT when the lists differ in length or name a node twice.
   void CreateTopicOn(std::string name, std::vector<std::vector<NodeId>> replicas,
                      broker::TopicSettingsChange settings, TopicCallback done);
-  // Makes the topic have `count` partitions, which are more than it has; the new ones are empty.
-  // `replicas`: as of CreateTopicOn, for the new ones; empty: the cluster chooses. `done` gets OK
-  // when they have leaders. Errors: INVALID_ARGUMENT for another count; FAILED_PRECONDITION with
-  // MIXED_VERSIONS.
+  // Adds empty partitions until the topic has `count`. `replicas` places the new partitions as in
+  // CreateTopicOn; if it is empty, the cluster chooses. `done` gets OK when they have leaders.
+  // Errors: INVALID_ARGUMENT unless `count` is larger than the present count; FAILED_PRECONDITION
+  // with MIXED_VERSIONS.
   void AddPartitions(std::string name, int32_t count, std::vector<std::vector<NodeId>> replicas,
                      TopicCallback done);
-  // Hides the records before these offsets from readers: in all these partitions, or in none.
-  // The caller has seen that the records are committed. `done` runs on some thread, when they
-  // cannot be read here. Errors: INVALID_ARGUMENT for more than kMaxDeletionsAtOnce;
+  // Hides the records before these offsets from readers, in all these partitions or in none. The
+  // caller has checked that the records are committed. `done` runs on any thread, once this node no
+  // longer serves them. Errors: INVALID_ARGUMENT for more than kMaxDeletionsAtOnce;
   // FAILED_PRECONDITION with MIXED_VERSIONS.
   void DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done);
   void DeleteTopic(std::string name, DoneCallback done);
@@ -46,8 +46,8 @@ class Topics {
   std::vector<broker::TopicInfo> ListTopics() const;
   // The Raft group of a partition. Errors: as broker::Broker::FindPartition.
   absl::StatusOr<GroupId> FindGroup(std::string_view name, PartitionId partition) const;
-  // Runs `done` at once, or, on a node that has just started, when the partitions of the topic are
-  // open here and have leaders, at most 5 s after the start.
+  // Runs `done` at once, except on a starting node. There it waits until the topic's local
+  // partitions are open and have leaders, at most 5 s from the start.
   void AfterStart(std::string topic, absl::AnyInvocable<void()> done);
   void AllocateProducerId(ProducerIdCallback done);
 
@@ -61,7 +61,7 @@ class Topics {
   // The partitions before `served` have had a leader.
   void PollServed(std::string topic, size_t served, int polls, absl::AnyInvocable<void()> done);
   bool IsServed(GroupId group, const std::vector<NodeId>& replicas) const;
-  std::optional<int64_t> TakeProducerId();  // of the block that is here
+  std::optional<int64_t> TakeProducerId();  // from the reserved block
 
   NodeCore& core_;
   Commands& commands_;

@@ -1,8 +1,7 @@
-// AnsweringNodes: which nodes this one hears, for clients that ask where to go.
+// AnsweringNodes: the nodes that this node hears. Clients are sent only to them.
 //
-// Clients ask every node that they are told of, and wait for those that are gone. So silent nodes
-// are left out, unless this node hears no majority: then it may be the one that is cut off, and
-// leaves nobody out. Thread-safe.
+// Clients call every listed node, and wait for dead ones. So silent nodes are left out. If this
+// node hears no majority, it may be cut off itself, and lists all nodes. Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +15,7 @@ namespace cairn::cluster {
 
 class AnsweringNodes {
  public:
-  // Of `members` nodes, this one included, those in `heard` answer.
+  // `members` counts all nodes, this one included. `heard` holds the nodes that answer.
   void Update(size_t members, std::set<NodeId> heard) {
     const base::MutexLock lock(mutex_);
     knows_ = heard.size() > members / 2;
@@ -27,7 +26,7 @@ class AnsweringNodes {
     const base::MutexLock lock(mutex_);
     return !knows_ || heard_.contains(node);
   }
-  // Whether the node answers now, whatever this one is cut off from.
+  // True if the node answers now, even while this node hears no majority.
   bool Hears(NodeId node) const {
     const base::MutexLock lock(mutex_);
     return heard_.contains(node);

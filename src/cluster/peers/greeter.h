@@ -1,10 +1,10 @@
-// Greeter: makes a member of a cluster known where the others may be, when they do not know its
-// address, or it does not know theirs.
+// Greeter: introduces a cluster member at the addresses where other members may be, when they do
+// not know each other's current addresses.
 //
-// A call to an address begins with both ends saying who they are and where (PeerTransport): that is
-// the greeting. The answer says whom the other one has met. It also shows a node that uses a copy
-// of this one's data directory. A cluster whose nodes all came back under new addresses finds
-// itself again this way.
+// The greeting is PeerTransport's handshake, in which both ends tell their identity and address.
+// The answer lists the nodes that the other end has met. The handshake also reveals a copy of this
+// node's data directory. In this way a cluster finds itself again after all its nodes got new
+// addresses.
 //
 // Belongs to one executor.
 #pragma once
@@ -25,21 +25,21 @@ namespace cairn::cluster {
 
 class Greeter : public std::enable_shared_from_this<Greeter> {
  public:
-  // All of it outlives the greeter.
+  // All dependencies outlive the greeter.
   struct Dependencies {
     consensus::PeerTransport* transport;
     env::Executor* executor;
     const env::Clock* clock;
     env::Random* random;
   };
-  // Tries of an address where nobody answers, while the node is not alone.
+  // How often a silent address is tried, unless the node is alone.
   static constexpr int kMaxTries = 5;
 
   explicit Greeter(Dependencies dependencies)
       : dependencies_(dependencies), schedule_(*dependencies.random) {}
 
-  // Greets those of `addresses` that were not greeted yet; `alone`: all of them, again and again.
-  // To be called about once a second.
+  // Greets the addresses that were not greeted yet. With `alone` it greets all of them on every
+  // call. Call it about once a second.
   void Look(std::set<std::string> addresses, bool alone);
 
  private:
@@ -48,7 +48,7 @@ class Greeter : public std::enable_shared_from_this<Greeter> {
   const Dependencies dependencies_;
   JoinSchedule schedule_;
   std::map<std::string, int> tries_;  // by address; kMaxTries: greeted, or given up
-  std::set<std::string> told_;        // by those who were greeted
+  std::set<std::string> told_;        // addresses from the answers
 };
 
 }  // namespace cairn::cluster

@@ -1,8 +1,8 @@
-// PeerAddresses: where the other nodes may be reached, the best known first.
+// PeerAddresses: the possible addresses of the other nodes, the most likely one first.
 //
-// A node is its data directory, not its address: containers and virtual machines come back under
-// another one. What a node said itself counts first; the metadata, which may be of long ago, next.
-// Which address is right turns out when it is dialled. Thread-safe.
+// A node is identified by its data directory, because containers and virtual machines come back
+// under other addresses. The address that a node told itself comes first. The address in the
+// metadata may be old and comes next. Dialling shows which one is right. Thread-safe.
 #pragma once
 
 #include <map>
@@ -30,7 +30,7 @@ class PeerAddresses {
     return Of(known);
   }
 
-  // Where the nodes are that introduced themselves.
+  // The addresses of the nodes that introduced themselves.
   std::vector<std::string> Met() const {
     base::MutexLock lock(mutex_);
     std::vector<std::string> addresses;

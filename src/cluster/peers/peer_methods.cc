@@ -20,7 +20,7 @@ void PeerMethods::Answer(uint16_t method, PeerRequest request, bool is_member) c
     const base::MutexLock lock(mutex_);
     if (const auto found = rows_.find(method); found != rows_.end()) row = found->second;
   }
-  // Components that belong to members come when this node becomes one.
+  // Some components add their methods only when this node becomes a member.
   if (!is_member && (row == nullptr || row->callers != Callers::kWhoever)) {
     return request.responder.Respond(
         absl::UnavailableError("this node is no member of a cluster yet"));
@@ -29,7 +29,7 @@ void PeerMethods::Answer(uint16_t method, PeerRequest request, bool is_member) c
     return request.responder.Respond(
         absl::UnimplementedError(base::StrCat("this node knows no method ", method, " of peers")));
   }
-  // A node that is just let in calls again, with its number.
+  // A node that was just let in calls again, with its id.
   if (request.from.value() == 0 && row->callers == Callers::kMembers) {
     return request.responder.Respond(
         absl::UnavailableError("only members of the cluster may ask this"));

@@ -1,4 +1,4 @@
-// PeerMethods: what nodes ask of each other beside Raft, and which component answers.
+// PeerMethods: the calls between nodes beside Raft, and the component that answers each.
 //
 // Like http::RouteTable. Each component adds its own methods. A new call is a number in PeerMethod
 // and an Add; its payloads are lists of fields (kafka/field_codec.h).
@@ -20,9 +20,9 @@
 namespace cairn::cluster {
 
 enum class PeerMethod : uint16_t {
-  // A data directory without a number asks any member to be let in.
+  // A node without an id asks any member to let it in.
   kJoin = 1,
-  // A command for the controller; whoever is asked passes it on.
+  // A command for the controller. Any node passes it on.
   kCommand = 2,
   // ForwardedProduce, to the leader of the group.
   kProduce = 3,
@@ -30,30 +30,30 @@ enum class PeerMethod : uint16_t {
   kLeads = 4,
   // "Am I still a member of this group?": answered by its leader alone.
   kMembers = 5,
-  // What the sender knows of the groups it leads (group_report.h), to the controller.
+  // The state of the groups that the sender leads (group_report.h), to the controller.
   kReport = 6,
-  // How the cluster is (cluster_report.h): answered by the controller alone.
+  // The state of the cluster (cluster_report.h). Only the controller answers.
   kExplain = 7,
-  // TransferRequest, to the leader of the group: answered when the other one leads.
+  // TransferRequest, to the leader of the group. Answered when the new leader has taken over.
   kTransfer = 8,
   // EntriesRequest: committed entries of a group, from any replica that has them.
   kEntries = 9,
-  // "My logs of these groups are damaged" (DamageReport); to all, while there are some.
+  // "My logs of these groups are damaged" (DamageReport). Sent to all nodes while the damage lasts.
   kDamage = 10,
-  // Inquiry: what a node says of itself, for operators.
+  // Inquiry: a node's report on itself, for operators.
   kInquiry = 11,
-  // "I am about to stop, do not give me the lead back": answered when it is taken in.
+  // "I am about to stop, do not give me the lead back". Answered when the receiver has noted it.
   kFarewell = 12,
-  // "Here I am": what is said is in the handshake before it. Answered with where others are that
-  // said so to whoever is asked: an address a line.
+  // "Here I am". The handshake carries the information. The answer lists the addresses of other
+  // nodes that have greeted the receiver, one per line.
   kGreeting = 13,
-  // "I have run out of this" (Shortages), as text; to all, while it is so, and empty when it is
-  // over.
+  // "I have run out of this" (Shortages), as text. Sent to all nodes while the shortage lasts, and
+  // empty once when it ends.
   kShortage = 14,
   // A call of a client about a consumer group (groups/group_calls.h), to the node that coordinates
   // it; or about offsets, to the leader of a partition.
   kGroups = 15,
-  // What the wall clock says there (clock_watch.h).
+  // Asks for the receiver's wall clock (clock_watch.h).
   kClock = 16,
   // "An operator says that your clock is right."
   kConfirmClock = 17,
@@ -61,7 +61,7 @@ enum class PeerMethod : uint16_t {
   kRoom = 18,
   // ReadRequest (read_codec.h): records of a partition, for a client of the sender.
   kRead = 19,
-  // Nothing, in a large packet: answered by whoever gets it.
+  // A large packet without content. Any node answers.
   kProbe = 20,
   // Which nodes the sender does not reach (reach_report.h), to the controller.
   kReach = 21,
@@ -82,17 +82,17 @@ struct PeerRequest {
 class PeerMethods {
  public:
   enum class Callers : uint8_t {
-    kWhoever,   // also while this node is in no cluster itself
+    kWhoever,   // also while this node is in no cluster
     kNewNodes,  // and members
     kMembers,
   };
   // Runs on the network's executor and must not block.
   using Handler = std::function<void(PeerRequest)>;
 
-  // Once for each method, before this node is a member.
+  // Call it once for each method, before this node is a member.
   void Add(PeerMethod method, Callers callers, Handler handler);
-  // For reports of members: `take` runs on `executor`, the answer is empty and does not wait for
-  // it. `decode` errors go to the caller.
+  // Adds a method for members' reports. `take` runs on `executor`; the answer is empty and does not
+  // wait for it. Errors of `decode` go to the caller.
   template <typename Decode, typename Take>
   void AddReport(PeerMethod method, env::Executor& executor, Decode decode, Take take) {
     Add(method, Callers::kMembers, [&executor, decode, take](PeerRequest request) {
@@ -105,7 +105,7 @@ class PeerMethods {
     });
   }
 
-  // Has the component answer. `is_member`: whether this node is one.
+  // Passes the request to its handler. `is_member`: whether this node is a member.
   void Answer(uint16_t method, PeerRequest request, bool is_member) const;
 
  private:

@@ -37,7 +37,7 @@ TEST_F(PeerMethodsTest, NewNodesMayAskLessThanMembers) {
   EXPECT_EQ(Ask(PeerMethod::kCommand, NodeId(2), true), absl::StatusCode::kOk);
 }
 
-// Callers take UNIMPLEMENTED for an older program, and UNAVAILABLE for a reason to ask again.
+// Callers take UNIMPLEMENTED as an older program, and retry after UNAVAILABLE.
 TEST_F(PeerMethodsTest, ANodeThatIsNoMemberYetHasNoOlderProgram) {
   EXPECT_EQ(Ask(PeerMethod::kGreeting, NodeId(2), false), absl::StatusCode::kOk);
   EXPECT_EQ(Ask(PeerMethod::kJoin, NodeId(0), false), absl::StatusCode::kUnavailable);

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "base/bytes.h"
 #include "base/error_info.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/json_fields.h"
@@ -26,8 +27,8 @@ absl::Status MalformedCall(std::string_view what) {
   return absl::InvalidArgumentError(base::StrCat("a peer's call: ", what));
 }
 
-absl::StatusOr<Json> ParseObject(std::string_view text) {
-  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+absl::StatusOr<Json> ParseCall(std::string_view text) {
+  Json json = base::ParseOrderedJson(text);
   if (!json.is_object()) return MalformedCall("not a JSON object");
   return json;
 }
@@ -54,16 +55,15 @@ absl::StatusOr<base::Uuid> Id(const Json& json, const char* key) {
 }  // namespace
 
 std::string Encode(const JoinRequest& request) {
-  return Json{{"node_uuid", request.node_uuid.ToString()},
-              {"name", request.node.name},
-              {"rpc_address", request.node.rpc_address},
-              {"rack", request.node.rack},
-              {"version", request.node.version}}
-      .dump(-1, ' ', false, Json::error_handler_t::replace);
+  return base::DumpJson(Json{{"node_uuid", request.node_uuid.ToString()},
+                             {"name", request.node.name},
+                             {"rpc_address", request.node.rpc_address},
+                             {"rack", request.node.rack},
+                             {"version", request.node.version}});
 }
 
 absl::StatusOr<JoinRequest> DecodeJoinRequest(std::string_view text) {
-  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseObject(text));
+  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseCall(text));
   JoinRequest request;
   CAIRN_ASSIGN_OR_RETURN(request.node_uuid, Id(json, "node_uuid"));
   CAIRN_ASSIGN_OR_RETURN(request.node.name, Text(json, "name"));
@@ -74,12 +74,12 @@ absl::StatusOr<JoinRequest> DecodeJoinRequest(std::string_view text) {
 }
 
 std::string Encode(const JoinResponse& response) {
-  return Json{{"cluster_id", response.cluster_id.ToString()}, {"node", response.node.value()}}
-      .dump();
+  return base::DumpJson(
+      Json{{"cluster_id", response.cluster_id.ToString()}, {"node", response.node.value()}});
 }
 
 absl::StatusOr<JoinResponse> DecodeJoinResponse(std::string_view text) {
-  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseObject(text));
+  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseCall(text));
   JoinResponse response;
   CAIRN_ASSIGN_OR_RETURN(response.cluster_id, Id(json, "cluster_id"));
   CAIRN_ASSIGN_OR_RETURN(const int64_t node, Number(json, "node"));
@@ -89,16 +89,15 @@ absl::StatusOr<JoinResponse> DecodeJoinResponse(std::string_view text) {
 }
 
 std::string Encode(const CommandResponse& response) {
-  return Json{{"node", response.result.node.value()},
-              {"topic", response.result.topic.value()},
-              {"producer_ids", response.result.producer_ids},
-              {"policy_version", response.result.policy_version},
-              {"applied", response.applied.value()}}
-      .dump();
+  return base::DumpJson(Json{{"node", response.result.node.value()},
+                             {"topic", response.result.topic.value()},
+                             {"producer_ids", response.result.producer_ids},
+                             {"policy_version", response.result.policy_version},
+                             {"applied", response.applied.value()}});
 }
 
 absl::StatusOr<CommandResponse> DecodeCommandResponse(std::string_view text) {
-  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseObject(text));
+  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseCall(text));
   CommandResponse response;
   CAIRN_ASSIGN_OR_RETURN(const int64_t node, Number(json, "node"));
   CAIRN_ASSIGN_OR_RETURN(const int64_t topic, Number(json, "topic"));
@@ -153,11 +152,11 @@ std::string Encode(const DamageReport& report) {
     if (json.size() == kMaxGroupsPerDamageReport) break;
     json.push_back({{"group", group.value()}, {"text", text.substr(0, kMaxDamageTextBytes)}});
   }
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<DamageReport> DecodeDamageReport(std::string_view text) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const Json json = base::ParseOrderedJson(text);
   if (!json.is_array() || json.size() > kMaxGroupsPerDamageReport) {
     return MalformedCall("not an array of damaged logs");
   }
@@ -214,11 +213,12 @@ absl::Status CheckInquiry(const Inquiry& inquiry) {
 }
 
 std::string Encode(const Inquiry& inquiry) {
-  return Json{{"what", kWhats[static_cast<size_t>(inquiry.what)]}, {"names", inquiry.names}}.dump();
+  return base::DumpJson(
+      Json{{"what", kWhats[static_cast<size_t>(inquiry.what)]}, {"names", inquiry.names}});
 }
 
 absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text) {
-  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseObject(text));
+  CAIRN_ASSIGN_OR_RETURN(const Json json, ParseCall(text));
   CAIRN_ASSIGN_OR_RETURN(const std::string what, Text(json, "what"));
   const auto* found = std::find(kWhats.begin(), kWhats.end(), what);
   if (found == kWhats.end()) {

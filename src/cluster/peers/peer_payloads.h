@@ -1,5 +1,5 @@
-// The payloads of peer_methods.h that are no lists of fields: JSON, or little-endian numbers.
-// Produce requests have a codec of their own (produce_codec.h).
+// The payloads of peer_methods.h that are JSON or little-endian numbers instead of field lists.
+// Produce requests have their own codec (produce_codec.h).
 #pragma once
 
 #include <cstdint>
@@ -16,9 +16,8 @@
 
 namespace cairn::cluster {
 
-// For clients: the error of a call to the controller that was not answered, because its node went
-// away, as "there is no controller now": whoever was asked is there, and may be asked again. Other
-// errors as they are.
+// Turns an unanswered call to the controller into "there is no controller now". Clients then know
+// that the node they called is alive, and may try it again. Other errors stay as they are.
 absl::Status AsNoController(absl::Status unanswered);
 
 struct JoinRequest {
@@ -34,7 +33,7 @@ absl::StatusOr<JoinRequest> DecodeJoinRequest(std::string_view text);
 std::string Encode(const JoinResponse& response);
 absl::StatusOr<JoinResponse> DecodeJoinResponse(std::string_view text);
 
-// The answer to a command: what Apply gave, and the offset behind the command in group 0.
+// The answer to a command: the result of Apply, and the offset after the command in group 0.
 struct CommandResponse {
   CommandResult result;
   Offset applied;
@@ -58,28 +57,29 @@ struct TransferRequest {
 std::string Encode(const TransferRequest& request);
 absl::StatusOr<TransferRequest> DecodeTransferRequest(std::string_view bytes);
 
-// Which logs of a node are damaged, and what is done about it, in words. JSON.
+// A node's damaged logs, each with a description of its repair. JSON.
 using DamageReport = std::map<GroupId, std::string>;
-inline constexpr size_t kMaxGroupsPerDamageReport = 100;  // more are told when these are repaired
-inline constexpr size_t kMaxDamageTextBytes = 1000;       // what is longer is cut
+// the rest follows after these are repaired
+inline constexpr size_t kMaxGroupsPerDamageReport = 100;
+inline constexpr size_t kMaxDamageTextBytes = 1000;  // longer text is cut
 std::string Encode(const DamageReport& report);
 absl::StatusOr<DamageReport> DecodeDamageReport(std::string_view text);
 
-// kInquiry: JSON, and back the answer as text.
+// The request of kInquiry, in JSON. The answer is text.
 struct Inquiry {
   enum class What : uint8_t {
     kMetrics,      // the text that Prometheus reads, of the metrics whose names begin with `names`
     kDiagnostics,  // a JSON object: build, process, configuration, health, its last log lines
-    kArchive,      // ArchiveReport (archive_report.h); `names` may have it do something first
+    kArchive,      // ArchiveReport (archive_report.h); `names` may ask for an action first
   };
   What what = What::kMetrics;
-  std::vector<std::string> names;  // of kMetrics, empty: all; of kArchive, as ArchiveQuestion
+  std::vector<std::string> names;  // kMetrics: empty means all; kArchive: see ArchiveQuestion
 };
 inline constexpr size_t kMaxInquiryNames = 64;       // more than a client has columns
 inline constexpr size_t kMaxInquiryNameBytes = 128;  // no metric's name is as long
 inline constexpr size_t kMaxArchiveWordBytes = 512;  // a topic's directory is shorter
-// INVALID_ARGUMENT for names beyond the limits, or of other characters than metrics have; of
-// kArchive, than are visible in ASCII.
+// Errors: INVALID_ARGUMENT for names beyond the limits, or with characters that metric names cannot
+// have. kArchive allows all visible ASCII characters.
 absl::Status CheckInquiry(const Inquiry& inquiry);
 std::string Encode(const Inquiry& inquiry);
 absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text);
@@ -87,8 +87,8 @@ absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text);
 // kMembers: the group (8).
 std::string EncodeGroup(GroupId group);
 absl::StatusOr<GroupId> DecodeGroup(std::string_view bytes);
-// And back, of a leader that a majority has just confirmed: its term (4), what it knows as
-// committed (8), and the committed configuration (Configuration::Encode).
+// The answer of a leader that a majority has just confirmed: its term (4), its commit index (8),
+// and the committed configuration (Configuration::Encode).
 struct GroupMembers {
   Term term;
   Index committed;

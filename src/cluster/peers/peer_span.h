@@ -11,7 +11,7 @@
 
 namespace cairn::cluster {
 
-// Begins when it is made. Of work that is not traced it does nothing, and costs one comparison.
+// The span begins with the constructor. For untraced work it costs one comparison.
 // Thread-compatible.
 class PeerSpan {
  public:
@@ -23,10 +23,10 @@ class PeerSpan {
     if (tracer_ != nullptr) Begin(parent);
   }
 
-  // What the work done for it is to carry: sampled, or nothing.
+  // The context for the request's further work: sampled, or empty.
   const base::TraceContext& context() const { return context_; }
 
-  // Once, when it is answered. `other` is the node asked; 0: not known.
+  // Call it once, when the request is answered. `other` is the called node, or 0 if unknown.
   void End(const absl::Status& status, NodeId other = NodeId()) {
     if (tracer_ != nullptr) Tell(status, other);
   }

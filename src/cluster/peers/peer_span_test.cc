@@ -1,4 +1,4 @@
-// The spans of forwarded requests: only of traced work, with the request's span as their parent.
+// Forwarded requests get spans only if they are traced, with the request's span as their parent.
 #include "cluster/peers/peer_span.h"
 
 #include <gtest/gtest.h>

@@ -25,7 +25,8 @@ enum : size_t {
   kRecordsAt = 51,
 };
 constexpr uint64_t kNoExpectedOffset = UINT64_MAX;
-// Beside the codec: before the records stand a trace context; how many of them are gone (4).
+// Flags in the codec byte. kTraced: a trace context precedes the records. kThinned: the count of
+// removed records (4) precedes them.
 constexpr uint8_t kTraced = 0x80;
 constexpr uint8_t kThinned = 0x40;
 

@@ -24,7 +24,7 @@ struct ForwardedProduce {
 };
 
 std::string Encode(const ForwardedProduce& produce);
-// Errors: INVALID_ARGUMENT for bytes that Encode does not write. The records are not looked at.
+// Errors: INVALID_ARGUMENT for bytes that Encode would not write. The records are not checked.
 absl::StatusOr<ForwardedProduce> DecodeForwardedProduce(std::string_view bytes);
 
 std::string Encode(const broker::ProduceResult& result);

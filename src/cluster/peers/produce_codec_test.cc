@@ -1,4 +1,4 @@
-// Forwarded produce requests as bytes: what goes in comes out, with and without a trace.
+// Forwarded produce requests survive encoding and decoding, with and without a trace.
 #include "cluster/peers/produce_codec.h"
 
 #include <gtest/gtest.h>
@@ -53,7 +53,7 @@ TEST(ProduceCodecTest, EveryFieldSurvives) {
   }
 }
 
-// Nodes of before sent these bytes, and nodes of today do when nothing is traced.
+// Older nodes sent these bytes, and current nodes do so when nothing is traced.
 TEST(ProduceCodecTest, LooksAsItAlwaysDidWithoutATrace) {
   const std::string bytes = Encode(Sample());
   EXPECT_EQ(bytes.size(), 51 + 7);

@@ -10,13 +10,13 @@
 namespace cairn::cluster {
 namespace {
 
-// Takes several packets of the size that Ethernet has, and is nothing beside the traffic of a node.
+// A probe fills several Ethernet packets, and adds next to nothing to a node's traffic.
 constexpr size_t kProbeBytes = 4096;
 constexpr int64_t kProbeEveryMs = 5'000;
-// A busy connection delays a probe, and a node that is started again loses one.
+// A busy connection delays a probe, and a restarted node loses one.
 constexpr int64_t kProbeTimeoutNs = 10'000'000'000;
 constexpr int kProbeFailures = 2;
-// Gossip takes a node that pauses for failed, and back.
+// Gossip marks a paused node as failed for a short time.
 constexpr int64_t kGossipMs = 10'000;
 
 }  // namespace
@@ -74,8 +74,8 @@ void ReachWatch::Probe(NodeId node, int64_t now_ms) {
                                 std::string(kProbeBytes, '\0'), kProbeTimeoutNs,
                                 [weak = weak_from_this(), loop = dependencies_.loop, node,
                                  now_ms](const absl::StatusOr<std::string>& answer) {
-                                  // Any answer of the node shows that the probe has arrived: those
-                                  // of earlier versions do not know it.
+                                  // Any answer proves that the probe arrived. Older versions answer
+                                  // with an error, because they do not know the method.
                                   const bool lost = absl::IsUnavailable(answer.status()) ||
                                                     absl::IsDeadlineExceeded(answer.status());
                                   loop->Post([weak, node, now_ms, lost] {

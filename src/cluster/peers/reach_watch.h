@@ -1,5 +1,5 @@
-// ReachWatch: which nodes this one does not reach, or only in part, for the controller: which hears
-// all of them, and cannot know.
+// ReachWatch: finds the nodes that this node reaches badly or not at all. The controller needs this
+// report, because it may hear all nodes itself.
 //
 // Belongs to the controller's loop.
 #pragma once
@@ -21,7 +21,7 @@ namespace cairn::cluster {
 
 class ReachWatch : public std::enable_shared_from_this<ReachWatch> {
  public:
-  // All of it outlives the watch.
+  // All dependencies outlive the watch.
   struct Dependencies {
     env::Clock* clock;
     env::Executor* loop;
@@ -30,8 +30,8 @@ class ReachWatch : public std::enable_shared_from_this<ReachWatch> {
   };
   explicit ReachWatch(const Dependencies& dependencies);
 
-  // What is so now, by what was heard, by what gossip says, and by large packets that are sent now
-  // and then. Called every second.
+  // Returns the current state, based on received messages, gossip and occasional large probes. Call
+  // it every second.
   ReachReport Look(const Metadata& metadata, const std::map<NodeId, GossipObservation>& gossip);
 
  private:
@@ -46,7 +46,7 @@ class ReachWatch : public std::enable_shared_from_this<ReachWatch> {
   void Probe(NodeId node, int64_t now_ms);
 
   const Dependencies dependencies_;
-  const int64_t since_ms_;  // before, nobody was listened to
+  const int64_t since_ms_;  // when the watch began to listen
   std::map<NodeId, Probes> probes_;
 };
 

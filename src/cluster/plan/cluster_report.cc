@@ -1,8 +1,10 @@
 #include "cluster/plan/cluster_report.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/strings.h"
 #include "cluster/plan/json_fields.h"
 
@@ -67,7 +69,7 @@ std::string Encode(const ClusterReport& report) {
   for (const Wait& wait : report.waits) {
     json["waits"].push_back({{"about", wait.about}, {"why", wait.why}});
   }
-  return ToText(json);
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<ClusterReport> DecodeClusterReport(std::string_view text) {

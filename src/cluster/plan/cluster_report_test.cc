@@ -74,7 +74,7 @@ TEST(PeerPayloadsTest, MembersSurviveTheWire) {
   EXPECT_FALSE(DecodeGroupMembers("short").ok());
   EXPECT_FALSE(DecodeGroupMembers(Encode(GroupMembers{Term(), Index(1), configuration})).ok());
   EXPECT_FALSE(DecodeGroupMembers(bytes.substr(0, bytes.size() - 1)).ok());
-  // As an answer was before it had a term and an index.
+  // The format before answers had a term and an index.
   EXPECT_FALSE(DecodeGroupMembers(configuration.Encode()).ok());
 }
 
@@ -86,7 +86,7 @@ TEST(ClusterReportTest, TransferRequestsSurviveTheWire) {
   EXPECT_FALSE(DecodeTransferRequest("short").ok());
 }
 
-// Without a reason, clients take the node they asked for gone, and soon all nodes.
+// Without a reason, clients take the called node for gone, and soon all nodes.
 TEST(PeerPayloadsTest, AControllerThatWentAwayIsSaidToClientsWithAReason) {
   const absl::Status gone = AsNoController(absl::UnavailableError("connection closed"));
   EXPECT_EQ(gone.code(), absl::StatusCode::kUnavailable);

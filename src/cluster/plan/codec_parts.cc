@@ -1,5 +1,7 @@
 #include "cluster/plan/codec_parts.h"
 
+#include <nlohmann/json.hpp>
+
 #include "base/strings.h"
 #include "broker/topic_setting_table.h"
 
@@ -14,7 +16,7 @@ Json NamesOf(broker::SettingSet set) {
   return names;
 }
 
-// Empty where the member is not there.
+// Returns an empty set if the member is absent.
 broker::SettingSet ReadNames(FieldReader& reader, const char* key) {
   broker::SettingSet set = 0;
   if (!reader.Has(key)) return set;
@@ -43,8 +45,8 @@ Json ToJson(const ClusterSettings& settings) {
           {"controller_voters", settings.controller_voters}};
 }
 
-// Nodes of the first releases stop at a member that they do not know. So a newer one is written
-// only when it is used; known_by_all.h says whether it may be.
+// The first releases stop at an unknown member. So a newer member is written only when it is used,
+// and known_by_all.h decides whether it may be used.
 Json ToJson(const broker::TopicSettings& settings) {
   const broker::TopicSettings defaults;
   Json json = Json::object();

@@ -1,4 +1,4 @@
-// Commands and snapshots as bytes: what goes in comes out, and nothing is ignored.
+// Commands and snapshots survive encoding and decoding, and nothing is ignored.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -66,7 +66,7 @@ TEST(CommandCodecTest, EveryCommandSurvives) {
   }
 }
 
-// Nodes of an older program go on as long as nobody restores a topic whose log begins later.
+// Older nodes keep working as long as no restored topic has a log that begins later.
 TEST(CommandCodecTest, FirstOffsetsAreWrittenOnlyWhenTheyAreUsed) {
   CreateTopic create{.name = "orders", .id = TestUuid(4), .partitions = {Ids({1}), Ids({1})}};
   EXPECT_THAT(Encode(create), ::testing::Not(HasSubstr("first_offset")));
@@ -118,7 +118,7 @@ TEST(CommandCodecTest, ARestoredTopicKeepsTheIdsOfLostProducersFree) {
   EXPECT_THAT(Apply(metadata, create).status().message(), HasSubstr("restored_from has 513"));
 }
 
-// What is in the log of a running cluster must stay readable: change this text only together with
+// The log of a running cluster must stay readable: change this text only together with
 // kMetadataFormat.
 TEST(CommandCodecTest, LooksAsItAlwaysDid) {
   EXPECT_EQ(Encode(RegisterNode{TestUuid(3), TestDescription("b", "r1"), NodeId(1), 4}),

@@ -1,7 +1,9 @@
 // Commands as JSON: {"command": "register_node", …}.
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/codec_parts.h"
@@ -21,7 +23,7 @@ PartitionId ReadPartitionId(FieldReader& reader) {
       static_cast<int32_t>(reader.Integer("partition", 0, broker::kMaxPartitionsPerTopic - 1)));
 }
 
-// ---- each command: its word, its fields out, its fields in ----
+// ---- the name, writer and reader of each command ----
 
 template <typename T>
 struct Codec;
@@ -129,7 +131,7 @@ struct Codec<CreateTopic> {
       partitions.push_back(std::move(partition));
     }
     json["time_ms"] = c.time_ms;
-    // Nodes of an older program refuse them.
+    // Older versions refuse these members.
     if (!c.restored_from.empty()) json["restored_from"] = c.restored_from;
     if (c.foreign_producers_end != 0) json["foreign_producers_end"] = c.foreign_producers_end;
   }
@@ -315,7 +317,8 @@ struct Codec<DeleteUser> {
 
 // ---- the variant ----
 
-// Makes `command` the alternative with this word and reads its fields; false: there is none.
+// Sets `command` to the alternative called `name` and reads its fields. Returns false for an
+// unknown name.
 template <size_t kAlternative = 0>
 bool ReadAlternative(std::string_view name, FieldReader& reader, Command& command) {
   if constexpr (kAlternative < std::variant_size_v<Command>) {
@@ -337,7 +340,7 @@ std::string_view NameOf(const Command& command) {
 std::string Encode(const Command& command) {
   Json json = {{"command", NameOf(command)}};
   std::visit([&]<typename T>(const T& c) { Codec<T>::Write(c, json); }, command);
-  return ToText(json);
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<Command> DecodeCommand(std::string_view text) {
@@ -350,7 +353,7 @@ absl::StatusOr<Command> DecodeCommand(std::string_view text) {
   if (!ReadAlternative(name, reader, command)) reader.FailUnknown("command", name);
   reader.Finish();
   if (status.ok()) return command;
-  // So that the message says which command it was.
+  // Adds the command's name to the message.
   return absl::Status(status.code(),
                       base::AbslView(base::StrCat(name, ": ", base::StdView(status.message()))));
 }

@@ -1,18 +1,16 @@
 #include "cluster/plan/json_fields.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/strings.h"
 #include "consensus/raft/configuration.h"
 
 namespace cairn::cluster {
 
-std::string ToText(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
 absl::StatusOr<Json> ParseObject(std::string_view text, std::string_view what) {
-  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json json = base::ParseOrderedJson(text);
   if (!json.is_object()) {
     return absl::InvalidArgumentError(base::StrCat(what, " is not a JSON object"));
   }
@@ -104,7 +102,7 @@ std::vector<NodeId> FieldReader::Nodes(const char* key) {
     const bool good =
         node.is_number_integer() && node.get<int64_t>() >= 1 && node.get<int64_t>() <= INT32_MAX;
     if (!good) {
-      Fail(key, base::StrCat("names ", ToText(node), ", which is no node id"));
+      Fail(key, base::StrCat("names ", base::DumpJson(node), ", which is no node id"));
       return {};
     }
     nodes.emplace_back(node.get<int32_t>());

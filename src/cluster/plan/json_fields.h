@@ -1,10 +1,11 @@
-// Strict reading of JSON: every member known, present, of the right type and in its range. For the
-// .cc files of this folder only; no other header shows JSON.
+// Strict reading of JSON: every member must be known, present, of the right type and in range. Most
+// layers include this header, so it only declares the JSON types. A .cc file that uses them
+// includes nlohmann/json.hpp.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,19 +20,17 @@
 
 namespace cairn::cluster {
 
-// Written in the order of the code, so that equal values give equal bytes.
+// Members keep the order of the code, so that equal values give equal bytes.
 using Json = nlohmann::ordered_json;
 
-// `json` as text. Bytes that are not UTF-8 are replaced: they never get past validation anyway.
-std::string ToText(const Json& json);
-
-// The object that is `text`. `what` names it in errors. Errors: INVALID_ARGUMENT.
+// Parses `text`, which must be an object. `what` names it in errors. Errors: INVALID_ARGUMENT.
 absl::StatusOr<Json> ParseObject(std::string_view text, std::string_view what);
 
-// Reads the members of one object. The first error wins and is kept in the status that all readers
-// of a document share; after it everything reads as zero or empty, so a caller checks once, at the
+// Reads the members of one object. The first error is kept in the status that all readers of a
+// document share. After it, every member reads as zero or empty, so a caller checks once, at the
 // end. Errors: INVALID_ARGUMENT with the path of the member ("nodes[2].rack"); UNIMPLEMENTED for a
-// member that nothing asked for: a newer program wrote it, and ignoring it would mean to diverge.
+// member that was not read: a newer program wrote it, and ignoring it would make the replicas
+// diverge.
 class FieldReader {
  public:
   FieldReader(const Json& json, std::string path, absl::Status& status);
@@ -53,9 +52,9 @@ class FieldReader {
   }
   FieldReader Object(const char* key);
 
-  // Call last: complains about members that were not asked for.
+  // Call it last. Fails if a member was not read.
   void Finish();
-  // For what a caller finds wrong with a value.
+  // Reports a fault that the caller has found in a value.
   void Fail(const char* key, std::string_view why);
   // UNIMPLEMENTED: the member has a value that only a newer program knows.
   void FailUnknown(const char* key, std::string_view value);

@@ -1,7 +1,9 @@
 // Metadata as a snapshot: one JSON object.
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/codec_parts.h"
@@ -116,7 +118,7 @@ Topic ReadTopic(const std::string& path, const Json& json, absl::Status& status)
   return topic;
 }
 
-// What no reader of a single field sees.
+// Checks the rules that span several fields.
 absl::Status CheckNode(const Metadata& metadata, const NodeInfo& node) {
   CAIRN_RETURN_IF_ERROR(ValidateDescription(node.description));
   if (metadata.nodes.contains(node.id)) return absl::InvalidArgumentError("id comes twice");
@@ -155,7 +157,7 @@ absl::StatusOr<Metadata> Read(std::string_view text) {
   CAIRN_ASSIGN_OR_RETURN(const Json json, ParseObject(text, "the metadata"));
   absl::Status status;
   FieldReader reader(json, "", status);
-  // First of all: what follows is this format's.
+  // Check the format first, because it defines all other members.
   if (const int64_t format = reader.Integer("format", 1, INT32_MAX);
       status.ok() && format != kMetadataFormat) {
     return absl::UnimplementedError(base::StrCat("the metadata has format ", format,
@@ -214,13 +216,13 @@ std::string Metadata::Encode() const {
   for (const auto& [id, node] : nodes) node_list.push_back(NodeJson(node));
   Json& topic_list = json["topics"] = Json::array();
   for (const auto& [number, topic] : topics) topic_list.push_back(TopicJson(topic));
-  return ToText(json);
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<Metadata> Metadata::Decode(std::string_view text) {
   auto metadata = Read(text);
   if (absl::IsInvalidArgument(metadata.status())) {
-    // A snapshot is stored with a checksum by a program that wrote what it had checked.
+    // A snapshot has a checksum and was validated before it was written, so a fault is damage.
     return absl::DataLossError(
         base::StrCat("damaged metadata: ", base::StdView(metadata.status().message())));
   }

@@ -1,5 +1,5 @@
-// How much room there is on a node's disk, and how large the logs are that the node leads: the
-// payload of PeerMethod::kRoom.
+// The payload of PeerMethod::kRoom: the free space on a node's disk, and the sizes of the logs that
+// the node leads.
 #pragma once
 
 #include <cstdint>

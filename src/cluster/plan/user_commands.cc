@@ -1,5 +1,6 @@
 #include "cluster/plan/user_commands.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/escaping.h"

@@ -1,5 +1,5 @@
-// What a node asks about the records of a partition, for its own clients, and what the node that is
-// asked answers: PeerMethod::kRead.
+// The request and the answer of PeerMethod::kRead, by which a node reads a partition on another
+// node for its own clients.
 //
 // The request is a list of fields. The answer, little-endian: where the log begins and ends (8
 // each), ReadAnswer::found (8), and the batches, as those of entries_codec.h.
@@ -16,24 +16,24 @@
 
 namespace cairn::cluster {
 
-// Of the batches in an answer; one larger batch comes alone.
+// Limit of the batches in an answer. A larger batch is sent alone.
 inline constexpr int32_t kMaxReadBytes = 1 << 20;
 
 struct ReadRequest {
   int64_t group = 0;
-  // Until what was committed before is known, as broker::EndIs::kKnown and kProven.
+  // Wait until all earlier commits are known, like broker::EndIs::kKnown and kProven.
   bool await_end = false;
   bool barrier = false;
-  // Only the leader may answer, and offsets behind the end of its log are out of range: otherwise
-  // they are waited for.
+  // Only the leader may answer, and offsets beyond its log are out of range. Without this flag the
+  // read waits for them.
   bool of_leader = false;
-  // The first record that is as late is looked for.
+  // Find the first record at or after the timestamp.
   bool find_time = false;
   int64_t timestamp_ms = 0;
   // Batches from this offset on; -1: none are wanted.
   int64_t from = -1;
   int32_t max_bytes = 0;
-  int32_t wait_ms = 0;  // for the first of them
+  int32_t wait_ms = 0;  // how long to wait for the first batch
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -52,7 +52,7 @@ struct ReadRequest {
 struct ReadAnswer {
   Offset log_start;
   Offset high_watermark;
-  // With find_time, the first record that is as late. With batches, FetchResult::deletions_before.
+  // With find_time: the record that was found. With batches: FetchResult::deletions_before.
   Offset found;
   std::vector<log::Entry> entries = {};
 };

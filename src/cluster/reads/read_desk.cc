@@ -13,7 +13,8 @@ constexpr int32_t kMaxWaitMs = 30'000;
 
 using ReadAnswered = absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>)>;
 
-// One question on its way: first the ends of the log, and the time, then the records.
+// One read for another node. It finds the ends of the log and the timestamp first, then the
+// records.
 class RemoteRead : public std::enable_shared_from_this<RemoteRead> {
  public:
   RemoteRead(ReadPlace place, const ReadRequest& request, ReadAnswered done)

@@ -1,4 +1,4 @@
-// Answers what another node asks about the records of a partition (PeerMethod::kRead).
+// Answers another node's read of a partition (PeerMethod::kRead).
 #pragma once
 
 #include <functional>
@@ -14,10 +14,10 @@ namespace cairn::cluster {
 
 // The executors outlive the answer.
 struct ReadPlace {
-  std::shared_ptr<broker::Partition> partition;  // reads here only
+  std::shared_ptr<broker::Partition> partition;  // reads only the local replica
   env::Executor* loop;
   env::Executor* reader;            // may block
-  std::function<Offset()> log_end;  // with the entries that are not committed yet
+  std::function<Offset()> log_end;  // includes uncommitted entries
 };
 
 // `done` runs once, on some thread.

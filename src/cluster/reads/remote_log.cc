@@ -10,16 +10,16 @@
 namespace cairn::cluster {
 namespace {
 
-// How long the other node waits for records before it says that there are none.
+// How long the other node waits for records before it sends an empty answer.
 constexpr int32_t kWaitMs = 5'000;
-// As much of each partition is in memory while a client reads a thousand of them.
+// Kept small, because a client of a thousand partitions holds this much of each in memory.
 constexpr int32_t kAskedBytes = 256 << 10;
-// Between two questions, when the first was not answered, or at once with nothing.
+// The pause after a request that failed, or came back empty at once.
 constexpr int64_t kPauseMs = 200;
-// When more wait than calls between two nodes may: then all ask now and then.
+// The pause when more readers wait than two nodes allow calls. All readers then poll.
 constexpr int64_t kCrowdedPauseMs = 500;
 
-// Another node may answer, or the same a moment later.
+// True if a retry may succeed, on the same node or on another one.
 bool IsPassing(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
          absl::IsCancelled(status) || absl::IsInternal(status);
@@ -52,7 +52,7 @@ bool RemoteLog::KnowsEnds() {
     if (told_ms_ >= 0 && NowMs() - told_ms_ <= kFreshMs) return true;
     if (std::exchange(asks_for_ends_, true)) return false;
   }
-  // It lives until its reader asks again.
+  // The callback keeps this log alive until its reader asks again.
   Ask({.await_end = true}, [self = shared_from_this()](const absl::StatusOr<ReadAnswer>&) {
     {
       const base::MutexLock lock(self->mutex_);

@@ -1,9 +1,10 @@
-// RemoteLog: a partition whose records another node has, for the clients of this one.
+// RemoteLog: a partition on another node, read for the clients of this node.
 //
-// Says at once what it holds, and asks the other node for the rest, so that no thread waits: as
-// archive::ChainReader does for an archive. NodePartition joins it with what is read here.
+// It answers at once from memory, and asks the other node for missing records, so no thread waits.
+// archive::ChainReader does the same for an archive. NodePartition combines it with the local
+// replica.
 //
-// Thread-safe. Lives in a shared_ptr, which timers and answers on their way do not keep.
+// Thread-safe. Lives in a shared_ptr; timers and pending answers do not keep it alive.
 #pragma once
 
 #include <cstddef>
@@ -32,59 +33,60 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   using Ready = broker::Partition::Ready;
   using Answered = absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>)>;
 
-  // All of it outlives the log.
+  // All dependencies outlive the log.
   struct Dependencies {
     env::Clock* clock;
-    env::Executor* loop;  // what is called back runs there
+    env::Executor* loop;  // runs the callbacks
     // Asks the node that has the records. `answered` runs on the loop, once.
     std::function<void(const ReadRequest& request, Answered answered)> ask;
   };
-  // `of_leader`: as of ReadRequest.
+  // `of_leader`: see ReadRequest.
   RemoteLog(Dependencies dependencies, GroupId group, bool of_leader)
       : dependencies_(std::move(dependencies)), group_(group), of_leader_(of_leader) {}
 
-  // Where the log begins and ends, as it was told last; 0 before.
+  // The start and the end of the log in the last answer; 0 before the first.
   Offset log_start() const;
   Offset high_watermark() const;
 
-  // Whether these were told a moment ago. If not it asks, so that they are soon.
+  // True if the start and the end are fresh. Otherwise it asks for them.
   bool KnowsEnds();
 
-  // What it holds from `from` on, as broker::Partition::ReadNow. Empty when it holds nothing: then
-  // Await tells when there is something.
+  // Returns the cached records from `from` on, like broker::Partition::ReadNow. If the result is
+  // empty, Await tells when records have arrived.
   absl::StatusOr<broker::FetchResult> Fetch(Offset from, size_t max_bytes);
 
-  // As broker::Partition::AwaitRecords; what Fetch would say is an error here, too. Errors also
-  // UNAVAILABLE with reason NOT_LEADER when nobody has answered for kPatienceMs.
+  // Like broker::Partition::AwaitRecords. It also reports the errors of Fetch, and UNAVAILABLE with
+  // NOT_LEADER when no node has answered for kPatienceMs.
   static constexpr int64_t kPatienceMs = 4'000;
   WaitId Await(Offset from, Ready ready);
   void Cancel(WaitId wait);
 
-  // Asks for what is no record; the group is filled in. `answered` runs on the loop.
+  // Sends a request that wants no records, and fills in the group. `answered` runs on the loop.
   void Ask(ReadRequest request, Answered answered);
 
   // Drops the waiting readers without an answer.
   void DropWaiting();
 
  private:
-  // What an answer brought, for readers that come to fetch it.
+  // The records of one answer, kept until readers fetch them.
   struct Held {
     Offset from;
     absl::StatusOr<std::vector<log::Entry>> entries;
     int64_t at_ms;
-    bool taken = false;  // by some reader, to the end: goes when others come
+    bool taken = false;  // a reader has read it all; the next answer evicts it
   };
   struct Wait {
     Offset from;
     Ready ready;
-    int64_t silent_since_ms = -1;  // -1: the last question was answered
+    int64_t silent_since_ms = -1;  // -1: the last request was answered
   };
-  // Readers that are further apart than this many take each other's records away, and ask again.
+  // Limit of the cached answers. More readers at different offsets evict each other's records, and
+  // ask again.
   static constexpr size_t kMaxHeld = 16;
-  // So long an answer is used. After that an error may have passed, and compaction may have dropped
-  // a deletion whose key is in the answer.
+  // How long an answer is used. Later, an error may have ended, or compaction may have dropped a
+  // deletion whose key is in the answer.
   static constexpr int64_t kHeldMs = 1'000;
-  // So long the ends of the log are taken for known.
+  // How long the start and the end of the log count as fresh.
   static constexpr int64_t kFreshMs = 1'000;
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
@@ -101,18 +103,18 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   Offset log_start_ CAIRN_GUARDED_BY(mutex_);
   Offset high_watermark_ CAIRN_GUARDED_BY(mutex_);
   Offset deletions_before_ CAIRN_GUARDED_BY(mutex_);
-  int64_t told_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // when; -1: never
+  int64_t told_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // of the last answer; -1: none
   bool asks_for_ends_ CAIRN_GUARDED_BY(mutex_) = false;
   std::deque<Held> held_ CAIRN_GUARDED_BY(mutex_);  // the newest last
   std::map<WaitId, Wait> waits_ CAIRN_GUARDED_BY(mutex_);
   WaitId last_wait_ CAIRN_GUARDED_BY(mutex_) = 0;
 };
 
-// RemoteLogs: those of one node. Readers of a partition share one, for as long as any of them keeps
-// it. Thread-safe.
+// RemoteLogs: the remote logs of one node. The readers of a partition share one, which lives as
+// long as any of them holds it. Thread-safe.
 class RemoteLogs {
  public:
-  // `make` makes one that is not there.
+  // Calls `make` if the log does not exist yet.
   std::shared_ptr<RemoteLog> Find(GroupId group, bool of_leader,
                                   const std::function<std::shared_ptr<RemoteLog>()>& make);
   void DropWaiting();

@@ -20,7 +20,7 @@ log::Entry EntryAt(uint64_t offset) {
   return log::MakeBatchEntry(builder.Take(), Index(offset + 1), Term(1), Offset(offset));
 }
 
-// The other node is the test.
+// The test plays the other node.
 class RemoteLogTest : public testing::Test {
  protected:
   struct Question {
@@ -108,7 +108,7 @@ TEST_F(RemoteLogTest, AnErrorOfTheLogIsWhatFetchSays) {
   EXPECT_TRUE(log_->Fetch(Offset(9), 1).ok()) << "it may be otherwise by now";
 }
 
-// Whoever looks twice, as clients do that ask for a topic, finds them.
+// A second call finds them. Clients that ask for a topic call twice.
 TEST_F(RemoteLogTest, AsksWhereTheLogEndsWhenSomebodyWantsToKnow) {
   EXPECT_FALSE(log_->KnowsEnds());
   EXPECT_FALSE(log_->KnowsEnds());

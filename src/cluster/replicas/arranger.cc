@@ -12,14 +12,14 @@
 namespace cairn::cluster {
 namespace {
 
-// A new group's preferred leader stands for election when the others have had time to open their
-// replicas, and again for those that were slow.
+// A new group's preferred leader stands for election after the other nodes have had time to open
+// their replicas. It tries again for slow nodes.
 constexpr int64_t kCampaignAfterMs[] = {30, 100, 300};
 constexpr int64_t kMembersTimeoutNs = 5'000'000'000;
 // About seconds.
 constexpr int kPatientTidys = 3;
-// Replicas that are removed from the disk at the same time. Those of a large topic would keep new
-// ones waiting for their openers for many seconds; so many keep nearly all openers busy.
+// Limit of the replicas that are removed at the same time. Removing a large topic at once would
+// block the openers of new replicas for many seconds. This many keep nearly all openers busy.
 constexpr size_t kRemovalsAtOnce = 32;
 
 absl::Status TopicIsGone(std::string_view name) {
@@ -30,14 +30,13 @@ absl::Status TopicIsGone(std::string_view name) {
 
 absl::Status Moved() { return absl::UnavailableError("the replica was moved to another node"); }
 
-// A replica that could not be opened for want of space, or because the disk failed, is tried again;
-// damage and what is not understood stays.
+// A replica is opened again after a full or failed disk. Damage and unknown formats are permanent.
 bool IsWorthAnotherTry(const broker::HostedReplica& hosted) {
   return hosted.replica == nullptr && !absl::IsDataLoss(hosted.status) &&
          !absl::IsFailedPrecondition(hosted.status) && !absl::IsUnimplemented(hosted.status);
 }
 
-// Numbers are given in order: one that was given and is not there any more was deleted.
+// Topic numbers are given in order, so a missing topic with a used number was deleted.
 bool WasDeleted(const Metadata& metadata, GroupId group) {
   return TopicOf(group) < metadata.next_topic && metadata.FindTopic(TopicOf(group)) == nullptr;
 }
@@ -66,7 +65,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
     for (const GroupId group : known) Look(group);
     for (const auto& [number, topic] : view_->metadata.topics) {
       look_at(topic);
-      change(topic);  // a replica that is open was opened by older metadata
+      change(topic);  // an open replica has the settings of older metadata
     }
     return;
   }
@@ -105,7 +104,7 @@ void Arranger::BeginAnew(GroupId group) {
   }
 }
 
-// Does the next thing that the group needs here, if there is one.
+// Takes the group's next step on this node, if there is one.
 void Arranger::Look(GroupId group) {
   if (stopped_ || view_ == nullptr) return;
   const Metadata& metadata = view_->metadata;
@@ -122,7 +121,8 @@ void Arranger::Look(GroupId group) {
   switch (life.state) {
     case State::kHeld:
       if (deleted) return Remove(group, TopicIsGone(""));
-      // Also when it is wanted elsewhere: the group may count on what was promised here.
+      // Open it even if the metadata wants it elsewhere: the group may rely on its votes and
+      // entries.
       if (partition != nullptr) Open(group, *topic, *partition, /*held=*/true);
       return;
     case State::kOpen:
@@ -137,13 +137,13 @@ void Arranger::Look(GroupId group) {
     case State::kOpening:
     case State::kClosing:
     case State::kRemoving:
-      return;  // looked at again when that is over
+      return;  // checked again when the step ends
   }
 }
 
 void Arranger::LookAtOpen(GroupId group, const PartitionInfo* partition) {
   const auto hosted = dependencies_.host->Find(group);
-  if (hosted == nullptr) return;  // the host stops
+  if (hosted == nullptr) return;  // the host is stopping
   if (WasDeleted(view_->metadata, group)) {
     dependencies_.leaders->Forget(group);
     return Remove(group, TopicIsGone(hosted->spec.topic.name));
@@ -197,8 +197,8 @@ void Arranger::OnOpened(GroupId group, bool founds) {
   asking_.erase(group);
   lives_[group].state = State::kOpen;
   const auto hosted = dependencies_.host->Find(group);
-  if (hosted == nullptr) return;  // the host stops
-  // What has changed while it was being opened.
+  if (hosted == nullptr) return;  // the host is stopping
+  // Apply the changes that came while the replica was being opened.
   const PartitionInfo* const partition = view_->metadata.FindPartition(group);
   if (partition != nullptr) {
     const Topic& topic = *view_->metadata.FindTopic(TopicOf(group));
@@ -250,7 +250,7 @@ void Arranger::RemoveHere(GroupId group, const absl::Status& why) {
       group, why,
       [self = shared_from_this(), group, departure = life.departure, applied = view_->applied] {
         const Dependencies& d = self->dependencies_;
-        // Metadata that is read again after a crash may know the replica still.
+        // After a crash, older metadata may be replayed that still lists this replica.
         absl::Status status = d.stable->RaiseMetadataFloor(applied);
         if (status.ok() && departure) status = d.stable->Depart(group, *departure);
         if (status.ok()) status = d.host->Remove(group);

@@ -1,5 +1,5 @@
-// Arranger: has this node hold the replicas that the metadata wants. It alone opens, closes and
-// removes them, and opens them again when their logs are repaired.
+// Arranger: makes this node hold the replicas that the metadata wants. No other class opens, closes
+// or removes them, or reopens them after a repair.
 //
 // Each group has one state:
 //
@@ -7,12 +7,13 @@
 //                                               └─ let go ──▶ leaving ──let go again──▶ removing
 //   each but opening and closing ──the topic was deleted──▶ removing ──▶ (none)
 //
-// A replica that the metadata wants elsewhere stays until the group has let it go: the group counts
-// on it until then, and its leader says so. Who is no member any more hears nothing by itself, so
-// it asks, and twice: an open replica may be let in again, and promise, after it was let go. What
-// is heard once it is closed covers all that it ever promised.
+// A replica that the metadata wants elsewhere stays until the group's leader confirms its removal,
+// because the group relies on it until then. A removed member gets no more messages, so the
+// arranger asks the leader. It asks twice, because an open replica may be added again and vote
+// after its removal. Only an answer that arrives after the replica is closed covers all its
+// promises.
 //
-// Belongs to the controller's loop; what touches files runs on the groups' openers.
+// Belongs to the controller's loop. File operations run on the groups' openers.
 #pragma once
 
 #include <atomic>
@@ -42,7 +43,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
  public:
   using ProducersDone = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
 
-  // All of it outlives the arranger's Stop, and the openers what is queued on them then.
+  // All dependencies outlive Stop. The openers also outlive their queued tasks.
   struct Dependencies {
     env::Executor* loop;
     broker::ReplicaHost* host;
@@ -50,45 +51,49 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     consensus::PeerTransport* transport;
     LeaderTable* leaders;
     NodeId self;
-    // What is remembered of the producers of records that a restored partition has in the archive
-    // alone: broker::ReplicaSpec::producers. Answers on some thread.
+    // Reads the producer states of a restored partition's archived records, for
+    // broker::ReplicaSpec::producers. Answers on any thread.
     std::function<void(const broker::ReplicaSpec&, ProducersDone)> producers_before;
-    // The disk refuses to remove a replica, and why. Told once.
+    // Called once when the disk refuses to remove a replica.
     std::function<void(GroupId, const absl::Status&)> not_removed;
   };
-  // `held` are the groups whose replicas are on disk. Metadata older than `floor` may ask for
-  // replicas that this node had and left: none is made before newer ones are known.
+  // `held` lists the groups whose replicas are on disk. Metadata older than `floor` may list
+  // replicas that this node has already given up, so no replica is created until the metadata
+  // reaches `floor`.
   Arranger(Dependencies dependencies, const std::vector<GroupId>& held, Offset floor);
 
   // The metadata changed.
   void Follow(std::shared_ptr<const MetadataView> view);
-  // Tries again what did not come about yet. To be called about once a second.
+  // Retries unfinished steps. Call it about once a second.
   void Tidy();
-  // The group's log is repaired: its replica, which did not have all of it, is opened again.
+  // Reopens a replica after the repair of its log, because it was opened with only a part of the
+  // log.
   void Reopen(GroupId group);
-  // The group has let go this node, which is to hold it again, and must not go on with its old log:
-  // it is removed as soon as the group has said so twice, and the replica begins anew.
+  // Restarts a replica with an empty log. The group has removed this node and is to add it again,
+  // and the old log must not come back. The log is deleted once the leader has confirmed the
+  // removal twice.
   void BeginAnew(GroupId group);
-  // A restored partition whose replica is not opened, because the archive has not answered for a
-  // few seconds.
+  // Returns a restored partition that cannot open because the archive has been silent for a few
+  // seconds.
   std::optional<GroupId> WaitsForArchive() const;
-  // Begins nothing new. Any thread.
+  // Starts no new step. Any thread.
   void Stop() { stopped_ = true; }
 
  private:
   enum class State {
     kHeld,      // on disk, and closed
     kOpening,   // on its opener
-    kOpen,      // in the host's table, with the replica or the reason why there is none
-    kClosing,   // to be held, or leaving when `parting` is not 0
-    kLeaving,   // closed; the group let it go once, and is asked again
-    kRemoving,  // on its opener, or it waits for its turn
+    kOpen,      // in the host's table, with the replica or its error
+    kClosing,   // next is kHeld, or kLeaving if `parting` is not 0
+    kLeaving,   // closed; the leader confirmed the removal once and is asked again
+    kRemoving,  // on its opener, or waiting for its turn
     kRefused,   // the disk did not remove it; tried again
   };
   struct Life {
     State state = State::kHeld;
-    uint64_t parting = 0;  // tells one leaving from another, so that late answers are known
-    std::optional<consensus::StableStore::Departure> departure;  // of one that is removed
+    uint64_t parting = 0;  // numbers the departures, to detect late answers
+    // of a replica that is being removed
+    std::optional<consensus::StableStore::Departure> departure;
     bool refusal_told = false;
     bool begins_anew = false;  // BeginAnew
   };
@@ -99,7 +104,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   void OpenHere(broker::ReplicaSpec spec, bool founds);
   void OnOpened(GroupId group, bool founds);
   void Close(GroupId group, const absl::Status& why, uint64_t parting);
-  // The replica is removed when its turn comes; `why` is what its clients are told then.
+  // Queues the replica for removal. Its clients get `why` as their error.
   void Remove(GroupId group, const absl::Status& why);
   void RemoveNext();
   void RemoveHere(GroupId group, const absl::Status& why);
@@ -110,13 +115,13 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   const Dependencies dependencies_;
   const Offset floor_;
   std::atomic<bool> stopped_{false};
-  std::shared_ptr<const MetadataView> view_;  // null before the first
+  std::shared_ptr<const MetadataView> view_;  // null before the first Follow
   std::map<GroupId, Life> lives_;
-  std::set<GroupId> restless_;  // to be looked at with the next Tidy
-  // Whose producers the archive is asked for, and for how many Tidys.
+  std::set<GroupId> restless_;  // to check in the next Tidy
+  // The groups whose producer states are being read from the archive, with the Tidy calls since.
   std::map<GroupId, int> asking_;
   uint64_t next_parting_ = 1;
-  std::deque<std::pair<GroupId, absl::Status>> to_remove_;  // behind those that are removed now
+  std::deque<std::pair<GroupId, absl::Status>> to_remove_;  // waiting for their turn
   size_t removing_ = 0;
 };
 

@@ -1,5 +1,5 @@
-// How far the logs of compacted partitions are clean on a node, and what the leader of each
-// answers: the payloads of PeerMethod::kClean.
+// The payloads of PeerMethod::kClean: how far a node's compacted logs are clean, and the leaders'
+// answers.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ struct CleanReport {
   struct Log {
     int64_t group = 0;
     int64_t clean = 0;
-    bool empty = false;  // it holds nothing yet
+    bool empty = false;  // the log has no records yet
     // The index of the configuration that the leader has named; 0: none yet.
     int64_t configuration = 0;
 
@@ -31,14 +31,14 @@ struct CleanReport {
   }
 };
 
-// Of the groups that the node which answers leads, and whose members do not change now.
+// Covers the groups that the answering node leads and whose members are not changing.
 struct CleanAnswer {
   struct Log {
     int64_t group = 0;
     int64_t configuration = 0;
-    bool member = false;   // the node that asked
+    bool member = false;   // the asking node is a member
     int64_t mark = 0;      // every member is clean up to here
-    int64_t archived = 0;  // the archive has the records before
+    int64_t archived = 0;  // the archive has the records before this offset
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {

@@ -7,7 +7,7 @@
 
 namespace cairn::cluster {
 
-// The answers to one report, as they come from the groups.
+// Collects the groups' answers to one report.
 struct CompactionMarks::Gathering {
   CleanAnswer answer;
   size_t open;
@@ -36,7 +36,7 @@ void CompactionMarks::AddMethods(PeerMethods& methods) {
 }
 
 void CompactionMarks::Take(NodeId from, const CleanReport& report, Answered done) {
-  // Of topics that were deleted, and of replicas that are elsewhere now.
+  // Forget deleted topics and replicas that have moved away.
   std::erase_if(groups_, [this](const auto& known) {
     return dependencies_.host->Find(known.first) == nullptr;
   });
@@ -49,7 +49,7 @@ void CompactionMarks::Take(NodeId from, const CleanReport& report, Answered done
       gathering->Add(nullptr);
       continue;
     }
-    // Only a leader that a majority has just confirmed knows who the members are.
+    // Only a leader that a majority has just confirmed knows the members.
     hosted->loop->Post([self = shared_from_this(), hosted, from, log, gathering] {
       hosted->replica->ReadBarrier([self, hosted, from, log, gathering](const absl::Status& leads) {
         const consensus::ReplicaStatus status = hosted->replica->Status();
@@ -69,7 +69,7 @@ CleanAnswer::Log CompactionMarks::Judge(NodeId from, const CleanReport::Log& log
                                         const consensus::ReplicaStatus& status) {
   const GroupId id(static_cast<uint64_t>(log.group));
   Group& group = groups_[id];
-  // A node that was let go and taken again says anew what it has.
+  // After a change of members, each node must report again: it may have been removed and added.
   if (group.configuration != status.configuration_index) {
     group = {.configuration = status.configuration_index};
   }

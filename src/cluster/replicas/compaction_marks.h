@@ -1,9 +1,8 @@
-// CompactionMarks: what the leaders on this node know of how far the members of their groups are
-// clean.
+// CompactionMarks: tracks how far the members are clean, for the groups that this node leads.
 //
-// A deletion may go from a replica only when no other member still has an older record of its key:
-// otherwise a replica that never gets the deletion would show that record again. The mark is the
-// offset up to which every member is clean, absent ones included. docs/adr/0028.
+// A replica may drop a deletion only when no other member still has an older record of its key.
+// Otherwise a replica that never gets the deletion would show that record again. The mark is the
+// offset up to which every member is clean, absent members included. See docs/adr/0028.
 //
 // Belongs to the controller's loop; asks the groups on their own loops.
 #pragma once
@@ -23,7 +22,7 @@
 
 namespace cairn::cluster {
 
-// Nodes that said that they hold nothing of a group.
+// Nodes that have reported an empty log for a group.
 class EmptyNodes {
  public:
   void Add(GroupId group, Index configuration, NodeId node) {
@@ -31,8 +30,8 @@ class EmptyNodes {
     said.configuration = configuration;
     said.nodes.insert(node);
   }
-  // Whether the node said so under this configuration of the group. Under an earlier one it says
-  // nothing: the node may have been a member since.
+  // True if the node reported it under this configuration of the group. An earlier report proves
+  // nothing, because the node may have been a member since.
   bool Has(GroupId group, Index configuration, NodeId node) const {
     const auto said = groups_.find(group);
     return said != groups_.end() && said->second.configuration == configuration &&
@@ -49,12 +48,11 @@ class EmptyNodes {
 
 class CompactionMarks : public std::enable_shared_from_this<CompactionMarks> {
  public:
-  // All of it outlives the last task of the loop.
+  // All dependencies outlive the last task of the loop.
   struct Dependencies {
     env::Executor* loop;
     broker::ReplicaHost* host;
-    // The end of what is archived of a group that is led here; UINT64_MAX where nothing is
-    // archived.
+    // The archived end of a group that this node leads; UINT64_MAX without an archive.
     std::function<Offset(GroupId)> archived_end;
   };
   explicit CompactionMarks(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}

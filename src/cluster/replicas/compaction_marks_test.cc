@@ -5,7 +5,7 @@
 namespace cairn::cluster {
 namespace {
 
-// A node that led before, and leads again, remembers what it heard then.
+// A node that leads again remembers the reports from its earlier term.
 TEST(EmptyNodesTest, WhatWasSaidUnderEarlierMembersDoesNotCount) {
   const GroupId group(7);
   EmptyNodes nodes;

@@ -15,7 +15,7 @@ constexpr uint64_t kMaxCompactionFileBytes = 64 << 10;
 // A deletion stays up to an eighth longer than it has to.
 constexpr int64_t kMarksPerRetention = 8;
 
-// Takes a line of numbers behind its name.
+// Takes a line that holds `name` and then numbers.
 bool TakeLine(std::string_view& text, std::string_view name, std::vector<uint64_t>& numbers) {
   const std::string_view line = text.substr(0, text.find('\n'));
   if (!line.starts_with(name)) return false;

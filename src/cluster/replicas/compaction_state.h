@@ -1,7 +1,7 @@
-// What a replica remembers of its compaction, in the file `compaction.snapshot` beside its log: how
-// far the log is clean, and since when deletions before which offset may go.
+// The compaction state of a replica, in the file `compaction.snapshot` beside its log: how far the
+// log is clean, and the marks that allow deletions to be dropped.
 //
-// Without the file the next pass begins at the start of the log, which costs time and nothing else.
+// Without the file, the next pass begins at the start of the log, which costs only time. See
 // docs/formats/compaction.md.
 #pragma once
 
@@ -26,8 +26,8 @@ struct CompactionState {
   // The newest mark that a pass has used: deletions before it are gone.
   Offset used_mark;
 
-  // A mark says that each member of the group is clean up to an offset. Its age counts while this
-  // node runs: a clock that jumps ends no retention early.
+  // A mark says that every member of the group is clean up to an offset. It ages only while this
+  // node runs, so a clock jump cannot end a retention early.
   struct Mark {
     Offset before;
     int64_t age_ms = 0;
@@ -36,9 +36,9 @@ struct CompactionState {
   };
   std::vector<Mark> marks;  // ascending, the oldest first
 
-  // The leader named a mark. Keeps as few of them as tell `retention_ms` apart well enough.
-  // `age_ms` is negative when the next call of Age covers time before the mark. Returns whether
-  // there is a new row.
+  // Notes a mark from the leader. Keeps only as many marks as the precision of `retention_ms`
+  // needs. `age_ms` is negative when the next call of Age covers time before the mark. Returns true
+  // if a row was added.
   bool NoteMark(Offset before, int64_t retention_ms, int64_t age_ms = 0);
   void Age(int64_t ms);
   // Deletions before this offset have been readable for long enough.
@@ -51,8 +51,8 @@ std::string Encode(const CompactionState& state);
 // Errors: DATA_LOSS.
 absl::StatusOr<CompactionState> DecodeCompactionState(std::string_view text);
 
-// In a replica's directory. Blocking. Without a file, or with a damaged one: the state of a log
-// that was never compacted. Errors: those of the file system.
+// Loads the state from a replica's directory. Blocking. A missing or damaged file gives the state
+// of a log that was never compacted. Errors: those of the file system.
 absl::StatusOr<CompactionState> LoadCompactionState(env::FileSystem& fs,
                                                     const std::string& directory,
                                                     uint32_t generation);

@@ -20,9 +20,9 @@ constexpr int64_t kCleanReportTimeoutNs = 10'000'000'000;
 constexpr int64_t kFailedPassPauseMs = 60'000;
 // A shorter pause when the pass failed because the log changed.
 constexpr int64_t kChangedLogPauseMs = 2'000;
-// A pass writes a segment anew beside the old one, and others write meanwhile.
+// A pass writes a new segment beside the old one, and producers append meanwhile.
 constexpr uint64_t kFreeSegments = 2;
-// Operators hear of a log that has waited for its pass for so long.
+// Operators are told when a log has waited this long for its pass.
 constexpr int64_t kWaitingToldMs = 3'600'000;
 
 // A log of a few control entries brings no old record back.
@@ -30,8 +30,8 @@ bool IsEmpty(const log::Log& log) { return log.end_offset() == log.first().offse
 
 }  // namespace
 
-// One pass over one log. Its steps hop between the reader, which reads and writes files beside the
-// log, and the writer's place, which takes them in.
+// One pass over one log. Its steps alternate between the reader's executor, which writes new files
+// beside the log, and the log's writer, which adopts them.
 class Compactor::Pass : public std::enable_shared_from_this<Pass> {
  public:
   Pass(std::shared_ptr<Compactor> owner, Hosted hosted, const log::CleaningPlan& plan,
@@ -86,7 +86,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
     return left_out ? absl::OkStatus() : log.AdoptCleaned(cleaning_->file());
   }
 
-  // Peers get the cleaned entries from here on. Only then the leader hears of the pass.
+  // From here on, peers get the cleaned entries. Only then is the leader told of the pass.
   void Remember() {
     state_.clean = cleaning_->end();
     state_.last_record = cleaning_->last_record();
@@ -189,7 +189,7 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
   if (now_ms - reported_ms_ >= kCleanReportEveryMs) Report();
   NoteWaiting();
   if (has_pass_ || !may_clean) return;
-  // In turn, so that a busy partition does not keep the others waiting for ever.
+  // Take turns, so that a busy partition does not keep the others waiting for ever.
   std::rotate(compacted.begin(),
               std::find_if(compacted.begin(), compacted.end(),
                            [&](const auto& one) { return one.first->spec.group > last_; }),
@@ -214,8 +214,8 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
   }
 }
 
-// The replica does not know which marks were used before it was opened, here or where its entries
-// came from. All of them lie below the high watermark that it has when it has caught up.
+// The replica does not know which marks were used before it was opened, on this node or on the
+// source of its entries. All those marks lie below its high watermark once it has caught up.
 void Compactor::TellDeletions(const broker::HostedReplica& hosted, Place& place, Offset dropped) {
   if (hosted.replica == nullptr) return;
   if (!place.deletions_before && hosted.replica->knows_end()) {
@@ -244,7 +244,7 @@ void Compactor::LoadState(GroupId group, const std::shared_ptr<const log::Log>& 
       if (state.ok()) {
         place->second.state = *state;
       } else {
-        place->second.log.reset();  // read again with the next look
+        place->second.log.reset();  // the next Look reads it again
       }
     });
   });
@@ -276,7 +276,7 @@ void Compactor::Report() {
         leader, static_cast<uint16_t>(PeerMethod::kClean), kafka::EncodeFields(report),
         kCleanReportTimeoutNs,
         [self = shared_from_this()](const absl::StatusOr<std::string>& bytes) {
-          if (!bytes.ok()) return;  // the next report comes
+          if (!bytes.ok()) return;  // the report is repeated
           const auto answer = kafka::DecodeFields<CleanAnswer>(*bytes);
           if (!answer.ok()) return;
           self->dependencies_.loop->Post([self, answer = *answer] { self->TakeAnswer(answer); });
@@ -291,7 +291,7 @@ void Compactor::TakeAnswer(const CleanAnswer& answer) {
     const auto place = places_.find(group);
     if (place == places_.end() || !place->second.state) continue;
     const auto here = place->second.log.lock();
-    // The leader knows the next report by it.
+    // The next report must name this configuration, so send it at once.
     if (std::exchange(place->second.configuration, log.configuration) != log.configuration) {
       reported_ms_ = 0;
     }
@@ -324,7 +324,7 @@ void Compactor::CleanUpTo(GroupId group, Offset offset) {
   if (hosted == nullptr || hosted->replica == nullptr) return;
   hosted->loop->Post([hosted, offset] {
     hosted->replica->RunOnLog([offset](log::Log& log) { return log.SealBefore(offset); },
-                              [](const absl::Status&) {});  // asked for again
+                              [](const absl::Status&) {});  // the request is repeated
   });
 }
 
@@ -378,7 +378,7 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   const bool due =
       plan.limit > state.clean &&
       (is_old || static_cast<double>(dirty) >= settings.min_dirty_ratio * static_cast<double>(all));
-  // Deletions that may go now. Without new records, one pass in a while is enough for them.
+  // Some deletions may be dropped now. Without new records, an occasional pass is enough for them.
   const bool has_mark =
       plan.deletions_before > state.used_mark &&
       (place.marked_ms == 0 || looked_ms_ - place.marked_ms >= settings.delete_retention_ms);
@@ -414,7 +414,7 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
   state.marks = place->second.state->marks;
   place->second.state = std::move(state);
   place->second.due_ms.reset();
-  reported_ms_ = 0;  // the leader can go on
+  reported_ms_ = 0;  // report at once, so that the leader can move the mark
 }
 
 }  // namespace cairn::cluster

@@ -1,12 +1,12 @@
-// Compactor: has this node's replicas of compacted topics cleaned, one at a time: of the records
-// with the same key the last one stays.
+// Compactor: compacts this node's replicas of compacted topics, one at a time. The last record of
+// each key stays.
 //
-// Sits between log::LogCleaning, which works on one log, and the leaders of the groups, which know
-// when a deletion may go from all replicas (CompactionMarks). Each replica cleans its own log when
-// it likes. docs/adr/0028.
+// It stands between log::LogCleaning, which works on one log, and the groups' leaders, which know
+// when all replicas may drop a deletion (CompactionMarks). Each replica cleans its log on its own
+// schedule. See docs/adr/0028.
 //
-// Belongs to the controller's loop. Reading and writing happens in steps on the reader's executor
-// of the replica's shard, and only what changes the log in its writer's place.
+// Belongs to the controller's loop. Files are read and written in steps on the reader's executor of
+// the replica's shard. Only changes to the log run on the log's writer.
 #pragma once
 
 #include <atomic>
@@ -34,7 +34,7 @@ namespace cairn::cluster {
 
 class Compactor : public std::enable_shared_from_this<Compactor> {
  public:
-  // All of it outlives the compactor's Stop, and its executors what is queued on them then.
+  // All dependencies outlive Stop. The executors also outlive their queued tasks.
   struct Dependencies {
     env::FileSystem* fs;
     env::Clock* clock;
@@ -52,32 +52,33 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   };
   explicit Compactor(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Tells the leaders how far the logs here are clean, and begins a pass where one is due. To be
-  // called about once a second. `may_clean`: every node knows logs that lack records.
+  // Tells the leaders how far the local logs are clean, and begins a pass if one is due. Call it
+  // about once a second. `may_clean`: every node's version supports compacted logs.
   void Look(const Metadata& metadata, bool may_clean);
   void Stop() { stopped_ = true; }
 
-  // Up to where the log here is clean; nullopt: that is not known yet.
+  // The offset up to which the local log is clean; nullopt while unknown.
   std::optional<Offset> CleanOf(GroupId group) const;
-  // Another replica, which is clean up to `offset`, needs entries of this one.
+  // Asks for a pass up to `offset`, because a replica that is clean that far needs entries from
+  // this replica.
   void CleanUpTo(GroupId group, Offset offset);
-  // Why a log waits for its pass, in words, when that lasts; "": none does.
+  // Explains why a log has waited long for its pass, or returns "".
   std::string trouble() const;
 
  private:
   class Pass;
 
-  // A replica here.
+  // A local replica.
   struct Place {
-    std::weak_ptr<const log::Log> log;     // that the state belongs to
+    std::weak_ptr<const log::Log> log;     // the log that `state` describes
     std::optional<CompactionState> state;  // nullopt: being read
     Offset archived;
     int64_t configuration = 0;      // as the leader named it last
     Offset wanted;                  // of CleanUpTo
-    int64_t next_ms = 0;            // after a failure
+    int64_t next_ms = 0;            // no pass before this time, after a failure
     int64_t marked_ms = 0;          // when a pass used a new mark
     std::optional<int64_t> due_ms;  // since when a pass is due
-    // As of broker::FetchResult; nullopt: the replica has not caught up yet.
+    // See broker::FetchResult. nullopt: the replica has not caught up yet.
     std::optional<Offset> deletions_before;
   };
   using Hosted = std::shared_ptr<const broker::HostedReplica>;
@@ -100,11 +101,11 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   std::atomic<bool> stopped_{false};
   std::map<GroupId, Place> places_;
   std::map<GroupId, broker::CompactionSettings> settings_;
-  bool has_pass_ = false;  // one is under way
-  GroupId last_;           // that had a pass: the others come first
+  bool has_pass_ = false;  // a pass is under way
+  GroupId last_;           // had the last pass, so other groups come first
   int64_t looked_ms_ = 0;
   int64_t reported_ms_ = 0;
-  bool no_room_ = false;  // in the last look
+  bool no_room_ = false;  // the disk had no room in the last Look
 };
 
 }  // namespace cairn::cluster

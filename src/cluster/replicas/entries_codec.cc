@@ -34,7 +34,7 @@ std::string Encode(const EntriesRequest& request) {
   base::AppendLittleEndian<uint64_t>(bytes, request.from.value());
   base::AppendLittleEndian<uint64_t>(bytes, request.limit.value());
   base::AppendLittleEndian<uint32_t>(bytes, request.max_bytes);
-  if (request.clean.value() > 0) {  // nodes before 0.3 take no longer ones
+  if (request.clean.value() > 0) {  // nodes before 0.3 refuse the longer request
     base::AppendLittleEndian<uint64_t>(bytes, request.clean.value());
   }
   return bytes;

@@ -1,11 +1,12 @@
-// What a replica with a damaged log asks of the others, and is told: PeerMethod::kEntries.
+// The payloads of PeerMethod::kEntries, by which a replica with a damaged log gets entries from the
+// other replicas.
 //
-// Request, little-endian: group (8), first index (8), limit index (8), bytes at most (4), and of
-// compacted topics up to where the log that asks is clean (8).
-// Response: where the log there begins: index (8), offset (8), term before (4), first offset that
-// is read (8); the term of the entry before the first one asked for (4); count (4); and of each
-// entry its header as in a store file, with seed 0, and its body. Behind a count of 0 the state of
-// the group's machine, or nothing.
+// Request, little-endian: group (8), first index (8), limit index (8), byte limit (4), and for
+// compacted topics the clean offset of the asking log (8). Response: the start of the answering
+// log, as index (8), offset (8), previous term (4) and first readable offset (8); the term of the
+// entry before the first requested one (4); count (4); and each entry's header as in a store file,
+// with seed 0, and its body. A count of 0 may be followed by the state of the group's state
+// machine.
 #pragma once
 
 #include <cstdint>
@@ -31,34 +32,33 @@ struct EntriesRequest {
   Offset clean = {};
 };
 struct EntriesResponse {
-  log::LogStart first;              // of the log there
-  Offset start_offset;              // and what can be read of it
+  log::LogStart first;              // the start of the answering log
+  Offset start_offset;              // its first readable offset
   Term term_before;                 // of the entry before the first one; 0 when there are none
-  std::vector<log::Entry> entries;  // none: they were deleted there
-  // Then, for group 0: a MetadataSnapshot that takes their place.
+  std::vector<log::Entry> entries;  // empty: the answering log has deleted them
+  // For group 0 without entries: the MetadataSnapshot that replaces them.
   std::string state = {};
 };
 
-// What is asked for at once, and at most.
+// The usual and the largest size of a request.
 inline constexpr uint32_t kFetchBytes = 1 << 20;
 
 std::string Encode(const EntriesRequest& request);
 absl::StatusOr<EntriesRequest> DecodeEntriesRequest(std::string_view bytes);
 std::string Encode(const EntriesResponse& response);
-// The headers' checksums have been compared, the bodies' have not. Errors: INVALID_ARGUMENT,
-// DATA_LOSS.
+// Checks the headers' checksums, but not the bodies'. Errors: INVALID_ARGUMENT, DATA_LOSS.
 absl::StatusOr<EntriesResponse> DecodeEntriesResponse(std::string bytes);
 
-// Their count (4), and of each its header, with seed 0, and its body.
+// Appends the count (4), and each entry's header, with seed 0, and body.
 void AppendEntries(const std::vector<log::Entry>& entries, std::string& bytes);
-// The entries at `position`, which are the rest of `buffer` and share it; `position` is at least 4
-// before its end. Errors: as DecodeEntriesResponse.
+// Decodes the entries from `position` to the end of `buffer`, and shares the buffer with them. At
+// least 4 bytes must remain. Errors: as DecodeEntriesResponse.
 absl::StatusOr<std::vector<log::Entry>> TakeEntries(
     const std::shared_ptr<const std::string>& buffer, size_t position);
 
-// The answer of a replica where the entries up to `committed` are final. Blocking. Errors:
-// UNAVAILABLE when it does not know the first of them to be committed; DATA_LOSS when it is damaged
-// here, too.
+// Builds the answer of a replica whose entries up to `committed` are final. Blocking. Errors:
+// UNAVAILABLE when the first entry is not known to be committed; DATA_LOSS when it is damaged here,
+// too.
 absl::StatusOr<EntriesResponse> AnswerEntries(const log::Log& log, Index committed,
                                               const EntriesRequest& request);
 

@@ -1,5 +1,5 @@
-// LeaderTable: who leads which group, as the leaders themselves have said. For groups that have no
-// replica here; the others know from Raft. Thread-safe.
+// LeaderTable: the leader of each group, as the leaders have announced it. It serves groups without
+// a local replica; local replicas learn the leader from Raft. Thread-safe.
 #pragma once
 
 #include "absl/container/flat_hash_map.h"

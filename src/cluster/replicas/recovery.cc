@@ -30,7 +30,7 @@ size_t VotersLeft(const Configuration& configuration, const std::set<NodeId>& lo
   }));
 }
 
-// Who is left votes. Where nobody who votes is, the standbys do.
+// The remaining voters vote. If no voter remains, the standbys become voters.
 Configuration WithoutLost(const Configuration& configuration, const std::set<NodeId>& lost,
                           NodeId self) {
   std::vector<Member> left;
@@ -56,7 +56,7 @@ class Recoverer {
     plan_.cluster = directory_.identity().cluster_id;
     plan_.self = metadata_.NodeText(self_);
     CAIRN_RETURN_IF_ERROR(Judge(kControllerGroup, state, /*wanted=*/true));
-    // Without the newest metadata nobody can say that a group has not gone on elsewhere.
+    // Without the newest metadata, a group may have continued on other nodes unnoticed.
     const bool informed = plan_.groups.empty() || plan_.groups.front().whole;
     CAIRN_RETURN_IF_ERROR(JudgePartitions());
     if (!informed) {
@@ -123,9 +123,9 @@ class Recoverer {
     return absl::OkStatus();
   }
 
-  // `wanted`: the metadata want a replica here, so the group has not gone on without this node.
+  // `wanted`: the metadata wants a replica here, so the group has not continued without this node.
   absl::Status Judge(GroupId group, const consensus::CoreState& state, bool wanted) {
-    if (state.configurations.empty()) return absl::OkStatus();  // it has no member here yet
+    if (state.configurations.empty()) return absl::OkStatus();  // the replica is no member yet
     const Configuration& now = state.configurations.rbegin()->second;
     if (!now.Contains(self_)) return absl::OkStatus();
     const size_t voters = now.voter_count();
@@ -200,7 +200,7 @@ class Recoverer {
 
 absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std::string& data_dir,
                                      const std::vector<std::string>& lost, bool dry_run) {
-  // Open would make a directory that is not there.
+  // Check first, because Open would create a missing directory.
   if (!with.fs->Stat(env::JoinPath(data_dir, "cairn.json")).ok()) {
     return absl::NotFoundError(base::StrCat(data_dir, " is no data directory of cairn"));
   }

@@ -1,9 +1,9 @@
-// Recovery: brings groups back that lost most of their voters for good. Nobody but an operator can
-// know that, so an operator decides it, on the data directory of a node that is left and stopped.
+// Recovery: revives groups that have permanently lost most of their voters. Only an operator can
+// know that, so an operator runs it on the data directory of a surviving, stopped node.
 //
-// A group goes on with the voters that are left: the lost ones are taken out of the configurations
-// in the stable store, the logs stay as they are. What only lost nodes had is lost. They are never
-// let in again: they may still believe that they are the majority.
+// A group continues with the remaining voters. The lost voters are removed from the configurations
+// in the stable store, and the logs stay as they are. Records that only lost nodes had are gone.
+// Lost nodes are never let in again, because they may still act as the majority.
 #pragma once
 
 #include <functional>
@@ -34,9 +34,9 @@ struct RecoveredGroup {
 struct RecoveryPlan {
   base::Uuid cluster;
   std::string self;               // "node 1 (one)"
-  std::vector<std::string> lost;  // the same of others
+  std::vector<std::string> lost;  // the lost nodes, in the same form
   std::vector<RecoveredGroup> groups;
-  size_t healthy = 0;                // groups here that most of their voters are left of
+  size_t healthy = 0;                // local groups that still have a majority
   std::vector<std::string> gone;     // partitions whose replicas all were on lost nodes
   std::vector<std::string> damaged;  // replicas that cannot be judged: name and why
 };
@@ -49,10 +49,10 @@ struct RecoveryDependencies {
   std::function<absl::StatusOr<std::unique_ptr<env::KeyValueStore>>(const std::string&)> open_store;
 };
 
-// `lost`: names or numbers; nodes that were removed are lost, too. With `dry_run` the plan is only
-// made. Blocking. Errors: NOT_FOUND when there is no data directory, or no such node;
-// INVALID_ARGUMENT when this node is among the lost; FAILED_PRECONDITION when it belongs to no
-// cluster, and as DataDirectory::Open; DATA_LOSS when the metadata are damaged.
+// `lost` holds names or ids; removed nodes count as lost, too. `dry_run` only makes the plan.
+// Blocking. Errors: NOT_FOUND when there is no data directory, or no such node; INVALID_ARGUMENT
+// when this node is among the lost; FAILED_PRECONDITION when it belongs to no cluster, and as
+// DataDirectory::Open; DATA_LOSS when the metadata is damaged.
 absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std::string& data_dir,
                                      const std::vector<std::string>& lost, bool dry_run);
 

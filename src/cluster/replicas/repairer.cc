@@ -16,7 +16,7 @@
 namespace cairn::cluster {
 namespace {
 
-// Between two attempts at one log: first and longest.
+// The first and the longest pause between two attempts on one log.
 constexpr int64_t kFirstRepairPauseMs = 1'000;
 constexpr int64_t kLongestRepairPauseMs = 60'000;
 constexpr int64_t kFetchTimeoutNs = 10'000'000'000;
@@ -27,26 +27,26 @@ using Progress = log::SegmentRepair::Progress;
 
 }  // namespace
 
-// The repair of one log, segment by segment. Its steps hop between the controller's loop, which
-// decides and asks, the reader, which copies, and the writer's place.
+// The repair of one log, segment by segment. Its steps move between the controller's loop, which
+// decides and asks, the reader's executor, which copies, and the log's writer.
 class Repairer::Job : public std::enable_shared_from_this<Job> {
  public:
   // `sources` is not empty.
   Job(std::shared_ptr<Repairer> owner, Patient patient, std::vector<NodeId> sources)
       : owner_(std::move(owner)), patient_(std::move(patient)), sources_(std::move(sources)) {}
 
-  // What it does now. On the controller's loop, like everything that is not marked.
+  // Describes the current step. Runs on the controller's loop, like all unmarked functions.
   std::string words() const { return base::StrCat("being refetched from ", SourceName()); }
   GroupId group() const { return patient_.group; }
 
-  // A node that was let go may still have an old log, with keys whose deletions are gone.
+  // A removed node may still have an old log, with keys whose deletions were dropped.
   void Start() {
     if (patient_.replica == nullptr || !owner_->dependencies_.may_lack_records(patient_.group)) {
       return Prepare();
     }
     patient_.loop->Post([self = shared_from_this()] {
       self->OnLoop([self, members = self->patient_.replica->Status().configuration] {
-        // The first one is the leader, if one is known. This replica may be late to hear of it.
+        // The first source is the leader, if one is known. This replica may learn of it late.
         std::vector<NodeId>& sources = self->sources_;
         const auto is_no_member = [&](NodeId node) {
           return !members.members().empty() && !members.Contains(node);
@@ -82,7 +82,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   // ---- on the reader ----
 
   void Begin(log::RepairTarget target) {
-    // No pass moves it while the log is damaged.
+    // No pass changes this state while the log is damaged.
     const auto state = LoadCompactionState(*owner_->dependencies_.fs, target.directory,
                                            patient_.log->generation());
     if (!state.ok()) return FinishFromReader(state.status());
@@ -109,9 +109,9 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
 
   void TakeArchived(absl::StatusOr<archive::ArchivedEntries> found) {
     absl::Status taken = found.status();
-    // Two copies of this cluster may have run, and archived what this one does not have.
+    // A second copy of this cluster may have archived different records.
     if (taken.ok()) taken = archive::CheckContinues(*patient_.log, found->end);
-    // The object may end with what is damaged here, or has not come here yet.
+    // The object may end with entries that are damaged here or have not arrived yet.
     const bool unknown = absl::IsDataLoss(taken) || absl::IsOutOfRange(taken);
     if (taken.ok() || (found.ok() && unknown)) {
       taken = repair_->Take(found->entries, found->term_before);
@@ -184,7 +184,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
         });
   }
 
-  // The source lacks the entries. Asks the next one, until all were asked in a row.
+  // The source lacks the entries. Asks the next source, until all have failed in a row.
   void AskAnother(const absl::Status& why) {
     why_ +=
         base::StrCat(why_.empty() ? "" : "; ", SourceName(), ": ", base::StdView(why.message()));
@@ -195,7 +195,8 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     Fetch();
   }
 
-  // Retention, or a snapshot, has removed elsewhere what is damaged here: it is dropped here, too.
+  // The source has removed the damaged entries by retention or a snapshot, so this log drops them,
+  // too.
   void TakePruned(const log::LogStart& first, Offset start, const std::string& state) {
     if (first.index <= repair_->next_index()) {
       return AskAnother(absl::UnavailableError("it answered with nothing"));
@@ -266,10 +267,10 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   const std::shared_ptr<Repairer> owner_;
   const Patient patient_;
   std::vector<NodeId> sources_;
-  Offset clean_;  // of the log here: a source has to be clean as far
+  Offset clean_;  // of the local log; a source must be clean that far
   size_t source_ = 0;
   int preparations_ = 0;
-  std::string why_;  // the answers of the sources that were asked in vain
+  std::string why_;  // the errors of the sources so far
   std::unique_ptr<log::SegmentRepair> repair_;
   uint64_t segments_ = 0;
   uint64_t fetched_ = 0;
@@ -294,7 +295,7 @@ Repairer::Patient Repairer::OfReplica(GroupId group,
   return patient;
 }
 
-// A log that was closed or removed meanwhile may have been made anew, in the same place.
+// A log that was closed or removed meanwhile may have been created anew in the same directory.
 Repairer::Patient Repairer::OfClosedLog(GroupId group, std::shared_ptr<log::Log> log,
                                         std::function<std::shared_ptr<log::Log>()> here) const {
   const broker::ShardExecutors& shard = dependencies_.host->executors(group);
@@ -350,7 +351,7 @@ void Repairer::Look() {
   const std::vector<Patient> patients = Damaged();
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   for (const Patient& patient : patients) {
-    // Before it is repaired: it must not vote.
+    // A damaged replica must stop voting before its repair begins.
     if (patient.group == kControllerGroup) {
       const auto replica = dependencies_.controller->shared_replica();
       if (replica != nullptr) replica->CheckDamage();

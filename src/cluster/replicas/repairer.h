@@ -1,13 +1,12 @@
-// Repairer: has the damaged logs of this node repaired from the other replicas, one at a time, and
-// tells all nodes which logs are damaged.
+// Repairer: repairs this node's damaged logs from the other replicas, one at a time, and tells all
+// nodes which logs are damaged.
 //
-// Sits between the logs, which know what was found damaged (log::Log::damages), the other nodes,
-// which have the entries (PeerMethod::kEntries), and the archive, which may have them, too. While
-// its log is damaged a replica neither votes nor leads (RaftReplica::CheckDamage); when it is
-// repaired it does again.
+// It stands between the logs, which know their damage (log::Log::damages), the other nodes, which
+// have the entries (PeerMethod::kEntries), and the archive, which may have them, too. A replica
+// neither votes nor leads until its log is repaired (RaftReplica::CheckDamage).
 //
-// Belongs to the controller's loop. Reading, checking and writing happens in steps on the reader's
-// executor of the replica's shard, and only what changes the log in its writer's place.
+// Belongs to the controller's loop. Files are read, checked and written in steps on the reader's
+// executor of the replica's shard. Only changes to the log run on the log's writer.
 #pragma once
 
 #include <atomic>
@@ -34,7 +33,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
  public:
   static constexpr NodeId kArchive{0};
 
-  // All of it outlives the repairer's Stop, and its executors what is queued on them then.
+  // All dependencies outlive Stop. The executors also outlive their queued tasks.
   struct Dependencies {
     env::FileSystem* fs;
     env::Clock* clock;
@@ -49,19 +48,18 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     // Whether compaction may have removed records of the group.
     std::function<bool(GroupId)> may_lack_records;
     std::function<void(GroupId, const archive::EntryRange&, archive::EntriesDone)> read_archive;
-    // Which logs are damaged here; as often as Look while there are some, and once when there are
-    // none any more.
+    // Gets the damaged logs with each Look while there are some, and once more when all are
+    // repaired.
     std::function<void(const DamageReport&)> report;
-    // The log of a partition is repaired, and its replica, which did not have all of it when it was
-    // opened, is to be opened again.
+    // Reopens a partition's replica after a repair, if it was opened with only a part of its log.
     std::function<void(GroupId)> reopen;
     enum class Event { kBegun, kDone, kFailed };
     std::function<void(Event, GroupId, const std::string& words)> event;
   };
   explicit Repairer(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Looks which logs are damaged, and begins to repair one when none is being repaired. To be
-  // called about once a second.
+  // Finds the damaged logs, and begins a repair unless one is under way. Call it about once a
+  // second.
   void Look();
   void Stop();
 
@@ -75,11 +73,11 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     env::Executor* loop = nullptr;  // the replica's
     env::Executor* reader = nullptr;
     std::shared_ptr<consensus::RaftReplica> replica;  // null: the log is too damaged for one
-    // In the writer's place; `done` on any thread.
+    // Runs an operation on the log's writer; `done` runs on any thread.
     std::function<void(consensus::Replica::LogOperation, absl::AnyInvocable<void(absl::Status)>)>
         run_on_log;
   };
-  // Of the repairs of one log that have failed.
+  // The failed repairs of one log.
   struct Attempts {
     int64_t next_ms = 0;
     int64_t pause_ms = 0;
@@ -88,7 +86,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
 
   std::vector<Patient> Damaged() const;
   Patient OfReplica(GroupId group, std::shared_ptr<consensus::RaftReplica> replica) const;
-  // `here` gives the log that is in its place now.
+  // `here` returns the group's current log.
   Patient OfClosedLog(GroupId group, std::shared_ptr<log::Log> log,
                       std::function<std::shared_ptr<log::Log>()> here) const;
   void Report(const std::vector<Patient>& patients);
@@ -99,7 +97,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
   std::atomic<bool> stopped_{false};
   std::shared_ptr<Job> job_;
   std::map<GroupId, Attempts> attempts_;
-  bool reported_ = false;  // something, the last time
+  bool reported_ = false;  // the last report was not empty
 };
 
 }  // namespace cairn::cluster

@@ -13,9 +13,9 @@ namespace {
 
 constexpr int64_t kAskEveryMs = 10'000;
 constexpr int64_t kAskTimeoutNs = 5'000'000'000;
-// What a clock said is no evidence after three questions without an answer.
+// A clock's reading expires after three unanswered requests.
 constexpr int64_t kFreshMs = 3 * kAskEveryMs;
-// A lone node may have been off for a day; the stable store need not be exact.
+// A lone node may have been off for a day, so the saved time need not be exact.
 constexpr int64_t kSaveEveryMs = 600'000;
 
 }  // namespace
@@ -37,7 +37,7 @@ ClockWatch::ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last
 }
 
 void ClockWatch::Look(const Metadata& metadata) {
-  // A node that has just joined does not know yet whom to ask.
+  // A node that has just joined does not know the other nodes yet.
   if (metadata.FindNode(dependencies_.self) == nullptr) return;
   others_.clear();
   for (const auto& [node, info] : metadata.nodes) {
@@ -48,7 +48,7 @@ void ClockWatch::Look(const Metadata& metadata) {
   });
   std::erase_if(mute_, [this](NodeId node) { return !others_.contains(node); });
   if (store_said_ && NowMs() - store_said_->at_ms > kFreshMs) store_said_.reset();
-  // A node that has heard nobody yet cannot say anything, and asks with every look.
+  // Without any reading the node cannot judge, so it asks on every Look.
   if (!asked_ms_ || said_.empty() || NowMs() - *asked_ms_ >= kAskEveryMs) {
     asked_ms_ = NowMs();
     for (const auto& [node, text] : others_) Ask(node);
@@ -117,7 +117,7 @@ void ClockWatch::Judge() {
     const std::optional<int64_t> jump_ms = JumpMs();
     if (!jump_ms) return;
     if (!alone) {
-      // The others are silent: the last judgement stays, unless the clock has jumped since.
+      // No other clock answers. The last judgement stays, unless this clock has jumped since.
       if (std::abs(*jump_ms) > kClockToleranceMs) dependencies_.clock->Set(false, 0);
       return;
     }
@@ -147,7 +147,7 @@ void ClockWatch::Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> s
         absl::Status status = self->dependencies_.stable->SetClockRightMs(right_ms);
         self->dependencies_.loop->Post(
             [self, status = std::move(status), saved = std::move(saved)]() mutable {
-              // The next look tries again.
+              // The next Look tries again.
               if (!status.ok()) self->saved_ms_.reset();
               saved(std::move(status));
             });
@@ -155,7 +155,7 @@ void ClockWatch::Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> s
 }
 
 void ClockWatch::Confirm(absl::AnyInvocable<void(absl::Status)> done) {
-  // Other clocks know better than an operator who has not looked at them.
+  // The operator's word counts only if no other clock has answered.
   if (said_.empty() && !store_said_) right_at_zero_ms_ = AtZeroMs();
   Judge();
   if (!trouble_.empty()) return done(absl::FailedPreconditionError(trouble_));

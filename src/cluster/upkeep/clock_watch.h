@@ -1,8 +1,8 @@
-// ClockWatch: compares this node's wall clock with those of the other nodes and of the archive's
-// store, and tells the node's parts whether they may trust it.
+// ClockWatch: compares this node's wall clock with the clocks of the other nodes and of the
+// archive's store, and tells the node's parts whether they may trust it.
 //
-// Asks every other node what time it is (PeerMethod::kClock), and lets JudgeClock decide. Keeps in
-// the stable store what the clock said when it was last right, for a node that is alone.
+// It asks every other node for its time (PeerMethod::kClock), and JudgeClock decides. For a lone
+// node, it keeps the last correct time in the stable store.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ namespace cairn::cluster {
 // Belongs to the controller's loop.
 class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
  public:
-  // All of it outlives what the loop and the writer have queued.
+  // All dependencies outlive the queued tasks of the loop and the writer.
   struct Dependencies {
     NodeClock* clock;
     env::Executor* loop;
@@ -35,30 +35,29 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
     consensus::PeerTransport* transport;
     consensus::StableStore* stable;
     NodeId self;
-    // The time of the newest record on this disk, 0 without one; nullopt while logs are being
-    // opened. Asked only while the stable store does not know when the clock was right, as after an
-    // upgrade.
+    // Returns the time of the newest record on this disk, 0 without one, and nullopt while logs are
+    // being opened. Used only while the stable store has no correct time, as after an upgrade.
     std::function<std::optional<int64_t>()> newest_record_ms;
-    // Told when the clock is in doubt, and why, and with an empty text when it is right again.
+    // Gets the reason when the clock is in doubt, and "" when it is correct again.
     std::function<void(const std::string& trouble)> on_change;
   };
   // `right_ms`: StableStore::ClockRightMs. `last_run_ms`: when the last process began, 0: none did.
   ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last_run_ms);
 
-  // To be called every second.
+  // Call it every second.
   void Look(const Metadata& metadata);
-  // An operator says that the clock is right now. `done` is called on the loop when the disk has
-  // the time. Errors: FAILED_PRECONDITION when other clocks say that it is not; the disk's.
+  // An operator confirms the clock. `done` runs on the loop when the time is on disk. Errors:
+  // FAILED_PRECONDITION when other clocks disagree; those of the disk.
   void Confirm(absl::AnyInvocable<void(absl::Status)> done);
   // As ClockDesk::TakeStoreClock.
   void TakeStoreClock(int64_t ahead_ms, int64_t uncertainty_ms);
-  // In words; empty: the clock is right, or nobody can say anything yet.
+  // Describes the fault. Empty: the clock is correct, or cannot be judged yet.
   const std::string& trouble() const { return trouble_; }
 
  private:
-  // A clock of another machine, or of this one at another time.
+  // A reading of another machine's clock, or an earlier reading of this clock.
   struct Said {
-    int64_t at_zero_ms = 0;  // what it would have said when our monotonic clock was at 0
+    int64_t at_zero_ms = 0;  // the reading, moved back to monotonic time 0
     int64_t uncertainty_ms = 0;
     int64_t at_ms = 0;  // when it was asked
   };
@@ -72,15 +71,15 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   // How far the clock has jumped since it was last right; nullopt: not known yet.
   std::optional<int64_t> JumpMs();
   void NoteRight();
-  // Tells `saved` on the loop whether the disk has it.
+  // `saved` gets the result of the write, on the loop.
   void Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> saved);
 
   const Dependencies dependencies_;
   const int64_t last_run_ms_;
-  std::map<NodeId, std::string> others_;  // who could be compared with, in words
+  std::map<NodeId, std::string> others_;  // the nodes to compare with, and their names
   std::map<NodeId, Said> said_;
   std::optional<Said> store_said_;
-  std::set<NodeId> mute_;  // run a program that does not say what time it is
+  std::set<NodeId> mute_;  // nodes whose version does not tell its time
   std::optional<int64_t> asked_ms_;
   std::optional<int64_t> right_at_zero_ms_;  // as Said::at_zero_ms, when this clock was last right
   std::optional<int64_t> saved_ms_;

@@ -11,11 +11,11 @@
 namespace cairn::cluster {
 namespace {
 
-// In looks, that is in seconds. A process that stood still has looked less often than time has
-// passed, and does not take that for a disk that hangs.
+// Counted in calls of Look, about one a second. A paused process makes no calls, so it does not
+// mistake the pause for a hung disk.
 constexpr int kProbeEvery = 3;
-// Groups that are written to give way after two (CoreOptions::disk_stall_ms); this is for all
-// others.
+// Groups with writes hand over their lead after two seconds (CoreOptions::disk_stall_ms). This
+// limit covers the idle groups.
 constexpr int kHangsAfter = 5;
 
 }  // namespace
@@ -47,7 +47,7 @@ void DiskWatch::Look() {
     return Set(absl::UnavailableError(
         base::StrCat("its disk hangs: a small write has waited for ", looks_, " s")));
   }
-  // One that failed is tried again with the next look.
+  // A failed probe is repeated with the next Look.
   if (looks_ < kProbeEvery && state().status.ok()) return;
   probing_ = true;
   looks_ = 0;
@@ -61,12 +61,12 @@ void DiskWatch::Look() {
   });
 }
 
-// A new file each time: a disk may have room in files that are there, and for no other.
+// Creates a new file each time, because a disk may have room in existing files only.
 absl::Status DiskWatch::Probe() const {
   env::FileSystem& fs = *dependencies_.fs;
   const std::string path = env::JoinPath(dependencies_.directory, "probe.new");
   if (const absl::Status left = fs.RemoveFile(path); !left.ok() && !absl::IsNotFound(left)) {
-    return left;  // of a process that was killed
+    return left;  // left by a killed process
   }
   CAIRN_ASSIGN_OR_RETURN(const auto file, fs.Open(path, env::OpenMode::kCreate));
   const std::string_view content[] = {"written to see whether the disk takes writes\n"};

@@ -1,5 +1,5 @@
-// DiskWatch: finds out that the disk of the data directory takes no writes, also while nobody wants
-// to write: a disk that became read-only, fails or hangs.
+// DiskWatch: notices that the data directory's disk is read-only, fails or hangs, even while no
+// client writes.
 //
 // Writes a small file every few seconds, on a thread that may hang with the disk.
 #pragma once
@@ -19,28 +19,29 @@
 namespace cairn::cluster {
 
 struct DiskState {
-  // OK, or what operators are told. RESOURCE_EXHAUSTED: there is no room for another file.
+  // OK, or the fault for operators. RESOURCE_EXHAUSTED: there is no room for another file.
   // UNAVAILABLE: the disk takes no writes.
   absl::Status status;
-  std::optional<uint64_t> free_bytes;  // as of the last look; absent: not known
+  std::optional<uint64_t> free_bytes;  // at the last probe; absent: unknown
 };
 
 class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
  public:
-  // All of it outlives what the loop and the prober have queued.
+  // All dependencies outlive the queued tasks of the loop and the prober.
   struct Dependencies {
     env::FileSystem* fs;
     env::Clock* clock;
     env::Executor* loop;
     env::Executor* prober;  // may block
     std::string directory;
-    // Counts what other writes the disk has finished: while that grows, it does not hang.
+    // Counts the other writes that the disk has finished. While the count grows, the disk does not
+    // hang.
     std::function<uint64_t()> finished;
   };
-  // Blocking for the disk.
+  // Blocks for the disk.
   explicit DiskWatch(Dependencies dependencies);
 
-  // To be called every second. On the loop.
+  // Call it every second, on the loop.
   void Look();
 
   DiskState state() const;  // any thread

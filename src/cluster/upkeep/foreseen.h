@@ -1,5 +1,5 @@
-// The metadata as they will be if all that stands in the log of group 0 here is committed. Good for
-// addresses and names: after a restart of the whole cluster nobody knows what is committed before
+// Returns the metadata that results if every entry in the local log of group 0 commits. Use it for
+// addresses and names: after a restart of the whole cluster, no node knows the commit index until
 // the nodes have met.
 #pragma once
 
@@ -9,7 +9,7 @@
 
 namespace cairn::cluster {
 
-// Ends where the log cannot be read, or holds what this program does not understand.
+// Stops at the first entry that is unreadable or unknown to this program.
 Metadata Foreseen(const MetadataView& view, const log::Log& log);
 
 }  // namespace cairn::cluster

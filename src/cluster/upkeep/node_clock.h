@@ -1,5 +1,5 @@
-// NodeClock: the machine's clock as the parts of a node see it: corrected when most other clocks
-// say that it is wrong, and without a time for deletion while nobody knows that it is right.
+// NodeClock: the machine's clock as the parts of a node see it. It is corrected when most other
+// clocks disagree with it. It gives no time for deletions until it is known to be correct.
 #pragma once
 
 #include <atomic>
@@ -22,7 +22,7 @@ class NodeClock final : public env::Clock {
     return machine_.WallMs() + error_ms_.load(std::memory_order_relaxed);
   }
   int64_t MonotonicNs() const override { return machine_.MonotonicNs(); }
-  // Also nothing when the clock has jumped since it was found right.
+  // Also returns nullopt when the clock has jumped since it was found correct.
   std::optional<int64_t> ExpiryMs() const override {
     const int64_t jump_ms = AtZeroMs() - right_at_zero_ms_.load(std::memory_order_relaxed);
     const bool right = right_.load(std::memory_order_acquire);
@@ -31,12 +31,12 @@ class NodeClock final : public env::Clock {
   }
   bool IsSynchronized() const override { return machine_.IsSynchronized(); }
 
-  // The clock as it is, for comparing it.
+  // The uncorrected clock, for comparisons.
   const env::Clock& machine() const { return machine_; }
-  // What that one would have said when the monotonic clock was at 0: it changes when it jumps.
+  // The machine's wall time, moved back to monotonic time 0. It changes when the wall clock jumps.
   int64_t AtZeroMs() const { return machine_.WallMs() - machine_.MonotonicNs() / 1'000'000; }
 
-  // `error_ms`: what to add to the machine's time.
+  // `error_ms` is added to the machine's time.
   void Set(bool right, int64_t error_ms) {
     error_ms_.store(error_ms, std::memory_order_relaxed);
     right_at_zero_ms_.store(AtZeroMs(), std::memory_order_relaxed);
@@ -45,7 +45,7 @@ class NodeClock final : public env::Clock {
 
  private:
   const env::Clock& machine_;
-  std::atomic<bool> right_{false};  // nobody has looked yet
+  std::atomic<bool> right_{false};  // false until the first judgement
   std::atomic<int64_t> error_ms_{0};
   std::atomic<int64_t> right_at_zero_ms_{0};
 };

@@ -1,6 +1,6 @@
-// Shortages: what nodes of the cluster have run out of, such as disk space, as they say themselves
-// (PeerMethod::kShortage): to every other node, so that each can tell operators, also when there is
-// no controller.
+// Shortages: the resources that nodes have run out of, such as disk space (PeerMethod::kShortage).
+// Each node reports to every other node, so that any node can tell operators, even without a
+// controller.
 #pragma once
 
 #include <cstddef>
@@ -13,15 +13,15 @@
 
 namespace cairn::cluster {
 
-inline constexpr size_t kMaxShortageBytes = 1000;  // of the words; what is longer is cut
+inline constexpr size_t kMaxShortageBytes = 1000;  // longer text is cut
 
 // Thread-safe.
 class Shortages {
  public:
-  // A node that has said so once repeats it every second; who is silent for so long has stopped.
+  // A node repeats its report every second. A node that is silent this long has stopped.
   static constexpr int64_t kFreshMs = 5'000;
 
-  // In words; empty: `node` lacks nothing any more.
+  // `what` describes the shortage. Empty: `node` lacks nothing any more.
   void Take(NodeId node, std::string what, int64_t now_ms);
   std::map<NodeId, std::string> Now(int64_t now_ms) const;
 

@@ -18,13 +18,13 @@ namespace {
 constexpr int64_t kTickMs = 250;
 constexpr int64_t kReportEveryMs = 1'000;
 constexpr int64_t kReconcileEveryMs = 1'000;
-// A deleted topic's group that nobody reports for this long is gone.
+// The group of a deleted topic counts as gone when no node has reported it for this long.
 constexpr int64_t kForgetMs = 5'000;
 constexpr int64_t kTidyEveryMs = 1'000;
 constexpr int64_t kAnnounceEveryMs = 10'000;
-// A node that said it has damaged logs, and says nothing any more.
+// How long a report of damaged logs holds without a repeat.
 constexpr int64_t kDamageFreshMs = 5'000;
-// A node that said whom it does not reach, and says nothing any more.
+// How long a report of unreachable nodes holds without a repeat.
 constexpr int64_t kReachFreshMs = 5'000;
 constexpr int64_t kRoomEveryMs = 5'000;
 constexpr int64_t kReportTimeoutNs = 5'000'000'000;
@@ -77,7 +77,7 @@ void Supervisor::AddMethods(PeerMethods& methods) {
       [self](NodeId from, ReachReport report) { self->TakeReach(from, std::move(report)); });
   methods.Add(PeerMethod::kProbe, PeerMethods::Callers::kMembers,
               [](PeerRequest request) { request.responder.Respond(""); });
-  // Answered when it is taken in.
+  // The answer is sent after the farewell is noted.
   methods.Add(PeerMethod::kFarewell, PeerMethods::Callers::kMembers, [self](PeerRequest request) {
     self->dependencies_.loop->Post(
         [self, from = request.from, responder = std::move(request.responder)]() mutable {
@@ -90,7 +90,7 @@ void Supervisor::AddMethods(PeerMethods& methods) {
 void Supervisor::WhenLooked(absl::AnyInvocable<void()> done) {
   if (stopped_ || !IsController() || (was_controller_ && looked_)) return done();
   when_looked_.push_back(std::move(done));
-  if (was_controller_) return;  // the look is under way
+  if (was_controller_) return;  // a round is under way
   dependencies_.loop->Cancel(timer_);
   Tick();
 }
@@ -130,7 +130,8 @@ void Supervisor::Tick() {
     SendReport();
   }
   SendRoom(now_ms);
-  // Behind the report: it drops what the last look has found, and the next comes from other loops.
+  // This must follow the report, because it drops the last round's results, and the new results
+  // come later from other loops.
   KeepPartitions(view, now_ms);
   AnnounceLeads(view->metadata, now_ms);
   if (now_ms - tidied_ms_ >= kTidyEveryMs) {
@@ -147,7 +148,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   const auto gossip =
       dependencies_.gossip ? dependencies_.gossip() : std::map<NodeId, GossipObservation>();
   const auto shortages = dependencies_.shortages->Now(now_ms);
-  // What was seen of one that was removed is nobody's concern any more.
+  // Forget the observations of removed nodes.
   std::erase_if(observed_.nodes, [&](const auto& seen) {
     const NodeInfo* const node = metadata.FindNode(seen.first);
     return node != nullptr && !node->is_member();
@@ -184,7 +185,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   reachability_ = std::move(looked);
 }
 
-// One step at most of one group, and how it is. On the group's loop.
+// Takes at most one step for a group, and returns its state. Runs on the group's loop.
 GroupView Supervisor::Keep(consensus::RaftReplica& replica, const GroupTarget& target,
                            bool informed, bool compacted, const Reachability& reachability,
                            NodeId self, int64_t now_ms) {
@@ -232,8 +233,8 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   GroupReport gone;
   views_.swap(gone);
   if (led.empty()) return OnLooked();
-  const auto loops = std::make_shared<size_t>(led.size());  // to come; on this loop
-  // Until then the metadata may be of long ago, and ask for members that are gone for good.
+  const auto loops = std::make_shared<size_t>(led.size());  // pending results; used on this loop
+  // Until the node is informed, its metadata may be old and ask for members that are gone for good.
   const auto controller = dependencies_.controller->shared_replica();
   const bool informed =
       controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
@@ -269,8 +270,8 @@ void Supervisor::KeepController(const Metadata& metadata, int64_t now_ms) {
   if (metadata.cluster_id.is_nil()) return;
   consensus::RaftReplica& replica = dependencies_.controller->replica();
   GroupView& view = observed_.groups[kControllerGroup];
-  // The target follows from who votes now. By the last look, the last step would be taken back, and
-  // made again, for ever.
+  // Compute the target from the current voters. With the last round's voters, the last step would
+  // be undone and redone for ever.
   view.leader = dependencies_.self;
   view.configuration = replica.Status().configuration;
   view = Keep(replica, ControllerTarget(metadata, observed_), /*informed=*/true,
@@ -291,7 +292,7 @@ void Supervisor::LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms) {
 absl::Status Supervisor::CheckLetGo(NodeId node) {
   const auto view = dependencies_.controller->view();
   const NodeInfo* const info = view->metadata.FindNode(node);
-  // What the command itself is refused for comes first.
+  // The command's own errors take precedence.
   if (info == nullptr || !info->is_member() || info->state == NodeState::kActive) {
     return absl::OkStatus();
   }
@@ -315,7 +316,7 @@ void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
   ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms);
   for (Command& command : plan.commands) {
     ++commands_under_way_;
-    // What fails is planned again from what is then known.
+    // A failed command is planned again in a later round.
     dependencies_.run(std::move(command),
                       [self = shared_from_this()](const absl::StatusOr<CommandResult>&, Offset) {
                         --self->commands_under_way_;
@@ -338,7 +339,8 @@ void Supervisor::SendReport() {
     }
     dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kReport),
                                   Encode(report), kReportTimeoutNs,
-                                  [](const absl::StatusOr<std::string>&) {});  // the next ones come
+                                  // the report is repeated
+                                  [](const absl::StatusOr<std::string>&) {});
   }
 }
 
@@ -369,7 +371,8 @@ void Supervisor::SendRoom(int64_t now_ms) {
   if (controller == dependencies_.self) return TakeRoom(dependencies_.self, report);
   dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kRoom),
                                 kafka::EncodeFields(report), kReportTimeoutNs,
-                                [](const absl::StatusOr<std::string>&) {});  // the next ones come
+                                // the report is repeated
+                                [](const absl::StatusOr<std::string>&) {});
 }
 
 void Supervisor::TakeRoom(NodeId from, const RoomReport& report) {
@@ -395,7 +398,8 @@ void Supervisor::SendReach(const Metadata& metadata) {
   if (controller.value() == 0) return;
   dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kReach),
                                 kafka::EncodeFields(report), kReportTimeoutNs,
-                                [](const absl::StatusOr<std::string>&) {});  // the next ones come
+                                // the report is repeated
+                                [](const absl::StatusOr<std::string>&) {});
 }
 
 void Supervisor::TakeReach(NodeId from, ReachReport report) {
@@ -432,8 +436,8 @@ void Supervisor::ForgetDamage(int64_t now_ms) {
 
 void Supervisor::OnLeading(GroupId group, Term term) { led_.push_back({group, term}); }
 
-// Nodes without a replica learn from the leaders which node leads a group: when it changes, and
-// again now and then, for nodes that missed it.
+// Leaders announce their groups to nodes without a replica. They do so after each change, and
+// repeat it now and then for nodes that missed it.
 void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
   if (now_ms - announced_ms_ >= kAnnounceEveryMs) {
     announced_ms_ = now_ms;

@@ -1,9 +1,9 @@
-// Supervisor: what this node does for the groups it leads: brings their members and leaders to what
-// the metadata wants, tells the controller how they are, and, when it is the controller itself,
-// brings the metadata to what the cluster needs.
+// Supervisor: this node's duties for the groups that it leads. It moves their members and leaders
+// towards the metadata, and reports their state to the controller. On the controller it also
+// changes the metadata as the cluster needs.
 //
-// Looks again every kTickMs, whatever happened or was missed meanwhile. Belongs to the controller's
-// loop; looks at groups on their own loops.
+// It checks everything again every kTickMs, so a missed event does no harm. Belongs to the
+// controller's loop; reads each group on the group's own loop.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ namespace cairn::cluster {
 
 class Supervisor : public std::enable_shared_from_this<Supervisor> {
  public:
-  // All of it outlives the supervisor's Stop.
+  // All dependencies outlive Stop.
   struct Dependencies {
     env::Clock* clock;
     env::Executor* loop;
@@ -43,42 +43,42 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
     std::shared_ptr<Controller> controller;
     consensus::PeerTransport* transport;
     NodeId self;
-    // Fills in what a command of the reconcile loop leaves open, and proposes it.
+    // Completes a command of the reconcile loop, and proposes it.
     std::function<void(Command, Controller::Done)> run;
-    // What gossip says of the nodes; empty: there is no gossip.
+    // The gossip state of the nodes. Empty: there is no gossip.
     std::function<std::map<NodeId, GossipObservation>()> gossip;
     std::set<NodeId> lost;  // Observed::lost
-    // What nodes have run out of.
+    // The shortages that nodes have reported.
     const Shortages* shortages;
-    AnsweringNodes* answering;  // told who answers
-    // Of the disk that holds the logs; nullopt: not known.
+    AnsweringNodes* answering;  // gets the nodes that answer
+    // Free space on the disk of the logs; nullopt if unknown.
     std::function<std::optional<uint64_t>()> free_bytes;
     // Nodes that may be added to the groups of compacted topics: CompactionMarks::empty_nodes.
     std::function<EmptyNodes()> empty_nodes;
-    // Every second, for what is to be tried again.
+    // Called every second, for retries.
     std::function<void()> tidy;
   };
   explicit Supervisor(Dependencies dependencies);
 
   void Start();
   void Stop();
-  // What other nodes tell the controller.
+  // Adds the reports that other nodes send to the controller.
   void AddMethods(PeerMethods& methods);
 
-  // Which logs a node, this one included, finds damaged. On the loop.
+  // Notes the damaged logs of a node, which may be this one. Runs on the loop.
   void TakeDamage(NodeId from, const DamageReport& report);
   // This node has begun to lead a group. On the loop.
   void OnLeading(GroupId group, Term term);
-  // Something has changed that the reconcile loop should see with the next look, instead of within
-  // a second. Cheap, however often it is called. On the loop.
+  // Makes the reconcile loop run with the next tick instead of within a second. Repeated calls are
+  // cheap. Runs on the loop.
   void Wake() { reconciled_ms_ = 0; }
-  // Whether no group counts on the node any more, so that it can be removed. On the controller's
-  // node. Errors: FAILED_PRECONDITION with NODE_IN_USE.
+  // OK if no group relies on the node any more, so that it can be removed. Call it on the
+  // controller. Errors: FAILED_PRECONDITION with NODE_IN_USE.
   absl::Status CheckLetGo(NodeId node);
-  // Calls `done` when all groups led here have been looked at since this node became the
-  // controller; at once when it is not. On the loop.
+  // Calls `done` once all led groups were checked after this node became the controller, or at once
+  // on another node. Runs on the loop.
   void WhenLooked(absl::AnyInvocable<void()> done);
-  // What this node has seen of the cluster. On the loop.
+  // This node's observations of the cluster. Use it on the loop.
   const Observed& observed() const { return observed_; }
 
  private:
@@ -98,8 +98,8 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void LookWhoAnswers(const Metadata& metadata, int64_t now_ms);
   void KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms);
   void KeepController(const Metadata& metadata, int64_t now_ms);
-  // `informed`: the target is known to be no older than what was followed before a restart.
-  // `compacted`: of a compacted topic.
+  // `informed`: the target is at least as new as any target before a restart. `compacted`: the
+  // group belongs to a compacted topic.
   static GroupView Keep(consensus::RaftReplica& replica, const GroupTarget& target, bool informed,
                         bool compacted, const Reachability& reachability, NodeId self,
                         int64_t now_ms);
@@ -111,7 +111,8 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void TakeRoom(NodeId from, const RoomReport& report);
   // Which nodes another one, or this, does not reach.
   void TakeReach(NodeId from, ReachReport report);
-  // A node is about to stop: it is given no lead before it has answered for long enough again.
+  // Notes that a node is about to stop. It gets no lead until it has answered for long enough
+  // again.
   void TakeFarewell(NodeId from);
   void SendReport();
   void SendRoom(int64_t now_ms);
@@ -123,7 +124,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   bool stopped_ = false;
   env::Executor::TimerId timer_ = 0;
   std::shared_ptr<const Reachability> reachability_ = std::make_shared<Reachability>();
-  GroupReport views_;    // of the groups led here, as of the last look
+  GroupReport views_;    // of the led groups, from the last round
   bool looked_ = false;  // as controller
   std::vector<absl::AnyInvocable<void()>> when_looked_;
   NodeId reported_to_;

@@ -1,5 +1,5 @@
-// RaftReplica: requests, and the carrying out of the core's actions. What concerns the disk is in
-// raft_replica_disk.cc, what goes to other nodes in raft_replica_send.cc.
+// RaftReplica: handles requests and performs the core's actions. raft_replica_disk.cc has the work
+// on the disk, and raft_replica_send.cc the messages to other nodes.
 #include "consensus/raft/raft_replica.h"
 
 #include <algorithm>
@@ -14,11 +14,11 @@
 namespace cairn::consensus {
 namespace {
 
-// Until it is tried again to read where the last committed entry ends.
+// The pause before the end of the last committed entry is read again.
 constexpr int64_t kPublishPauseNs = 500'000'000;
-// A timer that is set for later fires after this long, looks, and is set again.
+// A later timer fires after this long, checks the time, and is set again.
 constexpr int64_t kLongestTimerMs = 60'000;
-// How often within a heartbeat's time a replica looks at the clock, at most.
+// How often a replica reads the clock within a heartbeat interval, at most.
 constexpr int64_t kTimersPerHeartbeat = 4;
 
 }  // namespace
@@ -57,13 +57,13 @@ void RaftReplica::StartCore(const CoreState& state) {
   ends_.push_back({stored_last_, next_offset_});
   reads_end_ = false;
   read_end_.reset();
-  // What was known to be committed beyond what this disk held of it may differ from what the log
-  // holds when it is opened again: a cut that failed has left there what never was committed.
+  // Forget commits beyond this disk's durable entries. After a failed truncation, the reopened log
+  // may hold other entries there, which were never committed.
   commit_index_ = std::min(commit_index_, persisted_);
   persisted_ = stored_last_;
   if (commit_index_ < state.snapshot_index) commit_index_ = state.snapshot_index;
-  // What a sole voter has on its disk is committed: it was leader when its configuration and all
-  // that followed became durable. Others learn from the leader what is.
+  // Everything on a sole voter's disk is committed, because it led when its configuration and all
+  // later entries became durable. Other replicas learn the commit index from the leader.
   const bool alone = !state.configurations.empty() &&
                      state.configurations.rbegin()->second.IsSoleVoter(options_.self);
   if (alone) commit_index_ = std::max(commit_index_, state.last_index);
@@ -71,10 +71,10 @@ void RaftReplica::StartCore(const CoreState& state) {
   options.self = options_.self;
   options.seed = dependencies_.random->Next();
   options.election_timeout_ms = options_.timeouts.election_ms;
-  // A part shorter: rounded up to where the timers of all leaders are, it is the whole.
+  // Slightly less than heartbeat_ms, because RoundUpDeadline rounds it up to the full interval.
   options.heartbeat_ms = options_.timeouts.heartbeat_ms - TimerGridMs();
   core_ = NewRaftCore(options);
-  // Alone there is nobody who could do better.
+  // A sole voter stays active despite damage, because no other replica could take over.
   passive_ = log_->damaged() && !alone;
   core_->SetPassive(passive_);
   if (const absl::Status started = core_->Start(state, NowMs()); !started.ok()) {
@@ -106,7 +106,7 @@ absl::Status RaftReplica::NotLeader() const {
 }
 
 absl::Status RaftReplica::CheckCommitKnown() const {
-  // Who has just begun to lead may have more that is committed than it knows of.
+  // A new leader may hold committed entries that it does not know to be committed.
   if (knows_end() && (serves() || !is_leader())) return absl::OkStatus();
   const NodeId known = leader();
   std::map<std::string, std::string> metadata;
@@ -124,7 +124,7 @@ absl::Status RaftReplica::CheckProposable(size_t batches) const {
   if (!Runs() || core_->state() != RaftState::kLeader) return NotLeader();
   if (passive_) {
     if (const auto damages = log_->damages(); !damages.empty()) {
-      return log::DamagedWithoutLeader(damages.front());  // nobody has taken over
+      return log::DamagedWithoutLeader(damages.front());  // no replica has taken over
     }
   }
   return core_->CheckProposable(batches);
@@ -147,7 +147,7 @@ absl::Status RaftReplica::Propose(std::span<log::Entry> batches) {
 }
 
 void RaftReplica::ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) {
-  // Whoever finds the replica may ask before it was started.
+  // A caller may find the replica before it is started.
   if (!Runs() || core_->state() != RaftState::kLeader) {
     dependencies_.loop->Post([status = failure_.ok() ? NotLeader() : failure_,
                               done = std::move(done)]() mutable { done(std::move(status)); });
@@ -186,18 +186,18 @@ void RaftReplica::CheckDamage() {
   if (passive == passive_ && !(passive && leads)) return;
   passive_ = passive;
   core_->SetPassive(passive);
-  // Whoever takes over has all that is committed. When nobody can now, this one takes no more, and
-  // the next look tries again.
+  // Any successor has all committed entries. If there is none now, this leader takes no more
+  // writes, and the next check tries again.
   if (passive && leads) core_->Transfer(NodeId(), NowMs()).IgnoreError();
   Drain();
 }
 
 void RaftReplica::Receive(NodeId from, Message message) {
-  // Who steps aside hands its lead over by messages.
+  // A replica that steps aside still needs messages to hand over its lead.
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
   core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
   const auto* append = std::get_if<AppendEntries>(&message);
-  // Of the leader that is known; a new one waits for the first answers.
+  // Only heartbeats of the known leader count. A new leader waits for the first answers.
   answering_heartbeat_ = append != nullptr && append->entries.empty() &&
                          append->term == core_->term() && from == core_->leader();
   core_->Receive(from, std::move(message), NowMs());
@@ -238,8 +238,8 @@ void RaftReplica::Drain() {
     outputs_.push_back(std::move(action));
   }
   Perform();
-  // It waits behind a vote that a disk which hangs may never store. Nothing of what follows that
-  // vote may happen, and nobody should wait for it.
+  // The core's closing may be queued after a vote that a hung disk never stores. The actions after
+  // that vote must not run, and callers must not wait for them.
   if (core_ != nullptr && stable_write_ && !outputs_.empty()) {
     if (const auto* closed = std::get_if<CoreClosed>(&outputs_.back())) {
       return OnCoreClosed(CoreClosed(*closed));
@@ -248,8 +248,8 @@ void RaftReplica::Drain() {
   if (core_ != nullptr) ArmTimer();
 }
 
-// What proposals and commits that follow at once need to know of entries, before the disk has
-// heard of them.
+// Notes the entries before the disk gets them, because the next proposals and commits need them at
+// once.
 void RaftReplica::NoteStored(StoreEntries& store) {
   while (!ends_.empty() && ends_.back().index >= store.first) ends_.pop_back();
   while (!unwritten_.empty() && unwritten_.back().header.index >= store.first) {
@@ -292,8 +292,8 @@ void RaftReplica::WriteStable(const Action& held) {
   if (const auto* reset = std::get_if<ResetLog>(&held)) {
     const auto configuration = Configuration::Decode(reset->snapshot.configuration);
     CAIRN_CHECK(configuration.ok(), "the core takes no snapshot that CheckMessage refused");
-    // As that of the snapshot's last entry: what stands under the index of the configuration's own
-    // entry is of the log that is here, and stays when the disk cannot replace it.
+    // Store it under the snapshot's last index. The record under the configuration's own index
+    // belongs to the local log, and must stay if the disk cannot replace that log.
     changes.SetConfiguration(reset->snapshot.last_index, reset->snapshot.last_term, *configuration);
   }
   if (const auto* store = std::get_if<StoreEntries>(&held)) {
@@ -387,8 +387,8 @@ std::optional<Offset> RaftReplica::KnownEndOf(Index index) const {
   return index < first.index ? std::optional(first.offset) : std::nullopt;
 }
 
-// On the reader: the loop may be running on the thread of a client or of the network, and a disk
-// that hangs must not stop these.
+// Reads on the reader's executor. The loop may be running on a thread of a client or of the
+// network, and a hung disk must not stop those threads.
 void RaftReplica::ReadEndOf(Index index) {
   if (std::exchange(reads_end_, true)) return;
   ReadEntries(index, index + 1, 1,
@@ -399,7 +399,8 @@ void RaftReplica::ReadEndOf(Index index) {
                 if (entries.ok() && !entries->empty()) {
                   self->read_end_ = {index, entries->front().header.end_offset()};
                 } else if (index == self->committed_here()) {
-                  // Damage is met by the reads that it concerns. Other faults may pass.
+                  // Damage is reported by the reads that meet it. Other faults may pass, so try
+                  // again.
                   if (!absl::IsDataLoss(entries.status())) self->PublishLater();
                   return;
                 }
@@ -414,7 +415,7 @@ void RaftReplica::AdvanceCommit(Index index) {
   if (is_leader()) TellFollowersOfCommit();
 }
 
-// Readers read from the log: what others have committed and this disk does not have yet waits.
+// Readers read the local log, so committed entries are published only when this disk has them.
 void RaftReplica::PublishCommitted() {
   const Index readable = std::min(commit_index_, persisted_);
   if (readable.value() == 0 || resetting_) return;
@@ -426,7 +427,7 @@ void RaftReplica::PublishCommitted() {
     high_watermark_ = std::max(high_watermark_, *end);
     owner_.OnCommitted(high_watermark_);
   }
-  // Each leader begins with an entry of its own term, behind all that was ever committed.
+  // Each leader begins with an entry of its own term, which follows all committed entries.
   if (core_ != nullptr && readable == commit_index_ && core_->leader().value() != 0 &&
       core_->TermAt(readable) == core_->term()) {
     end_heard_.store(true, std::memory_order_release);
@@ -471,9 +472,9 @@ int64_t RaftReplica::TimerGridMs() const {
   return std::max<int64_t>(options_.timeouts.heartbeat_ms / kTimersPerHeartbeat, 1);
 }
 
-// The timers of all groups of a node come due at the same few instants, those of all its leaders at
-// the same one in a heartbeat's time, so that they share wake-ups and writes. Those instants differ
-// from node to node, so that elections do not collide.
+// The timers of all groups of a node fire at the same few instants, and those of its leaders at one
+// instant per heartbeat interval, so that they share wake-ups and writes. The instants differ from
+// node to node, so that elections do not collide.
 int64_t RaftReplica::RoundUpDeadline(int64_t due_ms) const {
   const bool leads = core_->state() == RaftState::kLeader;
   const int64_t grid = leads ? options_.timeouts.heartbeat_ms : TimerGridMs();
@@ -484,10 +485,10 @@ int64_t RaftReplica::RoundUpDeadline(int64_t due_ms) const {
 
 void RaftReplica::ArmTimer() {
   const int64_t due = RoundUpDeadline(core_->deadline_ms());
-  if (timer_ != 0 && timer_ms_ <= due) return;  // fires early, looks, and is set again
+  if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
   dependencies_.loop->Cancel(timer_);
   timer_ms_ = due;
-  // A replica that must not stand for election waits for nothing: its deadline is the end of time.
+  // A replica that must not stand for election has an infinite deadline.
   const int64_t delay_ms = std::clamp<int64_t>(due - NowMs(), 1, kLongestTimerMs);
   timer_ = dependencies_.loop->PostAfter(delay_ms * 1'000'000, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->OnTimer();

@@ -1,15 +1,15 @@
-// RaftReplica: one replica of a Raft group: drives the core, carries out its actions on the log,
-// the stable store and the links to the other nodes.
+// RaftReplica: one replica of a Raft group. It drives the core, and performs the core's actions on
+// the log, the stable store and the links to the other nodes.
 //
-// Everything runs on the shard's loop, but for what is marked. The contract of the core's actions
-// (raft_core.h) is kept by one queue: what follows a vote or a configuration waits until it is in
-// the stable store; entries go through the group commit; messages to followers through outboxes.
+// Unmarked functions run on the shard's loop. One queue keeps the contract of the core's actions
+// (raft_core.h): actions after a vote or a configuration wait until the stable store has it.
+// Entries go through the group commit, and messages to followers through outboxes.
 //
-// After a disk fault nothing is known about the file: the core hands leadership over and closes,
-// and the group is opened again from what the disk really holds, after a pause that doubles up to a
+// After a disk fault the state of the file is unknown. The core hands leadership over and closes.
+// The group is then reopened from the disk's real content, after a pause that doubles up to a
 // limit. A full disk under a sole voter is no fault: nothing was stored, and the core begins again
-// when there is space. The phases of that life are in replica_phase.h; whatever ends one in which
-// the replica took part answers everybody who waits (LetGo).
+// when there is space. replica_phase.h lists the phases. At the end of an active phase, LetGo
+// answers all waiting callers.
 #pragma once
 
 #include <algorithm>
@@ -41,7 +41,7 @@
 
 namespace cairn::consensus {
 
-// How a group is doing, for operators and for the reconcile loop.
+// The state of a group, for operators and for the reconcile loop.
 struct ReplicaStatus {
   bool open = false;  // false: the disk failed; `trouble` says how
   std::string trouble;
@@ -53,7 +53,7 @@ struct ReplicaStatus {
   Index first_index;
   Offset high_watermark;
   Configuration configuration;
-  Index configuration_index;  // of its entry: tells one change of members from another
+  Index configuration_index;  // the index of its entry; identifies a change of members
   bool configuration_committed = false;
   bool own_term_committed = false;
   std::map<NodeId, Index> match;  // of the other members; on the leader
@@ -75,8 +75,7 @@ class RaftReplica final : public Replica,
     StableStore* stable;
     PeerLink* peers;
     RaftCounters* counters;
-    // Told, on the loop, that the group closed here and will be opened again, and why. May be
-    // empty.
+    // Called on the loop with the cause when the replica closes and will be reopened. May be empty.
     std::function<void(GroupId group, const absl::Status& why)> on_closed = {};
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
   };
@@ -88,8 +87,8 @@ class RaftReplica final : public Replica,
     bool uses_reserve = false;               // as LogWork
   };
 
-  // Takes over an open log and the state that LoadCoreState found. `owner` outlives the replica
-  // until Stop is done. Start begins to take part.
+  // Takes over an open log and the state that LoadCoreState found. `owner` must live until Stop is
+  // done. The replica takes part from Start on.
   RaftReplica(Dependencies dependencies, Options options, std::unique_ptr<log::Log> log,
               CoreState state, Owner& owner);
   ~RaftReplica() override;
@@ -112,23 +111,23 @@ class RaftReplica final : public Replica,
   // As RaftCore::ChangeConfiguration and Transfer.
   absl::Status ChangeConfiguration(const Configuration& to);
   absl::Status Transfer(NodeId to);
-  // Stands for election at once when there is no leader: whoever made the group begins.
+  // Stands for election at once if there is no leader. A new group's preferred leader calls it.
   void Campaign();
-  // Looks whether the log is damaged: while it is, and there are other voters, this replica neither
-  // votes nor leads. To be called now and then, and when it was repaired.
+  // Checks the log for damage. A damaged replica neither votes nor leads, unless it is the only
+  // voter. Call it periodically, and after a repair.
   void CheckDamage();
-  // Entries up to here are committed, and what this disk holds of them is final.
+  // Entries up to this index are committed, and final on this disk.
   Index committed_here() const { return std::min(commit_index_, persisted_); }
   ReplicaStatus Status() const;
   // Any thread.
   bool is_leader() const { return is_leader_.load(std::memory_order_acquire); }
   NodeId leader() const { return NodeId(leader_.load(std::memory_order_acquire)); }
   Term published_term() const { return Term(term_.load(std::memory_order_acquire)); }
-  // It leads, and an entry of its term is committed: it serves all that was ever committed.
+  // True if it leads and an entry of its term is committed, so it has all committed entries.
   bool serves() const { return serves_.load(std::memory_order_acquire); }
   // The disk failed, and the log is not open again yet.
   bool closed() const { return closed_.load(std::memory_order_acquire); }
-  // A leader has said in this run what is committed, and all of it is here.
+  // True if a leader has told the commit index in this run, and this replica has reached it.
   bool knows_end() const { return end_heard_.load(std::memory_order_acquire); }
   GroupId group() const { return options_.group; }
 
@@ -156,8 +155,8 @@ class RaftReplica final : public Replica,
   absl::Status NotLeader() const;
 
   void StartCore(const CoreState& state);
-  // After every event of the core: takes its actions, notes what is to be known at once, performs
-  // what may be performed, sets the timer.
+  // Runs after every event of the core. Takes the core's actions, notes their immediate effects,
+  // performs the actions that may run now, and sets the timer.
   void Drain();
   void NoteStored(StoreEntries& store);
   void Perform();
@@ -178,9 +177,9 @@ class RaftReplica final : public Replica,
   void AdvanceCommit(Index index);
   void PublishCommitted();
   void PublishLater();
-  // The offset behind the entry at `index`, which is in the log; nullopt: only the disk knows.
+  // The offset after the log's entry at `index`, or nullopt if only the disk knows it.
   std::optional<Offset> KnownEndOf(Index index) const;
-  // Reads it from the disk, and publishes what is committed then.
+  // Reads that offset from the disk, and then publishes the commit.
   void ReadEndOf(Index index);
   void SetInflightLimit(const std::vector<log::Entry>& entries);
   void TellFollowersOfCommit();
@@ -189,7 +188,7 @@ class RaftReplica final : public Replica,
   void Enter(ReplicaPhase phase);
   // The core takes proposals, messages and time.
   bool Runs() const { return phase_ == ReplicaPhase::kRuns; }
-  // What the core wants stored is stored.
+  // True while the core's writes are performed.
   bool Writes() const { return core_ != nullptr && phase_ != ReplicaPhase::kStepsAside; }
   void LetGo(ReplicaPhase phase, const absl::Status& why);
   void OnDiskError(const absl::Status& status);
@@ -213,28 +212,29 @@ class RaftReplica final : public Replica,
   CoreState initial_;
   ReplicaPhase phase_ = ReplicaPhase::kNew;
   std::unique_ptr<RaftCore> core_;
-  bool passive_ = false;             // the core is
-  base::LazyDeque<Action> outputs_;  // of the core, not performed yet
+  bool passive_ = false;             // the core is passive
+  base::LazyDeque<Action> outputs_;  // the core's actions, not performed yet
   bool answering_heartbeat_ = false;
   bool stable_write_ = false;  // the first of them waits for the stable store
-  uint64_t epoch_ = 0;         // of the core: what belongs to an earlier one is passed over
+  uint64_t epoch_ = 0;         // counts the cores; results for an earlier core are ignored
   env::Executor::TimerId timer_ = 0;
   int64_t timer_ms_ = INT64_MAX;  // when it fires
 
-  // Of the log as the core sees it, and of what is proposed together.
+  // The next offset after the core's log and the batches of the current proposal.
   Offset next_offset_;
   base::LazyDeque<EntryEnd> ends_;    // of the newest entries, from the committed one on
-  std::optional<EntryEnd> read_end_;  // of an older one
+  std::optional<EntryEnd> read_end_;  // of an older entry, read from the disk
   bool reads_end_ = false;
   base::LazyDeque<log::Entry> unwritten_;  // entries not known to be durable
   WriteTraces traces_;
 
-  // Of the log as the disk was told.
+  // The last index that was handed to the disk.
   Index stored_last_;
   Index persisted_;
   LogWork pending_;
   bool scheduled_ = false;
-  base::LazyDeque<std::optional<Index>> taken_;  // work under way: where each cuts
+  // pending writes, with the index where each truncates
+  base::LazyDeque<std::optional<Index>> taken_;
   bool resetting_ = false;
 
   Index commit_index_;
@@ -245,11 +245,11 @@ class RaftReplica final : public Replica,
   std::atomic<int32_t> term_{0};
   std::atomic<bool> serves_{false};
   std::atomic<bool> closed_{false};
-  // A leader has said, since the start, where the log ends: all that was committed before can be
-  // read here.
+  // True once a leader has told the end of the log in this run. All earlier commits are then
+  // readable here.
   std::atomic<bool> end_heard_{false};
 
-  // In the order of the nodes: what is done for all of them is done in the same order by every run.
+  // Ordered by node, so that every run sends in the same order.
   std::map<NodeId, std::shared_ptr<PeerOutbox>> outboxes_;
   bool commit_notice_ = false;  // a task that tells followers of the commit is posted
   bool publishes_later_ = false;
@@ -261,10 +261,10 @@ class RaftReplica final : public Replica,
   };
   std::map<uint64_t, PendingRead> reads_;
 
-  absl::Status fault_;    // what the disk said; OK while the replica runs
-  absl::Status failure_;  // why nothing can be proposed, as producers are told
+  absl::Status fault_;    // the disk's error; OK while the replica runs
+  absl::Status failure_;  // the error for producers while nothing can be proposed
   int64_t reopen_pause_ms_ = 0;
-  // The log is being read for a new core, or opened anew: log_ may not be what the disk holds.
+  // True while the log is read for a new core or reopened. log_ may then differ from the disk.
   bool reopening_ = false;
   LogOperation last_operation_;
   absl::AnyInvocable<void(absl::Status)> stopped_;

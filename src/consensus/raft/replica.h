@@ -1,4 +1,4 @@
-// Replica: what a partition asks of the thing that orders, persists and commits its batches.
+// Replica: the interface that orders, persists and commits a partition's batches.
 //
 // RaftReplica implements it: committed means durable on a majority of the group's voters. The
 // partition above does not know how many there are. Everything runs on the shard's thread unless it
@@ -29,20 +29,21 @@ class Replica {
     // Everything below `high_watermark` is committed (durable on a majority, never to be lost) and
     // can be read here.
     virtual void OnCommitted(Offset high_watermark) = 0;
-    // Batches that another node leads were appended here, in order; not committed yet.
+    // Batches from a leader on another node were appended here, in order. They are not committed
+    // yet.
     virtual void OnAppended(std::span<const log::Entry> batches) = 0;
     // The batches from `from` on are not stored and never will be; the next one gets offset `from`.
     virtual void OnTruncated(Offset from) = 0;
-    // What was proposed and is not committed will not be reported any more: `error` is what its
-    // producers are told. Codes as in Partition::Produce. Unless OnTruncated came first, the
-    // batches may be committed all the same.
+    // The uncommitted proposals will get no further report, and their producers get `error`. Codes
+    // as in Partition::Produce. Unless OnTruncated came first, the batches may still be committed.
     virtual void OnAbandoned(const absl::Status& error) = 0;
-    // The log is being dropped and will begin at `start`, in the state that SnapshotState gave
-    // elsewhere; OnCommitted follows when the disk has done it. What it returns, which may be
-    // empty, runs in the log's writer's place first: unless it succeeds, the log stays.
+    // The log is being dropped and will begin at `start`, with the state that SnapshotState
+    // returned on another node. OnCommitted follows when the disk has done it. The returned
+    // function may be empty. It runs first, on the log's writer, and the log stays if it fails.
     using BeforeReset = std::function<absl::Status()>;
     virtual BeforeReset OnReset(Offset start, const std::string& state) = 0;
-    // What a replica that lost the beginning of the log needs beside the log's start.
+    // The state that a replica needs, beside the log's start, when it lacks the beginning of the
+    // log.
     virtual std::string SnapshotState() = 0;
     // The group's leader changed, as far as this node knows. 0: there is none.
     virtual void OnLeader(NodeId leader) = 0;
@@ -50,14 +51,15 @@ class Replica {
 
   virtual ~Replica() = default;
 
-  // Takes `batches` as the next entries of the log, all or none: made by log::MakeBatchEntry of
-  // batches that passed ValidateBatch, the first at next_offset() and each behind the one before.
-  // Fills in their terms and indexes. Not durable: OnCommitted or OnAbandoned tells. Errors, the
-  // batches certainly not being stored: UNAVAILABLE with reason NOT_LEADER (leader_id, when it is
-  // known) or DISK_FAILED; RESOURCE_EXHAUSTED with OVERLOADED.
+  // Takes `batches` as the next entries of the log, all or none, and fills in their terms and
+  // indexes. They come from log::MakeBatchEntry, have passed ValidateBatch, and are consecutive
+  // from next_offset() on. They are not durable on return: OnCommitted or OnAbandoned reports the
+  // outcome. After an error the batches are certainly not stored. Errors: UNAVAILABLE with reason
+  // NOT_LEADER (and leader_id, when it is known) or DISK_FAILED; RESOURCE_EXHAUSTED with
+  // OVERLOADED.
   virtual absl::Status Propose(std::span<log::Entry> batches) = 0;
 
-  // Why Propose would refuse so many batches now; OK when it would take them.
+  // OK if Propose would take this many batches now, else its error.
   virtual absl::Status CheckProposable(size_t batches) const = 0;
 
   // The offset that the next proposal gets.
@@ -72,23 +74,22 @@ class Replica {
   // UNAVAILABLE with NOT_LEADER on any node but the leader, or when the proof did not come.
   virtual void ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  // OK when this replica knows how far the group is committed. Errors: UNAVAILABLE with NOT_LEADER
-  // while there is no leader, and until the leader has said so to a replica that has just started.
-  // Thread-safe.
+  // OK when this replica knows the group's commit index. Errors: UNAVAILABLE with NOT_LEADER while
+  // there is no leader, and after a start until the leader has told the index. Thread-safe.
   virtual absl::Status CheckCommitKnown() const = 0;
 
-  // Runs `operation` on the log in its writer's place, between groups of writes. `done` gets its
-  // result on the shard's thread; UNAVAILABLE when the log is not open.
+  // Runs `operation` on the log's writer, between groups of writes. `done` gets the result on the
+  // shard's thread, or UNAVAILABLE when the log is not open.
   using LogOperation = absl::AnyInvocable<absl::Status(log::Log&)>;
   virtual void RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  // Abandons what is not committed once what is being written is done. Then runs `last`, which may
-  // be empty, on the log, closes it cleanly, and calls `done` with the outcome. Nothing may be
+  // Finishes the running write and abandons the uncommitted batches. Then runs `last`, which may be
+  // empty, on the log, closes the log cleanly, and calls `done` with the outcome. Nothing may be
   // called afterwards.
   virtual void Stop(LogOperation last, absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  // Drops who waits, uncalled, instead of Stop: the process ends here. Nothing may be called
-  // afterwards.
+  // Drops the waiting callbacks without calling them. It replaces Stop when the process ends.
+  // Nothing may be called afterwards.
   virtual void DropWaiting() = 0;
 };
 

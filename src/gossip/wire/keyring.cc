@@ -146,7 +146,7 @@ absl::StatusOr<std::string> Keyring::Open(std::string_view sealed,
       if (padding == 0 || padding > kBlockBytes || padding > opened->size()) {
         return absl::InvalidArgumentError("bad padding within a sealed message");
       }
-      opened->resize(opened->size() - padding);
+      opened->erase(opened->size() - padding);
     }
     return *std::move(opened);
   }
