@@ -1,16 +1,6 @@
 # The three shapes of target in this project: a layer, its tests, its benchmarks.
 include(GoogleTest)
 
-# cairn_in_batches(TARGET...) — the files of a target whose compile time goes into the headers of gRPC are compiled a
-# few at a time, also where CAIRN_UNITY is off.
-function(cairn_in_batches)
-  foreach(target ${ARGN})
-    if(TARGET ${target} AND NOT CAIRN_UNITY)
-      set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 5)
-    endif()
-  endforeach()
-endfunction()
-
 # Every batch pays for its headers and templates again, so a layer is one batch where memory allows (docs/adr/0015).
 set(CAIRN_LAYER_BATCH_SIZE 50)
 

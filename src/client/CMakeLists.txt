@@ -29,8 +29,6 @@ target_link_libraries(cairn_client_shared
 # What is linked in statically stays inside, and shared libraries that nothing here needs stay away.
 target_link_options(cairn_client_shared PRIVATE -Wl,--exclude-libs,ALL -Wl,--as-needed)
 
-cairn_in_batches(cairn_client cairn_client_shared)
-
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 install(TARGETS cairn_client_shared EXPORT cairn-targets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})

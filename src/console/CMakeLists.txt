@@ -19,4 +19,3 @@ cairn_layer(console
   DEPENDS cairn::monitoring cairn::decoding PkgConfig::cairn_re2)
 target_compile_definitions(cairn_console PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_test_with_server(console_test.cc groups_endpoint_test.cc record_filter_test.cc search_test.cc)
-cairn_in_batches(cairn_console)

@@ -10,4 +10,3 @@ cairn_test(rpc
   SOURCES connect_calls_test.cc)
 cairn_test_with_server(admin_test.cc compacted_topic_test.cc connect_test.cc consume_test.cc groups_test.cc produce_stream_test.cc
                        produce_test.cc)
-cairn_in_batches(cairn_rpc)

@@ -16,6 +16,5 @@ if(TARGET server_test) # not in a build without tests
                              OPS_DIRECTORY="${PROJECT_SOURCE_DIR}/docs/ops"
                              SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
 endif()
-cairn_in_batches(cairn_server server_test)
 cairn_benchmark(rpc_bench rpc_bench.cc cairn::server cairn::env_testing)
 cairn_benchmark(handshake_bench handshake_bench.cc cairn::env OpenSSL::SSL)
