@@ -8,6 +8,7 @@
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"
 #include "rpc/limits.h"
+#include "server/membership_options.h"
 #include "server/memory_limit.h"
 #include "server/server_impl.h"
 #include "server/stop_endpoint.h"

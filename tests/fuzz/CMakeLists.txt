@@ -40,12 +40,12 @@ set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
 add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc
                ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
                ${PROJECT_SOURCE_DIR}/src/otel/options.cc)
-target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::gossip yaml-cpp nlohmann_json::nlohmann_json)
+target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::gossip yaml-cpp cairn::json)
 
 # Without Protobuf's part, which is not instrumented either.
 add_executable(fuzz_decoding fuzz_decoding.cc ${decoding}/avro_schema.cc ${decoding}/cbor.cc
                ${decoding}/json_text.cc ${decoding}/message_pack.cc)
-target_link_libraries(fuzz_decoding PRIVATE cairn::base nlohmann_json::nlohmann_json absl::strings)
+target_link_libraries(fuzz_decoding PRIVATE cairn::base cairn::json absl::strings)
 
 add_executable(fuzz_client_hello fuzz_client_hello.cc)
 target_link_libraries(fuzz_client_hello PRIVATE cairn::port)
