@@ -4,7 +4,7 @@ include(GoogleTest)
 # Every batch pays for its headers and templates again, so a layer is one batch where memory allows (docs/adr/0015).
 set(CAIRN_LAYER_BATCH_SIZE 50)
 
-# Cold code runs once for a command, a change or an interval. The loops over records are elsewhere, so -O1 is enough.
+# Cold code seldom runs, or only passes records and requests on to other code. It is compiled with -O1.
 set(CAIRN_COLD_OPTIONS $<$<NOT:$<CONFIG:Debug>>:-O1>)
 
 # cairn_layer(NAME SOURCES... [COLD...] DEPENDS...) — the static library of one folder of src/. COLD lists its cold files.
