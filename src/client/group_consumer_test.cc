@@ -207,6 +207,22 @@ TEST_F(GroupConsumerTest, MembersThatComeAndGoReadEverythingOnce) {
   for (const auto& [value, times] : SeenBy(readers)) EXPECT_EQ(times, 1) << value;
 }
 
+TEST_F(GroupConsumerTest, AMemberCommitsBeforeEachRebalance) {
+  std::vector<std::unique_ptr<Reader>> readers;
+  int produced = 0;
+  for (int members = 1; members <= 3; ++members) {
+    // Only a rebalance commits.
+    readers.push_back(std::make_unique<Reader>(Join(client_, {.auto_commit_ms = 10 * kLongMs})));
+    ASSERT_TRUE(Await([&] {
+      ProduceNumbers(client_, "orders", produced, 20);
+      produced += 20;
+      return !readers.back()->seen().empty();
+    }));
+    ASSERT_TRUE(Await([&] { return SeenBy(readers).size() == static_cast<size_t>(produced); }));
+  }
+  EXPECT_THAT(SeenBy(readers), Each(testing::Pair(testing::_, 1)));
+}
+
 TEST_F(GroupConsumerTest, WhatCannotBeIsSaid) {
   GroupRecord record;
   const auto unknown = GroupConsumer::Create(client_, {.group = "g", .topics = {"orderz"}});

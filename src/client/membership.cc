@@ -176,6 +176,7 @@ std::optional<JoinRequest> Membership::NextRequest() {
   if (!asked_to_let_go_ || !has_let_go_) return std::nullopt;
   request.mutable_revoked();
   asked_to_let_go_ = false;
+  has_let_go_ = false;
   generation_.reset();
   return request;
 }
