@@ -19,6 +19,11 @@ constexpr int64_t kCommandTimeoutNs = 15'000'000'000;
 constexpr int64_t kSpreadPollNs = 2'000'000;
 constexpr int kSpreadPolls = 1'000;  // two seconds
 
+bool AddsPartitions(const Command& command) {
+  return std::holds_alternative<CreateTopic>(command) ||
+         std::holds_alternative<AddPartitions>(command);
+}
+
 }  // namespace
 
 Commands::Commands(NodeCore& core) : core_(core) {
@@ -75,12 +80,20 @@ absl::Status Commands::NoController() const {
 }
 
 void Commands::RunHere(Command command, Controller::Done done) {
+  if (!AddsPartitions(command)) return Propose(std::move(command), std::move(done));
+  // Partitions are placed on nodes that answer. Without the wait, a topic that is created right
+  // after nodes have joined would acknowledge records with a single replica.
+  core_.supervisor->WhenNodesAreHeard(
+      [this, command = std::move(command), done = std::move(done)]() mutable {
+        Propose(std::move(command), std::move(done));
+      });
+}
+
+void Commands::Propose(Command command, Controller::Done done) {
   if (absl::Status status = Complete(command); !status.ok()) {
     return done(std::move(status), Offset());
   }
-  if (std::holds_alternative<cluster::CreateTopic>(command) ||
-      std::holds_alternative<cluster::AddPartitions>(command) ||
-      std::holds_alternative<cluster::DeleteRecords>(command)) {
+  if (AddsPartitions(command) || std::holds_alternative<cluster::DeleteRecords>(command)) {
     done = [this, done = std::move(done)](absl::StatusOr<CommandResult> result,
                                           Offset applied) mutable {
       if (!result.ok()) return done(std::move(result), applied);

@@ -26,6 +26,7 @@ class Commands {
 
  private:
   void OnCommand(PeerRequest request);
+  void Propose(Command command, Controller::Done done);
   // Fills in the values that only the controller knows: placement, time, ids.
   absl::Status Complete(Command& command) const;
   // Calls `done` when every answering node has the metadata log up to `index`, or after `polls`

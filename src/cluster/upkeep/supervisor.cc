@@ -58,6 +58,7 @@ void Supervisor::Stop() {
   stopped_ = true;
   dependencies_.loop->Cancel(timer_);
   OnLooked();
+  OnNodesHeard();
 }
 
 void Supervisor::AddMethods(PeerMethods& methods) {
@@ -100,6 +101,17 @@ void Supervisor::OnLooked() {
   for (auto& done : std::exchange(when_looked_, {})) done();
 }
 
+void Supervisor::WhenNodesAreHeard(absl::AnyInvocable<void()> done) {
+  if (stopped_) return done();
+  LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
+  if (!awaits_node_) return done();
+  when_heard_.push_back(std::move(done));
+}
+
+void Supervisor::OnNodesHeard() {
+  for (auto& done : std::exchange(when_heard_, {})) done();
+}
+
 bool Supervisor::IsController() const { return dependencies_.controller->replica().is_leader(); }
 
 void Supervisor::Tick() {
@@ -139,6 +151,7 @@ void Supervisor::Tick() {
     SendReach(view->metadata);
     dependencies_.tidy();
   }
+  if (!awaits_node_) OnNodesHeard();
   timer_ = dependencies_.loop->PostAfter(kTickMs * 1'000'000,
                                          [self = shared_from_this()] { self->Tick(); });
 }
@@ -155,11 +168,14 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   });
   size_t members = 0;  // without those that are known to be gone
   std::set<NodeId> answering;
+  awaits_node_ = false;
   for (const auto& [id, node] : metadata.nodes) {
     if (!node.is_member()) continue;
     if (node.state != NodeState::kDead) ++members;
     std::optional<int64_t> heard =
         id == dependencies_.self ? now_ms : dependencies_.transport->LastHeardMs(id);
+    const int64_t known_ms = now_ms - known_since_ms_.emplace(id, now_ms).first->second;
+    if (!heard && node.state == NodeState::kActive && known_ms <= kSilentMs) awaits_node_ = true;
     NodeObservation& seen = observed_.nodes[id];
     if (heard) seen.last_heard_ms = *heard;
     seen.reachable = heard && now_ms - *heard <= kSilentMs;

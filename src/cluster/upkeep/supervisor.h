@@ -78,6 +78,10 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   // Calls `done` once all led groups were checked after this node became the controller, or at once
   // on another node. Runs on the loop.
   void WhenLooked(absl::AnyInvocable<void()> done);
+  // Brings the observations of nodes up to date, and calls `done` when no active node is awaited.
+  // A node that was never heard is awaited for kSilentMs: it has just joined, or this node has just
+  // started. Runs on the loop.
+  void WhenNodesAreHeard(absl::AnyInvocable<void()> done);
   // This node's observations of the cluster. Use it on the loop.
   const Observed& observed() const { return observed_; }
 
@@ -105,6 +109,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
                         int64_t now_ms);
   void TakeViews(GroupReport views);
   void OnLooked();
+  void OnNodesHeard();
   // A report of another node about the groups that it leads.
   void TakeReport(NodeId from, GroupReport report);
   // How much room a node has, this one included.
@@ -127,6 +132,9 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   GroupReport views_;    // of the led groups, from the last round
   bool looked_ = false;  // as controller
   std::vector<absl::AnyInvocable<void()>> when_looked_;
+  std::map<NodeId, int64_t> known_since_ms_;  // when this node first saw each member
+  bool awaits_node_ = false;
+  std::vector<absl::AnyInvocable<void()>> when_heard_;
   NodeId reported_to_;
   int64_t reported_ms_ = 0;
   NodeId told_room_to_;
