@@ -9,6 +9,14 @@ servers=()
 stop_servers() {
   ((${#servers[@]} == 0)) && return
   kill "${servers[@]}" 2>/dev/null || true
+  # A client may never end when its brokers stop first: kcat waits for its group. A node has to end by itself.
+  local pid deadline=$((SECONDS + 20))
+  for pid in "${servers[@]}"; do
+    while grep -qx "$pid" <<<"$(jobs -pr)" && [[ ! /proc/$pid/exe -ef ${cairn:-} ]]; do
+      ((SECONDS < deadline)) || kill -KILL "$pid" 2>/dev/null || true
+      sleep 0.05
+    done
+  done
   wait "${servers[@]}" 2>/dev/null || true
   servers=()
 }
