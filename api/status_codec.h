@@ -45,7 +45,7 @@ std::vector<std::pair<std::string, std::string>> DetailsOf(const EncodedStatus& 
 // stay.
 absl::Status DecodeStatus(const EncodedStatus& status);
 
-// Both for gRPC's own library.
+// The same two conversions for the status type of gRPC's library.
 grpc::Status ToGrpcStatus(const absl::Status& status);
 absl::Status FromGrpcStatus(const grpc::Status& status);
 

@@ -28,7 +28,7 @@ bool Has(const CLI::App& command, const CLI::Option& option) {
 
 bool IsHelp(const CLI::Option& option) { return option.check_lname("help"); }
 
-// The command with its arguments, as somebody types it.
+// The command with its arguments, as a user types it.
 std::string Usage(const CLI::App& command) {
   std::string out = "cairn " + CommandPath(command);
   for (const CLI::Option* option : command.get_options()) {
@@ -49,7 +49,7 @@ std::string OptionRow(const CLI::Option& option) {
 
 constexpr std::string_view kTable = "\n| option | what it does |\n|---|---|\n";
 
-// What every command that asks a cluster has.
+// The options that all client commands share.
 std::vector<const CLI::Option*> SharedOptions(const CLI::App& model) {
   std::vector<const CLI::Option*> options = model.get_options();
   options.erase(std::remove_if(options.begin(), options.end(),
@@ -79,7 +79,7 @@ void AppendCommand(const CLI::App& command, const std::vector<const CLI::Option*
     if (!rows.empty()) out.append(kTable).append(rows);
     if (asks) out += "\nAsks a cluster, and has [the options for that](#asking-a-cluster).\n";
   }
-  // A command without words of its own has those of the whole program.
+  // A command without its own footer inherits the program's footer.
   if (command.get_footer() != command.get_parent()->get_footer()) {
     out += "\n" + command.get_footer() + "\n";
   }

@@ -121,7 +121,7 @@ std::string ZshCompletion(const CLI::App& app) {
 std::string FishCompletion(const CLI::App& app) {
   std::string out = "# fish completion for cairn; made by `cairn docs completion fish`.\n";
   ForEachCommand(app, [&](const CLI::App& command) {
-    // Seen all words of the path, and none of the commands below.
+    // True when all words of the path were typed, and no command below it.
     std::string condition;
     if (command.get_parent() == nullptr) {
       condition = "__fish_use_subcommand";

@@ -76,7 +76,7 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
         ++printed;
       }
     }
-    // Whatever is committed was written before.
+    // Write the records out before they can be committed.
     if (out.full() || !consumer->ready()) CAIRN_RETURN_IF_ERROR(out.Flush());
   }
   CAIRN_RETURN_IF_ERROR(out.Flush());

@@ -8,9 +8,9 @@
 
 int main(int argc, char** argv) {
   cairn::base::TuneMalloc();
-  // A reader that goes away is an error of the write, not a reason to die without a word.
+  // A closed pipe is a write error, not a reason to die silently.
   std::signal(SIGPIPE, SIG_IGN);
-  // What matters of gRPC's words is in the errors of its calls; the server logs the rest.
+  // gRPC's important messages are in the errors of its calls; the server logs the rest.
   cairn::otel::SetGrpcLogSink(nullptr);
   return cairn::apps::RunCommandLine(argc, argv);
 }

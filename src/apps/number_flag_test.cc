@@ -14,7 +14,7 @@ namespace {
 
 using testing::HasSubstr;
 
-// What `text` is as the value of a flag, or the error.
+// The value of a flag that is given `text`, or the error.
 template <typename Number>
 std::string Read(const std::string& text) {
   CLI::App app;
@@ -70,7 +70,7 @@ TEST(NumberFlagTest, TimesAndSizesMayHaveUnits) {
   EXPECT_EQ(read("250ms", Unit::kMilliseconds), "250");
   EXPECT_EQ(read("10GB", Unit::kBytes), "10000000000");
   EXPECT_EQ(read("64KiB", Unit::kBytes), "65536");
-  // Without a unit, with an unknown one, or too large: that is for the option itself.
+  // The option itself judges values without a unit, with an unknown unit, or too large.
   for (const char* same : {"-1", "1000", "7", "7x", "7 days", "d", "", "9223372036854775807d"}) {
     EXPECT_EQ(read(same, Unit::kMilliseconds), same);
   }

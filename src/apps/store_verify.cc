@@ -24,7 +24,7 @@ constexpr std::string_view kOwnerName = "/cluster.json";
 absl::Status TakeOwner(env::ObjectStore& store, const std::string& name,
                        archive::ChainVerifier& verifier) {
   const auto cluster = base::Uuid::Parse(name.substr(0, name.size() - kOwnerName.size()));
-  if (!cluster.ok()) return absl::OkStatus();  // somebody else's file
+  if (!cluster.ok()) return absl::OkStatus();  // a foreign file
   const auto owner = env::Await<absl::StatusOr<base::Uuid>>([&](auto done) {
     archive::ReadTree(store, *cluster, archive::TreeOwner::kBackup, std::move(done));
   });
@@ -110,7 +110,7 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
       if (object.name.ends_with(kOwnerName)) {
         CAIRN_RETURN_IF_ERROR(TakeOwner(store, object.name, verifier));
       }
-      // Beside the chains there are a few names of the cluster's own.
+      // The cluster has a few other objects beside the chains.
       if (object.name.find("/topics/") == std::string::npos) continue;
       if (!IsOfTopic(object.name, topic)) continue;
       verifier.Take(object, ReadObject(store, object, deep));

@@ -1,4 +1,5 @@
-// Whether the chains in a store are whole: reads its objects and has archive::ChainVerifier judge.
+// Checks whether the chains in a store are whole: reads the objects and passes them to
+// archive::ChainVerifier.
 #pragma once
 
 #include <string>
@@ -10,13 +11,13 @@
 
 namespace cairn::apps {
 
-// The end of an object, or all of it: then its checksums are compared, too. Waits. Errors: of the
-// store; DATA_LOSS saying what is wrong.
+// Reads the end of an object, or the whole object with its checksums. Blocking. Errors: of the
+// store; DATA_LOSS naming the fault.
 absl::StatusOr<archive::ObjectTail> ReadObject(env::ObjectStore& store,
                                                const env::ObjectInfo& object, bool deep);
 
-// Reads every object whose name begins with `prefix`, of this topic or, for "", of all. Waits.
-// Errors: of a list; what is wrong with an object is a finding.
+// Reads every object whose name begins with `prefix`, of this topic or, for "", of all topics.
+// Blocking. Errors: of a listing. A fault of an object is a finding.
 absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
                                                    const std::string& prefix,
                                                    const std::string& topic, bool deep);

@@ -14,10 +14,11 @@
 namespace cairn::archive {
 namespace {
 
-// Of one partition, between objects. Most have a few producers; 1,000 partitions then take 64 MB.
+// The producer state that one partition keeps between objects. Most partitions have few producers;
+// 1,000 partitions take 64 MB at most.
 constexpr size_t kKeptProducersBytes = 64 << 10;
-// After a failure the next try waits, twice as long each time: stores want to be left alone, and
-// a minute is little beside the delay that records have anyway.
+// The pause after a failure doubles each time, to spare the store. A minute is little beside the
+// delay that records have anyway.
 constexpr int64_t kFirstPauseMs = 1'000;
 constexpr int64_t kLongestPauseMs = 60'000;
 
@@ -28,7 +29,7 @@ std::optional<std::string> KeepIfSmall(std::string producers) {
 
 }  // namespace
 
-// An object on its way from the log. Handed between the loop and the reader.
+// An object that is being built from the log. Handed between the loop and the reader.
 struct Archiver::Building {
   CommittedLog committed;
   ChainEnd end;
@@ -69,7 +70,7 @@ void Archiver::Write(Done done) {
 }
 
 void Archiver::FindEnd() {
-  // The chain has probably passed the beginning of the log: behind it there are few objects.
+  // The chain has probably passed the beginning of the log, so few objects are listed from there.
   FindLastObject(*dependencies_.store, options_.folder, committed_.log->first().offset,
                  [self = shared_from_this()](absl::StatusOr<std::optional<LastObject>> found) {
                    if (!found.ok()) return self->Fail(found.status());
@@ -100,7 +101,7 @@ void Archiver::BeginLate() {
             [self = shared_from_this()](const absl::StatusOr<std::optional<Offset>>& noted) {
               if (!noted.ok()) return self->Fail(noted.status());
               Last last{.producers = ""};
-              // There was a chain, and somebody has removed it. A skip would hide that.
+              // There was a chain, and it was removed from outside. A skip would hide that.
               if (*noted && self->committed_.log != nullptr) {
                 const log::LogStart first = self->committed_.log->first();
                 last.end = {.offset = first.offset, .index = first.index, .term = first.term};
@@ -115,12 +116,12 @@ void Archiver::GoOnBehind(Last last, std::optional<int64_t> written_ms) {
   lacks_before_ = last.end.lacks_before;
   told_ = true;
   last_ = std::move(last);
-  if (!HasWaiting()) {  // what was tried in vain is there, or somebody else has done it
+  if (!HasWaiting()) {  // the failed write has arrived, or another node wrote the object
     conflict_ = false;
     trouble_ = absl::OkStatus();
   }
   if (std::exchange(found_end_, Offset(0)) > archived_) {
-    // It may have waited since the last object was written, also on another node.
+    // The records may have waited since the last object was written, also on another node.
     const int64_t waited_ms =
         written_ms
             ? std::clamp<int64_t>(dependencies_.clock->WallMs() - *written_ms, 0, options_.delay_ms)
@@ -202,7 +203,7 @@ void Archiver::Put(Next next) {
   if (stopped_) return Finish();
   dependencies_.prove_lead(
       [self = shared_from_this(), next = std::move(next)](const absl::Status& leads) mutable {
-        // Another node leads: it goes on, and whoever owns this archiver will stop it.
+        // Another node leads and continues the chain. The owner will stop this archiver.
         if (!leads.ok()) return self->Fail(leads);
         std::string name = ObjectName(self->options_.folder, next.object.summary.first_offset);
         std::vector<env::Slice> content = std::exchange(next.object.content, {});
@@ -216,7 +217,7 @@ void Archiver::Put(Next next) {
 
 void Archiver::OnPut(const Next& next, const absl::Status& status) {
   if (!status.ok()) {
-    // Whatever went wrong, the object may be there: by this try, an earlier one or another node.
+    // After any error the object may exist: from this try, an earlier try or another node.
     last_.reset();
     if (!absl::IsAlreadyExists(status)) return Fail(status);
     Pause();
@@ -249,7 +250,8 @@ void Archiver::Repair(Offset first, absl::AnyInvocable<void(absl::Status)> done)
                 .chain_end = last_ ? std::optional(last_->end.offset) : std::nullopt,
                 .first = first},
                [self = shared_from_this(), done = std::move(done)](absl::Status status) mutable {
-                 // It may have been that one. A write that is under way finds out by itself.
+                 // The repaired object may have been the last object. A running write notices that
+                 // itself.
                  if (!self->done_) self->last_.reset();
                  self->next_try_ms_ = 0;
                  done(std::move(status));

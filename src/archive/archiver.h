@@ -1,8 +1,9 @@
 // Archiver: writes the chain of one partition, on the node that leads it.
 //
-// Sits between the partition's log and the store. Whoever owns it tells it what is committed, and
-// has it write one object at a time. Several may write the same chain, because a deposed leader
-// does not know it yet: names are created once, so one of them wins and the others go on behind it.
+// Sits between the partition's log and the store. Its owner tells it the committed end, and has it
+// write one object at a time. Several archivers may write the same chain, because a deposed leader
+// does not know yet that it is deposed. Each name is created once, so one archiver wins and the
+// others go on behind its object.
 //
 // Belongs to one executor, on which the store answers, too. Reads the log on another one.
 //
@@ -32,7 +33,7 @@
 
 namespace cairn::archive {
 
-// What of a log is committed, and may be read.
+// The committed part of a log, which may be read.
 struct CommittedLog {
   std::shared_ptr<const log::Log> log;  // shared with its replica, which may open another one
   Index end_index;
@@ -40,8 +41,8 @@ struct CommittedLog {
 };
 
 struct ArchiverStatus {
-  std::optional<Offset> archived_end;  // absent before the store has told
-  uint64_t chain_bytes = 0;            // up to there, as of ChainEnd
+  std::optional<Offset> archived_end;  // absent until the store has answered
+  uint64_t chain_bytes = 0;            // up to archived_end, as in ChainEnd
   Offset lacks_before;                 // likewise
   int64_t waiting_ms = 0;              // for how long the oldest record that is not archived waits
   uint64_t waiting_bytes = 0;          // about
@@ -55,7 +56,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
  public:
   using Done = absl::AnyInvocable<void()>;
 
-  // All of it outlives the archiver and what it has under way.
+  // All dependencies outlive the archiver and its requests.
   struct Dependencies {
     env::ObjectStore* store;
     env::Clock* clock;
@@ -69,13 +70,13 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
     ChainIdentity chain;
     std::string folder;  // ChainFolder
     NodeId node;
-    int64_t delay_ms = 0;  // records wait so long for others to fill an object
+    int64_t delay_ms = 0;  // how long records wait for more records to fill an object
   };
   Archiver(Dependencies dependencies, Options options);
 
-  // The log has grown, or not. To be called about once a second.
+  // Takes the log's present state. Call it about once a second.
   void Note(CommittedLog committed);
-  // What is committed now is to be written without delay, also what the next Note will tell of.
+  // Makes all committed records due at once, including those of the next Note.
   void Flush() {
     flush_end_ = committed_.end_offset;
     flushes_next_ = true;
@@ -83,13 +84,13 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
 
   // Whether Write has something to do now. Records wait until they fill an object, or for delay_ms.
   bool IsDue() const;
-  // The one that has waited longest is to be written first.
+  // The archiver that has waited longest should write first.
   int64_t waiting_since_ms() const { return waiting_since_ms_; }
-  // Writes one object, or finds out why not; then `done`. One at a time.
+  // Writes one object, or notes the failure; then calls `done`. One call at a time.
   void Write(Done done);
 
-  // Lets go of the log and writes nothing more. What the store has not answered yet has no effect
-  // here; its `done` comes.
+  // Releases the log and writes nothing more. Late answers of the store have no effect, but `done`
+  // is still called.
   void Stop() {
     stopped_ = true;
     committed_ = {};
@@ -101,28 +102,28 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   ArchiverStatus status() const;
 
  private:
-  // The last object of the chain: where the next one begins, and what it takes over.
+  // The last object of the chain: where the next object begins, and the state that it takes over.
   struct Last {
     ChainEnd end;
     env::ObjectInfo object;  // without a name: there is none yet
-    // Of that object. Absent when they are many: then they are read again.
+    // The producers of that object. Absent when they are many: then they are read again.
     std::optional<std::string> producers;
   };
   struct Next {
     BuiltObject object;
-    bool more = false;  // the log has a full object more, or something behind a skip
+    bool more = false;  // the log has another full object, or records behind a skip
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   bool HasWaiting() const { return committed_.end_offset > archived_; }
   void FindEnd();
   void TakeEnd(const std::optional<LastObject>& found);
-  // The store has no chain, and the log has its first records no more.
+  // The store has no chain, and the log has lost its first records.
   void BeginLate();
   void GoOnBehind(Last last, std::optional<int64_t> written_ms);
   void ReadProducers();
   void Build(std::string producers);
-  // On the reader, which others need, too: in steps of one read.
+  // Runs on the shared reader, so it works in steps of one read.
   struct Building;
   void ReadOn(const std::shared_ptr<Building>& building);
   absl::Status Begin(Building& building) const;
@@ -137,19 +138,19 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   const Options options_;
   CommittedLog committed_;
   uint64_t log_bytes_ = 0;
-  std::optional<Last> last_;  // absent: somebody may have written behind what is known
-  Offset archived_;           // the chain has what is below
+  std::optional<Last> last_;  // absent: another node may have written more objects
+  Offset archived_;           // the chain has all records below this offset
   uint64_t chain_bytes_ = 0;
   Offset lacks_before_;
   bool told_ = false;  // the store has said where the chain ends
   Offset flush_end_;
   bool flushes_next_ = false;
-  // What was there when this archiver began, and has waited for longer than it knows.
+  // The log's end when this archiver began. The records before it have waited for an unknown time.
   Offset found_end_;
   bool began_ = false;
   int64_t waiting_since_ms_ = 0;     // of the oldest record that is not archived
-  uint64_t waiting_from_bytes_ = 0;  // the log's size before it
-  int64_t built_ms_ = 0;             // the same of what came since the last object was begun
+  uint64_t waiting_from_bytes_ = 0;  // the log's size before that record
+  int64_t built_ms_ = 0;  // the same two values for the records since the last object was begun
   uint64_t built_bytes_ = 0;
   bool more_ = false;
   int64_t next_try_ms_ = 0;
@@ -158,7 +159,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   uint64_t bytes_ = 0;
   bool conflict_ = false;
   absl::Status trouble_;
-  std::atomic<bool> stopped_{false};  // the reader looks, too
+  std::atomic<bool> stopped_{false};  // the reader checks it, too
   Done done_;
 };
 

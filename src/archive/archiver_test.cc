@@ -49,7 +49,7 @@ TEST_F(ArchiverTest, AFlushDoesNotWait) {
   const auto archiver = NewArchiver();
   RunFor(*archiver, log, 1);
   log.Append(3);
-  archiver->Flush();  // which has not heard of them yet
+  archiver->Flush();  // the archiver has not heard of these records yet
   RunFor(*archiver, log, 3);
   ExpectArchived(log);
   EXPECT_EQ(archiver->status().waiting_ms, 0);
@@ -123,7 +123,7 @@ TEST_F(ArchiverTest, ADamagedObjectIsWrittenAnewInItsPlace) {
     return answer;
   };
   log.Append(1);  // not archived yet
-  // One who has not asked the store where the chain ends, and one who has.
+  // One archiver has asked the store where the chain ends, and the other has not.
   const auto other = NewArchiver(2);
   other->Note(log.committed());
   const auto whole = Objects();

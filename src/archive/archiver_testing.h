@@ -76,7 +76,8 @@ class ArchiverTest : public testing::Test {
     return std::make_shared<Archiver>(TestDependencies(), TestOptions(node));
   }
 
-  // As its owner does, for a while: tells it of the log and has it write what is due.
+  // Acts as the archiver's owner for a while: passes it the log's state and has it write due
+  // objects.
   void RunFor(Archiver& archiver, const TestLog& log, int seconds) {
     for (int i = 0; i < seconds; ++i) {
       archiver.Note(log.committed());
@@ -97,7 +98,7 @@ class ArchiverTest : public testing::Test {
     return objects;
   }
 
-  // The chain is whole, and what it holds is what the log has.
+  // Expects a whole chain with the same records as the log.
   void ExpectArchived(const TestLog& log) {
     Offset next;
     for (const auto& [name, content] : Objects()) {

@@ -16,8 +16,8 @@ constexpr size_t kBaseReadBytes = 4 << 20;
 
 using Segments = std::vector<std::shared_ptr<const log::Segment>>;
 
-// The sealed segments whose records the chain has. They stay as they are while they are kept, so
-// they are a log that the replica had at one moment, whatever passes do meanwhile.
+// The sealed segments whose records the chain has. Held segments do not change, so they stay a
+// state that the replica once had, even during compaction passes.
 Segments ArchivedSegments(const BaseWriter::Facts& facts) {
   Segments segments = facts.log->sealed_segments();
   std::erase_if(segments, [&](const auto& segment) {
@@ -29,10 +29,10 @@ Segments ArchivedSegments(const BaseWriter::Facts& facts) {
 
 }  // namespace
 
-// A base on its way from the log. Handed between the loop and the reader.
+// A base that is being copied from the log. Handed between the loop and the reader.
 struct BaseWriter::Copy {
   Segments segments;
-  size_t segment = 0;  // that is read next
+  size_t segment = 0;  // the next segment to read
   Offset next;
   std::optional<BatchObjects> objects;  // from the first batch on
   std::vector<BuiltObject> ended;       // not written yet
@@ -95,7 +95,7 @@ BaseWriter::Task BaseWriter::NextTask(const Facts& facts) const {
   return NeedsNewBase(facts) ? Task::kWrite : Task::kNone;
 }
 
-// Never by a clock that may be wrong.
+// Returns false while the clock is in doubt.
 bool BaseWriter::IsOlderThan(const ChainBase& base, int64_t age_ms) const {
   const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
   return now_ms && *now_ms - base.written_ms >= age_ms;
@@ -183,7 +183,7 @@ void BaseWriter::NoteStartAt(Offset start, absl::AnyInvocable<void()> next) {
       kNoteOfBase);
 }
 
-// The last of the strays.
+// Removes the last entry of the strays.
 void BaseWriter::Remove(const std::string& name) {
   dependencies_.store->Delete(name, [self = shared_from_this()](const absl::Status& removed) {
     self->found_->strays.pop_back();
@@ -224,7 +224,7 @@ void BaseWriter::PutParts(const std::shared_ptr<Copy>& copy) {
   dependencies_.store->Put(
       std::move(name), std::move(object.content), env::PutMode::kCreate,
       [self = shared_from_this(), copy](const absl::StatusOr<env::PutResult>& put) {
-        // Only this copy writes that name: an earlier try of the same request has arrived.
+        // Only this copy writes that name, so ALREADY_EXISTS means that an earlier try has arrived.
         const bool is_there = put.ok() || absl::IsAlreadyExists(put.status());
         is_there ? self->PutParts(copy) : self->Finish(put.status());
       });

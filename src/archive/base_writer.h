@@ -28,14 +28,14 @@ struct BaseOptions {
   // often than every_ms.
   uint64_t least_bytes = 16 << 20;
   int64_t every_ms = 86'400'000;
-  // So far back a topic can be restored as it was.
+  // How far back a topic can be restored as it was.
   int64_t history_ms = 7 * 86'400'000LL;
   int64_t pause_ms = 60'000;  // after a failure, and between any two bases
 };
 
 class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
  public:
-  // How the partition is now.
+  // The partition's present state.
   struct Facts {
     std::shared_ptr<const log::Log> log;  // shared with its replica
     ArchiverStatus chain;
@@ -50,7 +50,7 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
              env::Random& random);
 
   bool IsDue(const Facts& facts) const { return !done_ && NextTask(facts) != Task::kNone; }
-  // Does the task that is due; then `done`, with OK or the reason why not. One at a time.
+  // Does the task that is due; then calls `done` with its result. One call at a time.
   void Work(const Facts& facts, absl::AnyInvocable<void(absl::Status)> done);
 
   // Gives up a base that is being written.
@@ -72,7 +72,7 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
   void NoteStartAt(Offset start, absl::AnyInvocable<void()> next);
   void Remove(const std::string& name);
   void BeginCopy(const Facts& facts);
-  // On the reader, which others need, too: one read at a time.
+  // Runs on the shared reader, so it does one read at a time.
   void ReadOn(const std::shared_ptr<Copy>& copy);
   void PutParts(const std::shared_ptr<Copy>& copy);
   void PutList(const std::shared_ptr<Copy>& copy);

@@ -18,7 +18,7 @@ class BaseWriterTest : public ArchiverTest {
 
   BaseWriterTest() { Grow(); }
 
-  // The chain has got much more than the log holds, as of a compacted topic.
+  // Makes the chain much larger than the log, as with a compacted topic.
   void Grow() {
     log_.Append(20, Term(1), std::string(1'000, 'v'));
     RunFor(*archiver_, log_, 70);

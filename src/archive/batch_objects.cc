@@ -11,7 +11,7 @@ namespace cairn::archive {
 namespace {
 
 constexpr Term kOwnTerm{1};
-// Of a batch that stands for removed ones: as many as a node takes when it is restored.
+// The most removed records that one batch stands for: a node accepts this many in a restore.
 constexpr uint32_t kMaxGapRecords = 1 << 20;
 
 }  // namespace

@@ -17,12 +17,12 @@ namespace cairn::archive {
 
 class BatchObjects {
  public:
-  // The objects continue `chain` behind `end`. They know no producers: `producers` makes the empty
-  // list of them.
+  // The objects continue `chain` behind `end`. They carry no producers; `producers` supplies the
+  // empty list.
   BatchObjects(ChainIdentity chain, const ChainEnd& end, const ObjectBuilder::Writer& writer,
                ProducerSource producers);
 
-  // The offset behind what was added.
+  // The offset behind the added batches.
   Offset next_offset() const { return next_offset_; }
 
   // Takes a batch that begins at next_offset(), or later: then the records in between are gone.

@@ -49,7 +49,7 @@ struct ChainBase {
 // Where the bases of a chain are, with a slash at its end, or those of a whole topic.
 // `chain_folder`: as of ChainFolder, or TopicFolder; "" for any other folder.
 std::string BaseFolder(std::string_view chain_folder);
-// The chain whose base this is the list of; "" for any other name.
+// The chain folder for the name of a base's list; "" for any other name.
 std::string ChainOfBaseList(std::string_view name);
 std::string BaseListName(std::string_view chain_folder, Offset end);
 
@@ -59,8 +59,8 @@ absl::StatusOr<ChainBase> DecodeBase(std::string_view json);
 
 // The functions below answer on the store's executor; `store` outlives that.
 
-// Makes a base count whose parts are written. Errors: ALREADY_EXISTS when another base ends there;
-// of the store.
+// Writes the list of a base whose parts are written; then the base counts. Errors: ALREADY_EXISTS
+// when another base ends there; of the store.
 void PutBase(env::ObjectStore& store, std::string_view chain_folder, const ChainBase& base,
              absl::AnyInvocable<void(absl::Status)> done);
 

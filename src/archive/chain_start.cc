@@ -65,7 +65,7 @@ void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset 
 }
 
 void DropStartNote(env::ObjectStore& store, const std::string& chain_folder, Offset start) {
-  // One that stays does no harm: the highest counts.
+  // A note that stays does no harm: the highest note counts.
   store.Delete(ObjectName(StartFolder(chain_folder), start), [](const absl::Status& /*status*/) {});
 }
 

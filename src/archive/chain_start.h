@@ -1,5 +1,5 @@
 // Where a chain may begin: retention notes it in the store before it removes the oldest object. So
-// a chain that begins later has lost records by somebody else's hand, such as a rule of the bucket.
+// a chain that begins later has lost records from outside, such as by a rule of the bucket.
 //
 // A note is an object whose name is the offset, in "CLUSTER/starts/" where the chain is in
 // "CLUSTER/topics/". The highest one counts. Chains that were written by programs without notes
@@ -22,7 +22,7 @@ namespace cairn::archive {
 // `chain_folder`: as of ChainFolder, or TopicFolder; "" for any other folder.
 std::string StartFolder(std::string_view chain_folder);
 
-// What the name of a note says; nullopt for any other name.
+// The parsed name of a note; nullopt for any other name.
 struct StartNote {
   std::string chain_folder;
   Offset start;
@@ -34,7 +34,7 @@ std::optional<StartNote> ParseStartNote(std::string_view name);
 using StartDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<Offset>>)>;
 void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDone done);
 
-// Notes that what is before `start` goes, or has gone, on purpose. OK when that was noted before.
+// Notes that the records before `start` are removed on purpose. OK when that was noted before.
 // Otherwise as FindStart.
 void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset start,
                absl::AnyInvocable<void(absl::Status)> done, std::string_view text = {});

@@ -44,7 +44,7 @@ void ObjectBuilder::Append(const log::Entry& entry) {
   const uint64_t position = size_bytes();
   log::EntryHeader header = entry.header;
   CAIRN_CHECK(header.base_offset == summary_.end.offset, "entries of a log are contiguous");
-  // The object is there whole or not at all: all that is before the entry is as safe as it is.
+  // An object is stored whole or not at all, so all bytes before the entry are durable with it.
   header.durable_bytes = static_cast<uint32_t>(position);
   log::EncodeEntryHeader(header, store_.SeedAt(position), entries_.Extend(log::kEntryHeaderBytes));
   entries_.Append(entry.buffer, entry.body_position, header.body_bytes);
@@ -94,7 +94,7 @@ BuiltObject ObjectBuilder::Finish() {
 
 namespace {
 
-// An object that is nothing but its end.
+// An object that consists only of its tail.
 BuiltObject BuildWithoutEntries(ObjectTail tail) {
   std::string bytes = EncodeTail(tail);
   BuiltObject built{.content = {},

@@ -1,4 +1,4 @@
-// What the objects of an archive are called: docs/formats/archive.md, "Names".
+// The names of an archive's objects: docs/formats/archive.md, "Names".
 #pragma once
 
 #include <optional>
@@ -10,7 +10,7 @@
 
 namespace cairn::archive {
 
-// The folders of a cluster that have one for each partition.
+// The folders of a cluster that have a subfolder for each partition.
 inline constexpr std::string_view kChainsFolder = "/topics/";
 inline constexpr std::string_view kStartsFolder = "/starts/";
 inline constexpr std::string_view kBasesFolder = "/bases/";
@@ -25,7 +25,7 @@ std::string ChainFolder(const base::Uuid& cluster, std::string_view topic_direct
 // Where all partitions of a topic are, with a slash at its end.
 std::string TopicFolder(const base::Uuid& cluster, std::string_view topic_directory);
 
-// Whether this may be what TopicFolder returns.
+// Whether the name has the form of a TopicFolder.
 bool IsTopicFolder(std::string_view folder);
 
 // The directory of a topic that was restored without copying: NAME~ID.
@@ -39,7 +39,7 @@ std::string ObjectName(std::string_view chain_folder, Offset first);
 // The offset in such a name; nullopt for any other name.
 std::optional<Offset> ParseObjectName(std::string_view chain_folder, std::string_view name);
 
-// What a name says of the chain that it belongs to.
+// The chain that an object's name belongs to.
 struct ChainPlace {
   std::string folder;  // as ChainFolder returns it
   std::string topic;   // without its number

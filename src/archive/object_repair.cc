@@ -43,8 +43,9 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     }
     if (listed.size() >= env::kMaxListedObjects) return List(listed.back().name);
     if (chain_end_ || !damaged_) return ReadBefore();
-    // While its end can be read, an archiver may write the next object there at any time: so this
-    // one has to end there again. When it cannot be read, no archiver goes on.
+    // While the object's tail is readable, an archiver may write the next object behind it at any
+    // time. So the new object must end at the same offset. No archiver goes on behind an unreadable
+    // tail.
     ReadTail(store(), *damaged_, [self = shared_from_this()](const auto& tail) {
       if (tail.ok()) self->chain_end_ = tail->summary.end.offset;
       self->ReadBefore();
@@ -106,7 +107,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
         BeginObject(repair_.options.chain, before, log,
                     {.node = repair_.options.node, .now_ms = repair_.dependencies.clock->WallMs()},
                     std::move(trail));
-    // The last object ends where it did, so that what is written behind it goes on there.
+    // The last object must end where it did, so that the next object continues there.
     end_ = next_ ? next_ : chain_end_ > repair_.first ? chain_end_ : std::nullopt;
     return absl::OkStatus();
   }
@@ -123,7 +124,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     if (end_ && object.summary.end.offset != *end_) {
       return Answer(DoesNotFit(object.summary.end.offset));
     }
-    // The objects behind it would not say that deletions may be missing here.
+    // The later objects would not say that deletions may be missing here.
     if (next_ && object.summary.end.lacks_before > repair_.first) {
       return Answer(absl::FailedPreconditionError(
           "compaction has removed records of this object from the disks, so it cannot be written "
@@ -163,7 +164,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
   std::optional<env::ObjectInfo> before_;
   std::optional<env::ObjectInfo> damaged_;  // absent: it was lost
   std::optional<Offset> next_;
-  std::optional<Offset> end_;  // of the new object; absent: wherever the log ends
+  std::optional<Offset> end_;  // of the new object; absent: the log's end
   std::unique_ptr<ObjectBuilder> builder_;
 };
 

@@ -54,7 +54,7 @@ absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view text) {
   summary.written_ms = reader.Integer<int64_t>("written_ms");
   summary.written_by = NodeId(reader.Integer<int32_t>("written_by"));
   if (json.contains("origin")) summary.origin = reader.Text("origin");
-  // An object is at least one offset long: otherwise the next one would have its name.
+  // An object is at least one offset long: otherwise the next object would have the same name.
   reader.Expect(summary.end.offset > summary.first_offset, "end_offset");
   reader.Expect(summary.end.index >= summary.first_index, "end_index");
   reader.Expect(

@@ -1,4 +1,4 @@
-// ObjectSummary: what an object says of itself, in JSON near its end: docs/formats/archive.md.
+// ObjectSummary: an object's description of itself, in JSON near its end: docs/formats/archive.md.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ struct ChainIdentity {
   bool operator==(const ChainIdentity&) const = default;
 };
 
-// Where a chain ends, and the next object begins. Without values: an empty one.
+// Where a chain ends, and the next object begins. The default is an empty chain.
 struct ChainEnd {
   Offset offset;
   Index index = Index(1);
@@ -31,10 +31,10 @@ struct ChainEnd {
   // behind a skip.
   std::optional<uint32_t> body_crc;
   std::optional<int64_t> max_timestamp_ms;  // of all records of the chain; absent: none had one
-  // From here on there is no gap: behind the last skip, or where the chain begins.
+  // The start of the part without gaps: the end of the last skip, or the chain's beginning.
   Offset log_start = {};
   uint64_t bytes = 0;  // of all stores of the chain
-  // Behind the last batch that had lost records to compaction when it was written here.
+  // The end of the last batch that had lost records to compaction when it was archived.
   Offset lacks_before = {};
 
   bool operator==(const ChainEnd&) const = default;
@@ -49,11 +49,11 @@ struct ObjectSummary {
   std::optional<int64_t> max_timestamp_ms;  // of the records here
   int64_t written_ms = 0;                   // by the writer's clock
   NodeId written_by;                        // 0: `cairn restore`
-  // Not empty: the records of this range are in another chain, the one in this folder.
+  // If not empty, the folder of another chain that holds the records of this range.
   std::string origin = {};
 
   bool has_entries() const { return records > 0; }
-  // Retention let go what was here before it was archived.
+  // Retention removed these records before they were archived.
   bool is_skip() const { return !has_entries() && !is_link(); }
   // The first object of a restored partition.
   bool is_link() const { return !origin.empty(); }
@@ -62,7 +62,7 @@ struct ObjectSummary {
 };
 
 std::string EncodeSummary(const ObjectSummary& summary);
-// Members that are not known are passed over. Errors: DATA_LOSS naming the member.
+// Unknown members are ignored. Errors: DATA_LOSS naming the member.
 absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view json);
 
 }  // namespace cairn::archive

@@ -73,7 +73,7 @@ bool ArchivedTopic::MayLackRecords() const {
 const ArchivedTopic* TopicList::Find(std::string_view name) const {
   const ArchivedTopic* found = nullptr;
   for (const ArchivedTopic& topic : topics) {
-    // Of several with this name the last one was made last.
+    // Of several topics with this name, the last in the list is the newest.
     if (topic.name == name) found = &topic;
   }
   return found;

@@ -1,7 +1,7 @@
-// TopicList: the topics of a cluster as its archive or backup has them: what a restore needs and no
-// object of a partition says. Byte by byte in docs/formats/archive.md, "Topics".
+// TopicList: the topics of a cluster in its archive or backup. It holds the facts that a restore
+// needs and the partitions' objects lack. The format is in docs/formats/archive.md, "Topics".
 //
-// A value. Each change is written as a new object, behind the one before it.
+// A value. Each change is written as a new object with the next number.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,8 @@
 
 namespace cairn::archive {
 
-// Topics that were deleted are remembered, so that they can be restored: so many, those with the
-// highest numbers. It bounds an object that is written anew with each change.
+// How many deleted topics are remembered for restores; those with the highest numbers stay. The
+// limit bounds the list, which is written anew with each change.
 inline constexpr size_t kMaxDeletedTopics = 1'000;
 
 struct ArchivedTopic {
@@ -27,11 +27,11 @@ struct ArchivedTopic {
   std::string name;
   base::Uuid id;
   int32_t partition_count = 0;
-  int32_t replication_factor = 0;           // 0: what the cluster's default says
+  int32_t replication_factor = 0;           // 0: the cluster's default
   std::map<std::string, int64_t> settings;  // by their names in the API
   int64_t created_ms = 0;
   std::optional<int64_t> deleted_ms = std::nullopt;
-  // The folder of the topic whose records come before its own; "": it has none but its own.
+  // The folder of the topic that holds this topic's earlier records; "": there is none.
   std::string restored_from = {};
 
   // Where its partitions are below "CLUSTER/topics/".
@@ -46,25 +46,25 @@ struct TopicList {
   uint64_t next_number = 1;
   std::vector<ArchivedTopic> topics;  // by number
 
-  // The topic of this name: the one that there is, or else the one that was deleted last. nullptr
-  // when there is none.
+  // The existing topic of this name, or else the topic that was deleted last. nullptr when there is
+  // none.
   const ArchivedTopic* Find(std::string_view name) const;
 
-  // Takes over what topics are now. One without a number keeps the one that its id has, or gets the
-  // next. When they are all that there are, the others are marked as deleted.
+  // Takes over the present state of topics. A topic without a number keeps the number of its id, or
+  // gets the next number. With kAll, the topics that are not given are marked as deleted.
   enum class Given : uint8_t { kSome, kAll };
   void Update(std::vector<ArchivedTopic> now, Given given, int64_t now_ms);
 
-  // The first one that was deleted before `time_ms`, and whose records no other one needs; nullptr
-  // when there is none. The list is that of `cluster`.
+  // The first topic that was deleted before `time_ms`, and whose records no other topic needs;
+  // nullptr when there is none. The list belongs to `cluster`.
   const ArchivedTopic* FindDeletedBefore(int64_t time_ms, const base::Uuid& cluster) const;
 
   bool operator==(const TopicList&) const = default;
 };
 
 std::string EncodeTopicList(const TopicList& list, int64_t now_ms);
-// Members that are not known are passed over. Errors: DATA_LOSS naming the member; UNIMPLEMENTED
-// for a newer format.
+// Unknown members are ignored. Errors: DATA_LOSS naming the member; UNIMPLEMENTED for a newer
+// format.
 absl::StatusOr<TopicList> DecodeTopicList(std::string_view json);
 
 // The last list that a store has of a cluster, and its number there; 0: there is none. `done` runs
@@ -77,8 +77,8 @@ struct StoredTopicList {
 using TopicListDone = absl::AnyInvocable<void(absl::StatusOr<StoredTopicList>)>;
 void FindTopicList(env::ObjectStore& store, const base::Uuid& cluster, TopicListDone done);
 
-// Writes `next` behind the list that was last. Errors: ALREADY_EXISTS when somebody else has done
-// so; of the store.
+// Writes `next` behind the last list. Errors: ALREADY_EXISTS when another writer was first; of the
+// store.
 void PutTopicList(env::ObjectStore& store, const base::Uuid& cluster, const StoredTopicList& next,
                   int64_t now_ms, env::ObjectStore::Done<env::PutResult> done);
 

@@ -86,7 +86,7 @@ void ReadTree(env::ObjectStore& store, const base::Uuid& cluster, TreeOwner owne
 
 void ClaimTree(env::ObjectStore& store, const base::Uuid& cluster, TreeOwner owner,
                const base::Uuid& fresh, StoreIdDone done) {
-  // Looks first: some stores create a name again and again.
+  // Read first: some stores ignore the condition, and overwrite an existing name.
   ReadTree(store, cluster, owner,
            [&store, cluster, owner, fresh,
             done = std::move(done)](const absl::StatusOr<base::Uuid>& there) mutable {

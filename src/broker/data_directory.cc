@@ -14,8 +14,8 @@ namespace {
 constexpr std::string_view kIdentityFile = "cairn.json";
 constexpr uint64_t kMaxSmallFileBytes = 64 << 10;
 
-// Names that an otherwise empty directory may hold: of a file system's root, or of an Open that was
-// cut off.
+// Names that an otherwise empty directory may hold: from a file system's root, or from an
+// interrupted Open.
 bool IsHarmless(const std::string& name) {
   return name == "lost+found" || name == "LOCK" || name == "topics" || name == "raft" ||
          name.ends_with(".new");
@@ -46,7 +46,7 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(env::FileSyst
   }
   CAIRN_ASSIGN_OR_RETURN(directory->lock_, std::move(file_lock));
   CAIRN_RETURN_IF_ERROR(directory->LoadIdentity(random));
-  // Of a cluster that it left, or an Open that was cut off.
+  // Remove the files of a cluster that the node has left, or of an interrupted Open.
   if (!directory->identity().has_joined()) {
     for (const char* const name : {"controller", "topics", "raft"}) {
       CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs, env::JoinPath(path, name)));

@@ -1,4 +1,4 @@
-// DataDirectory: the root of what a node stores: its lock and its identity.
+// DataDirectory: the root of a node's files, with its lock and its identity.
 //
 //   DIR/LOCK         held while a process uses the directory
 //   DIR/cairn.json   format version, node UUID and, once it has joined, cluster id and node id, or
@@ -32,12 +32,12 @@ class DataDirectory {
                                                              const std::string& path);
 
   const std::string& path() const { return path_; }
-  // Whether Open made it: there was nothing.
+  // Whether Open created the directory's content.
   bool is_new() const { return is_new_; }
   std::string stable_path() const;
 
-  // Who this node is. Its UUID is drawn when the directory is made and never changes: an empty disk
-  // is a new node.
+  // The node's identity. Its UUID is drawn when the directory is made and never changes: an empty
+  // disk is a new node.
   struct Identity {
     base::Uuid node_uuid;
     base::Uuid cluster_id;  // nil until the node belongs to a cluster
@@ -51,11 +51,11 @@ class DataDirectory {
   // The node belongs to this cluster from now on, under this number. Durable on return. Blocking.
   // Errors: FAILED_PRECONDITION when it belongs to another, naming both.
   absl::Status Join(const base::Uuid& cluster_id, NodeId node);
-  // The node, which belongs to no cluster, has heard members of this one. Durable on return.
-  // Blocking.
+  // Notes that the node, which belongs to no cluster yet, has heard members of this cluster.
+  // Durable on return. Blocking.
   absl::Status Await(const base::Uuid& cluster_id);
-  // The node belongs to no cluster from now on and waits for `awaited`; what it stored of the last
-  // one is removed when the directory is opened again. Durable on return. Blocking.
+  // The node leaves its cluster and waits for `awaited`. The old cluster's files are removed when
+  // the directory is opened again. Durable on return. Blocking.
   absl::Status Leave(const base::Uuid& awaited);
 
  private:

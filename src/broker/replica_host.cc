@@ -13,7 +13,7 @@
 namespace cairn::broker {
 namespace {
 
-// How long a stop waits for others to take over what this node leads: 200 times 5 ms.
+// How long a stop waits for other nodes to take over this node's leads: 200 times 5 ms.
 constexpr int kHandOverPolls = 200;
 constexpr int64_t kHandOverPollNs = 5'000'000;
 // Replicas that a loop is asked about in one task: some tens of microseconds.
@@ -23,7 +23,7 @@ constexpr size_t kStatusesAtOnce = 32;
 void HandOverAndWait(const std::shared_ptr<const HostedReplica>& hosted, int polls,
                      WaitGroup& running) {
   if (polls == 0 || !hosted->replica->is_leader()) return running.Arrive();
-  // Refused while it is being handed over, by this or by others; that may come to nothing.
+  // ABORTED means that a transfer is under way already. That transfer may still fail.
   const absl::Status begun = hosted->replica->Transfer(NodeId());
   if (!begun.ok() && !absl::IsAborted(begun)) return running.Arrive();
   hosted->loop->PostAfter(
@@ -33,7 +33,7 @@ void HandOverAndWait(const std::shared_ptr<const HostedReplica>& hosted, int pol
 // Neighbouring partitions of a topic, and neighbouring topics, go to different executors.
 uint64_t Mixed(GroupId group) { return group.value() + (group.value() >> 16); }
 
-// Waits until each of the executors has run what was posted to it before.
+// Waits until each executor has run the tasks that were posted before.
 void PassThrough(const std::vector<env::Executor*>& executors) {
   WaitGroup running(executors.size());
   for (env::Executor* const one : executors) one->Post([&running] { running.Arrive(); });
@@ -97,7 +97,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
     hosted->status = producers.status();
     return hosted;
   }
-  // Here, where others open theirs beside it, instead of between the writes of the shard.
+  // Do this on the opener, in parallel with other logs, instead of between the shard's writes.
   opened->log->PrepareToWrite().IgnoreError();  // the first write tries again, and reports it
   hosted->incomplete = opened->log->damaged();
   ShardPartition::Dependencies partition;
@@ -268,7 +268,7 @@ void ReplicaHost::GiveUpLeads(const absl::Status& why) {
     if (hosted->replica == nullptr) continue;
     hosted->partition->GiveUpWaiting(why);
     if (!hosted->replica->is_leader()) continue;
-    // Refused when there is nobody to take over, and tried again by the caller.
+    // Refused when no replica can take over. The caller tries again.
     hosted->loop->Post([hosted] { hosted->replica->Transfer(NodeId()).IgnoreError(); });
   }
 }
@@ -301,7 +301,7 @@ void ReplicaHost::Drain() {
     disks.push_back(shard->executors.disk);
     if (shard->executors.reader != nullptr) readers.push_back(shard->executors.reader);
   }
-  // In the order in which a task leads to the next one.
+  // The order follows the tasks: each executor posts to the next.
   PassThrough(readers);
   PassThrough(disks);
   PassThrough(loops);
@@ -311,7 +311,7 @@ void ReplicaHost::Drain() {
 
 void ReplicaHost::Stop(const absl::Status& reason) {
   if (stopping_.exchange(true)) return;
-  // Behind what the openers have begun, so that no replica appears any more.
+  // Wait for the openers first, so that no new replica appears.
   PassThrough(openers_);
   const auto all = All();
   WaitGroup running(all.size() + shards_.size());

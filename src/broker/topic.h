@@ -1,4 +1,4 @@
-// What a topic is: name, identity, partitions, settings.
+// A topic's name, identity, partitions and settings.
 #pragma once
 
 #include <cstdint>
@@ -20,24 +20,23 @@ namespace cairn::broker {
 
 // The topic a request without a name means; created when a data directory is first opened.
 inline constexpr std::string_view kDefaultTopic = "default";
-// In which consumer groups live. Clients read it; only the nodes write there.
+// The topic that stores consumer groups. Clients may read it; only the nodes write to it.
 inline constexpr std::string_view kGroupsTopic = "__groups";
 inline constexpr size_t kMaxTopicNameBytes =
     249;  // as in Kafka: a file name with room for a suffix
 inline constexpr int32_t kMaxPartitionsPerTopic = 10'000;
 inline constexpr uint64_t kMinTopicSegmentBytes = 64 << 10;
-inline constexpr int64_t kMaxTopicBatchBytes = 32
-                                               << 20;  // half of what an entry of the log may have
+inline constexpr int64_t kMaxTopicBatchBytes = 32 << 20;  // half of the largest entry of the log
 
-// Bits of cleanup_policy: what becomes of old records.
-inline constexpr int64_t kCleanupDelete = 1;   // they go as the retention says
-inline constexpr int64_t kCleanupCompact = 2;  // the last one of each key stays
+// Bits of cleanup_policy, which decides the fate of old records.
+inline constexpr int64_t kCleanupDelete = 1;   // retention removes them
+inline constexpr int64_t kCleanupCompact = 2;  // the last record of each key stays
 
-// Which rows of topic_setting_table.h.
+// A set of rows of topic_setting_table.h.
 using SettingSet = uint32_t;
 
-// Settings of Kafka's that change nothing here: their texts by Kafka's names. They are kept for the
-// tools that compare what they have set with what there is.
+// Kafka settings that have no effect in cairn, as texts by Kafka's names. They are kept for tools
+// that read back the settings that they have set.
 using KeptSettings = std::map<std::string, std::string>;
 inline constexpr size_t kMaxKeptSettings = 64;
 inline constexpr size_t kMaxKeptSettingBytes = 4096;  // name or text
@@ -49,15 +48,15 @@ struct TopicSettings {
   int64_t segment_ms = 7LL * 24 * 3600 * 1000;  // roll when the segment is older than this
   int64_t max_record_bytes = 1 << 20;
   int64_t max_batch_bytes = 8 << 20;
-  // How much of it stays on the nodes' disks once it is archived; -1: all.
+  // How much of the archived records stays on the nodes' disks; -1: all.
   int64_t local_retention_bytes = -1;
   int64_t local_retention_ms = -1;
   int64_t cleanup_policy = kCleanupDelete;
-  // Which of the above were set for this topic, equal to the node's default or not.
+  // The settings above that were set for this topic, even if they equal the node's default.
   SettingSet own = 0;
   KeptSettings kept = {};
-  // The topic's past, which the controller notes when a change ends it: it was compacted; it had
-  // local retention, so that some records may be in the archive alone.
+  // The topic's past, which the controller notes when a change ends it: the topic was compacted; it
+  // had local retention, so that some records may be only in the archive.
   bool was_compacted = false;
   bool was_trimmed = false;
 
@@ -71,20 +70,20 @@ struct TopicInfo {
   int32_t replication_factor = 1;
   TopicSettings settings;
   int64_t created_ms = 0;
-  // The folder of the topic in the archive whose records come before its own; "": it has none but
-  // its own.
+  // The archive folder of the topic that holds this topic's earlier records; "": there is none.
   std::string restored_from = {};
 };
 
-// How a topic that is made begins, when it is restored.
+// The starting state of a restored topic.
 struct TopicPast {
   std::vector<Offset> first_offsets;  // of each partition
-  // The records before it were deleted, of each partition; empty: none were.
+  // For each partition, the offset before which records were deleted; empty: none were.
   std::vector<Offset> deleted_before = {};
-  // Set when the archive has what is before first_offsets, and chains that say so under this id.
+  // Set when the archive has the records before first_offsets, and chains that link to them under
+  // this id.
   base::Uuid id = {};
   std::string restored_from = {};  // as in TopicInfo
-  // Above the ids of the producers that wrote there, when another cluster gave them; else 0.
+  // Above the ids of the topic's producers, if another cluster gave them out; else 0.
   int64_t foreign_producers_end = 0;
 };
 
@@ -99,8 +98,8 @@ struct TopicSettingsChange {
   std::optional<int64_t> local_retention_bytes = std::nullopt;
   std::optional<int64_t> local_retention_ms = std::nullopt;
   std::optional<int64_t> cleanup_policy = std::nullopt;
-  // Which of them become the topic's own: all that are set. The node that takes the change fills it
-  // in, as it does the values of those that are to have the default again.
+  // The settings that become the topic's own: all that are set. The node that takes the change
+  // fills this in, and also the values of the settings that return to the default.
   SettingSet own = 0;
   SettingSet reset = 0;
   std::map<std::string, std::optional<std::string>> kept = {};  // without a text: removed
@@ -121,12 +120,13 @@ constexpr bool IsCompacted(const TopicSettings& settings) {
   return (settings.cleanup_policy & kCleanupCompact) != 0;
 }
 
-// Whether compaction may have removed records of the topic, and other ones on each replica.
+// Whether compaction may have removed records of the topic. Each replica may lack different
+// records.
 constexpr bool MayLackRecords(const TopicSettings& settings) {
   return IsCompacted(settings) || settings.was_compacted;
 }
 
-// Whether the nodes' disks let go of records that are archived.
+// Whether archived records are removed from the nodes' disks.
 constexpr bool HasLocalRetention(const TopicSettings& settings) {
   return settings.local_retention_bytes != -1 || settings.local_retention_ms != -1;
 }
@@ -135,16 +135,16 @@ constexpr bool HasLocalRetention(const TopicSettings& settings) {
 // policy does not delete.
 log::RetentionPolicy RetentionOf(const TopicSettings& settings);
 
-// Errors, when clients may not delete records before an offset: INVALID_ARGUMENT with reason
-// INVALID_TOPIC_NAME where consumer groups live; FAILED_PRECONDITION when the cleanup policy does
-// not delete.
+// Checks that clients may delete records before an offset. Errors: INVALID_ARGUMENT with reason
+// INVALID_TOPIC_NAME for the topic of consumer groups; FAILED_PRECONDITION when the cleanup policy
+// does not delete.
 absl::Status CheckMayDeleteRecords(const TopicInfo& topic);
 
-// What a new topic gets: `defaults` of the node that makes it, with the set fields of `change`. A
-// compacted topic stays on the disks, unless `change` itself says otherwise.
+// The settings of a new topic: `defaults` of the node that creates it, with the set fields of
+// `change`. A compacted topic stays on the disks, unless `change` itself says otherwise.
 TopicSettings NewTopicSettings(TopicSettings defaults, const TopicSettingsChange& change);
 
-// `change` with the values of `defaults` for what is to be reset.
+// `change` with the values of `defaults` for the settings that it resets.
 TopicSettingsChange FillResets(TopicSettingsChange change, const TopicSettings& defaults);
 
 // `settings` with the set fields of `change`.

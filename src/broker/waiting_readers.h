@@ -1,6 +1,6 @@
 // WaitingReaders: the readers at the end of a partition's log, until it grows.
 //
-// Belongs to the shard's loop, but for NewId.
+// Belongs to the shard's loop, except NewId.
 #pragma once
 
 #include <atomic>
@@ -17,7 +17,7 @@ namespace cairn::broker {
 
 class WaitingReaders {
  public:
-  using Id = uint64_t;  // from 1; later ones are larger
+  using Id = uint64_t;  // from 1, increasing
 
   // Any thread.
   Id NewId() { return next_.fetch_add(1, std::memory_order_relaxed); }
@@ -25,13 +25,13 @@ class WaitingReaders {
   void Add(Id id, Offset from, Partition::Ready ready);
   bool empty() const { return readers_.empty(); }
 
-  // Tells all that wait for offsets below `end`.
+  // Wakes all readers that wait for offsets below `end`.
   void Wake(Offset end);
   // Tells one reader, if it still waits.
   void Tell(Id id, const absl::Status& status);
-  // Tells all with ids up to `last`.
+  // Tells all readers with ids up to `last`.
   void TellUpTo(Id last, const absl::Status& status);
-  // Forgets all, and tells nobody.
+  // Forgets all readers without telling them.
   void Drop();
 
  private:

@@ -10,7 +10,7 @@
 namespace cairn::client {
 namespace {
 
-// Nobody watches a copy: after a minute without a broker it fails.
+// A copy runs unattended, so it fails after a minute without a broker.
 constexpr int64_t kReconnectMs = 60'000;
 
 }  // namespace
@@ -30,7 +30,7 @@ BatchReader::BatchReader(std::shared_ptr<Client> client, std::string topic, int3
 BatchReader::~BatchReader() = default;
 
 absl::StatusOr<std::optional<StoredBatch>> BatchReader::Next() {
-  // What a lost connection has brought twice is passed over.
+  // Skip the batches that came twice after a lost connection.
   const auto was_read = [this] {
     const logapi::v1::RecordBatch& next = response_->batches(next_batch_);
     return next_offset_ && next.base_offset() + next.record_count() <= *next_offset_;

@@ -17,7 +17,7 @@ namespace cairn::client {
 struct StoredBatch {
   log::Batch batch;  // with its CRC32C, which has been compared; without a producer
   uint64_t base_offset = 0;
-  uint64_t removed_before = 0;    // so many offsets before it have no record any more
+  uint64_t removed_before = 0;    // how many offsets before the batch have lost their records
   uint64_t deletions_before = 0;  // as in ConsumeResponse
 
   uint64_t end_offset() const { return base_offset + batch.record_count; }

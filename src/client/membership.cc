@@ -16,10 +16,10 @@ namespace {
 using v1::JoinRequest;
 using v1::JoinResponse;
 
-// A stream that lasts this long was connected, though nothing came: nothing was new.
+// A stream that lasts this long counts as connected, even if the node had nothing to say.
 constexpr auto kMemberFor = std::chrono::seconds(3);
 constexpr auto kNodesAge = std::chrono::seconds(1);
-// Until a commit is sent again that could not be stored: coordinators change in about a second.
+// The pause before a failed commit is sent again: coordinators change in about a second.
 constexpr auto kCommitPause = std::chrono::milliseconds(200);
 
 absl::Status ReadError(const JoinResponse::Error& error) {
@@ -77,7 +77,7 @@ std::optional<absl::Status> Membership::end() const {
 void Membership::LetGo() {
   {
     const base::MutexLock lock(mutex_);
-    // Whoever is asked next, on another stream, asks again.
+    // This answers only a request on the present stream. A new stream asks again.
     has_let_go_ = asked_to_let_go_;
   }
   SendNext();
@@ -117,7 +117,7 @@ void Membership::Leave(std::chrono::milliseconds timeout) {
     {
       const base::MutexLock state(mutex_);
       leaving_ = true;
-      if (open_ == nullptr) cancelled_ = true;  // nobody hears it: its session runs out
+      if (open_ == nullptr) cancelled_ = true;  // no node hears the leave: the session expires
       changed_.NotifyAll();
     }
     if (writable_ != nullptr) (*writable_)->WritesDone();
@@ -150,7 +150,7 @@ JoinRequest Membership::OpenRequest() {
   if (generation_) open.set_generation(*generation_);
   asked_to_let_go_ = false;
   has_let_go_ = false;
-  // What was on its way is sent again, unless there is something newer.
+  // Unanswered commits are sent again, unless there are newer offsets.
   to_commit_.merge(committing_);
   committing_.clear();
   return request;
@@ -190,7 +190,7 @@ void Membership::SendNext() {
     if (leaving_) return;
     request = NextRequest();
   }
-  // A stream that is broken tells its reader, who opens another one.
+  // The reader of a broken stream notices the break, and opens another stream.
   if (request) (*writable_)->Write(*request);
 }
 
@@ -215,7 +215,7 @@ void Membership::Hear(const JoinResponse& response) {
         HearRefused(ReadError(response.error()));
         break;
       case JoinResponse::WHAT_NOT_SET:
-        break;  // of a later version
+        break;  // a message of a later version
     }
     if (news) has_news_.store(true, std::memory_order_release);
     changed_.NotifyAll();
@@ -246,7 +246,7 @@ bool Membership::HearRevoke() {
   return true;
 }
 
-// Tried again, but for what nobody will store, and while nobody waits for the partitions.
+// A commit is retried after a transient error, unless the group waits for the partitions.
 void Membership::HearRefused(absl::Status why) {
   if (IsTransient(why) && !has_let_go_) {
     to_commit_.merge(committing_);
@@ -256,7 +256,7 @@ void Membership::HearRefused(absl::Status why) {
   refused_ = std::move(why);
 }
 
-// Others have the partitions, or had them.
+// Other members have the partitions, or had them meanwhile.
 void Membership::DropCommits() {
   if (to_commit_.empty() && committing_.empty()) return;
   to_commit_.clear();
@@ -268,7 +268,7 @@ void Membership::DropCommits() {
       base::reason::kStaleMember);
 }
 
-// The group has not heard of the member for longer than it waits.
+// The group has not heard from the member for longer than the session timeout.
 void Membership::LosePartitions() {
   {
     const base::MutexLock lock(mutex_);
@@ -339,7 +339,7 @@ void Membership::Run() {
   auto alive_at = Clock::now();
   int failures = 0;
   while (true) {
-    // So that there is another node to go on with.
+    // Refresh the nodes, so that another node is known when this node fails.
     brokers.RefreshIfOlder(options_.topics.front(), kNodesAge);
     const Broker broker = brokers.Any();
     const auto began = Clock::now();

@@ -18,8 +18,8 @@ namespace asio = boost::asio;
 using asio::ip::udp;
 using boost::system::error_code;
 
-// What the kernel may keep while the loop is busy: some thousands of gossip packets. It cuts this
-// down to net.core.rmem_max.
+// The kernel's buffer while the loop is busy: some thousands of gossip packets. The kernel cuts
+// this down to net.core.rmem_max.
 constexpr int kReceiveBufferBytes = 2 << 20;
 
 class AsioDatagramSocket final : public DatagramSocket {
@@ -42,8 +42,8 @@ class AsioDatagramSocket final : public DatagramSocket {
                 return done(
                     absl::CancelledError(base::StrCat("receive on ", state->address, ": closed")));
               }
-              // A datagram of ours that nobody took comes back as an error here; so does a long
-              // one.
+              // Our own datagram to a closed port comes back as an error here; so does a datagram
+              // that is too long.
               if (error && error != asio::error::message_size) {
                 return done(absl::UnavailableError(
                     base::StrCat("receive on ", state->address, ": ", error.message())));
@@ -66,7 +66,7 @@ class AsioDatagramSocket final : public DatagramSocket {
 
   void Close() override {
     state_->closed = true;
-    error_code ignored;  // the descriptor is gone whatever close says
+    error_code ignored;  // close releases the descriptor even when it fails
     state_->socket.close(ignored);
   }
 
@@ -101,7 +101,7 @@ absl::StatusOr<std::unique_ptr<DatagramSocket>> AsioBindDatagram(asio::io_contex
   socket.open(endpoint.protocol(), error);
   if (!error) {
     ::fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
-    error_code ignored;  // a smaller buffer loses more, and that is all
+    error_code ignored;  // a smaller buffer only loses more packets
     socket.set_option(asio::socket_base::receive_buffer_size(kReceiveBufferBytes), ignored);
     socket.non_blocking(true, error);
   }

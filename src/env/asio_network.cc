@@ -78,7 +78,7 @@ std::string ToString(const tcp::endpoint& endpoint) {
 
 void SetCloseOnExec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
 
-// Slices that one call of the kernel is given: as many as Asio gives it.
+// Slices in one system call: the same number as Asio uses.
 constexpr size_t kSlicesAtOnce = 64;
 
 class AsioConnection final : public Connection {
@@ -132,7 +132,7 @@ class AsioConnection final : public Connection {
 
   void Close() override {
     state_->closed = true;
-    error_code ignored;  // the descriptor is gone whatever close says
+    error_code ignored;  // close releases the descriptor even when it fails
     state_->socket.close(ignored);
   }
 
@@ -154,7 +154,7 @@ class AsioConnection final : public Connection {
   struct State {
     State(tcp::socket s, std::string p) : socket(std::move(s)), peer(std::move(p)) {}
 
-    // Whether the kernel takes all that is unsent at once. Errors are left to WriteRest.
+    // Returns whether the kernel took all unsent bytes at once. Errors are left to WriteRest.
     bool SendNow() {
       if (closed || unsent.size() > kSlicesAtOnce) return false;
       std::array<iovec, kSlicesAtOnce> pieces;
@@ -166,7 +166,7 @@ class AsioConnection final : public Connection {
       return sent >= 0 && NoteSent(static_cast<size_t>(sent));
     }
 
-    // Whether that was all.
+    // Returns whether everything is sent.
     bool NoteSent(size_t bytes) {
       while (!unsent.empty() && unsent.front().size() <= bytes) {
         bytes -= unsent.front().size();
@@ -185,9 +185,9 @@ class AsioConnection final : public Connection {
 
     tcp::socket socket;
     const std::string peer;
-    std::vector<Slice> data;                  // what the pending Write writes
-    std::vector<asio::const_buffer> buffers;  // the same, as Asio likes it
-    std::span<asio::const_buffer> unsent;     // the end of these
+    std::vector<Slice> data;                  // the bytes of the pending Write
+    std::vector<asio::const_buffer> buffers;  // the same, in Asio's form
+    std::span<asio::const_buffer> unsent;     // the unsent rest of `buffers`
     bool reading = false;
     bool writing = false;
     bool closed = false;

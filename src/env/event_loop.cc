@@ -41,8 +41,8 @@ constexpr int64_t kMaxSpareNs = 1'000'000;
 
 }  // namespace
 
-// Tasks do not pass through Asio one by one: they gather in a vector, and only the first of a run
-// wakes the thread, which takes them all. A Post to a busy loop is a lock and a push_back.
+// Tasks do not pass through Asio one by one: they gather in a vector, and only the first task wakes
+// the thread, which takes them all. A Post to a busy loop is a lock and a push_back.
 class EventLoop::Impl {
  public:
   Impl(EventLoop& owner, const std::string& thread_name, Lends lends)
@@ -60,7 +60,8 @@ class EventLoop::Impl {
     CAIRN_CHECK(!IsCurrent() && home != this, "a loop cannot wait for its own end");
     Post([this] {
       stopping_ = true;
-      // Behind the callbacks of what earlier tasks have closed, so that those still run.
+      // Queue behind the callbacks of sockets that earlier tasks have closed, so that these still
+      // run.
       asio::post(io_, [this] { io_.stop(); });
     });
     thread_.join();
@@ -90,7 +91,7 @@ class EventLoop::Impl {
     const bool known = std::ranges::find(home->relayed_, this) != home->relayed_.end();
     base::MutexLock lock(mutex_);
     tasks_.push_back(std::move(task));
-    // The loop sleeps on. Any Post wakes it meanwhile, and then it runs this task, too.
+    // The loop stays asleep. A Post may wake it meanwhile; then it runs this task, too.
     if (awake_ || known) return;
     ++claims_;
     home->relayed_.push_back(this);
@@ -156,7 +157,7 @@ class EventLoop::Impl {
     current = this;
     spare_ns_ = 0;
     running_.clear();
-    // What is left dies on its own thread; dying, it may post more.
+    // Remaining tasks are destroyed on the loop's thread. Their destructors may post more tasks.
     std::vector<Task> tasks;
     std::optional<TimerQueue> timers;
     do {
@@ -187,7 +188,7 @@ class EventLoop::Impl {
       for (Task& task : running_) {
         if (lends_ == Lends::kAfterLastTask && !borrowed) WakeRelayed(0);
         task();
-        task = nullptr;  // frees what it held before the next one runs
+        task = nullptr;  // frees the task's captures before the next task runs
         if (stopping_) return;
       }
       running_.clear();
@@ -205,7 +206,7 @@ class EventLoop::Impl {
 
   // ---- lending the thread ----
 
-  // Follows the relayed tasks from loop to loop. Of several loops it takes the first one.
+  // Follows the relayed tasks from loop to loop. If there are several loops, it takes the first.
   void RunRelayed() {
     const int64_t began_ns = turn_ended_ns_ = SystemClock().MonotonicNs();
     if (relayed_.empty()) return;
@@ -220,7 +221,7 @@ class EventLoop::Impl {
     spare_ns_ = std::max(spare_ns_ - (turn_ended_ns_ - began_ns), -kMaxSpareNs);
   }
 
-  // Leaves the relayed tasks to their own threads, but for those of the first `kept` loops.
+  // Leaves the relayed tasks to their own threads, except those of the first `kept` loops.
   void WakeRelayed(size_t kept) {
     while (relayed_.size() > kept) {
       relayed_.back()->TakeClaim(/*may_borrow=*/false);
@@ -256,7 +257,7 @@ class EventLoop::Impl {
       {
         base::MutexLock lock(mutex_);
         task = timers_.TakeDue(now_ns);
-        if (!task) alarm_is_late_ = true;  // the next one, if any, needs it
+        if (!task) alarm_is_late_ = true;  // the next timer, if any, needs the alarm
       }
       if (!task) break;
       if (lends_ == Lends::kAfterLastTask) WakeRelayed(0);
@@ -298,9 +299,9 @@ class EventLoop::Impl {
   int claims_ CAIRN_GUARDED_BY(mutex_) = 0;  // threads that have this loop in their relayed_
   base::CondVar released_;
 
-  // Of the loop's own thread.
+  // Used only by the loop's own thread.
   std::vector<Impl*> relayed_;  // idle loops that were given a task, and not woken
-  int64_t spare_ns_ = 0;        // how long it may work for them
+  int64_t spare_ns_ = 0;        // how long this thread may work for them
   int64_t turn_ended_ns_ = 0;
 
   std::mutex turn_;  // guards the rest, and the loop's sockets
@@ -309,7 +310,7 @@ class EventLoop::Impl {
   bool stopping_ = false;
   asio::io_context io_;
   asio::executor_work_guard<asio::io_context::executor_type>
-      work_;  // an idle loop sleeps, not ends
+      work_;  // keeps an idle loop from ending
   asio::steady_timer alarm_;
   std::thread thread_;
 };

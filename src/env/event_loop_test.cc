@@ -87,7 +87,8 @@ TEST(EventLoopTest, RunsWhatWasPostedBeforeItsEnd) {
   EXPECT_EQ(ran, 1000);
 }
 
-// A task that reposts itself for ever must not keep the loop alive, and its death may post again.
+// A task that reposts itself for ever must not keep the loop alive, and its destructor may post
+// again.
 TEST(EventLoopTest, EndsInSpiteOfTasksThatPostMore) {
   struct PostsWhenItDies {
     explicit PostsWhenItDies(EventLoop* l) : loop(l) {}

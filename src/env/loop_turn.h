@@ -1,5 +1,5 @@
 // The turn of an EventLoop: the right to run its tasks and to use its sockets. One thread has it at
-// a time: the loop's own, or one that has relayed a task to the loop. Internal to env.
+// a time: the loop's own thread, or a thread that has relayed a task to the loop. Internal to env.
 #pragma once
 
 #include <type_traits>
@@ -9,8 +9,8 @@
 
 namespace cairn::env {
 
-// Holds the turn of the calling thread's own loop while it lives. At its end the thread runs what
-// was relayed meanwhile.
+// Holds the turn of the calling thread's own loop while it lives. At its end the thread runs the
+// tasks that were relayed meanwhile.
 class LoopTurn {
  public:
   LoopTurn();

@@ -37,7 +37,7 @@ class ExecutorWorkers final : public Workers {
   Executor& executor_;
 };
 
-// Each job runs on whichever thread is free.
+// Each job runs on any free thread.
 class WorkerPool final : public Workers {
  public:
   // The threads are named `thread_name` (15 characters are shown).
@@ -45,7 +45,7 @@ class WorkerPool final : public Workers {
   // As Stop.
   ~WorkerPool() override;
 
-  // Runs what is queued, and joins the threads. Not from one of them. Idempotent.
+  // Runs the queued jobs, and joins the threads. Do not call it from a worker. Idempotent.
   void Stop();
 
   // False when max_queued jobs are waiting, or after Stop.

@@ -8,7 +8,7 @@
 namespace cairn::groups {
 namespace {
 
-// What somebody waits for who has to have the bytes of an answer.
+// Returns a callback that encodes an answer and passes its bytes to `done`.
 template <typename Answer>
 auto Encoding(CallDone done) {
   return [done = std::move(done)](const Answer& answer) mutable { done(EncodeFields(answer)); };
@@ -45,7 +45,7 @@ FoundOffset FindOffset(const cluster::Node& node, const FindOffsetsCall::Place& 
   };
   const auto partition = node.FindPartition(place.topic, PartitionId(place.partition));
   if (!partition.ok()) return fail(partition.status());
-  // Whoever asked thought that this node leads. Only a leader knows the end.
+  // The caller assumed that this node leads. Only a leader knows the end.
   const auto view = node.metadata();
   const cluster::Topic* topic = view->metadata.FindTopic(place.topic);
   if (topic == nullptr ||
@@ -131,7 +131,7 @@ void CallDesk::Answer(std::string_view call, CallDone done) {
 }
 
 void CallDesk::List(CallDone done) {
-  // Put together on the thread of the coordinators. Whoever holds it last sends it.
+  // Assembled on the thread of the coordinators. The last holder sends the answer.
   struct Parts {
     explicit Parts(CallDone to) : done(std::move(to)) {}
     ~Parts() { done(EncodeFields(answer)); }

@@ -59,7 +59,8 @@ class Disk final : public ConsumerGroupStore {
   bool at_once = true;
 };
 
-// A member as Kafka's clients are: it tells what has changed, and all when it missed an answer.
+// A member that acts as Kafka's clients do: it sends only changes, and its whole state after it
+// missed an answer.
 struct Consumer {
   std::string id;
   std::string instance;
@@ -69,7 +70,7 @@ struct Consumer {
   Places owned;
   Places told;
   bool tells_all = true;
-  int beats = 0;  // an answer to an earlier one comes too late
+  int beats = 0;  // answers to earlier heartbeats are ignored
   int heartbeat_ms = 0;
   ErrorCode error = ErrorCode::kNone;
 };
@@ -81,7 +82,7 @@ class ConsumerGroupTest : public testing::Test {
     Restart();
   }
 
-  // Another coordinator goes on from what is on the disk.
+  // Another coordinator goes on from the stored state.
   void Restart() {
     ++lives_;
     disk_.waiting.clear();
@@ -203,7 +204,7 @@ TEST_F(ConsumerGroupTest, SilentAndLateMembersLoseTheirPlace) {
   Beat(second);
   EXPECT_THAT(second.owned, SizeIs(6));
 
-  // One that says that it lives, but does not give up what it was told to.
+  // A member sends heartbeats, but does not give up its revoked partitions.
   BeatInTurn({&first}, 2);
   Beat(second, false);
   for (int i = 0; i < 7; ++i) {
@@ -261,7 +262,7 @@ TEST_F(ConsumerGroupTest, TheNextCoordinatorDisturbsNobody) {
   BeatInTurn({&first, &second});
   EXPECT_EQ(first.owned, had);
   EXPECT_EQ(first.epoch, epoch);
-  // The last one leaves. Whoever comes then has a later epoch.
+  // The last member leaves. The next member gets a later epoch.
   first.epoch = second.epoch = kLeaves;
   BeatInTurn({&first, &second}, 1);
   Restart();
@@ -287,7 +288,8 @@ class ManyLivesTest : public ConsumerGroupTest, public testing::WithParamInterfa
     now_ns_ += static_cast<int64_t>(random_.Below(200)) * kNsPerMs;
     switch (random_.Below(20)) {
       case 0:
-        client = {.id = "m" + std::to_string(++born_)};  // the process died, and another one began
+        // The process died, and a new process began.
+        client = {.id = "m" + std::to_string(++born_)};
         break;
       case 1:
         if (client.epoch > 0) {
@@ -345,7 +347,7 @@ TEST_P(ManyLivesTest, NoPartitionHasTwoReadersAndInTheEndEachHasOne) {
     client.topics = {"orders", "invoices", "payments"};
     client.tells_all = true;
   }
-  // Those that are gone are found out.
+  // The group notices the members that are gone.
   for (int i = 0; i < 30; ++i) {
     now_ns_ += 3'000 * kNsPerMs;
     group_->Look(now_ns_);

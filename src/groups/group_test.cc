@@ -42,7 +42,7 @@ class GroupTest : public testing::Test {
             .session_ms = 10'000,
             .rebalance_ms = 60'000};
   }
-  // What became of a join, by the name the test has for it.
+  // Stores the answer of a join under the test's name for the member.
   void Join(const std::string& name, JoinRequest request) {
     joined_.erase(name);
     group_.Join(std::move(request), now_ns_, [this, name](const JoinAnswer& answer) {
@@ -142,7 +142,7 @@ TEST_F(GroupTest, WhoDoesNotJoinAgainInTimeIsOut) {
   BecomeStable();
   Join("c", RequestOf(""));
   Join("b", RequestOf(RefOf("b").member));
-  // It lives, but it does not join.
+  // The member sends heartbeats, but does not join.
   for (int i = 0; i < 15; ++i) {
     EXPECT_EQ(group_.Heartbeat(RefOf("a"), now_ns_), ErrorCode::kRebalanceInProgress);
     Pass(4'000);
@@ -158,7 +158,7 @@ TEST_F(GroupTest, AMemberThatHasNotHeardTheAnswerGetsItAgain) {
   Join("b", RequestOf(RefOf("b").member));
   EXPECT_EQ(joined_["b"].generation, generation);
   EXPECT_EQ(group_.state(), GroupState::kStable);
-  // Whoever wants something else makes the others share anew.
+  // A member that changes its subscription starts a rebalance.
   Join("b", RequestOf(RefOf("b").member, "", "orders and bills"));
   EXPECT_EQ(group_.state(), GroupState::kPreparing);
 }
@@ -171,7 +171,7 @@ TEST_F(GroupTest, NewMembersAreGivenAnIdFirst) {
   request.who.member = joined_["a"].member;
   Join("a", request);
   EXPECT_EQ(joined_["a"].error, ErrorCode::kNone);
-  // One that never comes back with it holds up nobody for longer than its session.
+  // A member that never returns with its id delays the group for its session at most.
   request.who.member = "";
   Join("lost", request);
   Join("b", RequestOf(""));
@@ -194,7 +194,7 @@ TEST_F(GroupTest, AStaticMemberComesBackWithoutARebalance) {
   Sync("again");
   EXPECT_EQ(synced_["again"].assignment, "all");
   EXPECT_EQ(group_.Heartbeat(before, now_ns_), ErrorCode::kFencedInstance);
-  // An older client that led is not told so, or it would decide anew.
+  // An older client is not told that it leads, or it would assign anew.
   const std::string led = joined_["again"].member;
   Join("old", RequestOf("", "one"));
   EXPECT_EQ(joined_["old"].leader, led);
@@ -283,8 +283,8 @@ TEST_F(GroupTest, TheLastToLeaveLeavesItEmpty) {
   EXPECT_EQ(group_.MayCommit({}, now_ns_), ErrorCode::kNone);
 }
 
-// Members that come, go, fall silent and lose answers: whoever holds an assignment in a generation
-// is told so by that generation's leader alone, and when all is quiet everybody has one.
+// Members come, go, fall silent and lose answers. Every assignment of a generation comes from that
+// generation's leader, and in the end every member has an assignment.
 TEST(GroupChaosTest, EveryGenerationHasOneLeaderAndComesToRest) {
   constexpr int kMembers = 5;
   for (uint64_t seed = 1; seed <= 200; ++seed) {

@@ -20,7 +20,7 @@ using testing::IsEmpty;
 
 constexpr int64_t kSecondNs = 1'000 * kNsPerMs;
 
-// A coordinator of one group that is reached at once, and remembers in memory.
+// A coordinator of one group that answers at once, and stores in memory.
 class MemoryRoute final : public CallRoute, public GroupStore {
  public:
   MemoryRoute(env::SimClock& clock, env::SimExecutor& executor) : clock_(clock) { Look(executor); }
@@ -286,7 +286,7 @@ TEST_F(MemberSessionTest, PartitionsThatComeLaterAreShared) {
   EXPECT_THAT(one.heard->partitions(), ElementsAre(0, 1));
 }
 
-// As librdkafka does: by the same two assignors, and with bytes of its own.
+// The other member acts as librdkafka does: it uses the same two assignors, and its own bytes.
 TEST_F(MemberSessionTest, SharesWithMembersThatAreNoSessions) {
   const Client one = Begin();
   Pass(1);

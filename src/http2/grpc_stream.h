@@ -1,7 +1,7 @@
 // GrpcStream: a call of gRPC on a stream of HTTP/2.
 //
-// Belongs to its connection's loop, but for the operations of ServerCall, which go there through
-// the mailbox. Deletes itself when the stream is over and the service has ended the call.
+// Belongs to its connection's loop, except the operations of ServerCall, which go there through the
+// mailbox. Deletes itself when the stream is over and the service has ended the call.
 #pragma once
 
 #include <atomic>
@@ -22,11 +22,11 @@
 
 namespace cairn::http2 {
 
-// Says who a client is that shows a password: see Application.
+// Identifies a client by its password: see Application.
 using LogIn = std::function<void(std::string_view authorization, const std::string& address,
                                  std::function<void(std::shared_ptr<const Caller>)> done)>;
 
-// What all calls of a loop share. The referents outlive them.
+// The state that all calls of a loop share. The referents outlive the calls.
 struct GrpcContext {
   const MethodTable& methods;
   Mailbox& mailbox;
@@ -34,7 +34,7 @@ struct GrpcContext {
   std::function<WireStatus(const absl::Status&)> encode_status;
   LogIn log_in;
   env::Executor& loop;
-  size_t& calls;  // that services have not ended; the loop's
+  size_t& calls;  // calls that services have not ended; belongs to the loop
 };
 
 class GrpcStream final : public Stream, public ServerCall, public OperationTarget {
@@ -79,14 +79,14 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   ~GrpcStream() override;
 
   void Open(const RequestHead& head);
-  // Finds out who shows this header `authorization`, then starts.
+  // Identifies the caller by the header `authorization`, then starts.
   void CheckPassword(std::string_view authorization);
   void OnLoggedIn(std::shared_ptr<const Caller> caller);
   // Begins the service's part, or waits for the one request.
   void Start();
-  // Hands the service the messages that it waits for and that are there.
+  // Hands the service the complete messages that it waits for.
   void Deliver();
-  // The next message of `bytes`, when it is whole: its length with the prefix. 0: it is not.
+  // The length of the next message in `bytes`, with its prefix; 0 while the message is incomplete.
   size_t MessageIn(std::string_view bytes);
   std::string_view untaken() const { return std::string_view(input_).substr(input_taken_); }
   void DropInput(size_t size_bytes);
@@ -95,7 +95,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   void Append(Message message);
   void Respond(bool body);
   void EndWith(const absl::Status& status);
-  // Tells the client how its call ends, whatever the service is at.
+  // Ends the call for the client, in any state of the service.
   void Abort(const absl::Status& status);
   void TellCancelled();
   void DeleteWhenOver();
@@ -106,17 +106,17 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   const std::optional<Encoding> encoding_;
   const std::vector<std::pair<std::string, std::string>> headers_;
   CallEvents* events_ = nullptr;
-  std::shared_ptr<const Caller> caller_;  // who has shown a password with this call
+  std::shared_ptr<const Caller> caller_;  // the user that logged in with this call
   struct Login;
-  std::shared_ptr<Login> login_;  // shared with whoever checks it
+  std::shared_ptr<Login> login_;  // shared with the password check
 
-  std::string input_;  // what came; up to input_taken_ it was taken
+  std::string input_;  // received bytes; those before input_taken_ are consumed
   size_t input_taken_ = 0;
   base::RequestBudget::Share memory_;   // of a long message that is not whole yet
-  base::RequestBudget::Share backlog_;  // of what came before the service asked for it
-  bool awaits_memory_ = false;          // it was asked for
+  base::RequestBudget::Share backlog_;  // of the bytes that came before the service asked for them
+  bool awaits_memory_ = false;          // the memory was requested
   bool wants_memory_ = false;           // the message is still not whole
-  int64_t memory_ns_ = 0;               // when it got or asked for it
+  int64_t memory_ns_ = 0;               // when the memory was granted or requested
   size_t unconsumed_ = 0;               // of the stream's window
   bool starting_ = false;               // the one request of the call is awaited
   bool reading_ = false;                // the service awaits a message

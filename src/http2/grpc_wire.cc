@@ -92,7 +92,7 @@ absl::StatusOr<std::string> Decompress(std::string_view bytes, Encoding encoding
   for (int result = Z_OK; result != Z_STREAM_END;) {
     constexpr size_t kPieceBytes = 64 << 10;
     const size_t filled = out.size();
-    // One more than allowed shows that there is too much.
+    // One byte beyond the limit shows that the message is too large.
     out.resize(std::min(filled + std::max(kPieceBytes, filled), max_bytes + 1));
     stream.next_out = reinterpret_cast<Bytef*>(out.data() + filled);
     stream.avail_out = static_cast<uInt>(out.size() - filled);

@@ -7,7 +7,7 @@
 namespace cairn::http2 {
 namespace {
 
-// Operations lead to events, and these to operations. After so many turns the loop sees to its
+// Operations lead to events, and events to operations. After this many turns the loop serves its
 // sockets.
 constexpr int kMaxTurns = 1024;
 
@@ -55,7 +55,7 @@ void Mailbox::Run() {
     }
     being_applied_.clear();
   }
-  // What is sent makes room, and that may touch connections anew.
+  // Sending makes room, which may touch connections again.
   for (const auto& connection : std::exchange(touched_, {})) connection->Flush();
 }
 

@@ -1,8 +1,8 @@
-// ServerCall: one call as its service sees it, whichever server it came to.
+// ServerCall: one call as its service sees it, on any server.
 //
-// A service is told by CallEvents what comes, and says by ServerCall what it wants. Operations may
+// CallEvents tells a service about events, and the service acts through ServerCall. Operations may
 // be started by any thread, one of each kind at a time, and are answered by one event each, never
-// inline. Finish or Answer is the last operation; OnDone, the last event, follows it always.
+// inline. Finish or Answer is the last operation; OnDone, the last event, always follows it.
 #pragma once
 
 #include <memory>
@@ -20,13 +20,14 @@ namespace cairn::http2 {
 // A message on its way out, as protobuf writes it.
 using Message = std::vector<env::Slice>;
 
-// Who is at the other end of a connection. Thread-safe; may outlive the call.
+// The client at the other end of a connection. Thread-safe; may outlive the call.
 class Caller {
  public:
   virtual ~Caller() = default;
 
-  // The common name of the client's certificate, or the user that it has logged in as; checked
-  // again when whom we trust has changed; "" where none is demanded. Errors: UNAUTHENTICATED.
+  // The common name of the client's certificate, or the user that it has logged in as; "" where no
+  // identity is demanded. Checked again when the trusted authorities have changed. Errors:
+  // UNAUTHENTICATED.
   virtual absl::StatusOr<std::string> Subject() const = 0;
   // Whether it has shown a certificate at all.
   virtual bool has_certificate() const = 0;
@@ -36,13 +37,13 @@ class CallEvents {
  public:
   // The next request, after Read. `message` is valid until this returns.
   virtual void OnMessage(std::string_view message) = 0;
-  // Instead of it: the client has sent all it will, or is gone.
+  // Comes instead of OnMessage: the client has ended its messages, or is gone.
   virtual void OnNoMessage() = 0;
   // After Write or SendHeaders: there is room for the next message. Not `ok`: the client is gone.
   virtual void OnWritten(bool ok) = 0;
   // At any time before OnDone, once at most: the client has gone, or its time is over.
   virtual void OnCancel() = 0;
-  // Nothing follows. Neither may use the other any more.
+  // The last event. The call and the service must not use each other any more.
   virtual void OnDone() = 0;
 
  protected:
@@ -51,7 +52,7 @@ class CallEvents {
 
 class ServerCall {
  public:
-  // Who hears of it. Before any operation, once.
+  // Sets the receiver of the events. Call it once, before any operation.
   virtual void TellTo(CallEvents& events) = 0;
 
   virtual void Read() = 0;
@@ -60,7 +61,7 @@ class ServerCall {
   virtual void SendHeaders() = 0;
   // Ends the call. OK only when no answer is owed.
   virtual void Finish(const absl::Status& status) = 0;
-  // One message, and OK behind it.
+  // Sends one message, and ends the call with OK.
   virtual void Answer(Message message) = 0;
 
   // ---- Until OnDone, by any thread ----
@@ -69,9 +70,9 @@ class ServerCall {
   virtual std::string_view method() const = 0;
   // "ipv4:127.0.0.1:4711" or "ipv6:%5B::1%5D:4711".
   virtual std::string peer() const = 0;
-  // Null where nobody has to show who it is.
+  // Null where clients need no identity.
   virtual std::shared_ptr<const Caller> caller() const = 0;
-  // What the client said under this name, in lower case. nullopt: nothing, or several things.
+  // The value of the client's header with this lower-case name. nullopt: there is none, or several.
   virtual std::optional<std::string_view> header(std::string_view name) const = 0;
 
  protected:

@@ -1,4 +1,4 @@
-// DeleteRecords: the records of partitions before an offset, which their leaders delete.
+// DeleteRecords: leaders delete the records of partitions before an offset.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -19,7 +19,7 @@ using kafka::ErrorCode;
 
 constexpr int64_t kAllCommitted = -1;
 
-// One request on its way. Belongs to the call's loop.
+// One running request. Belongs to the call's loop.
 class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
  public:
   RecordDeletion(const Services& services, CallPtr call, DeleteRecordsRequest request)
@@ -32,7 +32,7 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
       finder.SetTopic(topic.name);
       DeleteRecordsResponse::Topic& told = response_.topics.emplace_back();
       told.name = topic.name;
-      // Their places stay: `accepted_` points to them.
+      // The rows must not move: `accepted_` points to them.
       told.partitions.resize(topic.partitions.size());
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
         told.partitions[i].partition = topic.partitions[i].partition;
@@ -91,7 +91,7 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
   const DeleteRecordsRequest request_;
   DeleteRecordsResponse response_;
   std::vector<cluster::DeleteRecords::Place> places_;
-  std::vector<Accepted> accepted_;  // of each of these
+  std::vector<Accepted> accepted_;  // one for each of these places
 };
 
 }  // namespace

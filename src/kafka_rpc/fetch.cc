@@ -31,9 +31,9 @@ size_t BytesOf(const std::vector<log::Entry>& entries) {
   return bytes;
 }
 
-// One request on its way. It collects what there is; when that is not enough it waits in its
-// partitions, and collects anew when one of them has more. Belongs to the call's loop, but for
-// Collect, which a worker runs while the loop leaves it alone.
+// One running request. It collects the available records. When they are not enough, it waits in its
+// partitions, and collects anew when a partition has more. Belongs to the call's loop, except
+// Collect, which a worker runs while the loop leaves the request alone.
 class FetchRound : public std::enable_shared_from_this<FetchRound> {
  public:
   FetchRound(const Services& services, CallPtr call, FetchRequest request)
@@ -97,7 +97,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     });
     if (queued) return;
     collecting_ = false;
-    Finish();  // with what memory had; the client asks again
+    Finish();  // with the records from memory; the client asks again
   }
 
   // While the request waited, another node may have begun to lead, and the client may have lost its
@@ -158,7 +158,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     auto fetched = partition.ReadNow(from, room, source);
     if (!fetched.ok()) {
       out.error = Code(CodeOf(fetched.status()));
-      // What the leader holds and has not committed yet is no error: consumers would begin anew.
+      // An offset that the leader holds but has not committed yet is no error: consumers would
+      // reset their position.
       if (out.error == Code(ErrorCode::kOffsetOutOfRange) && asked.offset >= 0 &&
           from >= part.seen && from <= LogEnd(part.target.group)) {
         out.error = Code(ErrorCode::kNone);
@@ -186,21 +187,22 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     out.stable_offset = out.high_watermark;  // there are no transactions
   }
 
-  // Of an answer without a batch, although there may be records: they have no room, or come later.
-  // Some clients (brod) take records below the stable offset for removed by compaction then, and go
-  // on behind them; others (librdkafka) take a stable offset at their position for the end.
+  // Sets the stable offset of an answer without a batch, although there may be records that have no
+  // room or come later. Some clients (brod) then take the records below the stable offset for
+  // removed by compaction, and skip them. Others (librdkafka) take a stable offset at their
+  // position for the end.
   static void SetStableWithoutBatch(int64_t position, FetchResponse::Partition& out) {
     if (position < out.stable_offset) out.stable_offset = kafka::kNoOffset;
   }
 
-  // Of a client of a gateway.
+  // Whether a gateway's client asks for a partition that another node leads.
   bool IsElsewhere(const Part& part) const {
     return services_.gateway != nullptr && part.target.error == ErrorCode::kNone &&
            !part.target.leads.serves_here;
   }
 
-  // Where a log ends that another node has: unknown, rather than what it was some time ago. Clients
-  // would take the partition for read to its end.
+  // The end of a log on another node is reported as unknown, not as an old value. With an old
+  // value, clients would think that they have read everything.
   static void SetEndsElsewhere(const Part& part, FetchResponse::Partition& out) {
     broker::Partition& partition = *part.target.partition;
     if (!partition.Find(broker::LogPlace::End()).ok()) {
@@ -273,14 +275,14 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   const Services& services_;
   const CallPtr call_;
   const FetchRequest request_;
-  std::shared_ptr<const TopicNames> names_;  // of topics that are called by their ids; shared
+  std::shared_ptr<const TopicNames> names_;  // of topics that the request names by id; shared
   std::vector<Part> parts_;                  // in the order of the request
   int64_t deadline_ns_ = 0;
   FetchResponse response_;
   size_t bytes_ = 0;         // of the records in response_
   bool failed_ = false;      // a partition in response_ has an error
   bool hurry_ = false;       // no more waiting
-  bool collecting_ = false;  // a worker is at it
+  bool collecting_ = false;  // a worker runs Collect
   bool done_ = false;
   env::Executor::TimerId timer_ = 0;
 };

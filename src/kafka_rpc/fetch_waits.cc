@@ -9,7 +9,7 @@ namespace cairn::kafka_rpc {
 void FetchWaits::Add(GroupId group, const std::shared_ptr<broker::Partition>& partition,
                      Offset end) {
   Wait& wait = waits_[group];
-  // One for less has fired: its call is on its way here.
+  // If the wait for a lower end has fired, its callback is already on its way.
   if (wait.number != 0 && wait.end <= end) return;
   wait.records.Cancel();
   wait = {.end = end, .number = ++last_number_};

@@ -1,7 +1,7 @@
-// FetchWaits: at the ends of which partitions the client of a connection waits for records.
+// FetchWaits: the partitions at whose ends the client of a connection waits for records.
 //
-// A wait outlives the request that began it, until there is something: consumers ask again every
-// half second, and one that reads a thousand silent partitions posts nothing to their shards.
+// A wait outlives the request that began it, until there are records: consumers ask again every
+// half second, and a consumer of a thousand silent partitions posts nothing to their shards.
 //
 // Belongs to the connection's loop. Lives in a shared_ptr, which the partitions do not keep.
 #pragma once
@@ -21,14 +21,14 @@ class FetchWaits : public std::enable_shared_from_this<FetchWaits> {
   // `loop` outlives it.
   explicit FetchWaits(env::Executor& loop) : loop_(loop) {}
 
-  // Waits for records from `end` on, unless that is on its way already.
+  // Waits for records from `end` on, unless such a wait exists.
   void Add(GroupId group, const std::shared_ptr<broker::Partition>& partition, Offset end);
 
-  // Calls `wake` once, as soon as one of all partitions has something, or cannot be waited for.
-  // Instead of what was set before; null: nobody is called.
+  // Calls `wake` once, as soon as any partition has records or cannot be waited for. Replaces the
+  // previous callback; null removes it.
   void SetWake(absl::AnyInvocable<void()> wake) { wake_ = std::move(wake); }
 
-  // Waits for nothing any more.
+  // Ends all waits.
   void Stop();
 
  private:

@@ -15,7 +15,7 @@
 namespace cairn::kafka_rpc {
 namespace {
 
-// A partition of which only the waits are asked.
+// A partition that implements only the waits.
 class WaitingPartition : public broker::Partition,
                          public std::enable_shared_from_this<WaitingPartition> {
  public:
@@ -104,7 +104,7 @@ TEST_F(FetchWaitsTest, WhatComesBetweenTwoRequestsWakesNobodyAndIsNotForgotten) 
   EXPECT_EQ(woken_, 1);
 }
 
-// As when the replica was closed, and opened again with less that it knows to be committed.
+// This happens when the replica was closed, and knows of fewer commits after it is opened again.
 TEST_F(FetchWaitsTest, WaitsForLessWhenThePartitionHasLess) {
   waits_->SetWake([this] { ++woken_; });
   waits_->Add(GroupId(1), orders_, Offset(7));

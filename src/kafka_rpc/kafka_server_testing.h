@@ -64,7 +64,7 @@ class CollectingObserver final : public KafkaObserver {
   std::vector<std::string> closed_ CAIRN_GUARDED_BY(mutex_);
 };
 
-// What a decoded answer borrows lives in `bytes`.
+// A decoded answer borrows from `bytes`.
 template <typename Response>
 struct Answered {
   std::string bytes;
@@ -93,13 +93,13 @@ class TestClient {
     socket_.Send(frame);
   }
 
-  // A request as it is, with the correlation that is its turn.
+  // Sends a request unchanged. Its correlation id must be the next in turn.
   void SendRaw(std::string_view frame) {
     ++sent_;
     socket_.Send(frame);
   }
 
-  // The next answer, which has to be that of the next request.
+  // The next answer, which must belong to the next request.
   template <typename Response>
   std::unique_ptr<Answered<Response>> Receive(int16_t version) {
     auto answer = std::make_unique<Answered<Response>>();
@@ -182,7 +182,7 @@ class KafkaServerTest : public testing::Test {
     server_.reset();
   }
 
-  // As a node that has just begun to lead everything: nothing is known but what is stored.
+  // Acts as a node that has just begun to lead everything: it knows only the stored state.
   void StartAnew() {
     groups_->Stop();
     server_->Stop(5000);

@@ -19,7 +19,7 @@ using kafka::CreatePartitionsResponse;
 using kafka::ErrorCode;
 using kafka::Refusal;
 
-// As with topics that one request makes.
+// The same limit as for topics that one request creates.
 constexpr size_t kMaxGrownTopics = 1000;
 
 // The replicas of the new partitions are `assigned`; empty: the cluster chooses.
@@ -60,7 +60,7 @@ std::optional<Refusal> Check(const Services& services, const Call& call,
   return std::nullopt;
 }
 
-// One request on its way. Belongs to the call's loop.
+// One running request. Belongs to the call's loop.
 class PartitionCreation : public std::enable_shared_from_this<PartitionCreation> {
  public:
   PartitionCreation(const Services& services, CallPtr call, CreatePartitionsRequest request)
@@ -114,8 +114,8 @@ class PartitionCreation : public std::enable_shared_from_this<PartitionCreation>
   const CallPtr call_;
   const CreatePartitionsRequest request_;
   CreatePartitionsResponse response_;
-  std::deque<std::string> texts_;  // what the response borrows
-  size_t missing_ = 1;             // topics; one is Start's
+  std::deque<std::string> texts_;  // the texts that the response borrows
+  size_t missing_ = 1;             // unanswered topics, plus one for Start
 };
 
 }  // namespace

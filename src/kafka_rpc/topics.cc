@@ -23,18 +23,19 @@ using kafka::CreateTopicsResponse;
 using kafka::ErrorCode;
 using kafka::Refusal;
 
-// Topics that one request makes; the rest is told to come again.
+// The most topics that one request creates. The others get an error that clients retry.
 constexpr size_t kMaxTopics = 1000;
 
-// What is to be made. A refusal says why it is not.
+// The topic to create. A refusal says why it is not created.
 struct Plan {
   int32_t partitions = 0;
   int32_t replicas = 0;
-  std::vector<std::vector<NodeId>> assigned;  // the replicas of each, where the client chose them
+  // The replicas of each partition, if the client chose them.
+  std::vector<std::vector<NodeId>> assigned;
   broker::TopicSettingsChange settings;
 };
 
-// Takes over which nodes the client wants the replicas on.
+// Reads the nodes that the client has chosen for the replicas.
 std::optional<Refusal> ReadAssignments(const cluster::Metadata& metadata,
                                        const CreateTopicsRequest::Topic& topic, Plan& plan) {
   const size_t count = topic.assignments.size();
@@ -89,7 +90,7 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
   if (const absl::Status may = groups::CheckMayCreate(topic.name); !may.ok()) {
     return Refusal{ErrorCode::kInvalidTopic, std::string(base::StdView(may.message()))};
   }
-  // Before all else: many programs create their topics at each start, and take this for fine.
+  // Check this first: many programs create their topics at each start, and accept this error.
   const auto view = services.node.metadata();
   if (view->metadata.FindTopic(topic.name) != nullptr) {
     return Refusal{ErrorCode::kTopicExists, base::StrCat("topic ", topic.name, " exists")};
@@ -112,7 +113,7 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
   return change.Check(broker::NewTopicSettings(defaults, plan.settings));
 }
 
-// One request on its way. Belongs to the call's loop.
+// One running request. Belongs to the call's loop.
 class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
  public:
   TopicCreation(const Services& services, CallPtr call, CreateTopicsRequest request)
@@ -191,8 +192,8 @@ class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
   const CallPtr call_;
   const CreateTopicsRequest request_;
   CreateTopicsResponse response_;
-  std::deque<std::string> texts_;  // what the response borrows
-  size_t missing_ = 1;             // topics; one is Start's
+  std::deque<std::string> texts_;  // the texts that the response borrows
+  size_t missing_ = 1;             // unanswered topics, plus one for Start
 };
 
 }  // namespace

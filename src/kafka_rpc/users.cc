@@ -42,8 +42,8 @@ DescribeUserScramCredentialsResponse::Result Describe(std::string_view name,
   return result;
 }
 
-// One AlterUserScramCredentials on its way: a command after the other, and an answer for each user.
-// Belongs to the call's loop.
+// One running AlterUserScramCredentials: it runs the commands in turn, and gives an answer for each
+// user. Belongs to the call's loop.
 class UserChange : public std::enable_shared_from_this<UserChange> {
  public:
   UserChange(const Services& services, CallPtr call,
@@ -86,7 +86,7 @@ class UserChange : public std::enable_shared_from_this<UserChange> {
     std::optional<Refusal> refusal;
   };
 
-  // The mechanism of a change, if it is one that the user does not have twice here.
+  // The mechanism of a change, if it is valid and the request does not name it twice for the user.
   static std::optional<ScramHash> Begin(std::string_view name, int8_t mechanism, Plan& plan) {
     const auto hash = HashOf(mechanism);
     if (name.empty()) {
@@ -135,7 +135,7 @@ class UserChange : public std::enable_shared_from_this<UserChange> {
                   std::string(base::StdView(status.message()))});
   }
 
-  // The first error of a user is the one that counts.
+  // The first error of a user counts.
   void Answer(std::string_view name, Refusal refusal) {
     const auto [at, is_new] = results_.try_emplace(name, refusal);
     if (!is_new && at->second.code == ErrorCode::kNone) at->second = std::move(refusal);
@@ -211,7 +211,7 @@ void Handle(const Services& services, const CallPtr& call,
   call->Answer(response);
 }
 
-// There are none. Kafka's tools ask for them before they show a user.
+// cairn has no quotas. Kafka's tools ask for them before they show a user.
 void Handle(const Services& /*services*/, const CallPtr& call,
             const kafka::DescribeClientQuotasRequest& /*request*/) {
   kafka::DescribeClientQuotasResponse response;

@@ -1,11 +1,11 @@
 // Log: the segmented log of one partition: append, sync, read, truncate, delete.
 //
-// Sits between a partition's replica, which decides what is appended and committed, and the
-// Segments. It is at once Raft's log store and the partition's data: there is no second copy.
+// Sits between a partition's replica, which decides which entries are appended and committed, and
+// the Segments. It is at once Raft's log store and the partition's data: there is no second copy.
 //
 // Threads: the writer functions belong to one thread at a time (the shard's disk executor); the
-// reader functions may run on any thread beside it. Readers must ask only for what is committed:
-// committed entries are never truncated.
+// reader functions may run on any thread beside it. Readers must ask only for committed entries,
+// which are never truncated.
 //
 // Durability: Write is not durable until Sync (or SyncLogs) has returned OK. Everything else is
 // durable on return. After a failed sync the log is failed(): every writer call fails until it is
@@ -58,10 +58,10 @@ struct RetentionPolicy {
   Offset deleted_before = {};
 };
 
-// Within the log's directory; the next opening removes what is left in it.
+// A folder in the log's directory. The next opening removes its leftovers.
 inline constexpr std::string_view kCleaningDirectory = "clean";
 
-// What a cleaning has made of neighbouring segments.
+// The file that a cleaning has made from neighbouring segments.
 struct CleanedFile {
   std::string directory;  // where the file is
   std::shared_ptr<const Segment> made;
@@ -83,10 +83,10 @@ class Log {
   static absl::Status Create(env::FileSystem& fs, env::Clock& clock, const LogOptions& options,
                              LogStart start = {});
 
-  // Opens and recovers a log; what it holds then is durable. Damage does not keep it from opening:
-  // it is listed in `report` and met by the reads it concerns. Errors: NOT_FOUND when the directory
-  // holds no log; DATA_LOSS when the log's end is missing (its length is then unknown) or its start
-  // file is damaged; FAILED_PRECONDITION, UNIMPLEMENTED as Segment::Open.
+  // Opens and recovers a log; its entries are durable then. Damage does not keep it from opening:
+  // it is listed in `report` and met by the reads that reach it. Errors: NOT_FOUND when the
+  // directory holds no log; DATA_LOSS when the log's end is missing (its length is then unknown) or
+  // its start file is damaged; FAILED_PRECONDITION, UNIMPLEMENTED as Segment::Open.
   static absl::StatusOr<std::unique_ptr<Log>> Open(env::FileSystem& fs, env::Clock& clock,
                                                    const LogOptions& options,
                                                    RecoveryReport& report);
@@ -96,8 +96,8 @@ class Log {
 
   // ---- writer ----
 
-  // Takes the mark of a clean close off, which the first write does otherwise, and waits for the
-  // disk. An error changes nothing: the first write tries again.
+  // Removes the mark of a clean close, and waits for the disk. Otherwise the first write does that.
+  // An error changes nothing: the first write tries again.
   absl::Status PrepareToWrite();
 
   // Appends entries; indexes, offsets and terms continue the log (checked). All or none.
@@ -133,31 +133,30 @@ class Log {
 
   // ---- repair; writer ----
   //
-  // PrepareRepair, then a SegmentRepair of what it names on any thread, then AdoptRepair; again
-  // until nothing is damaged.
+  // A repair calls PrepareRepair, runs a SegmentRepair of the target on any thread, and calls
+  // AdoptRepair. It repeats this until nothing is damaged.
 
-  // The first damaged segment, sealed when it was the last one; nullopt when none is. Errors:
+  // The first damaged segment, sealed if it was the last segment; nullopt when none is. Errors:
   // UNIMPLEMENTED for damage that no segment holds (the first files are missing); those of the file
   // system.
   absl::StatusOr<std::optional<RepairTarget>> PrepareRepair();
 
-  // Puts the segments of a repair that is finished in the place of the damaged one, durably: a
-  // crash leaves one or the other. Errors: ABORTED when the log changed meanwhile (prepare again);
-  // those of the file system, after which the damaged one is still in use.
+  // Replaces the damaged segment by the segments of a finished repair, durably: a crash leaves the
+  // old or the new state. Errors: ABORTED when the log changed meanwhile (prepare again); those of
+  // the file system, after which the damaged segment is still in use.
   absl::Status AdoptRepair(const SegmentRepair& repair);
 
   // ---- compaction; writer ----
 
-  // Puts the file that a cleaning has made (log_cleaning.h) in the place of those that it was made
-  // from, durably: a crash leaves the ones or the other. Errors: ABORTED when the log changed
-  // meanwhile; those of the file system, after which failed() tells whether the log must be opened
-  // again.
+  // Replaces the sources of a cleaning (log_cleaning.h) by its file, durably: a crash leaves the
+  // old or the new state. Errors: ABORTED when the log changed meanwhile; those of the file system,
+  // after which failed() tells whether the log must be opened again.
   absl::Status AdoptCleaned(const CleanedFile& cleaned);
 
   // Closes the last file when it has records before `offset`, so that they can be cleaned.
   absl::Status SealBefore(Offset offset);
 
-  // Has readers and peers get what is before `offset` from the store files.
+  // Makes readers and peers get the entries before `offset` from the store files.
   void ForgetCached(Offset offset);
 
   void SetLimits(uint64_t segment_bytes, int64_t segment_ms);
@@ -176,11 +175,11 @@ class Log {
   // Where ApplyRetention would have the log begin.
   Offset RetentionStart(const RetentionPolicy& policy, Offset limit) const;
   size_t segment_count() const;
-  // All but the last, which is written to: they change only by being replaced.
+  // All segments except the last, which takes the writes. They change only by being replaced.
   std::vector<std::shared_ptr<const Segment>> sealed_segments() const;
-  // Which life of the log this is: Reset begins another.
+  // The log's generation: Reset begins a new generation.
   uint32_t generation() const;
-  // What is known to be lost: found at the opening or by a read since, not repaired yet.
+  // The known damage that is not repaired yet. The opening or a later read has found it.
   std::vector<Damage> damages() const;
   // How many segments were repaired since the log was opened.
   uint64_t repairs() const { return repairs_.load(std::memory_order_acquire); }
@@ -215,8 +214,8 @@ class Log {
   // ones.
   absl::StatusOr<Offset> OffsetForTimestamp(int64_t timestamp_ms, Offset limit) const;
 
-  // Where the first entry stands, and the term of the one that stood before it. What a snapshot
-  // tells of a log: everything before is gone.
+  // The position of the first entry, and the term of the entry before it. A snapshot carries this:
+  // all earlier entries are gone.
   LogStart first() const;
 
   // The term of the entry. Errors: OUT_OF_RANGE outside [first_index(), end_index()); DATA_LOSS.
@@ -266,7 +265,8 @@ class Log {
 
   // A read met damage in `segment`.
   void NoteDamage(const Segment& segment, const Damage& damage) const;
-  // Forgets damages of files that are no part of the log any more, and what lies outside of it.
+  // Forgets damage in files that no longer belong to the log, and damage outside of the log's
+  // range.
   void ForgetOldDamages();
   absl::Status MoveIn(const std::string& from, const Segment& made);
 
@@ -276,7 +276,7 @@ class Log {
 
   Segments segments() const;
   void SetSegments(Segments segments);
-  // The last segment whose base is at or before, or -1.
+  // The last segment whose base is at or before the argument, or -1.
   static int FindOffset(const Segments& segments, Offset offset);
   static int FindIndex(const Segments& segments, Index index);
 
@@ -287,7 +287,8 @@ class Log {
   std::shared_ptr<Segment> active_;
   std::atomic<bool> failed_{false};
   bool closed_ = false;
-  bool start_unsure_ = false;    // a write of it failed: which one is durable is not known
+  // A write of the start failed: the old or the new start may be durable.
+  bool start_unsure_ = false;
   std::vector<Offset> victims_;  // bases of segments that are out of the log, and to be removed
   TailCache::LogId cache_id_ = 0;
 
@@ -300,11 +301,11 @@ class Log {
   mutable base::Mutex mutex_;
   Segments segments_ CAIRN_GUARDED_BY(mutex_);  // shared because readers outlive deletion
   mutable std::vector<Damage> damages_ CAIRN_GUARDED_BY(mutex_);  // readers add to it
-  mutable std::atomic<bool> damaged_{false};                      // there are some
+  mutable std::atomic<bool> damaged_{false};                      // whether damages_ is not empty
 };
 
 // Syncs several logs at once: one FileSystem::SyncAll over their files. results[i] is the outcome
-// of logs[i]. Each log is in its writer's hands. Blocking.
+// of logs[i]. The caller is the writer of each log. Blocking.
 void SyncLogs(env::FileSystem& fs, std::span<Log* const> logs, std::span<absl::Status> results);
 
 }  // namespace cairn::log

@@ -52,7 +52,7 @@ TEST_F(LogAheadTest, AClosedLogHasNoZerosAndIsNotScanned) {
   EXPECT_EQ(*Get(2), "more");
 }
 
-// Also of a segment that another follows: it is cut only when the next one is there.
+// This includes a segment with a successor: it is cut only when the successor exists.
 TEST_F(LogAheadTest, APowerCutAtAnyWriteLeavesNoDamage) {
   uint64_t acknowledged = 1;
   uint64_t choice = 0;
@@ -98,7 +98,7 @@ TEST_F(LogAheadTest, LostEntriesWithZerosInTheirPlaceAreDamage) {
     const auto file = *disk_.Open(path, env::OpenMode::kReadWrite);
     const std::string zeros(200, '\0');
     const std::string_view buffers[] = {zeros};
-    // From the second one on: the index says that more was durable.
+    // Damage from the second entry on: the index says that more was durable.
     ASSERT_TRUE(file->WriteAt(kStoreHeaderBytes + kEntryHeaderBytes + 40'010 + 90, buffers).ok());
     ASSERT_TRUE(file->Sync().ok());
   }

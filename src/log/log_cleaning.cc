@@ -11,9 +11,9 @@
 namespace cairn::log {
 namespace {
 
-// Of one step: short enough that what waits behind it on its thread hardly notices.
+// The bytes of one step: few enough that other tasks on the thread hardly wait.
 constexpr size_t kCleaningStepBytes = 1 << 20;
-// Synced in pieces: one sync of a whole segment would hold up those of the groups beside it.
+// Synced in pieces: one sync of a whole segment would delay the syncs of other groups.
 constexpr uint64_t kSyncCleanedBytes = 8 << 20;
 // A run names the sum of its records in 32 bits.
 constexpr uint32_t kMaxRunRecords = 1u << 30;
@@ -47,7 +47,7 @@ absl::StatusOr<LogCleaning::Progress> LogCleaning::Step() {
     CAIRN_RETURN_IF_ERROR(ReadKeys());
     return Progress::kMore;
   }
-  if (!file_.sources.empty()) {  // the log has it
+  if (!file_.sources.empty()) {  // the log has adopted the file
     file_.sources.clear();
     BeginSources(group_ + 1);
   }
@@ -84,7 +84,7 @@ absl::Status LogCleaning::ReadKeys() {
       const std::optional<Offset> last_record = last_record_;
       CAIRN_ASSIGN_OR_RETURN(const bool noted, NoteKeys(batch));
       if (noted) continue;
-      // The next pass begins with it.
+      // The next pass begins with this batch.
       last_record_ = last_record;
       end_ = next_offset_ = batch.header.base_offset;
       if (end_ <= plan_.clean) {
@@ -132,7 +132,7 @@ void LogCleaning::BeginSources(size_t group) {
   group_ = group;
   made_ = nullptr;
   if (group_ == groups_.size()) return;
-  // One alone is replaced only if it loses something.
+  // A single segment is replaced only if it loses records.
   looks_ = groups_[group_].size() == 1;
   next_offset_ = groups_[group_].front()->base_offset();
 }
@@ -169,7 +169,7 @@ absl::Status LogCleaning::Look(const Segment& segment) {
 
 absl::Status LogCleaning::BeginFile(const Sources& sources) {
   CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, file_.directory));
-  // Not the directories above it: the log may have been removed meanwhile.
+  // Do not create the directories above it: the log may have been removed meanwhile.
   CAIRN_RETURN_IF_ERROR(fs_.CreateDir(file_.directory));
   StoreHeader header = sources.front()->header();
   header.format = kCleanedStoreFormat;

@@ -1,8 +1,7 @@
-// LogCleaning: one pass of compaction over a log: of the records with the same key the last one
-// stays.
+// LogCleaning: one pass of compaction over a log. Of the records with the same key, the last stays.
 //
 // Sits between Log, which names its sealed segments and takes in the files made of them
-// (AdoptCleaned), and its caller, who decides how far a pass goes. Works in bounded steps;
+// (AdoptCleaned), and its caller, which decides how far a pass goes. Works in bounded steps;
 // blocking. One thread at a time; the log may be read and written beside it.
 //
 //   while (true) {
@@ -33,9 +32,9 @@
 namespace cairn::log {
 
 struct CleaningPlan {
-  // Below `clean`, which is where the last pass ended, no record has a later one with its key.
+  // Where the last pass ended. Below `clean`, each key has at most one record.
   Offset clean;
-  std::optional<Offset> last_record = {};  // the last one below `clean`, if it is known
+  std::optional<Offset> last_record = {};  // the last record below `clean`, if it is known
   // The end of a committed batch in a sealed segment: nothing behind it is touched.
   Offset limit;
   // Records without a value delete their key, and may go themselves below this offset.
@@ -46,7 +45,7 @@ struct CleaningPlan {
 
 class LogCleaning {
  public:
-  // Removes what an earlier cleaning of the log left.
+  // Removes the leftovers of an earlier cleaning of the log.
   static absl::StatusOr<std::unique_ptr<LogCleaning>> Begin(env::FileSystem& fs,
                                                             std::shared_ptr<const Log> log,
                                                             const CleaningPlan& plan);
@@ -57,11 +56,11 @@ class LogCleaning {
     kDone,
   };
   // Reads, or writes, about a mebibyte. Errors: those of Log::Read, after which the pass is over;
-  // what was adopted before stays.
+  // files that were adopted before stay.
   absl::StatusOr<Progress> Step();
 
   // Whether the log, which has taken in the files, is clean up to end(). It is not when a repair
-  // may have brought back records that the pass had removed. In the writer's place. Errors:
+  // may have brought back records that the pass had removed. Call it as the log's writer. Errors:
   // ABORTED.
   absl::Status CheckClean(const Log& log) const;
 
@@ -81,7 +80,7 @@ class LogCleaning {
   absl::StatusOr<bool> NoteKeys(const Entry& batch);
   void ChooseSources();
   bool Stays(const KeyedRecord& record) const;
-  // Whether the segment loses anything.
+  // Finds out whether the segment loses records.
   absl::Status Look(const Segment& segment);
   absl::Status BeginFile(const Sources& sources);
   absl::Status CopyEntries(const Sources& sources);
@@ -96,7 +95,7 @@ class LogCleaning {
   const uint32_t generation_;  // likewise
   KeyOffsets keys_;
   bool knows_keys_ = false;
-  Offset next_offset_;  // to be read, of the keys or of the segment that is looked at
+  Offset next_offset_;  // the next offset to read, for the keys or in the present segment
   Offset end_;
   std::optional<Offset> last_record_;
   std::vector<Sources> groups_;  // each becomes one file

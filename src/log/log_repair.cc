@@ -1,5 +1,4 @@
-// The half of Log that takes note of damage, and takes in files that a repair or a cleaning has
-// made.
+// The half of Log that notes damage, and adopts the files of a repair or a cleaning.
 #include <algorithm>
 #include <utility>
 
@@ -13,10 +12,10 @@ namespace cairn::log {
 void Log::NoteDamage(const Segment& segment, const Damage& damage) const {
   const Segments list = segments();
   base::MutexLock lock(mutex_);
-  // A reader may have kept what was deleted or repaired since.
+  // A reader may still hold a segment that was deleted or repaired since.
   const bool is_part =
       std::any_of(list.begin(), list.end(), [&](const auto& one) { return one.get() == &segment; });
-  // One of each file is enough: all of it is read when it is repaired.
+  // One damage for each file is enough: a repair reads the whole file.
   const bool known = std::any_of(damages_.begin(), damages_.end(),
                                  [&](const Damage& one) { return one.file == segment.path(); });
   if (!is_part || known) return;
@@ -44,7 +43,7 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
   if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
   const std::vector<Damage> known = damages();
   if (known.empty()) return std::nullopt;
-  // A repaired file does not say any more which others it has replaced.
+  // A repaired file no longer says which other files it has replaced.
   CAIRN_RETURN_IF_ERROR(RemoveVictims());
   const auto is_damaged = [&](const std::shared_ptr<Segment>& segment) {
     return std::any_of(known.begin(), known.end(),
@@ -57,8 +56,9 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
         base::StrCat("no segment can be made in the place of what is lost: ", Describe(known[0])));
   }
   const std::shared_ptr<Segment> segment = *found;
-  // The log goes on behind it. Not one without records, whose successor would get its name, nor one
-  // whose last entry is lost, and so the term that its successor would begin behind.
+  // Roll, so that the log goes on behind the damaged segment. Not for a segment without records,
+  // whose successor would get its name. Not for a segment whose last entry is lost, because the
+  // successor needs that entry's term.
   if (segment == active_ && !segment->damaged_tail() &&
       segment->end_offset() > segment->base_offset()) {
     CAIRN_RETURN_IF_ERROR(Roll());
@@ -68,13 +68,13 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
   target.directory = options_.directory;
   target.segment = segment;
   target.header = segment->header();
-  target.header.cleaned_end = {};  // nothing is left that it replaces, and it may become several
+  target.header.cleaned_end = {};  // the files that it replaced are gone, and it may become several
   target.end_index = segment->end_index();
   target.end_offset = segment->end_offset();
   target.segment_bytes = options_.segment_bytes;
   target.is_last = segment == active_;
   const auto at = static_cast<size_t>(std::find(list.begin(), list.end(), segment) - list.begin());
-  // A header that was lost does not say: its term is 0, which only the first entry of all follows.
+  // A lost header has term 0, which is valid only before the log's very first entry.
   const StoreHeader& header = segment->header();
   if (header.base_term.value() > 0 || header.base_index == Index(1)) {
     target.term_before = header.base_term;
@@ -87,7 +87,7 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
   return target;
 }
 
-// Store first: an index that knew of a close would vouch for the damaged store.
+// Move the store first: an index with a close mark would vouch for the damaged store.
 absl::Status Log::MoveIn(const std::string& from, const Segment& made) {
   for (const std::string& name :
        {StoreFileName(made.base_offset()), IndexFileName(made.base_offset())}) {
@@ -117,8 +117,8 @@ absl::Status Log::AdoptRepair(const SegmentRepair& repair) {
   Segments fresh;
   if (!repair.intact()) {
     repairs_.fetch_add(1, std::memory_order_release);
-    // From the last to the first: until the first one is there, the damaged one stands for all, and
-    // those behind it begin where its own entries end.
+    // Move from the last file to the first. Until the first file is replaced, the damaged file
+    // stands for all, and the later files begin where its own entries end.
     std::optional<Segment::OpenOptions::End> next;
     if (!target.is_last) next = {target.end_offset, target.end_index};
     for (size_t i = repair.made().size(); i-- > 0;) {
@@ -160,7 +160,7 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
       std::none_of(first, first + count, [](const auto& segment) { return segment->damaged(); });
   if (!unchanged) return absl::AbortedError("the log changed while it was cleaned");
   const Segment& next = **(first + count);
-  failed_ = true;  // until the segments here are those on the disk again
+  failed_ = true;  // until the segments in memory match the disk again
   // The old index would vouch for the old store.
   const std::string index = IndexFileName(cleaned.made->base_offset());
   const absl::Status removed = fs_.RemoveFile(env::JoinPath(options_.directory, index));

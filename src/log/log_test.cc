@@ -84,7 +84,7 @@ TEST_F(LogTest, DeletePrefixMayStopWithinABatch) {
   EXPECT_EQ(log_->DeletePrefix(Offset(11)).code(), absl::StatusCode::kOutOfRange);
 }
 
-// The log was taken for one that had lost its end, and not opened.
+// The fault was that the log seemed to have lost its end, and did not open.
 TEST_F(LogTest, RotInWhatTheStartPassedOverIsNoTornTail) {
   env::SimFileSystem disk(1);
   OpenOn(disk);
@@ -101,8 +101,8 @@ TEST_F(LogTest, RotInWhatTheStartPassedOverIsNoTornTail) {
   EXPECT_EQ((*opened)->end_index(), Index(4));
 }
 
-// An index that could not be read was taken for one that is not there, and the empty segment behind
-// it for a roll that had failed: the log had lost its end.
+// The fault: an unreadable index was taken for a missing index, and the empty segment behind it for
+// a failed roll. The log lost its end.
 TEST_F(LogTest, AnOpeningThatFailsAnywhereTakesNothingAway) {
   options_.segment_ms = 1000;
   env::SimFileSystem disk(1);
@@ -119,7 +119,8 @@ TEST_F(LogTest, AnOpeningThatFailsAnywhereTakesNothingAway) {
     const auto copy = disk.KillImage();
     copy->FailCall(call, env::SimFault::kIoError);
     RecoveryReport report;
-    Log::Open(*copy, clock_, options_, report).status().IgnoreError();  // some it does without
+    // The log can do without some files.
+    Log::Open(*copy, clock_, options_, report).status().IgnoreError();
     copy->ClearFaults();
     const auto opened = Log::Open(*copy, clock_, options_, report);
     ASSERT_TRUE(opened.ok()) << opened.status() << " after call " << call << " failed";
@@ -129,7 +130,7 @@ TEST_F(LogTest, AnOpeningThatFailsAnywhereTakesNothingAway) {
   }
 }
 
-// Some sectors of its indexes cannot be read for good, and then there is no space for new ones.
+// Some sectors of the indexes are unreadable for good, and there is no space for new indexes.
 TEST_F(LogTest, AnIndexThatCannotBeReadOrMadeIsDoneWithout) {
   env::SimFileSystem disk(1);
   OpenOn(disk);
@@ -165,7 +166,7 @@ TEST_F(LogTest, AnIndexThatCannotBeReadOrMadeIsDoneWithout) {
   }
 }
 
-// A disk that refuses every write to an index takes neither the log nor what is in it away.
+// A disk that refuses every write to an index costs neither the log nor its entries.
 TEST_F(LogTest, AnIndexThatCannotBeWrittenIsRemoved) {
   env::SimFileSystem disk(1);
   OpenOn(disk);

@@ -21,17 +21,18 @@ constexpr size_t kNameDigits = 20;
 // kernel.
 constexpr size_t kGatherBytes = 4096;
 
-// A small write that makes the file longer takes zeros along, so that the next ones do not: their
-// fdatasync then has no new length to store (docs/adr/0029). Larger writes would gain less than it
-// costs to write their place twice.
+// A small write that makes the file longer appends zeros, so that the next writes do not. Their
+// fdatasync then has no new length to store (docs/adr/0029). For larger writes, the gain is less
+// than the cost of writing the bytes twice.
 constexpr uint64_t kSmallWriteBytes = 32 << 10;
-constexpr uint64_t kAheadWrites = 128;  // so many of the same size fit into the zeros
+constexpr uint64_t kAheadWrites = 128;  // this many writes of the same size fit into the zeros
 constexpr uint64_t kMaxAheadBytes = 256 << 10;
 constexpr uint64_t kAheadBlockBytes = 4096;  // of the file system
 // The zeros are at most this part of the file: a log that is written to seldom gets few or none.
 constexpr uint64_t kAheadPart = 8;
 
-// Of records alone: an election makes no old record younger, and its time is that of one clock.
+// Only records count: an election must not make old records younger, and its time comes from one
+// node's clock.
 int64_t RecordTimeOf(const EntryHeader& header) {
   return header.record_count > 0 ? header.max_timestamp_ms : INT64_MIN;
 }
@@ -61,8 +62,8 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Create(env::FileSystem& fs,
                                                          const StoreHeader& header) {
   const std::string path = env::JoinPath(directory, StoreFileName(header.base_offset));
   const std::string index_path = env::JoinPath(directory, IndexFileName(header.base_offset));
-  // An index that outlived its store must be gone for good before there is a store that it might be
-  // taken to belong to.
+  // An index that outlived its store must be removed durably before a new store exists. Otherwise
+  // it could be taken for the new store's index.
   if (const absl::Status removed = fs.RemoveFile(index_path); removed.ok()) {
     CAIRN_RETURN_IF_ERROR(fs.SyncDir(directory));
   } else if (!absl::IsNotFound(removed)) {
@@ -143,7 +144,8 @@ absl::Status Segment::Write(std::span<const Entry> entries) {
   return absl::OkStatus();
 }
 
-// Programs that would take a batch without its records for damage refuse the file from here on.
+// Raises the format, so that older programs refuse the file. They would take a batch without its
+// records for damage.
 absl::Status Segment::RaiseFormat() {
   if (raised_ || header_.format >= kCleanedStoreFormat) return absl::OkStatus();
   StoreHeader header = header_;
@@ -209,9 +211,9 @@ absl::Status Segment::Close(bool sealed) {
     }
     MarkDurable();
   }
-  if (damaged()) return absl::OkStatus();  // no mark: the next opening looks for itself
+  if (damaged()) return absl::OkStatus();  // no mark: the next opening scans the segment
   if (file_bytes_ > size_bytes()) {
-    // A cut that does not reach the disk costs the next opening a look at the whole segment.
+    // If the cut does not reach the disk, the next opening scans the whole segment.
     CAIRN_RETURN_IF_ERROR(store_->Truncate(size_bytes()));
     file_bytes_ = size_bytes();
   }
@@ -223,7 +225,7 @@ absl::Status Segment::Close(bool sealed) {
   mark.last_term = last_term();
   mark.max_timestamp_ms = max_timestamp_ms();
   mark.sealed = sealed;
-  // From here on the mark may reach the disk, whatever Sync says: Reopen has to take it away.
+  // From here on the mark may reach the disk, even if Sync fails. So Reopen must remove it.
   index_->SetCloseMark(mark);
   closed_ = true;
   sealed_ = sealed;
@@ -250,7 +252,8 @@ absl::Status Segment::TruncateSuffix(Index from) {
   CAIRN_CHECK(from >= base_index(), "the log truncates only segments that hold the index");
   CAIRN_RETURN_IF_ERROR(Reopen());
 
-  // Walk from the last index entry before `from` to its position, collecting what stays.
+  // Walk from the last index entry before `from` to its position, and collect the state of the
+  // entries that stay.
   uint32_t keep = index_->entry_count();
   std::optional<IndexEntry> start;
   while (keep > 0 && (!(start = index_->At(keep - 1)) || start->index >= from)) --keep;
@@ -275,7 +278,8 @@ absl::Status Segment::TruncateSuffix(Index from) {
     index = header.end_index();
   }
 
-  // The marks go down before the bytes go: a mark above the end would call the cut rot.
+  // Lower the marks before the bytes are cut: with a mark above the end, the cut would look like
+  // rot.
   durable_ = std::min(durable_, position);
   index_->TruncateTo(keep);
   index_->SetDurableMark({static_cast<uint32_t>(durable_), cut_offset, from});
@@ -286,7 +290,7 @@ absl::Status Segment::TruncateSuffix(Index from) {
   max_timestamp_.store(max_timestamp, std::memory_order_relaxed);
   last_term_.store(term.value(), std::memory_order_relaxed);
   last_indexed_ = start ? start->position : 0;
-  damaged_tail_ = false;  // it ends behind an entry again
+  damaged_tail_ = false;  // the file ends behind an entry again
   file_bytes_ = position;
   absl::Status status = store_->Truncate(position);
   if (status.ok()) status = store_->Sync();

@@ -18,13 +18,13 @@ class ClientLoops::Loop {
         acceptor_(events, options.on_tls_refused, kMaxHandshakes),
         events(base::StrCat(options.name, "-", number), env::EventLoop::Lends::kAlways) {}
 
-  // Clients here, also those on their way. Any thread.
+  // The number of clients here, including those being handed over. Any thread.
   size_t size() const { return size_->load(std::memory_order_relaxed); }
 
   // Any thread.
   void Take(int descriptor, std::string peer, std::string first_bytes) {
     ++*size_;
-    // Whoever holds it last gives the place back, wherever the connection ends.
+    // The last holder releases the slot, wherever the connection ends.
     std::shared_ptr<void> place(nullptr, [size = size_](void*) { --*size; });
     events.Post([this, descriptor, peer = std::move(peer), first_bytes = std::move(first_bytes),
                  place = std::move(place)]() mutable {
@@ -74,7 +74,7 @@ class ClientLoops::Loop {
   security::TlsAcceptor acceptor_;
 
  public:
-  env::EventLoop events;  // last: its thread is gone before what its tasks use
+  env::EventLoop events;  // last: its thread ends before the members that its tasks use
 };
 
 ClientLoops::ClientLoops(Options options) : options_(std::move(options)) {

@@ -25,15 +25,15 @@ auto AnswerWithTopic(UnaryCall* call, Response* response) {
   };
 }
 
-// Says of a row of DescribeTopic where its log is. Reading at the end costs no disk but brings the
-// error of a partition that does not serve. So does an end that nobody knows: clients would take
-// the log for empty.
+// Fills in the log's range for a row of DescribeTopic. Reading at the end costs no disk access, and
+// returns the error of a partition that does not serve. An unknown end is an error, too: clients
+// would take the log for empty.
 void DescribePartition(broker::Partition& partition, v1::Partition& to) {
   absl::Status status =
       partition.ReadNow(partition.high_watermark(), 1, broker::ReadSource::kMemory).status();
   if (status.ok()) status = partition.Find(broker::LogPlace::End()).status();
   if (status.ok()) status = partition.Find(broker::LogPlace::Start()).status();
-  // Behind the checks: what they say holds for these.
+  // Read the offsets after the checks, so that the checks hold for them.
   to.set_log_start(partition.log_start().value());
   to.set_high_watermark(partition.high_watermark().value());
   if (!status.ok()) to.set_error(std::string(base::StdView(status.message())));
@@ -45,7 +45,7 @@ absl::Status DescribePartitions(const broker::Broker& broker, const cluster::Nod
   for (int32_t i = 0; i < topic.partition_count(); ++i) {
     topic.add_partitions()->set_partition(i);
   }
-  // First who leads: whoever is said to lead then has to know the end.
+  // Write the leaders first: a node that is named as leader must then know the end.
   WriteLeaders(node, response);
   for (v1::Partition& row : *topic.mutable_partitions()) {
     auto partition = broker.FindPartition(topic.name(), PartitionId(row.partition()));
@@ -98,7 +98,7 @@ void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* re
     return;
   }
   if (request->first_offsets_size() > 0 || request->has_past()) {
-    // It may be the past of a topic that the caller could not read.
+    // The past may belong to a topic that the caller may not read.
     if (request->has_past() && !call->May(security::Action::kCluster)) return;
     StartRestoreTopic(context_, *request, AnswerWithTopic(call, response));
     return;
@@ -113,7 +113,8 @@ void AdminService::ListTopics(UnaryCall* call, const v1::ListTopicsRequest* /*re
   if (!call->IsKnown()) return;
   const std::vector<broker::TopicInfo> topics = context_.broker.ListTopics();
   if (topics.empty()) {
-    // There are none, or the node has not joined its cluster yet, which it says of any topic.
+    // There are no topics, or the node has not joined its cluster yet. Describing any topic tells
+    // which.
     const absl::Status known = context_.broker.DescribeTopic(broker::kDefaultTopic).status();
     if (absl::IsUnavailable(known)) {
       call->End(known);
@@ -137,7 +138,7 @@ void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest
     return;
   }
   WriteTopic(*topic, *response->mutable_topic());
-  // Clients take what a row says for good, so a node that has just started first opens its logs.
+  // Clients take a row as final, so a node that has just started opens its logs first.
   context_.node.topics().AfterStart(request->name(), [&context = context_, call, response] {
     const bool queued = context.readers.Submit([&context, call, response] {
       call->End(DescribePartitions(context.broker, context.node, *response));

@@ -1,4 +1,4 @@
-// The part of AdminService that is about who may do what.
+// The part of AdminService for the access policy.
 #include <utility>
 
 #include "base/status_macros.h"
@@ -9,9 +9,9 @@
 namespace cairn::rpc {
 namespace {
 
-// Whether the texts are a model and a policy, and one under which the caller could set another:
-// nobody could take back what locks everybody out. Errors: INVALID_ARGUMENT with the line;
-// FAILED_PRECONDITION.
+// Checks that the texts are a model and a policy, and that the caller could still set another
+// policy under them. A policy that locks out all callers could not be undone. Errors:
+// INVALID_ARGUMENT with the line; FAILED_PRECONDITION.
 absl::Status CheckPolicy(const CallGuard& guard, const v1::SetAccessPolicyRequest& request) {
   security::Access candidate;
   CAIRN_RETURN_IF_ERROR(candidate.Load(request.model(), "model", request.policy(), "policy"));

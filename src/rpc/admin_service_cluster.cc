@@ -1,4 +1,4 @@
-// The half of AdminService that is about the cluster.
+// The part of AdminService for the cluster.
 #include <utility>
 
 #include "base/error_info.h"
@@ -12,7 +12,7 @@
 namespace cairn::rpc {
 namespace {
 
-// Answers with how a command went.
+// Answers with the status of a command.
 auto AnswerWithOutcome(UnaryCall* call) {
   return
       [call](const absl::StatusOr<cluster::CommandResult>& result) { call->End(result.status()); };
@@ -77,8 +77,8 @@ void AdminService::GetMetrics(UnaryCall* call, const v1::GetMetricsRequest* requ
                               });
 }
 
-// A log may name anything, and a configuration tells how a node is guarded: not for everyone who
-// may see that there is a cluster.
+// A log may name anything, and a configuration shows how a node is guarded. So the right to
+// describe the cluster is not enough.
 void AdminService::GetDiagnostics(UnaryCall* call, const v1::GetDiagnosticsRequest* request,
                                   v1::GetDiagnosticsResponse* response) {
   if (!call->May(security::Action::kCluster)) return;

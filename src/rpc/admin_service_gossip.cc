@@ -1,4 +1,4 @@
-// The half of AdminService that is about gossip.
+// The part of AdminService for gossip.
 #include <utility>
 
 #include "cluster/membership/gossip_membership.h"

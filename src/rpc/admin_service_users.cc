@@ -1,4 +1,4 @@
-// The part of AdminService that is about users with passwords.
+// The part of AdminService for users with passwords.
 #include <algorithm>
 #include <utility>
 

@@ -39,7 +39,7 @@ ProtoMessage NewMessage(const google::protobuf::Descriptor& type) {
       google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type)->New());
 }
 
-// The one answer to a request, given by whoever comes first: the call, or its deadline.
+// The only answer to a request. The call or its deadline gives it, whichever is first.
 class Reply {
  public:
   explicit Reply(std::function<void(http::Response)> respond) : respond_(std::move(respond)) {}
@@ -54,7 +54,7 @@ class Reply {
   std::atomic<bool> given_{false};
 };
 
-// Whoever has shown a certificate to the server of HTTP, which has checked it.
+// A client whose certificate the HTTP server has checked.
 class NamedCaller final : public Caller {
  public:
   NamedCaller(std::string subject, const ClientIdentities& identities)
@@ -94,10 +94,11 @@ class ConnectCall final : public ServerCall {
   }
 
   void Start() {
-    if (reply_->given()) return Refuse({});  // its time was over before its turn came
+    if (reply_->given()) return Refuse({});  // the deadline passed while the call was queued
     descriptor_ = DescribeMethod(method_.first);
     if (request_.method != "POST") {
-      // Names the methods, and lets in no page of another origin: there are no headers of CORS.
+      // Names the allowed methods. There are no CORS headers, so pages of other origins are not let
+      // in.
       const bool asks = request_.method == "OPTIONS";
       return Refuse({.status = asks ? 200 : 405,
                      .body = asks ? "" : "Calls are made by POST.\n",
@@ -119,7 +120,7 @@ class ConnectCall final : public ServerCall {
 
   // ---- ServerCall ----
   void TellTo(CallEvents& events) override { events_ = &events; }
-  // Of streams, of which there are none here.
+  // These are for streams, which this protocol does not serve.
   void Read() override {}
   void Write(Message /*message*/) override {}
   void SendHeaders() override {}
@@ -163,7 +164,7 @@ class ConnectCall final : public ServerCall {
  private:
   ~ConnectCall() = default;
 
-  // What was begun is carried out all the same.
+  // Work that has begun is still completed after the deadline.
   void SetDeadline(int64_t timeout_ns) {
     const auto tell = [reply = reply_, wire = *wire_] {
       reply->Give(ConnectFailure(wire, absl::DeadlineExceededError("the call's time is over")));
@@ -216,7 +217,7 @@ class ConnectCall final : public ServerCall {
     return http2::Decompress(bytes, *known, kMaxRequestBytes);
   }
 
-  // Before the service heard of it.
+  // Answers a request that the service has not seen.
   void Refuse(http::Response response) {
     Respond(std::move(response));
     delete this;
@@ -233,7 +234,7 @@ class ConnectCall final : public ServerCall {
       if (events_ != nullptr) events_->OnDone();
       delete this;
     };
-    // Not inline, but for a server that stops or has more to do than it should.
+    // Runs inline only when the server stops or is overloaded.
     if (!workers_.Submit(end)) end();
   }
 
@@ -244,7 +245,7 @@ class ConnectCall final : public ServerCall {
   http::Request request_;
   const std::optional<ConnectWire> wire_;
   const std::shared_ptr<Reply> reply_;  // shared with the timer
-  env::Executor::TimerId timer_ = 0;    // 0: the client waits for as long as it takes
+  env::Executor::TimerId timer_ = 0;    // 0: the client has no deadline
   const MethodDescriptor* descriptor_ = nullptr;
   CallEvents* events_ = nullptr;
 };

@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint8_t kWebTrailers = 0x80;  // the first byte of gRPC-Web's last frame
 
-// Connect's name and HTTP's number of each code, from 0 on.
+// Connect's name and the HTTP status for each gRPC code, from 0 on.
 struct ErrorName {
   const char* name;
   int http_status;

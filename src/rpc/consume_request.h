@@ -1,4 +1,4 @@
-// What a ConsumeRequest asks for, checked.
+// The checked parameters of a ConsumeRequest.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 namespace cairn::rpc {
 
 enum class ConsumeMode {
-  kSingleRecord,  // field `record`: what Proglog's clients know
+  kSingleRecord,  // field `record`, for Proglog's clients
   kRecords,       // field `records`
   kBatches,       // field `batches`
 };
@@ -33,9 +33,9 @@ struct ConsumeInput {
   size_t max_bytes = 0;    // of one response, about; 1 … kMaxResponseBytes
   bool stop_at_end = false;
   bool linearizable = false;  // ask the partition for a read barrier before anything is read
-  std::optional<base::Uuid> topic_id;  // only of this topic
+  std::optional<base::Uuid> topic_id;  // the topic must have this id
   bool refuse_beyond_end = false;      // kOffset: fail instead of waiting for the offset to come
-  bool sparse = false;                 // kBatches: the client skips what compaction has removed
+  bool sparse = false;  // kBatches: the client skips the gaps that compaction has left
 };
 
 // Errors: INVALID_ARGUMENT for an unknown `start` or `consistency`, for max_records with

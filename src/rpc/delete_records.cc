@@ -29,8 +29,8 @@ absl::Status Check(const ServiceContext& context, const DeleteRecordsRequest& re
   return broker::CheckMayDeleteRecords(topic);
 }
 
-// Where the partition is to begin. Errors: OUT_OF_RANGE for an offset that is not there yet: more
-// would be deleted than the caller may think of.
+// The partition's new start. Errors: OUT_OF_RANGE for an offset beyond the end, which could delete
+// more records than the caller expects.
 absl::StatusOr<Offset> TargetOf(const DeleteRecordsRequest& request, const FoundOffset& found) {
   const Offset start(static_cast<uint64_t>(found.log_start));
   const Offset end(static_cast<uint64_t>(found.end));

@@ -18,10 +18,10 @@ using cluster::ArchiveQuestion;
 using cluster::ArchiveReport;
 using cluster::PartitionArchive;
 
-// It may read and write an object of 64 MiB first.
+// The node may read and write an object of 64 MiB first.
 constexpr int64_t kRepairTimeoutNs = 120'000'000'000;
 
-// One description on its way: what every node says of the partitions that it leads.
+// One running description: collects each node's report about the partitions that it leads.
 class Surveying : public std::enable_shared_from_this<Surveying> {
  public:
   Surveying(const ServiceContext& context, std::string topic, v1::DescribeArchiveResponse& response,
@@ -62,7 +62,7 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
     done_(absl::OkStatus());
   }
 
-  // Of the last answer: nobody else is here any more.
+  // Runs after the last answer, so no other thread uses the object.
   void Write() {
     const base::MutexLock lock(mutex_);
     const auto view = context_.node.metadata();
@@ -80,7 +80,7 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
   void WritePartition(GroupId group, v1::ArchivedPartition& row) CAIRN_REQUIRES(mutex_) {
     const auto said = rows_.find(group);
     NodeId leader = context_.node.LeaderOf(group);
-    // One that leads no more may not know it yet.
+    // A deposed leader may not know yet that it is deposed.
     if (said != rows_.end() && !said->second.contains(leader)) leader = said->second.begin()->first;
     row.set_leader(leader.value());
     const auto silent = silent_.find(leader);
@@ -111,7 +111,7 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
 
   base::Mutex mutex_;
   size_t unanswered_ CAIRN_GUARDED_BY(mutex_) = 0;
-  std::map<NodeId, std::string> silent_ CAIRN_GUARDED_BY(mutex_);  // why it archives nothing
+  std::map<NodeId, std::string> silent_ CAIRN_GUARDED_BY(mutex_);  // why each node archives nothing
   std::map<GroupId, std::map<NodeId, PartitionArchive>> rows_ CAIRN_GUARDED_BY(mutex_);
 };
 

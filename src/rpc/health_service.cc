@@ -33,8 +33,8 @@ HealthCheckResponse ResponseOf(int status) {
 
 }  // namespace
 
-// One call of Watch. What changes while a message is on its way is told behind it, the last state
-// alone.
+// One call of Watch. If the state changes while a message is being written, only the last state is
+// sent afterwards.
 class HealthService::Watch final : public CallEvents, public std::enable_shared_from_this<Watch> {
  public:
   Watch(HealthService& health, ServerCall& call, std::string service)

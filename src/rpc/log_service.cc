@@ -26,7 +26,7 @@ void LogService::AddTo(MethodTable& methods) {
 
 void LogService::GetServers(UnaryCall* call, const logapi::v1::GetServersRequest* /*request*/,
                             logapi::v1::GetServersResponse* response) {
-  // Proglog's clients ask before anything else, and its policies do not speak of it.
+  // Proglog's clients call this first, and Proglog's policies have no rule for it.
   if (!call->IsKnown()) return;
   for (const cluster::ServerView& server : context_.node.reports().Servers()) {
     logapi::v1::Server* to = response->add_servers();

@@ -22,7 +22,7 @@ namespace {
 using logapi::v1::ProduceRequest;
 using logapi::v1::ProduceResponse;
 
-// What the stream can start.
+// The operations that the stream can start.
 struct ProduceWork {
   bool read = false;
   bool write = false;
@@ -46,7 +46,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
   void OnReadDone(bool ok) override {
     if (ok) return Accept();
-    // The client has sent all it will, or is gone. In the second case writing tells.
+    // The client has ended its requests, or is gone. In the second case a write fails.
     Advance([this]() CAIRN_REQUIRES(mutex_) {
       reading_ = false;
       reads_done_ = true;
@@ -87,8 +87,8 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     std::unique_ptr<RequestSpan> span;  // null: not traced
   };
 
-  // Takes the request that was read into request_. Only one read is pending at a time, so that
-  // request_, partition_ and its name belong to whoever handles it.
+  // Takes the request that was read into request_. Only one read is pending at a time, so its
+  // handler owns request_, partition_ and the partition's name.
   void Accept() {
     std::unique_ptr<RequestSpan> span = context_.tracer == nullptr ? nullptr : BeginRequest();
     auto input = ReadRequest(span.get());
@@ -126,8 +126,8 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     Advance([this]() CAIRN_REQUIRES(mutex_) { reading_ = false; });
   }
 
-  // On the shard's thread. One commit answers many requests: what they start is started once, so
-  // that their responses leave in one piece.
+  // Runs on the shard's thread. One commit answers many requests. Their follow-up work is started
+  // once, so that their responses leave in one piece.
   void OnAnswer(broker::Partition& partition, uint64_t sequence,
                 absl::StatusOr<broker::ProduceResult> result) {
     {
@@ -138,9 +138,9 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     partition.PostBehindAnswers([self = shared_from_this()] { self->OnPosted(); });
   }
 
-  // Whether request_ is traced. It says itself for which trace it is asked, or is the stream's, or
-  // is the beginning of a trace of its own. Of a stream that came with a trace, which may last for
-  // days, only the first requests are its own. Null: not traced.
+  // Begins the span of request_, or returns null if it is not traced. The request may name its own
+  // trace, belong to the stream's trace, or begin a new trace. A stream may last for days, so only
+  // its first requests belong to its trace.
   std::unique_ptr<RequestSpan> BeginRequest() {
     const RpcSpan& stream = report_.span();
     const auto named = request_.traceparent().empty()
@@ -178,8 +178,8 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     return ReadProduceRequest(request_, context_.clock.WallMs());
   }
 
-  // The partition that request_ names, looked up again only when the name changes, the topic was
-  // deleted, or what the caller may could have changed.
+  // The partition that request_ names. It is looked up again only when the name changes, the topic
+  // was deleted, or the caller's rights may have changed.
   absl::Status FindPartition(const RequestSpan* span) {
     const std::string_view topic = TopicName(request_.topic());
     const PartitionId id(request_.partition());
@@ -279,13 +279,13 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   const ServiceContext& context_;
   CallReport report_;
 
-  // Of the one pending read.
+  // Owned by the one pending read.
   ProduceRequest request_;
   std::shared_ptr<broker::Partition> partition_;
   std::string topic_;
   PartitionId partition_id_;
   uint32_t traced_requests_ = 0;             // as parts of the stream's span
-  uint64_t security_version_ = 0;            // at which the caller was allowed to
+  uint64_t security_version_ = 0;            // the version at which the caller's right was checked
   std::atomic<bool> partition_gone_{false};  // set by an answer, taken by the next request
 
   ProduceResponse response_;  // of the one pending write

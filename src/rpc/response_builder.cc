@@ -33,7 +33,7 @@ void AppendLengthDelimitedTag(int field, size_t length, std::string& to) {
   to.append(reinterpret_cast<const char*>(bytes), static_cast<size_t>(end - bytes));
 }
 
-// Every field of the batch but `records`.
+// Fills every field of the batch except `records`.
 void FillBatch(const log::EntryHeader& header, RecordBatch& batch) {
   batch.set_record_count(header.record_count);
   batch.set_removed_records(header.removed);
@@ -44,7 +44,7 @@ void FillBatch(const log::EntryHeader& header, RecordBatch& batch) {
   batch.set_records_crc(header.body_crc);
 }
 
-// Clients that were released before Kafka's could write here know neither gzip nor snappy.
+// Clients from before cairn served Kafka's protocol know neither gzip nor snappy.
 absl::Status MakeReadable(log::Entry& entry) {
   const log::Codec codec = entry.header.codec();
   if (codec != log::Codec::kGzip && codec != log::Codec::kSnappy) return absl::OkStatus();
@@ -129,7 +129,7 @@ absl::Status ResponseBuilder::BuildBatches(std::deque<Message>& out) {
   while (!entries_.empty() && bytes < max_bytes_) {
     if (absl::Status fits = CheckSparse(entries_.front().header); !fits.ok()) {
       if (bytes == 0) return fits;
-      break;  // what comes before it is sent first
+      break;  // the earlier batches are sent first
     }
     CAIRN_RETURN_IF_ERROR(MakeReadable(entries_.front()));
     const log::Entry& entry = entries_.front();

@@ -23,15 +23,15 @@ namespace cairn::rpc {
 // Thread-compatible.
 class ResponseBuilder {
  public:
-  // Records before `position` and, with `end`, at or behind it are left out (of whole batches only
-  // those that lie outside altogether).
+  // Records before `position` and, with `end`, at or behind it are left out. In the batch mode,
+  // only batches that lie wholly outside are left out.
   ResponseBuilder(const ConsumeInput& input, Offset position, std::optional<Offset> end);
 
-  // Queues what a fetch brought.
+  // Queues the entries of a fetch.
   void Add(broker::FetchResult fetched);
 
-  // Tells the partition what has been built since the last time: keys, values and headers, or whole
-  // batches. Returns how many records that were.
+  // Reports to the partition the bytes that were built since the last call: keys, values and
+  // headers, or whole batches. Returns the number of these records.
   uint64_t CountConsumed(broker::Partition& partition);
 
   // Whether everything added has been built into responses.
@@ -42,8 +42,8 @@ class ResponseBuilder {
 
   // Appends responses to `out` until about max_bytes are built, the entries are used up, or `out`
   // has grown by `max_responses`. Works entry by entry, so that compressed entries are not all
-  // expanded at once; what is left is built by the next call. With max_responses, what remains of
-  // the current entry is dropped. Errors: DATA_LOSS when an entry's body is no records section;
+  // expanded at once; the next call builds the rest. With max_responses, the rest of the current
+  // entry is dropped. Errors: DATA_LOSS when an entry's body is no records section;
   // FAILED_PRECONDITION with SPARSE_LOG where compaction has removed records and the client takes
   // whole batches only.
   absl::Status Build(std::deque<Message>& out,

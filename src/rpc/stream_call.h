@@ -12,7 +12,7 @@ namespace cairn::rpc {
 template <typename Request, typename Response>
 class StreamCall : public CallEvents {
  public:
-  // Not `ok`: the client has sent all it will, or is gone.
+  // Not `ok`: the client has ended its requests, or is gone.
   virtual void OnReadDone(bool ok) = 0;
 
   void OnMessage(std::string_view message) final {
@@ -38,7 +38,7 @@ class StreamCall : public CallEvents {
  private:
   ServerCall& call_;
   Request* request_ = nullptr;
-  absl::Status malformed_;  // the last request that was read
+  absl::Status malformed_;  // the error of the last request that was read
 };
 
 }  // namespace cairn::rpc

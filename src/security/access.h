@@ -1,5 +1,5 @@
-// Who may do what, as the protocols ask: subjects, objects and actions over the Casbin enforcer of
-// the moment.
+// Access decisions for all protocols: subjects, objects and actions over the current Casbin
+// enforcer.
 #pragma once
 
 #include <atomic>
@@ -21,7 +21,7 @@ namespace cairn::security {
 
 enum class Action : uint8_t { kProduce, kConsume, kCreate, kDelete, kAlter, kDescribe, kCluster };
 std::string_view ToString(Action action);
-// All of them, in the order of the enumeration.
+// The names of all actions, in the order of the enumeration.
 std::span<const std::string_view> ActionNames();
 std::optional<Action> ParseAction(std::string_view name);
 
@@ -34,19 +34,19 @@ struct Caller {
   std::string address;  // for the audit log
 };
 
-// What is asked for.
+// The object of a request.
 struct Object {
   std::string_view topic = kNoTopic;
-  // The request names no topic and `topic` is the default one. What may be done to "*" may then be
-  // done, too, unless a rule about the default topic forbids it: Proglog's requests name no
-  // topic, and its policies "*".
+  // The request names no topic, and `topic` is the default topic. The actions that are allowed on
+  // "*" are then allowed, too, unless a rule about the default topic forbids them. Proglog's
+  // requests name no topic, and its policies name "*".
   bool unnamed = false;
-  // For the audit log: what is done to the cluster, as "DrainNode".
+  // For the audit log: the operation on the cluster, such as "DrainNode".
   std::string_view operation = {};
 };
 
-// In the audit log, the action of a client or node whose certificate is refused before it asks for
-// anything, or ends its connection.
+// The audit log's action for a client or node whose certificate is refused at the handshake, or on
+// an open connection.
 inline constexpr std::string_view kConnect = "connect";
 
 // One decision, for an audit log.
@@ -54,25 +54,25 @@ struct AccessDecision {
   const Caller& caller;
   std::string_view action;  // as ToString has it, or kConnect
   std::string_view object;
-  std::string_view operation;  // on the cluster; "" of others
+  std::string_view operation;  // on the cluster; "" for other objects
   bool allowed;
   std::string rule;  // as Enforcer::Explain says it
 };
 
-// Thread-safe. Until the first policy comes everyone may everything; from then on nobody may what
-// no policy allows.
+// Thread-safe. Until the first policy is loaded, everything is allowed. From then on, only the
+// policy allows actions.
 class Access {
  public:
-  // Hears of the decisions that `wants` asks for. Both are called on the asking threads.
+  // Gets the decisions that `wants` selects. Both functions run on the callers' threads.
   struct Auditor {
     std::function<bool(bool allowed)> wants;
     std::function<void(const AccessDecision& decision)> record;
   };
   explicit Access(Auditor auditor = {}) : auditor_(std::move(auditor)) {}
 
-  // Takes a model and a policy together, or neither: after an error the last good ones stay.
+  // Takes a model and a policy together, or neither: after an error the last good pair stays.
   // Errors: INVALID_ARGUMENT: those of the files, naming file and line, and a model whose requests
-  // are not of subject, object and action. `misspelt` as of casbin::Policy::Load.
+  // are not of subject, object and action. `misspelt` is as in casbin::Policy::Load.
   absl::Status Load(std::string_view model, const std::string& model_file, std::string_view policy,
                     const std::string& policy_file, std::string* misspelt = nullptr);
 
@@ -81,12 +81,12 @@ class Access {
   // Grows with each policy; 0 while there is none.
   uint64_t version() const { return version_.load(std::memory_order_acquire); }
 
-  // Whether the caller may, and says so to the auditor. To describe may who may anything else with
-  // the topic, unless a rule forbids it. Errors: UNAUTHENTICATED without a subject;
-  // PERMISSION_DENIED as "alice not permitted to produce to orders"; nothing else, whatever goes
-  // wrong within.
+  // Checks the caller's right, and tells the auditor. A caller with any right on a topic may also
+  // describe it, unless a rule forbids that. Errors: UNAUTHENTICATED without a subject;
+  // PERMISSION_DENIED as "alice not permitted to produce to orders". Internal faults cause no other
+  // errors.
   absl::Status Check(const Caller& caller, Action action, const Object& object) const;
-  // The same without words, for lists that leave out what the caller may not see.
+  // The same without a message, for lists that leave out the objects that the caller may not see.
   bool May(const Caller& caller, Action action, const Object& object) const;
 
   // Tells the auditor of a caller that was refused before the policy could be asked, because of its
@@ -94,9 +94,9 @@ class Access {
   void NoteRefused(const Caller& caller, std::string_view action, const Object& object,
                    std::string_view why) const;
 
-  // As Check, for requests that name no object: whether the caller may do this to anything that a
-  // rule of the policy could name, there or not. Asks about each text of the policy, until one is
-  // allowed: milliseconds for a stranger and a long policy.
+  // As Check, for requests that name no object: whether the caller may do this to any object that a
+  // rule could name, existing or not. Tries each text of the policy until one is allowed. That
+  // takes milliseconds for an unknown caller and a long policy.
   absl::Status CheckSomewhere(const Caller& caller, Action action) const;
   // The same for any action: whether the policy gives the caller any right at all.
   absl::Status CheckAnyRight(const Caller& caller) const;
@@ -119,7 +119,7 @@ class Access {
   const Auditor auditor_;
   mutable base::Mutex mutex_;
   std::shared_ptr<const casbin::Enforcer> current_ CAIRN_GUARDED_BY(mutex_);
-  // What stands in the rules of current_. Shared with the callers that look through it.
+  // The texts in the rules of current_. Shared with the callers that search them.
   std::shared_ptr<const std::set<std::string, std::less<>>> texts_ CAIRN_GUARDED_BY(mutex_);
   std::atomic<uint64_t> version_{0};
 };

@@ -26,7 +26,7 @@ m = r.sub == p.sub && r.obj == p.obj && r.act == p.act
 )";
 constexpr char kAncestorPolicy[] = "p, root, *, produce\np, root, *, consume\n";
 
-// What its successor would write.
+// A model as cairn's users would write it.
 constexpr char kModel[] = R"([request_definition]
 r = sub, obj, act
 [policy_definition]
@@ -137,7 +137,7 @@ TEST_F(AccessTest, ABrokenPolicyLeavesTheLastGoodOne) {
   EXPECT_FALSE(May("alice", Action::kConsume, kDefault));
 }
 
-// An earlier release took it, and passed over the rule.
+// An earlier release accepted such a policy, and ignored the rule.
 TEST_F(AccessTest, AMisspeltEffectIsRefusedUnlessThePolicyWasInUse) {
   constexpr char kWithEffects[] =
       "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act, eft\n"
@@ -195,8 +195,8 @@ TEST_F(AccessTest, TellsTheAuditorWhatItAsksFor) {
   EXPECT_EQ(heard_.size(), 3u);
 }
 
-// Every truncation, and bytes changed: a policy is taken whole or not at all, and never lets in
-// whom no rule names.
+// Tries every truncation, and changed bytes. A policy is taken whole or not at all, and never lets
+// in a subject that no rule names.
 TEST_F(AccessTest, BrokenPoliciesNeverLetAnybodyIn) {
   const std::string policy = "p, alice, *, produce, allow\np, bob, orders, consume, deny\n";
   Load(kModel, policy);

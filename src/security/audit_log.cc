@@ -17,8 +17,7 @@ std::string Rfc3339(int64_t time_ms) {
                           absl::UTCTimeZone());
 }
 
-// ASCII only: what a peer calls itself neither ends the line nor steers the terminal of whoever
-// reads it.
+// ASCII only, so that a peer's name can neither end the line nor steer the reader's terminal.
 void AppendLine(const Json& json, std::string& text) {
   text += base::DumpJson(json, {.ascii_only = true});
   text += '\n';

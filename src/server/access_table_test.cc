@@ -37,8 +37,8 @@ constexpr const char* kGrpcServices[] = {"log.v1.Log",
 
 // ---- requests that name an object wherever they can ----
 
-// A request of gRPC made of the field that names the object alone: what is refused is refused
-// before anything else is looked at.
+// A gRPC request with only the field that names the object. Rights are checked before any other
+// field.
 std::string GrpcRequest(const MethodDescriptor& method, const AccessRow& row,
                         const std::string& object) {
   google::protobuf::DynamicMessageFactory factory;
@@ -58,8 +58,8 @@ std::string GrpcRequest(const MethodDescriptor& method, const AccessRow& row,
   return request->SerializeAsString();
 }
 
-// Gives every name in a message of Kafka's protocol, of topics and groups alike, the object's, and
-// every list an element.
+// Sets every topic and group name in a Kafka message to the object's name, and gives every list an
+// element.
 class KafkaFiller {
  public:
   explicit KafkaFiller(std::string_view object) : object_(object) {}
@@ -90,7 +90,7 @@ class KafkaFiller {
   const std::string_view object_;
 };
 
-// What a client of Kafka's protocol sends and how it reads the answer, by the name of the API.
+// The request of a Kafka client and the reader of its answer, by the name of the API.
 struct KafkaCall {
   std::function<std::string(const std::string& object)> frame;
   std::function<std::string(std::string_view answer)> describe;
@@ -173,7 +173,7 @@ class EveryProtocol {
 
  private:
   Verdict AskGrpc(const AccessRow& row, const std::string& object) {
-    if (row.operation == "grpc.health.v1.Health.Watch") {  // which does not end by itself
+    if (row.operation == "grpc.health.v1.Health.Watch") {  // this stream does not end by itself
       HealthStream watch(connections_.grpc, "");
       return watch.Next() != kNowhere ? Verdict::kPassed : VerdictOf(watch.End());
     }
@@ -193,7 +193,7 @@ class EveryProtocol {
   static Verdict VerdictOf(const grpc::Status& status) {
     if (status.error_code() == grpc::PERMISSION_DENIED) return Verdict::kNotPermitted;
     if (status.error_code() == grpc::UNAUTHENTICATED) return Verdict::kNotKnown;
-    // What gRPC says itself when a handshake fails, or a connection is closed behind it.
+    // gRPC's own messages when a handshake fails, or the connection is closed right after it.
     static const std::regex kNoConnection("failed to connect|closed|reset|andshake|Broken pipe");
     const bool refused = status.error_code() == grpc::UNAVAILABLE &&
                          std::regex_search(status.error_message(), kNoConnection);
@@ -240,7 +240,7 @@ class EveryProtocol {
 
 // ---- the page of the manual ----
 
-// What an operation takes, in words.
+// The right that an operation needs, in words.
 std::string RightOf(const AccessRow& row) {
   static const std::map<std::string, std::string> kWords = {
       {"anyone", "nothing"},
@@ -306,12 +306,12 @@ class AccessTableTest : public SecureFixture {
     ServerConfig config = SecureFixture::Config();
     config.server_tls.revocations = config.peer_tls.revocations = File("crl.pem");
     config.audit = {.path = File("audit.jsonl"), .which = security::AuditedDecisions::kAll};
-    config.no_kafka_auto_create = true;  // a topic that is there would be followed for ever
+    config.no_kafka_auto_create = true;  // an existing topic would be followed for ever
     return config;
   }
 
-  // Whoever is called may-ACTION may do that to one topic and group, and to "*"; may-everything all
-  // of it.
+  // The subject may-ACTION may do that action to one topic and group, and to "*". The subject
+  // may-everything may do all actions.
   void UseRightsOn(const std::string& object) {
     if (std::exchange(rights_on_, object) == object) return;
     std::string rules;
@@ -349,7 +349,7 @@ class AccessTableTest : public SecureFixture {
     return Open(Issue(ClientRequest(subject)));
   }
 
-  // All that clients may ask, one entry for each operation with all its lines.
+  // All operations of clients, each with all its rows.
   static std::map<std::string, std::vector<AccessRow>> ClientOperations() {
     std::map<std::string, std::vector<AccessRow>> operations;
     for (AccessRow& row : ReadAccessTable()) {
@@ -381,8 +381,8 @@ class AccessTableTest : public SecureFixture {
     }
   }
 
-  // What was decided since the lines that were `seen`, without times and addresses. Waits for so
-  // many different lines.
+  // The decisions after the lines that were `seen`, without times and addresses. Waits for
+  // `expected` different lines.
   std::set<std::string> NextAuditLines(size_t& seen, size_t expected) {
     std::set<std::string> lines;
     EXPECT_TRUE(Await([&] {
@@ -419,7 +419,7 @@ TEST_F(AccessTableTest, HasEveryOperation) {
     for (int i = 0; i < service->method_count(); ++i) expect(service->method(i)->full_name());
   }
   for (const auto& [name, call] : KafkaCalls()) expect("kafka." + name);
-  // What is not there names all that is.
+  // The answer for an unknown path lists all paths.
   const std::string answer = GetOver(Issue(ClientRequest("may-everything")), "/nothing");
   static const std::regex kPath("/[-a-z./]*");
   std::string body = answer.substr(answer.find("\r\n\r\n"));
@@ -485,7 +485,7 @@ TEST_F(AccessTableTest, EveryProtocolWritesTheSameLinesInTheAuditLog) {
   EXPECT_THAT(*NextAuditLines(seen, 1).begin(), HasSubstr("\"operation\":\"DrainNode\""));
 }
 
-// Certificates that count no more, and callers without one.
+// Certificates that are no longer valid, and callers without a certificate.
 TEST_F(AccessTableTest, WhoIsNotBelievedMayWhatAnyoneMay) {
   const security::TlsFiles revoked = Issue(ClientRequest("may-everything"));
   security::CertificateRequest request = ClientRequest("may-everything");
@@ -504,7 +504,7 @@ TEST_F(AccessTableTest, WhoIsNotBelievedMayWhatAnyoneMay) {
   }();
   for (const auto& [kind, caller] : callers) {
     for (const auto& [operation, rows] : ClientOperations()) {
-      // By gRPC, whoever is revoked is let in to be told why.
+      // gRPC lets a revoked client connect, to tell it the reason.
       const bool health = rows.front().callers == "anyone" && rows.front().is_of("grpc.") &&
                           kind.find("revoked") != std::string::npos;
       EXPECT_EQ(caller->Ask(rows.front(), "orders"), health ? Verdict::kPassed : Verdict::kNotKnown)
@@ -515,7 +515,7 @@ TEST_F(AccessTableTest, WhoIsNotBelievedMayWhatAnyoneMay) {
 
 TEST_F(AccessTableTest, ACertificateWithoutANameIsNobody) {
   security::CertificateRequest request = ClientRequest("x");
-  request.common_name = " ";  // what a careless authority signs
+  request.common_name = " ";  // a careless authority may sign this
   const absl::Status status = ProduceOver(ChannelOf(Issue(request)), "orders");
   EXPECT_FALSE(status.ok());
 }

@@ -25,7 +25,7 @@ class ServerArchiveTest : public ServerFixture {
   double Value(const std::string& metric) {
     return monitoring::ScrapeOf(server_->address())[metric];
   }
-  // What `cairn cluster why` prints.
+  // The output of `cairn cluster why`.
   std::string Why() {
     grpc::ClientContext context;
     SetDeadline(context);
@@ -63,7 +63,7 @@ TEST_F(ServerArchiveTest, AStoreThatTakesNothingMoreIsReportedAtOnce) {
   ASSERT_TRUE(ProduceValue("y").ok());
   EXPECT_TRUE(Await([&] { return Value("cairn_archive_usable") == 0; }));
   EXPECT_TRUE(Await([&] { return Why().find("its archive: ") != std::string::npos; })) << Why();
-  // And when it does again, the rest is written.
+  // When the store works again, the rest is written.
   std::filesystem::remove(place);
   std::filesystem::rename(place + "-away", place);
   EXPECT_TRUE(Await([&] { return Value("cairn_archive_usable") == 1; }));
@@ -106,7 +106,7 @@ class ArchiveOfTwoObjectsTest : public ServerArchiveTest {
   }
 };
 
-// As a rule of the bucket may do, that removes what is old.
+// A rule of the bucket that removes old objects has this effect.
 TEST_F(ArchiveOfTwoObjectsTest, ABeginningThatSomebodyElseRemovedIsReported) {
   EXPECT_EQ(Value("cairn_archive_incomplete"), 0);
   server_->Stop();

@@ -13,8 +13,8 @@
 
 namespace cairn::server {
 
-// Opens the log that `config` names, which writes on `files`, and has `auditor` record there.
-// Everything outlives the log; it outlives the auditor. Errors: of the file system.
+// Opens the log that `config` names, which writes on `files`, and has `auditor` record there. The
+// arguments outlive the log, and the log outlives the auditor. Errors: of the file system.
 absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(const ServerConfig& config,
                                                               env::FileSystem& fs,
                                                               env::EventLoop& files,

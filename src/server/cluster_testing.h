@@ -35,7 +35,7 @@ class ClusterFixture : public testing::Test {
   void SetUp() override {
     for (int i = 0; i < kNodes; ++i) {
       StartNode(i);
-      // One after the other: who joins first gets the lower number.
+      // One after the other: the node that joins first gets the lower number.
       ASSERT_TRUE(Await([&] { return NodeAt(i).id() == NodeId(i + 1); })) << log_lines_.str();
     }
     const auto complete = [this] {
@@ -53,7 +53,7 @@ class ClusterFixture : public testing::Test {
     admin_ = std::make_unique<Admin>(client_);
   }
 
-  // What a test wants otherwise.
+  // Lets a test change the configuration.
   virtual void Adjust(ServerConfig&) {}
 
   void TearDown() override {
@@ -86,7 +86,7 @@ class ClusterFixture : public testing::Test {
   cluster::Node& NodeAt(int index) { return servers_[static_cast<size_t>(index)]->node(); }
   const std::string& Address(int index) const { return addresses_[static_cast<size_t>(index)]; }
 
-  // A topic with a copy on each node, of which all vote.
+  // A topic with a voting replica on each node.
   void CreateTopic(const std::string& name, int32_t partitions = 1) {
     const auto created =
         admin_->CreateTopic({.name = name, .partition_count = partitions, .replication_factor = 3});
@@ -121,7 +121,7 @@ class ClusterFixture : public testing::Test {
     return logapi::v1::Log::NewStub(
         grpc::CreateChannel(Address(index), grpc::InsecureChannelCredentials()));
   }
-  // One record, through the node `index`; its offset.
+  // Appends one record through the node `index`, and returns its offset.
   absl::StatusOr<uint64_t> ProduceAt(int index, const std::string& topic,
                                      const std::string& value = "x") {
     grpc::ClientContext context;

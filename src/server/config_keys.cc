@@ -16,7 +16,7 @@
 namespace cairn::server {
 namespace {
 
-// The largest configuration values that make sense: beyond, a typing error is likelier than intent.
+// The largest configuration values that make sense. A larger value is probably a typing error.
 constexpr uint32_t kMaxShards = 1024;
 constexpr int64_t kMaxBytes = int64_t{1} << 50;
 
@@ -111,7 +111,7 @@ std::string ShowUrl(const ServerConfig& config) {
   return base::ShownUrl(config.*kFiles.*kMember);
 }
 
-// Keys are checked where they come in, by an error that does not show them, and never shown.
+// Keys are checked when they are set. They are never shown, not even in errors.
 absl::Status SetKey(ServerConfig& config, std::string_view text) {
   if (!text.empty()) {
     if (const auto key = gossip::ParseKey(text); !key.ok()) {

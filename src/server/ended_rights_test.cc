@@ -1,5 +1,5 @@
-// Certificates that are revoked while connections rest on them: the connections end with them, in
-// every protocol and between nodes, also when nobody says anything on them.
+// Certificates that are revoked while connections use them. The connections end, in every protocol
+// and between nodes, even when they are idle.
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -41,7 +41,7 @@ class EndedRightsTest : public SecureFixture {
             .value(),
         first);
   }
-  // A stream that waits for records, and the end of it.
+  // A stream that waits for records, and its final status.
   struct Follower {
     explicit Follower(const std::shared_ptr<grpc::Channel>& channel)
         : stub(logapi::v1::Log::NewStub(channel)) {
@@ -89,7 +89,7 @@ TEST_F(EndedRightsTest, ConnectionsEndWhenTheirCertificateIsRevoked) {
 
   Revoke({SerialOf(files)});
   server_->Reload(Config());
-  // Idle ones too, each as soon as the list is read.
+  // Idle connections end too, as soon as the list is read.
   ASSERT_TRUE(Await([&] {
     return Logged().find("connections ended with their certificate") != std::string::npos;
   }));
@@ -110,7 +110,7 @@ TEST_F(EndedRightsTest, ConnectionsEndWhenTheirCertificateIsRevoked) {
   EXPECT_THAT(Logged(), HasSubstr(R"("subject":"alice","topic":"orders")"));
 }
 
-// A member waits for the others of its group; the right is asked for again before it hears of them.
+// A member waits for the others of its group. Its right is checked again before it gets the answer.
 TEST_F(EndedRightsTest, AMemberThatMayNoMoreIsNotLetIntoItsGroup) {
   constexpr int16_t kVersion = 2;  // joins at the first try
   const std::string alice = "p, alice, group:readers, consume, allow\n";
@@ -148,7 +148,7 @@ TEST_F(EndedRightsTest, AMemberThatMayNoMoreIsNotLetIntoItsGroup) {
   const auto second = OpenTls(Issue(ClientRequest("bob")), {});
   kafka::FindCoordinatorRequest find;
   find.key = "readers";
-  ASSERT_TRUE(Await([&] {  // it is made by the first who asks
+  ASSERT_TRUE(Await([&] {  // the first request creates the topic of groups
     first->Send(monitoring::KafkaFrame(find, kVersion, 1));
     return receive(*first, kafka::FindCoordinatorResponse()).error == 0;
   }));
@@ -209,7 +209,7 @@ class RevokedNodeTest : public ClusterFixture {
   void Write(const std::string& name, const std::string& content) const {
     std::ofstream(File(name), std::ios::binary) << content;
   }
-  // What `cairn cluster why` says.
+  // The output of `cairn cluster why`.
   std::string Why() {
     const auto waits = admin_->ExplainCluster();
     std::string text;

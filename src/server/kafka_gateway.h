@@ -1,4 +1,4 @@
-// What a server adds for Kafka's clients that reach the cluster through one address
+// The server's parts for Kafka's clients that reach the cluster through one address
 // (kafka_rpc/gateway.h).
 #pragma once
 
@@ -15,7 +15,7 @@ namespace cairn::server {
 // Where these clients are told to go, when the gateway listens on `bound`.
 env::HostPort AdvertisedGateway(const ServerConfig& config, const std::string& bound);
 
-// Lets other nodes pass on what their clients ask. `here` is null while the server starts, and
+// Lets other nodes pass on their clients' requests. `here` is null while the server starts, and
 // where Kafka's clients are not served.
 void AddPassedKafkaCalls(cluster::PeerMethods& methods,
                          const std::atomic<kafka_rpc::KafkaServer*>& here);

@@ -17,10 +17,11 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr milliseconds kPoll(10);
-// Asked again: there may have been no controller, and one that has removed the node says so.
+// The request is repeated: there may have been no controller, and a controller that has removed the
+// node says so.
 constexpr milliseconds kAskAgain(500);
 
-// What came of asking; shared with answers that come late.
+// The outcome of the requests; shared with late answers.
 struct Asked {
   std::atomic<bool> waits{false};
   std::atomic<bool> removed{false};
@@ -32,7 +33,7 @@ bool HasOthers(const cluster::Metadata& metadata, NodeId self) {
   });
 }
 
-// A removed node is sent nothing more: its own metadata may never say that it was.
+// A removed node gets no more updates, so its own metadata may never show the removal.
 void AskToDrain(cluster::Node& node, const std::shared_ptr<Asked>& asked) {
   if (asked->waits.exchange(true)) return;
   cluster::SetNodeState drain;

@@ -1,7 +1,7 @@
-// A node that goes for good: the controller drains it, and it waits until it was removed.
+// A node that leaves for good: the controller drains it, and the node waits for its removal.
 //
-// Asked over the peers' connections, as `cairn cluster drain` is: what gossip says moves nothing
-// (docs/adr/0011).
+// The node asks over the peers' connections, as for `cairn cluster drain`. Gossip never moves
+// replicas (docs/adr/0011).
 #pragma once
 
 #include <cstdint>
@@ -11,12 +11,12 @@
 
 namespace cairn::server {
 
-// The longest that a stop waits for it. Whoever stops services kills after 90 s (systemd).
+// The longest that a stop waits for the removal. systemd kills a service after 90 s.
 inline constexpr int64_t kLeaveMs = 60'000;
 
-// Blocking, kLeaveMs at most; says in the log how it ended. Not drained in time, the node stays
-// draining: the others make its replicas anew from theirs. A node that is its whole cluster, or in
-// none, has nobody to leave to: returns at once.
+// Blocks for kLeaveMs at most, and logs the outcome. A node that is not drained in time stays
+// draining: the other nodes rebuild its replicas from theirs. Returns at once for a node that is
+// alone, or in no cluster.
 void LeaveCluster(cluster::Node& node, monitoring::Logger& logger);
 
 }  // namespace cairn::server

@@ -18,7 +18,7 @@ namespace {
 
 bool IsWildcard(std::string_view host) { return host == "0.0.0.0" || host == "::"; }
 
-// The keyring file, once it is there, counts more than --encrypt, which does not change with the
+// An existing keyring file overrides --encrypt, because the flag does not follow changes of the
 // cluster's keys.
 absl::Status ReadKeys(const ServerConfig& config, env::FileSystem& fs, monitoring::Logger& logger,
                       cluster::MembershipOptions& options) {
@@ -44,8 +44,8 @@ absl::Status ReadKeys(const ServerConfig& config, env::FileSystem& fs, monitorin
   return absl::OkStatus();
 }
 
-// What gossip tells others to send to: the host of --advertise-addr, or of a wildcard address what
-// the host name means. "": the address it is bound to.
+// The IP address that gossip advertises: the host of --advertise-addr, or for a wildcard address
+// the address of the host name. "": the bound address.
 absl::StatusOr<std::string> AdvertisedIp(const ServerConfig& config,
                                          const std::string& advertised) {
   CAIRN_ASSIGN_OR_RETURN(const env::HostPort bind, env::ParseHostPort(config.bind_addr));
@@ -57,7 +57,7 @@ absl::StatusOr<std::string> AdvertisedIp(const ServerConfig& config,
                         base::StrCat(base::StdView(found.status().message()),
                                      "; give the address of this node with --advertise-addr"));
   }
-  // Of the family it is bound to, where there is one.
+  // Prefer an address of the bound family.
   for (const std::string& address : *found) {
     const bool six = address.find(':') != std::string::npos;
     if (six == (bind.host.find(':') != std::string::npos)) return address;

@@ -1,5 +1,5 @@
-// From the configuration of a server to what gossip needs: its keys, and the addresses under which
-// other machines reach this one.
+// Derives gossip's options from a server's configuration: the keys, and the addresses at which
+// other machines reach this machine.
 #pragma once
 
 #include <string>
@@ -16,13 +16,13 @@ namespace cairn::server {
 // "localhost" when the machine has no name.
 std::string HostName();
 
-// "host:port" where clients of other machines reach a node that listens on `bound`: a wildcard
-// address is none, so the machine's name stands for it.
+// The "host:port" at which remote clients reach a node that listens on `bound`. The machine's name
+// replaces a wildcard address.
 std::string AdvertisedAddress(const ServerConfig& config, const std::string& bound);
 
-// Reads the keyring and what was known of the other members; blocking. A snapshot that cannot be
-// read is logged: it only saves asking others. Errors: INVALID_ARGUMENT for a key that is none or
-// an address that is none; those of the keyring file; of resolving the advertised host.
+// Reads the keyring and the snapshot of known members; blocking. An unreadable snapshot is only
+// logged, because the node can ask other members. Errors: INVALID_ARGUMENT for a malformed key or
+// address; those of the keyring file; of resolving the advertised host.
 absl::StatusOr<cluster::MembershipOptions> MembershipOptionsFor(
     const ServerConfig& config, const cluster::NodeDescription& description, env::FileSystem& fs,
     monitoring::Logger& logger);

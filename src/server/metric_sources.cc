@@ -15,7 +15,7 @@
 namespace cairn::server {
 namespace {
 
-// Without `audit` or TLS there are no metrics of theirs.
+// The metrics of `audit` and of TLS exist only when these are configured.
 void AddSecurityMetrics(telemetry::Samples& samples, const SecurityFiles& files,
                         const security::AuditLog* audit) {
   using telemetry::Metric;
@@ -68,7 +68,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
         samples.Add(telemetry::Metric::kRpcStreams, uint64_t{sources.services->open_streams()});
         samples.Add(telemetry::Metric::kReady, http::Readiness(sources.health()).ok() ? 1.0 : 0.0);
       });
-  // Behind the metrics of partitions: it may wait.
+  // Add it after the metrics of partitions, because it may wait.
   registry.AddSource(
       [groups = std::make_shared<monitoring::GroupMetrics>(*sources.groups, *sources.node)](
           telemetry::Samples& samples) { groups->AddTo(samples); });

@@ -13,7 +13,7 @@ namespace {
 
 using OrderedJson = nlohmann::ordered_json;
 
-// JSON writes a byte of a text as six at most.
+// JSON needs at most six bytes for one byte of text.
 constexpr uint64_t kMaxCopyBytes =
     6 * (cluster::kMaxAccessModelBytes + cluster::kMaxAccessPolicyBytes) + 1024;
 

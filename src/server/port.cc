@@ -34,7 +34,7 @@ void Port::AddGateway(std::unique_ptr<env::Listener> listener, kafka_rpc::KafkaS
 
 void Port::NoteRejected(std::string_view peer, std::string_view why) const {
   guards_.observer.OnConnectionRejected(peer, why);
-  // Load balancers connect and say nothing, to see whether somebody is there.
+  // Load balancers connect and send nothing, to check that the port is open.
   if (why != port::kSilent) guards_.refusals.Tell(peer, why);
 }
 

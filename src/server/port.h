@@ -1,5 +1,5 @@
-// Port: the one port of a node, with what each of its protocols needs in front of its server: TLS
-// for HTTP's clients and for peers, and a word to those that there is no room for.
+// Port: the one port of a node, with the steps before each protocol's server: TLS for HTTP's
+// clients and for peers, and a refusal for clients that find no room.
 //
 // Between the port multiplexer, which tells the protocols apart, and the servers. Clients of HTTP/2
 // and Kafka have their TLS on the loops of their servers.
@@ -48,11 +48,11 @@ class Port {
   struct Options {
     bool clients_tls = false;
     bool peers_tls = false;
-    std::vector<std::string> peer_names;  // whose certificates are nodes'; empty: see NodeRule
+    std::vector<std::string> peer_names;  // the names of nodes' certificates; empty: see NodeRule
     port::ConnectionLimits limits = {};
   };
 
-  // `loop` is that of `listener`; it and the referents outlive this.
+  // `loop` is the loop of `listener`. The loop and the referents outlive the port.
   Port(env::EventLoop& loop, std::unique_ptr<env::Listener> listener, const Protocols& protocols,
        Guards guards, Options options);
 
@@ -80,8 +80,8 @@ class Port {
   void NoteRejected(std::string_view peer, std::string_view why) const;
   void ServeHttp(Connection connection, std::string first_bytes);
   void AcceptPeer(Connection connection, std::string first_bytes);
-  // The handshake has shown a certificate that the authorities have signed for clients: is it a
-  // node's?
+  // Checks whether the certificate of the handshake belongs to a node. The authorities sign those
+  // of clients, too.
   void CheckPeer(std::unique_ptr<security::TlsConnection> secured);
   void Refuse(port::Protocol protocol, Connection connection, std::string first_bytes,
               port::Refusal refusal);

@@ -1,5 +1,6 @@
 // What a ProduceStream costs beside the same stream to a server that only answers, over loopback:
-// "bare" without, "bare-tls" with certificates on both sides. `cairn bench` measures all else.
+// "bare" without, "bare-tls" with certificates on both sides. `cairn bench` measures everything
+// else.
 //
 //   rpc_bench [--seconds S] [--only SUBSTRING] [--data-dir DIR]
 //
@@ -102,8 +103,8 @@ double MicrosSince(Clock::time_point begin) {
   return std::chrono::duration<double, std::micro>(Clock::now() - begin).count();
 }
 
-// One ProduceStream with up to `in_flight` requests unanswered. As a program that has much to send
-// would, it sends a quarter of them in one piece.
+// One ProduceStream with up to `in_flight` requests unanswered. It sends a quarter of them in one
+// piece, as a busy program would.
 class StreamLoad final : public grpc::ClientBidiReactor<ProduceRequest, ProduceResponse> {
  public:
   StreamLoad(Log::Stub& stub, ProduceRequest request, size_t in_flight,

@@ -36,12 +36,12 @@ sigset_t EndingSignals() {
   return signals;
 }
 
-// What systemd and others take for "do not start it again".
+// The exit code that tells systemd and others not to restart the node.
 constexpr int kNeverServes = 2;
 constexpr int kFailed = 1;
 
-// Whether a start that failed so will fail again until somebody changes the node's configuration,
-// its machine or its data directory.
+// Whether a start with this error will fail again until an operator changes the node's
+// configuration, its machine or its data directory.
 bool IsForGood(const absl::Status& failed) {
   return absl::IsInvalidArgument(failed) || absl::IsUnimplemented(failed);
 }
@@ -85,7 +85,7 @@ void Watch(monitoring::Logger& logger, int64_t deadline_ms, const std::atomic<bo
   _exit(1);
 }
 
-// A check that fails ends the process: the log says which, and keeps what was logged before.
+// A failed check ends the process. The log names the check, and keeps the earlier lines.
 class LogFailedCheck {
  public:
   explicit LogFailedCheck(monitoring::Logger& logger) {
@@ -110,8 +110,8 @@ class LogFailedCheck {
 
 std::string NameOf(int signal_number) { return signal_number == SIGINT ? "SIGINT" : "SIGTERM"; }
 
-// A start recovers logs, which may take long. Whoever does not want it any more does not wait for
-// it: what may have been acknowledged is on the disk, which is as after a crash.
+// A start recovers logs, which may take long. A stop signal does not wait for that: all
+// acknowledged records are on the disk, as after a crash.
 absl::StatusOr<std::unique_ptr<Server>> StartUnlessStopped(const ServerConfig& config,
                                                            monitoring::Logger& logger,
                                                            ProcessEvents& events,
@@ -134,11 +134,11 @@ absl::StatusOr<std::unique_ptr<Server>> StartUnlessStopped(const ServerConfig& c
     _exit(0);
   }
   starter.join();
-  if (reload) kill(getpid(), SIGHUP);  // again, for whoever can follow it now
+  if (reload) kill(getpid(), SIGHUP);  // send it again, now that the server can handle it
   return server;
 }
 
-// What holds from now on: the configuration as it is now or, when that is broken, as it was.
+// Returns the reread configuration, or the previous configuration when the new one is broken.
 ServerConfig Reread(const std::function<absl::StatusOr<ServerConfig>()>& reread,
                     ServerConfig before, monitoring::Logger& logger) {
   if (!reread) return before;
@@ -150,7 +150,7 @@ ServerConfig Reread(const std::function<absl::StatusOr<ServerConfig>()>& reread,
   return before;
 }
 
-// systemd waits until it hears that the server is ready. When it cannot be told, the log says why.
+// systemd waits until it hears that the server is ready. A failure to tell it is logged.
 void Tell(std::string_view state, monitoring::Logger& logger) {
   const absl::Status told = TellServiceManager(state);
   if (told.ok()) return;
@@ -160,7 +160,8 @@ void Tell(std::string_view state, monitoring::Logger& logger) {
       {{"state", std::string(state)}, {"error", std::string(base::StdView(told.message()))}});
 }
 
-// Until a signal wants the server's end, whose name is returned, or the node has ended: "".
+// Serves until a signal asks for the end, and returns the signal's name. Returns "" when the node
+// has ended.
 std::string Serve(Server& server, ServerConfig config, monitoring::Logger& logger,
                   ProcessEvents& events,
                   const std::function<absl::StatusOr<ServerConfig>()>& reread,
@@ -194,7 +195,7 @@ std::optional<int> RunOnce(const ServerConfig& config, monitoring::Logger& logge
                 {"error", std::string(base::StdView(server.status().message()))}});
     return IsForGood(server.status()) ? kNeverServes : kFailed;
   }
-  logger.Flush();  // who hears of the address may look at the log
+  logger.Flush();  // a script that reads the address may read the log next
   if (ready) {
     ready((*server)->address());
     Tell(kReadyState, logger);
@@ -212,7 +213,7 @@ std::optional<int> RunOnce(const ServerConfig& config, monitoring::Logger& logge
   bool again = false;
   if (gives_way) {
     const absl::Status forgotten = (*server)->node().standing().ForgetUnusedCluster();
-    again = true;  // also when it has to go on as it is
+    again = true;  // even if it has to go on unchanged
     if (!forgotten.ok()) {
       logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
                  "not giving way to the other cluster",

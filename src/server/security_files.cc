@@ -41,7 +41,8 @@ absl::StatusOr<std::shared_ptr<SecurityFiles>> SecurityFiles::Open(Dependencies 
     CAIRN_RETURN_IF_ERROR(files->LoadClusterPolicy(*kept));
     files->offered_version_ = kept->version;
   } else if (!given.model_file.empty()) {
-    // An earlier release may have taken it: it holds as it did. A change has to be right.
+    // An earlier release may have accepted a misspelt policy, so it holds as before. A changed
+    // policy must be correct.
     std::string misspelt;
     CAIRN_RETURN_IF_ERROR(files->access_.Load(files->taken_.model, given.model_file,
                                               files->taken_.policy, given.policy_file, &misspelt));
@@ -77,7 +78,8 @@ void SecurityFiles::Stop(absl::AnyInvocable<void()> done) {
 
 void SecurityFiles::NoteRefused(const std::string& peer, const absl::Status& why) const {
   const auto info = base::GetErrorInfo(why);
-  // Others are port scanners, clients without TLS, and those that refuse this node's certificate.
+  // Other failures come from port scanners, clients without TLS, and clients that refuse this
+  // node's certificate.
   if (!info || info->reason != base::reason::kNoIdentity) return;
   access_.NoteRefused({.subject = security::RefusedSubject(why), .address = peer},
                       security::kConnect, {}, base::StdView(why.message()));
@@ -112,7 +114,7 @@ absl::StatusOr<SecurityFiles::Texts> SecurityFiles::Read() const {
 void SecurityFiles::Look(bool at_once) {
   auto texts = Read();
   if (!texts.ok()) {
-    // Said once: the next look will find the same.
+    // Log it once: the next check will find the same error.
     if (read_status_ != texts.status()) Failed("security files cannot be read", texts.status());
     read_status_ = texts.status();
     return;
@@ -212,7 +214,7 @@ void SecurityFiles::WarnOfMisspelt(const std::string& misspelt) {
 
 absl::Status SecurityFiles::LoadClusterPolicy(const cluster::AccessPolicy& policy) {
   const std::string version = base::StrCat(" of version ", policy.version);
-  // Whoever set it was told what is wrong with it, or had an earlier release.
+  // The policy was checked when it was set, or an earlier release accepted it.
   std::string misspelt;
   CAIRN_RETURN_IF_ERROR(access_.Load(policy.model, base::StrCat("the cluster's model", version),
                                      policy.policy, base::StrCat("the cluster's policy", version),
@@ -237,14 +239,14 @@ void SecurityFiles::TakeClusterPolicy(const cluster::AccessPolicy& policy) {
                                     {{"version", static_cast<int64_t>(policy.version)}});
     const absl::Status kept =
         WritePolicyCopy(*self->dependencies_.fs, self->options_.cluster_policy_file, policy);
-    // Until the next start it holds all the same.
+    // The policy still holds until the next start.
     if (!kept.ok()) self->Failed("the cluster's policy cannot be kept on disk", kept);
     if (self->on_change_) self->on_change_();
   });
 }
 
 void SecurityFiles::TakePolicy(const Texts& texts) {
-  if (cluster_version_ != 0) return;  // the files have had their time
+  if (cluster_version_ != 0) return;  // the cluster's policy has replaced the files
   const absl::Status loaded =
       access_.Load(texts.model, options_.model_file, texts.policy, options_.policy_file);
   if (!loaded.ok()) return Failed("policy refused, the last good one stays", loaded);

@@ -1,13 +1,13 @@
-// SecurityFiles: the files that say who may what: certificates, authorities, revocation lists,
-// model and policy, the password of the user admin. Read at the start, and again when they change
-// or somebody says so.
+// SecurityFiles: the files for authentication and access: certificates, authorities, revocation
+// lists, model and policy, the password of the user admin. They are read at the start, and again
+// when they change or on request.
 //
-// Files that do not fit together, or are broken, change nothing: what was good last stays. A file
-// that is being written looks broken, or short, for a moment: a change is taken when two looks have
-// seen the same.
+// Files that do not fit together, or are broken, change nothing: the last good state stays. A file
+// that is being written looks broken, or short, for a moment. So a change is taken only when two
+// checks have seen the same content.
 //
-// Sits between the configuration and what guards the port (TLS, Access). Reads on an executor of
-// its own, which may block. Thread-safe where nothing else is said.
+// Sits between the configuration and the port's guards (TLS, Access). Reads on an executor of its
+// own, which may block. Thread-safe unless a function says otherwise.
 #pragma once
 
 #include <atomic>
@@ -35,7 +35,7 @@ namespace cairn::server {
 
 // How often the files are looked at.
 inline constexpr int64_t kSecurityLookNs = 500'000'000;
-// How long before its end a certificate is warned of, once a day.
+// Warnings about a certificate begin this long before it expires, and come once a day.
 inline constexpr int64_t kExpiryWarningDays = 30;
 
 class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
@@ -44,14 +44,14 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
     security::TlsIdentityFiles tls;
     std::string model_file;  // "": no policy
     std::string policy_file;
-    // "": the files above alone count. Else they hold until the cluster has a policy, which is kept
-    // in this file from one start to the next.
+    // "": only the files above count. Otherwise they hold until the cluster has a policy, which is
+    // kept in this file between starts.
     std::string cluster_policy_file;
-    bool passwords = false;           // clients may log in with one
+    bool passwords = false;           // clients may log in with a password
     std::string admin_password_file;  // "": none
     security::Access::Auditor auditor;
   };
-  // All of it outlives the files.
+  // All dependencies outlive the files.
   struct Dependencies {
     env::FileSystem* fs;
     const env::Clock* clock;
@@ -59,31 +59,32 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
     monitoring::Logger* logger;
   };
 
-  // Reads everything once. Errors: those of reading, naming the file; INVALID_ARGUMENT for what is
-  // wrong in it. Blocking.
+  // Reads everything once. Errors: those of reading, naming the file; INVALID_ARGUMENT for a fault
+  // in a file. Blocking.
   static absl::StatusOr<std::shared_ptr<SecurityFiles>> Open(Dependencies dependencies,
                                                              Options options);
 
-  // nullptr where nothing of the kind is configured.
+  // nullptr when TLS is not configured.
   const security::CurrentTls* tls() const { return tls_ ? &*tls_ : nullptr; }
   const security::Access* access() const {
     return options_.model_file.empty() ? nullptr : &access_;
   }
 
-  // Null where nobody can log in with a password.
+  // Null when passwords are off.
   security::CurrentUsers* users() { return options_.passwords ? &users_ : nullptr; }
 
   // Looks for changes from now on, if there is a file to look at, and ends the connections whose
-  // certificates count no more. `on_change` is called on the executor after each change that was
-  // taken.
+  // certificates are no longer valid. `on_change` is called on the executor after each change that
+  // was taken.
   void Watch(std::function<void()> on_change);
-  // The cluster's policy, however often, instead of the files' from now on. What this program
-  // cannot read changes nothing. On one thread at a time; not without Options::cluster_policy_file.
+  // Uses the cluster's policy instead of the files' policy from now on. May be repeated. A policy
+  // that this program cannot read changes nothing. One thread at a time; needs
+  // Options::cluster_policy_file.
   void TakeClusterPolicy(const cluster::AccessPolicy& policy);
-  // The cluster's users, however often. Ends the connections of those that were deleted, or have
-  // another password. On one thread at a time; only with Options::passwords.
+  // Takes the cluster's users. May be repeated. Ends the connections of users that were deleted, or
+  // have another password. One thread at a time; needs Options::passwords.
   void TakeUsers(const security::UserTable& table);
-  // Takes what has changed at once, without waiting for it to stay the same.
+  // Takes changed files at once, without waiting for a second check.
   void Reload();
   // `done` runs on the executor; on_change is not called any more from then on.
   void Stop(absl::AnyInvocable<void()> done);
@@ -134,11 +135,11 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   std::atomic<uint64_t> failures_{0};
   std::atomic<uint64_t> offered_version_{0};  // of the newest policy that the cluster has had
 
-  // The executor's, after Open.
+  // After Open, these belong to the executor.
   std::function<void()> on_change_;
   uint64_t cluster_version_ = 0;  // of the cluster's policy that is in use; 0: the files'
   Texts taken_;                   // in use, or refused
-  std::optional<Texts> seen_;     // by the last look, if other
+  std::optional<Texts> seen_;     // by the last check, if different from taken_
   absl::Status read_status_;      // of the last look
   int64_t warned_ms_ = 0;
   env::Executor::TimerId timer_ = 0;

@@ -1,10 +1,10 @@
 // Server: the composition root of one node. Opens the cluster node, serves it by gRPC and HTTP on
 // one port, and takes everything down in the right order.
 //
-// Order of a stop: readiness and health say no; with leave_on_stop the cluster takes over what the
-// node holds, and removes it; leadership moves to other nodes; no connection is
-// accepted any more; streams are drained and accepted requests answered; the node syncs and closes
-// its logs; the threads end.
+// Order of a stop: readiness and health say no; with leave_on_stop the cluster takes over the
+// node's replicas, and removes the node; leadership moves to other nodes; no connection is accepted
+// any more; streams are drained and accepted requests answered; the node syncs and closes its logs;
+// the threads end.
 #pragma once
 
 #include <functional>
@@ -35,7 +35,7 @@ class Server {
                                                        monitoring::Logger& logger,
                                                        EndCallback on_end = {});
 
-  // Stops, if that was not done.
+  // Calls Stop, if it was not called.
   ~Server();
 
   // "host:port" on which gRPC and HTTP are served, with the real port.
@@ -46,8 +46,9 @@ class Server {
   // Streams that are open now.
   size_t open_streams() const;
 
-  // Re-reads certificates and policy now; what is broken is logged and changes nothing. Of `config`
-  // it takes the log levels and the limits of connections; the rest holds until the next start.
+  // Re-reads certificates and policy now; a broken file is logged and changes nothing. Takes the
+  // log levels and the connection limits from `config`. The other settings hold until the next
+  // start.
   void Reload(const ServerConfig& config);
 
   // Blocking, about kDrainMs at most when clients do not read, and kLeaveMs with leave_on_stop.

@@ -18,7 +18,7 @@
 namespace cairn::server {
 namespace {
 
-// So long a request is tried again before the archiver looks what came of it, and tells.
+// How long a request is retried before the archiver checks the outcome and reports it.
 constexpr int64_t kPatienceMs = 60'000;
 
 std::string FromEnvironment(const char* name) {
@@ -124,7 +124,7 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
         auto answer = [done = std::move(done)](const absl::Status& status) mutable {
           if (status.ok()) return done("");
           if (!absl::IsUnavailable(status) || base::GetErrorInfo(status)) return done(status);
-          // Else it would look as if this node did not answer.
+          // Without the reason, the error would look as if this node did not answer.
           done(base::MakeError(status.code(), base::StdView(status.message()),
                                base::reason::kArchiveUnreachable));
         };

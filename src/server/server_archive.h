@@ -20,24 +20,25 @@ namespace cairn::server {
 // Thread-safe.
 class ServerArchive {
  public:
-  // Begins to archive what `node` leads. Asks nothing of the store yet. Everything outlives it.
-  // Errors: INVALID_ARGUMENT naming the setting; of the credentials file.
+  // Begins to archive the partitions that `node` leads. Sends no request to the store yet. The
+  // arguments outlive the archive. Errors: INVALID_ARGUMENT naming the setting; of the credentials
+  // file.
   static absl::StatusOr<std::unique_ptr<ServerArchive>> Start(const ServerConfig& config,
                                                               env::FileSystem& fs,
                                                               cluster::Node& node,
                                                               monitoring::Logger& logger);
   ~ServerArchive();
 
-  // Writes nothing more. Blocking. Before the node stops.
+  // Stops writing. Blocking. Call it before the node stops.
   void Stop();
-  // Nothing of the node is held any more. Blocking. After the node has stopped.
+  // Releases all parts of the node. Blocking. Call it after the node has stopped.
   void Drain();
 
   // OK, or why records are archived late or not at all.
   absl::Status Check() const;
-  // What is not of one partition.
+  // Adds the metrics that belong to no single partition.
   void AddTo(telemetry::Samples& samples) const;
-  // As of cluster::ArchiveService.
+  // As in cluster::ArchiveService.
   std::shared_ptr<const cluster::ArchiveService::Archived> archived() const;
   // Answers an inquiry for cluster::Inquiry::What::kArchive; `archive` null: there is none.
   static void Answer(ServerArchive* archive, const std::vector<std::string>& names,

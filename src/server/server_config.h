@@ -1,6 +1,6 @@
-// ServerConfig: everything a server can be told, and where the values come from: command line flags
-// over CAIRN_* environment variables over the YAML file over OTEL_* variables (of what they are
-// about) over the defaults below.
+// ServerConfig: all settings of a server, and their sources. Command line flags override CAIRN_*
+// environment variables, which override the YAML file, then OTEL_* variables (for their settings),
+// then the defaults below.
 //
 // One table (ConfigKeys) describes every key; flags, variables, file and help all follow from it. A
 // key is written data_dir or data-dir in the file, CAIRN_DATA_DIR in the environment, --data-dir on
@@ -36,7 +36,7 @@ struct ServerConfig {
   std::vector<std::string> start_join_addrs;
   bool bootstrap = false;
   bool leave_on_stop = false;  // a stop takes the node out of its cluster
-  std::string advertise_addr;  // host:port at which clients and nodes reach this one; "": the bound
+  std::string advertise_addr;  // host:port for clients and other nodes; "": the bound address
   std::string encrypt;         // key of gossip, base64; "": that of keyring_file, or none
   std::string keyring_file;    // "": gossip-keyring.json in data_dir
   std::string rack;            // replicas of a partition go to different racks
@@ -45,23 +45,25 @@ struct ServerConfig {
   bool insecure = false;  // listen beyond loopback without TLS
 
   // PEM files; "" for none.
-  security::TlsFiles server_tls;        // shown to clients, and who signs theirs
-  security::TlsFiles peer_tls;          // shown to other nodes, and who signs theirs
+  security::TlsFiles server_tls;        // for clients, with the authority of their certificates
+  security::TlsFiles peer_tls;          // for other nodes, with the authority of their certificates
   std::vector<std::string> peer_names;  // of nodes' certificates; empty: any
   bool passwords = false;               // clients may log in with a name and a password
-  std::string admin_password_file;      // "": the user admin is one like others
+  std::string admin_password_file;      // "": admin is an ordinary user
   // Casbin's; both or neither.
   std::string acl_model_file;
   std::string acl_policy_file;
   bool acl_from_cluster = false;    // as soon as the cluster has a policy
   security::AuditLogOptions audit;  // path "": no audit log
   bool no_reflection = false;
-  bool health_without_certificate = false;   // over HTTPS
-  bool no_kafka = false;                     // do not serve Kafka's clients
-  bool no_kafka_auto_create = false;         // they make no topics by asking for them
-  std::string kafka_gateway_addr;            // "": no gateway
-  std::string kafka_gateway_advertise_addr;  // host:port that its clients are told; "": the bound
-  int64_t group_initial_delay_ms = 500;      // so long the members of a new group wait for others
+  bool health_without_certificate = false;  // over HTTPS
+  bool no_kafka = false;                    // do not serve Kafka's clients
+  bool no_kafka_auto_create = false;        // a request for metadata creates no topic
+  std::string kafka_gateway_addr;           // "": no gateway
+  // host:port that its clients are told; "": the bound address.
+  std::string kafka_gateway_advertise_addr;
+  // How long the members of a new group wait for more members.
+  int64_t group_initial_delay_ms = 500;
   int64_t group_offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // once a group has no members
 
   uint32_t max_connections = 0;  // to the RPC port; 0: as many as there are descriptors for
@@ -72,14 +74,14 @@ struct ServerConfig {
   std::string record_schemas;  // folder of schemas by which the console reads records; "": none
 
   otel::Settings otel;             // traces and metrics for a collector
-  otel::Variables otel_variables;  // what the OTEL_* variables say beside it
+  otel::Variables otel_variables;  // the other settings from OTEL_* variables
 
   monitoring::LogLevels log_level = monitoring::LogLevel::kInfo;
   monitoring::LogFormat log_format = monitoring::LogFormat::kAuto;
   std::string log_file;  // "": stderr
 
   archive::StoreSettings archive;      // url "": no archive. Keys come from the environment
-  int64_t archive_delay_ms = 600'000;  // so long records wait to be archived together
+  int64_t archive_delay_ms = 600'000;  // how long records wait to be archived together
   uint64_t archive_cache_bytes = 256 << 20;
 
   uint32_t shards = 0;  // 0 means one per hardware thread
@@ -96,16 +98,16 @@ struct ConfigKey {
   std::string_view name;        // "data_dir"
   std::string_view value_name;  // "DIR"; "" for a switch, whose values are true and false
   std::string_view help;        // a sentence without its period
-  // Sets the key from text. Errors: INVALID_ARGUMENT that says what the text should be (not where
-  // it stands).
+  // Sets the key from text. Errors: INVALID_ARGUMENT that describes the expected text, but not its
+  // source.
   absl::Status (*set)(ServerConfig& config, std::string_view text);
-  // The value as text that `set` would take, but for keys: those in URLs are left out.
+  // The value as text that `set` would take. Secret keys in URLs are left out.
   std::string (*show)(const ServerConfig& config);
 
   bool is_switch() const { return value_name.empty(); }
   bool is_path() const { return value_name == "DIR" || value_name == "FILE"; }
-  // As `set`, but for a path that begins with "~/": that is the home directory. A shell replaces it
-  // in some places only, and never in a file or a variable.
+  // As `set`, and replaces a leading "~/" of a path by the home directory. A shell replaces it only
+  // in some places, and never in a file or a variable.
   absl::Status Set(ServerConfig& config, std::string_view text) const;
 };
 
@@ -126,7 +128,7 @@ absl::Status SetConfigValue(ServerConfig& config, std::string_view name, std::st
 absl::Status ApplyConfigText(ServerConfig& config, std::string_view yaml, std::string_view file);
 
 struct ConfigSources {
-  // For packagers: what counts where none of the others has a key.
+  // For packagers: values for the keys that no other source sets.
   std::optional<std::string> defaults_file;
   std::optional<std::string> config_file;
   // Looks up an environment variable; nullptr where there is none. Usually std::getenv.
@@ -139,8 +141,9 @@ struct ConfigSources {
 // SetConfigValue; of reading the file, naming it.
 absl::StatusOr<ServerConfig> LoadConfig(const ConfigSources& sources);
 
-// What a server would refuse, before it touches anything. Errors: INVALID_ARGUMENT for values that
-// do not fit together; FAILED_PRECONDITION for an address beyond loopback without `insecure`.
+// Finds the faults that a server would refuse, without touching anything. Errors: INVALID_ARGUMENT
+// for values that do not fit together; FAILED_PRECONDITION for an address beyond loopback without
+// `insecure`.
 absl::Status ValidateConfig(const ServerConfig& config);
 
 }  // namespace cairn::server

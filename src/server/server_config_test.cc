@@ -261,7 +261,7 @@ TEST(ServerConfigTest, PasswordsTellClientsApartLikeCertificates) {
   EXPECT_THAT(Message(ValidateConfig(config)), HasSubstr("or --passwords"));
   config.passwords = true;
   EXPECT_TRUE(ValidateConfig(config).ok());
-  // In clear text they are for this machine alone.
+  // Without TLS, passwords are allowed only on this machine.
   config.bind_addr = "0.0.0.0:8401";
   EXPECT_THAT(Message(ValidateConfig(config)), HasSubstr("--server-tls-cert-file and -key-file"));
   config.server_tls = {.certificate = "a", .key = "b"};

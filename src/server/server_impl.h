@@ -1,6 +1,5 @@
-// Server::Impl: what a server consists of, in the order of dependence. Its functions are sorted by
-// job: server.cc starts and stops, server_node.cc opens the node and what it needs,
-// server_services.cc what serves clients.
+// Server::Impl: the parts of a server, in the order of dependence. Its functions are sorted by job:
+// server.cc starts and stops, server_node.cc opens the node, server_services.cc serves clients.
 #pragma once
 
 #include <atomic>
@@ -79,8 +78,8 @@ class Server::Impl {
   }
 
   // ---- in server.cc ----
-  // A node that is its cluster serves from the moment it says so. One of several says so at once:
-  // the others may be waiting for it.
+  // A lone node announces itself only when it serves. A node of a larger cluster announces itself
+  // at once, because the others may be waiting for it.
   void WaitWhenAlone();
   std::vector<http::HealthCheck> Health() const;
   void LogCheck(const http::HealthCheck& check);
@@ -128,7 +127,7 @@ class Server::Impl {
   std::atomic<bool> serving_{false};
   std::once_flag stopped_;
 
-  // In the order of dependence: what stands below uses what stands above.
+  // In the order of dependence: later members use earlier members.
   std::unique_ptr<env::FileSystem> disk_;
   std::unique_ptr<env::LimitedFileSystem> fs_;
   monitoring::Exporter exporter_{logger_};
@@ -136,18 +135,18 @@ class Server::Impl {
   std::vector<std::unique_ptr<Shard>> shards_;
   env::TaskThread prober_{"cairn-probe"};  // hangs with the disk
   env::EventLoop reader_{"cairn-reader"};  // old entries for followers
-  env::EventLoop files_{"cairn-files"};    // what is small and waits: gossip's and security's files
+  env::EventLoop files_{"cairn-files"};    // small blocking work: gossip's and security's files
   env::EventLoop scrapes_{"cairn-metrics"};
   env::EventLoop console_loop_{"cairn-console"};
   env::EventLoop search_loop_{"cairn-search"};
   std::unique_ptr<security::AuditLog> audit_;
-  std::shared_ptr<SecurityFiles> security_;  // shared with what is posted
+  std::shared_ptr<SecurityFiles> security_;  // shared with posted tasks
   std::unique_ptr<ServerLogins> logins_;     // null: there are no passwords
   std::unique_ptr<cluster::Node> node_;
   std::unique_ptr<ServerArchive> archive_;      // null: there is none
   env::EventLoop groups_loop_{"cairn-groups"};  // and the deadlines of calls by plain HTTP
   std::unique_ptr<ServerGroups> groups_;
-  std::atomic<ServerGroups*> groups_here_{nullptr};  // for the node, which is there before
+  std::atomic<ServerGroups*> groups_here_{nullptr};  // for the node, which is created earlier
   std::unique_ptr<kafka_rpc::KafkaServer> kafka_;
   std::atomic<kafka_rpc::KafkaServer*> kafka_here_{nullptr};  // for the node, as groups_here_
   std::optional<env::HostPort> gateway_address_;              // that its clients are told
@@ -158,7 +157,7 @@ class Server::Impl {
   std::unique_ptr<monitoring::MetricsEndpoint> metrics_;
   std::unique_ptr<console::Console> console_;
   std::unique_ptr<http::HttpServer> http_;
-  // Last: its thread is gone before what its callbacks use.
+  // Last: its thread ends before the members that its callbacks use.
   env::EventLoop network_{"cairn-net", env::EventLoop::Lends::kAlways};
   std::unique_ptr<consensus::PeerDialer> dialer_;
   std::unique_ptr<Port> port_;

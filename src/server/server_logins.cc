@@ -13,7 +13,8 @@ namespace {
 
 using telemetry::Metric;
 
-// Checks of passwords at a time: half of the processor at most, so that guessers slow nobody down.
+// Concurrent password checks use half of the processor at most, so that guessing does not slow
+// other clients.
 constexpr size_t kMostChecks = 4;
 
 constexpr std::array<std::string_view, 3> kProtocols = {"kafka", "grpc", "http"};
@@ -71,7 +72,7 @@ void ServerLogins::AddTo(telemetry::Samples& samples) const {
 }
 
 void ServerLogins::Stop() {
-  workers_.reset();  // what it still does posts to the timers
+  workers_.reset();  // its remaining jobs post to the timers
   timers_.reset();
 }
 

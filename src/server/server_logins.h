@@ -1,5 +1,5 @@
-// ServerLogins: the logins of a server's clients, by name and password, for all protocols; with
-// what the log, the audit log and the metrics tell of them.
+// ServerLogins: the logins of a server's clients, by name and password, for all protocols. It
+// reports them to the log, the audit log and the metrics.
 #pragma once
 
 #include <array>
@@ -20,7 +20,7 @@
 
 namespace cairn::server {
 
-// Thread-safe but for Stop.
+// Thread-safe except for Stop.
 class ServerLogins {
  public:
   // The referents outlive it. `files` has users.
@@ -34,12 +34,12 @@ class ServerLogins {
 
   void AddTo(telemetry::Samples& samples) const;
 
-  // Forgets the logins that wait. Behind the servers' own Stop, and before they are gone. Blocking.
-  // Idempotent.
+  // Drops the waiting logins. Call it after the servers' own Stop, and before they are destroyed.
+  // Blocking. Idempotent.
   void Stop();
 
  private:
-  // In the order of the protocols; of each those that were let in, were wrong, and came in excess.
+  // For each protocol, in order: the logins that were accepted, wrong, and over the limit.
   using Counters = std::array<std::array<telemetry::Counter, 3>, 3>;
 
   void Note(const security::LoginAttempt& attempt, const absl::Status& outcome);

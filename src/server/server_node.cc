@@ -18,8 +18,8 @@
 namespace cairn::server {
 namespace {
 
-// Logs that are opened or closed at one time: most of that is waiting for the disk, which does as
-// much for many as for one.
+// How many logs are opened or closed at one time. Most of that time is waiting for the disk, which
+// serves many logs as fast as one.
 constexpr size_t kOpeners = 16;
 
 }  // namespace

@@ -141,7 +141,7 @@ void Server::Impl::StartHttp() {
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },
       [this, own = own_hosts](const http::Request& request, http::RouteTable::Respond respond) {
-        // Browsers say whose page asks. Those of others cannot send such requests.
+        // Browsers name the origin of the page. Pages of other origins must not send such requests.
         if (const absl::Status meant = own && !request.Header("origin").empty()
                                            ? own->Check(request.host)
                                            : absl::OkStatus();
@@ -203,7 +203,7 @@ void Server::Impl::StartPort(std::unique_ptr<env::Listener> listener,
          {"advertised", env::FormatHostPort(gateway_address_->host, gateway_address_->port)}});
     port_->AddGateway(std::move(gateway_listener), *kafka_gateway_);
   }
-  AddMetricSources(registry_, Sources());  // before anybody can ask
+  AddMetricSources(registry_, Sources());  // before the first request
   registry_.AddAnswer(std::string(monitoring::kHistoryQuestion),
                       [this](std::span<const std::string> /*names*/, cluster::InquiryDone done) {
                         done(history_.Text());

@@ -1,5 +1,5 @@
-// GET /may-stop: whether this node, or with `node=ID` another one, may be stopped now
-// while all partitions go on. For who may describe the cluster.
+// GET /may-stop: whether this node, or with `node=ID` another one, may be stopped now while all
+// partitions go on. Needs the right to describe the cluster.
 #pragma once
 
 #include <optional>

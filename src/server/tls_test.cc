@@ -1,4 +1,4 @@
-// TLS on the port: who is let in by which protocol, and what happens when files change.
+// TLS on the port: which clients each protocol lets in, and the effect of changed files.
 #include <atomic>
 #include <functional>
 #include <future>
@@ -123,7 +123,7 @@ TEST_F(ProbeTest, ProbesWithoutACertificateLearnHealthAndNothingElse) {
   EXPECT_THAT(GetOver(nobody, "/metrics"), StartsWith("HTTP/1.1 401 "));
   EXPECT_FALSE(GrpcLetsIn(nobody));
   EXPECT_FALSE(PeersLetIn(nobody));
-  // Who shows a certificate that is not to be trusted is not let in as nobody.
+  // A client with an untrusted certificate is refused, not treated as anonymous.
   EXPECT_FALSE(HttpLetsIn(Issue(ClientRequest("alice"), other_authority_)));
 }
 
@@ -158,7 +158,7 @@ TEST_F(TlsTest, ClearTextIsNotServedButTold) {
 
 TEST_F(TlsTest, AHelloWithoutOurProtocolsIsNotServed) {
   EXPECT_EQ(Converse(Issue(ClientRequest("alice")), {"imap"}, "", "x"), "");
-  // Kafka's clients offer none.
+  // Kafka's clients offer no protocol.
   EXPECT_EQ(Converse(Issue(ClientRequest("alice")), {}, "", "x"), "");
 }
 
@@ -232,7 +232,7 @@ TEST_F(RevocationTest, WhoIsRevokedIsLetInNoMoreAndItsOpenConnectionIsNotBelieve
   EXPECT_FALSE(PeersLetIn(node));
 }
 
-// One authority has a list that is over, the other has none.
+// One authority has an expired list, the other has none.
 class OldListTest : public RevocationTest {
  protected:
   void SetUp() override {
@@ -250,7 +250,7 @@ TEST_F(OldListTest, WhoIsLockedOutHearsWhichListIsMissing) {
   EXPECT_THAT(ProduceOver(ChannelOf(alice)).message(), HasSubstr(kExpired));
   const security::TlsFiles others = Issue(ClientRequest("alice"), other_authority_);
   EXPECT_THAT(ProduceOver(ChannelOf(others)).message(), HasSubstr(kMissing));
-  // Of HTTP and nodes the log tells: their handshakes have no words for it.
+  // For HTTP and nodes, the log names the reason: their handshakes cannot carry it.
   EXPECT_FALSE(HttpLetsIn(alice));
   EXPECT_FALSE(PeersLetIn(Issue(NodeRequest("node-2"), other_authority_)));
   EXPECT_TRUE(Await([&] { return Logged().find("has expired; a new") != std::string::npos; }));
@@ -324,7 +324,7 @@ TEST_F(ReloadTest, AMismatchedPairChangesNothingAndIsSaid) {
   EXPECT_TRUE(GrpcLetsIn(Issue(ClientRequest("alice"))));
   EXPECT_TRUE(HttpLetsIn(Issue(ClientRequest("alice"))));
   Replace("cert-1-key.pem", next.key);
-  // Without being told.
+  // The server reloads without a signal.
   EXPECT_TRUE(Await([&] { return Count("certificates reloaded") == 1; }));
   EXPECT_TRUE(GrpcLetsIn(Issue(ClientRequest("alice"))));
 }
@@ -341,7 +341,8 @@ TEST_F(ReloadTest, ANewAuthorityEndsTheOldOnesCertificates) {
   EXPECT_TRUE(GrpcLetsIn(Issue(ClientRequest("alice"), other_authority_)));
 }
 
-// Certificates and policy change all the time; what is allowed stays allowed, what is not, not.
+// Certificates and policy change all the time. Allowed calls must pass, and forbidden calls must
+// fail.
 TEST_F(ReloadTest, ChangesUnderLoadFailNoCallThatShouldPassAndPassNoneThatShouldFail) {
   constexpr int kChanges = 100;
   std::atomic<bool> over{false};

@@ -1,4 +1,5 @@
-// Users with passwords, in every protocol: who is let in, and what ends with a password.
+// Users with passwords, in every protocol: which clients are let in, and which connections end with
+// a password.
 #include <fstream>
 #include <nlohmann/json.hpp>
 

@@ -23,7 +23,7 @@ Offset WalkChain(SimCluster& cluster, const Objects& objects, GroupId group,
                  const std::string& folder) {
   archive::ChainEnd end;
   const auto first = objects.lower_bound(folder);
-  // Retention has removed what was before.
+  // Retention has removed the earlier objects.
   if (first != objects.end()) {
     end.offset = archive::ParseObjectName(folder, first->first).value_or(Offset());
   }
@@ -48,7 +48,7 @@ Offset WalkChain(SimCluster& cluster, const Objects& objects, GroupId group,
   return end.offset;
 }
 
-// What the store's list of topics lacks, or has and should not.
+// The differences between the store's list of topics and the metadata.
 std::string Unlisted(SimCluster& cluster, const cluster::Metadata& metadata) {
   using Found = absl::StatusOr<archive::StoredTopicList>;
   env::SimObjectStore& store = cluster.world().store;
@@ -70,7 +70,7 @@ std::string Unlisted(SimCluster& cluster, const cluster::Metadata& metadata) {
   return listed == metadata.topics.size() ? "" : "a topic is not listed";
 }
 
-// As a restore reads it: the base, if there is one, and the chain from its end on.
+// Reads as a restore does: the base, if there is one, and the chain from its end on.
 absl::StatusOr<LastValues::Table> ArchivedTable(const Objects& objects, const std::string& folder,
                                                 const archive::ChainBase* base,
                                                 LastValues& values) {

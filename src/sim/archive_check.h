@@ -1,5 +1,5 @@
-// What the archive of a simulated cluster must be: the chain of every partition whole, each entry
-// the one that was committed there, and nothing missing that is committed.
+// Checks the archive of a simulated cluster: every partition's chain is whole, each entry equals
+// the committed entry, and no committed entry is missing.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace cairn::sim {
 
-// What has not been archived yet; empty: nothing. A chain that is wrong is a finding.
+// Names the records that are not archived yet; empty: none. A wrong chain is a finding.
 std::string Unarchived(SimCluster& cluster);
 
 // Reads the compacted topic from its newest bases and its chains. A wrong value is a finding.

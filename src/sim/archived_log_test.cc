@@ -1,4 +1,4 @@
-// What nodes do without their disks' older records, and without the archive.
+// Nodes whose disks lack the older records, and that have no archive.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -24,7 +24,7 @@ class ArchivedLogTest : public SimClusterTest {
   }
 };
 
-// It would look as if the log began where its disk does.
+// Otherwise the log would seem to begin at the disk's first record.
 TEST_F(ArchivedLogTest, ANodeWithoutTheArchiveSaysThatThereAreOlderRecords) {
   cluster_.machine(0).node().CreateTopic("t", 1, 3, {.local_retention_bytes = 1},
                                          [](const auto&) {});

@@ -16,7 +16,7 @@ constexpr int64_t kTimeoutMs = 6'000;
 constexpr size_t kFetchBytes = 64 << 10;
 constexpr uint64_t kThroughLeaderPermille = 700;
 
-// Of whoever could take the batch, also when it did not want it.
+// Whether the status comes from a node that could take the batch, even if it refused.
 bool IsAnswer(const absl::Status& status) {
   return status.ok() || absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
          absl::IsAlreadyExists(status);
@@ -35,7 +35,7 @@ std::optional<Access> Client::Find(bool anywhere) {
   if (view == nullptr || view->metadata.topics.empty()) return std::nullopt;
   auto topic = view->metadata.topics.begin();
   std::advance(topic, world_.dice.Below(view->metadata.topics.size()));
-  // Which have clients of their own.
+  // These topics have clients of their own.
   if (topic->second.name == broker::kGroupsTopic || topic->second.name == kTableTopic) {
     return std::nullopt;
   }
@@ -90,7 +90,7 @@ log::Batch Client::MakeBatch() {
 template <typename Result, typename Call>
 void Client::Ask(const Access& access, absl::AnyInvocable<void(Result)> done, Call call) {
   Machine& machine = cluster_.machine(access.machine);
-  // Shared by the answer and the timeout: the first one takes it.
+  // Shared by the answer and the timeout: the earlier of the two takes it.
   struct Pending {
     absl::AnyInvocable<void(Result)> done;
   };
@@ -107,7 +107,7 @@ void Client::Ask(const Access& access, absl::AnyInvocable<void(Result)> done, Ca
     self->world_.fabric.Post(
         [self, number, boot, hold, pending, finish, result = std::move(result)]() mutable {
           Machine& asked = self->cluster_.machine(number);
-          // What a machine says in its last task, with the power gone, reaches nobody.
+          // An answer from a machine's last task, after the power cut, is lost.
           if (asked.boot_number() != boot || !asked.up()) return;
           asked.Release(hold);
           finish(pending, std::move(result));
@@ -172,7 +172,7 @@ void Client::ProduceByHttp(const Access& access, const log::Batch& batch,
       cluster_.machine(access.machine).address(),
       {.path = "/log.v1.Log/Produce",
        .request = request.SerializeAsString(),
-       // Some of them are over in the middle of the work.
+       // Some calls time out in the middle of the work.
        .timeout_ms = world_.Chance(100) ? world_.Between(1, 50) : kTimeoutMs,
        .on_message =
            [pending](std::string_view message) {
@@ -222,7 +222,7 @@ bool Client::Fetch(const Access& access, Offset from, Offset& next) {
     world_.Find(base::StrCat(machine.name(), ": the high watermark of group ", access.group.value(),
                              " went back"));
   }
-  // They are in the archive, or on another node, which is asked for them.
+  // The records are in the archive, or on another node, which is asked for them.
   const auto hosted = machine.node().host().Find(access.group);
   const bool elsewhere = world_.archives || hosted == nullptr || hosted->partition == nullptr;
   if (elsewhere && result->entries.empty()) {

@@ -12,16 +12,16 @@
 namespace cairn::sim {
 namespace {
 
-// Of a topic, when the administrator is done with it.
+// The administrator grows a topic to this many partitions at most.
 constexpr int32_t kMostPartitions = 6;
 
-// After these the batch is nowhere, and never will be.
+// After these errors the batch is not stored, and never will be.
 bool IsRefusal(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
          absl::IsResourceExhausted(status);
 }
 
-// Appends, and when idempotent, insists.
+// Appends batches. An idempotent producer retries until it has an answer.
 class Producer final : public Client {
  public:
   Producer(SimCluster& cluster, Workload& workload, std::string name, bool idempotent)
@@ -303,7 +303,7 @@ class Administrator final : public Client {
     const Offset start = access->partition->log_start();
     const uint64_t records = access->partition->high_watermark() - start;
     if (records == 0 || records > INT64_MAX) return;
-    // Often only a few, so that there is something left to read, and at times all.
+    // Often delete only a few records, so that some are left to read; sometimes all.
     const uint64_t most = world_.Chance(100) ? records : 1 + records / 3;
     const Offset before = start + 1 + world_.dice.Below(most);
     cluster_.history().AskedToDelete(access->group, before);

@@ -1,5 +1,5 @@
-// What compaction must not do when replicas come and go: show again what was deleted, or lose the
-// last record of a key. Seeds meet it by chance (LastValues), these tests step by step.
+// When replicas come and go, compaction must not bring back a deleted key, or lose the last record
+// of a key. Seeds meet these cases by chance (LastValues), these tests step by step.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -61,7 +61,7 @@ class CompactionTest : public SimClusterTest {
     }));
   }
 
-  // Writes a key for itself, so that files are closed and compaction goes on; until it is `done`.
+  // Writes a spare key until `done`, so that files are closed and compaction goes on.
   bool WriteUntil(const std::function<bool()>& done) {
     for (int i = 0; i < 400 && !done(); ++i) {
       Write("clock", std::to_string(i));
@@ -70,7 +70,7 @@ class CompactionTest : public SimClusterTest {
     return done();
   }
 
-  // What the log of a machine has of a key: each value in turn.
+  // The values of a key in the log of a machine, in order.
   std::vector<std::optional<std::string>> Has(size_t machine, const std::string& key) {
     std::vector<std::optional<std::string>> values;
     const auto hosted = ReplicaOn(machine);
@@ -156,7 +156,7 @@ class OldLogTest : public CompactionTest, public testing::WithParamInterface<boo
 };
 INSTANTIATE_TEST_SUITE_P(Rule, OldLogTest, testing::Bool());
 
-// Its old log has a record whose deletion is gone from all members since.
+// The node's old log has a record whose deletion is gone from all members since.
 TEST_P(OldLogTest, ANodeThatIsTakenAgainHasToBeginWithAnEmptyLog) {
   Write("k", "old");
   const NodeId returns = replicas_[2];

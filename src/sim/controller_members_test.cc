@@ -1,4 +1,4 @@
-// Who votes in the controller's group, when operators change their minds.
+// The voters of the controller's group, when operators change their minds.
 #include <gtest/gtest.h>
 
 #include "cluster/plan/command.h"
@@ -19,7 +19,7 @@ class ControllerMembersTest : public SimClusterTest {
     }
     return {};
   }
-  // As soon as it is told, wherever the controller is.
+  // Repeats the command until the controller has applied it.
   void Set(NodeId node, cluster::NodeState state) {
     ASSERT_TRUE(RunUntil([&] {
       const auto view = cluster_.Metadata();
@@ -38,8 +38,8 @@ class ControllerMembersTest : public SimClusterTest {
   }
 };
 
-// A voter that is taken back in the moment when its successor has become one: one of the two goes,
-// and that is it.
+// A voter's drain is taken back just when its successor has become a voter. One of the two goes,
+// and nothing else changes.
 TEST_F(ControllerMembersTest, SettlesWhenADrainIsTakenBack) {
   ASSERT_TRUE(RunUntil([&] { return Vote({1, 2, 3}); }));
   Set(NodeId(1), cluster::NodeState::kDraining);

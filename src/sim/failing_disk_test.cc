@@ -1,4 +1,5 @@
-// A node whose disk takes no writes says so at once, gives up what it leads, and lets nobody wait.
+// A node whose disk takes no writes says so at once, gives up its leads, and keeps no client
+// waiting.
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -19,14 +20,14 @@ class FailingDiskTest : public SimClusterTest {
   std::shared_ptr<const broker::HostedReplica> ReplicaOn(size_t machine) {
     return cluster_.machine(machine).node().host().Find(topic()->group(0));
   }
-  // Of the topic's partition, other than `without`.
+  // The leader of the topic's partition, other than `without`.
   std::optional<size_t> Leader(std::optional<size_t> without = {}) {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       if (i != without && ReplicaOn(i)->replica->serves()) return i;
     }
     return std::nullopt;
   }
-  // Nobody writes: only the node itself can notice.
+  // No client writes: only the node itself can notice.
   void ExpectGivesWay(size_t failing, const std::string& words) {
     EXPECT_TRUE(RunUntil([&] {
       return Leader(failing) && !ReplicaOn(failing)->replica->is_leader();
@@ -93,7 +94,7 @@ TEST_F(FailingDiskTest, ProducersOfAHangingDiskAreAnswered) {
   ExpectComesBack(failing);
 }
 
-// Nobody can take over: whoever waits for a lone node hears at least why.
+// No node can take over from a lone node, so its clients must at least get the reason.
 class LoneFailingDiskTest : public SimClusterTest {
  protected:
   LoneFailingDiskTest() : SimClusterTest(1, 1) {}
@@ -115,7 +116,7 @@ TEST_F(LoneFailingDiskTest, ProducersOfAHangingDiskAreAnswered) {
   EXPECT_TRUE(RunUntil([&] { return Settled() && !Says(0, "its disk"); }));
 }
 
-// Retention makes room where a log takes nothing for want of it.
+// Retention makes room on a disk that is too full for writes.
 class FullAndShorterTest : public SimClusterTest, public testing::WithParamInterface<size_t> {
  protected:
   FullAndShorterTest() : SimClusterTest(1, GetParam()) {}

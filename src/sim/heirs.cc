@@ -22,9 +22,9 @@ namespace {
 constexpr int64_t kHeirsFormMs = 30'000;
 constexpr int64_t kHeirAnswerMs = 10'000;
 constexpr size_t kReadBackBytes = 64 << 10;
-// So much of each partition the heirs keep in the end.
+// The bytes of each partition that the heirs keep in the end.
 constexpr int64_t kKeptBytes = 32 << 10;
-// Retention looks for more once a minute: it is done when nothing was removed for longer.
+// Retention runs once a minute. It is done when nothing was removed for longer.
 constexpr int64_t kLookSeconds = 70;
 constexpr int kMostLooks = 10;
 
@@ -35,7 +35,7 @@ struct RestoredPartition {
   broker::ChainCut cut;
   bool knows_producers = false;
 
-  // Where it begins when it is restored.
+  // Where the partition begins when it is restored.
   Offset start() const { return std::max(cut.first, cut.deleted_before); }
 };
 
@@ -69,7 +69,7 @@ class Restoration {
     world_.Expect(kHeirsFormMs, what, [this] { return heirs_.Unsettled(true); });
   }
 
-  // Waits for what `ask` hands to its callback; nullopt when nothing comes.
+  // Waits for the value that `ask` hands to its callback; nullopt when nothing comes.
   template <typename Answer, typename Ask>
   std::optional<Answer> Await(Ask ask) {
     auto answer = std::make_shared<std::optional<Answer>>();
@@ -149,8 +149,8 @@ class Restoration {
     if (!world_.failed()) GoOn(one, partition);
   }
 
-  // Compares what is read with what the lost cluster had committed. The last batch of a producer
-  // that counts what it sends.
+  // Compares the records that are read with the lost cluster's committed records. Returns the last
+  // batch of an idempotent producer.
   std::optional<log::Entry> ReadBack(const RestoredPartition& one, broker::Partition& partition,
                                      Offset at) {
     std::optional<log::Entry> last;
@@ -180,7 +180,7 @@ class Restoration {
         at = entry.header.end_offset();
         read_back_ += entry.header.record_count;
         read_bytes_ += entry.size_bytes();
-        // Under another name nobody remembers who wrote before.
+        // A topic under another name has no state of earlier producers.
         const bool is_own =
             lost_.history().Holder(one.old_group, entry.header.base_offset) == one.old_group;
         if (entry.header.producer_id >= 0 && is_own) last = entry;
@@ -224,8 +224,9 @@ class Restoration {
                                        : result.status().ToString()));
   }
 
-  // The lost cluster's archive is theirs now, and they keep little of each topic: of what restored
-  // topics share as much as the shortest needs. What is left is whole, and begins where it says.
+  // The heirs inherit the lost cluster's archive, and keep little of each topic. Of a past that
+  // restored topics share, they keep as much as the shortest retention needs. The rest must be
+  // whole, and begin at its noted start.
   void Inherit(const base::Uuid& old_cluster) {
     world_.store.AnswerAtOnce(true);
     const auto heir = env::Await<absl::StatusOr<base::Uuid>>([&](auto done) {
@@ -252,7 +253,7 @@ class Restoration {
     world_.Note(base::StrCat("of ", before, " old objects ", left, " are left"));
     if (left != last) return world_.Find("retention does not come to an end");
     if (left == before) return world_.Find("retention removes nothing of an inherited archive");
-    // They remember what they have read.
+    // Restart the heirs, because they cache the records that they have read.
     for (size_t i = 0; i < heirs_.size(); ++i) {
       heirs_.machine(i).Crash(false);
       heirs_.machine(i).Boot();
@@ -285,7 +286,7 @@ class Restoration {
     const Offset begin = partition.log_start();
     const uint64_t bytes_before = read_bytes_;
     ReadBack(one, partition, begin);
-    // The sizes of objects have more in them than the records.
+    // Objects hold more bytes than their records.
     if (!world_.failed() && begin > one.start() && one.cut.deleted_before == Offset() &&
         !IsShared(one) && read_bytes_ - bytes_before < kKeptBytes / 2) {
       Find(one, base::StrCat("retention has left nothing but ", read_bytes_ - bytes_before,
@@ -293,7 +294,7 @@ class Restoration {
     }
   }
 
-  // Whether another restored topic has its past where this one has it.
+  // Whether another restored topic shares this topic's past.
   bool IsShared(const RestoredPartition& one) const {
     const auto past = [&](const RestoredPartition& of) {
       return lost_.history().Holder(of.old_group, Offset());

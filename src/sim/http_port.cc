@@ -12,13 +12,13 @@ namespace {
 constexpr std::array<std::string_view, 5> kMethods = {
     "/log.v1.Log/Produce", "/log.v1.Log/ProduceStream", "/log.v1.Log/Consume",
     "/log.v1.Log/ConsumeStream", "/log.v1.Log/GetServers"};
-// Of requests on their way in.
+// The memory for incoming requests.
 constexpr size_t kMemoryBytes = 64 << 20;
 
 }  // namespace
 
-// Stands between a call and its service, and cuts them off from each other when the power goes: a
-// service that is not told of its client, and whose word reaches nobody, is one of a dead process.
+// Stands between a call and its service, and separates them when the power goes. The service then
+// gets no events and its answers are lost, as in a dead process.
 class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents {
  public:
   Call(HttpPort& port, http2::ServerCall& call)
@@ -132,7 +132,8 @@ void HttpPort::Serve(std::unique_ptr<env::Connection> socket, const std::string&
   connections_.Serve(std::move(socket), nullptr, received, nullptr);
 }
 
-// Calls and streams delete themselves, on their loop: it runs to its end, which nobody sees.
+// Calls and streams delete themselves on their loop, so the loop runs to its end, without effects
+// outside.
 void HttpPort::Bury() {
   const std::map<uint64_t, Call*> calls = calls_;
   for (const auto& [number, call] : calls) call->PowerOff();

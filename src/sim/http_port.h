@@ -1,4 +1,4 @@
-// HttpPort: what a machine's node serves over HTTP/2: log.v1.Log, by src/http2 and src/rpc.
+// HttpPort: the HTTP/2 port of a machine's node. It serves log.v1.Log, by src/http2 and src/rpc.
 //
 // Belongs to the simulation's thread.
 #pragma once
@@ -22,7 +22,7 @@ namespace cairn::sim {
 
 class HttpPort {
  public:
-  // The referents outlive it. `loop` is its own; what blocks runs on `reader`.
+  // The referents outlive the port. `loop` is its own; blocking work runs on `reader`.
   struct Dependencies {
     cluster::Node& node;
     groups::Coordinators& groups;
@@ -32,11 +32,11 @@ class HttpPort {
   };
   explicit HttpPort(const Dependencies& dependencies);
 
-  // Serves a client of which `received` was read.
+  // Serves a client from which `received` was read already.
   void Serve(std::unique_ptr<env::Connection> socket, const std::string& received);
 
-  // The process is gone: its calls end, and nobody is told. The network knows nothing of the
-  // machine any more, its other threads stand still, the node is still there.
+  // The process is gone: its calls end silently. At this point the network has forgotten the
+  // machine, its other threads stand still, and the node still exists.
   void Bury();
 
  private:
@@ -60,8 +60,8 @@ class HttpPort {
   const rpc::ServiceContext context_;
   rpc::LogService log_;
   http2::MethodTable services_;
-  http2::MethodTable methods_;       // the same, for as long as there is power
-  std::map<uint64_t, Call*> calls_;  // that are under way, in the order of their beginnings
+  http2::MethodTable methods_;       // the same methods, while the power is on
+  std::map<uint64_t, Call*> calls_;  // running calls, in the order of their starts
   uint64_t next_call_ = 1;
   const http2::Application application_;
   http2::Connections connections_;

@@ -23,7 +23,7 @@ std::string TextOf(const LastValues::Value& value) {
                       " of offset ", value.offset.value());
 }
 
-// Writes one key after the other, and insists on each.
+// Writes one key after the other, and retries each write until it is acknowledged.
 class TableWriter final : public Client {
  public:
   TableWriter(SimCluster& cluster, Workload& workload, std::string name, int number,
@@ -143,7 +143,7 @@ class TableReader final : public Client {
       }
       if (world_.Chance(300)) return Again(1, 100);
     }
-    // A value may have been compacted before the reader came to it, because there is a later one:
+    // Compaction may remove a value before the reader reaches it, because a later value exists. So
     // only a reader that has reached the end has a whole table.
     Barrier(*access_, [this](const absl::Status& status) {
       if (!status.ok() || !IsValid(*access_)) return Restart();
@@ -230,7 +230,7 @@ void LastValues::Compare(const std::string& who, int32_t partition, const Table&
     if (open_.contains({partition, key})) continue;
     const auto found = seen.find(key);
     if (found == seen.end()) {
-      // Its deletion is gone, too. It may have come after the reader began.
+      // The key's deletion is gone, too. It may have come after the reader began.
       const auto deleted = deleted_at_.find({partition, key});
       if (deleted != deleted_at_.end() && deleted->second >= value.offset) continue;
       return world_.Find(

@@ -1,9 +1,9 @@
-// LastValues: what the clients of a compacted topic know of its keys, and the clients.
+// LastValues: the clients of a compacted topic, and their knowledge of its keys.
 //
 // Writers set and delete 50 keys, each key by one writer, which waits for the answer before it
 // writes that key again. Readers read a partition from its beginning behind a barrier, and must end
-// with the last value of every key: no older one, and none that was deleted. Every replica, at any
-// time, and the archive in the end must show the same.
+// with the last value of every key: no older value, and no deleted key. Every replica, at any time,
+// and the archive in the end must show the same.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ namespace cairn::sim {
 
 inline constexpr std::string_view kTableTopic = "table";
 inline constexpr int32_t kTablePartitions = 2;
-// Deletions stay for so long. Readers that take longer may miss them.
+// How long deletions stay. Readers that take longer may miss them.
 inline constexpr int64_t kTableDeleteMs = 3'000;
 
 broker::TopicSettingsChange TableSettings();
@@ -40,14 +40,15 @@ class LastValues {
 
   // A write begins: until its answer comes, the value of the key is unknown.
   void Writes(int32_t partition, const std::string& key) { open_.insert({partition, key}); }
-  // It was acknowledged.
+  // The write was acknowledged.
   void Written(int32_t partition, const std::string& key, Value value);
   // Without the keys that are being written.
   Table Of(int32_t partition) const;
 
-  // Compares what a reader of the partition has seen with `known`, which was so when it began.
+  // Compares the table that a reader of the partition has seen with `known`, the table at the
+  // reader's start.
   void Compare(const std::string& who, int32_t partition, const Table& known, const Table& seen);
-  // Adds a batch to what a reader has seen.
+  // Adds a batch to the table that a reader has seen.
   void Apply(const log::Entry& batch, Offset from, Table& seen);
 
   // Compares the committed records of every open replica with the keys that were last written

@@ -7,19 +7,19 @@ namespace cairn::sim {
 namespace {
 
 constexpr uint64_t kRoomyDisk = uint64_t{1} << 40;
-// Not one entry fits in that.
+// No entry fits into this space.
 constexpr uint64_t kNoRoomBytes = 128;
 constexpr char kPeerByte = 1;
 constexpr char kHttp2Byte = 'P';
-// As the server: so long a node that may found a cluster listens for members of one.
+// As in the server: how long a node listens for an existing cluster before it founds one.
 constexpr int64_t kFoundAfterMs = 1'500;
-// So that a short run has many objects.
+// Short, so that a short run has many objects.
 constexpr int64_t kArchiveDelayMs = 3'000;
 constexpr int64_t kLeastArchivedMs = 20'000;  // the store's late writes are there by then
 
 }  // namespace
 
-// The machine's view of time: everybody's monotonic clock, and a wall clock of its own.
+// The machine's view of time: the common monotonic clock, and a wall clock of its own.
 class Machine::MachineClock final : public env::Clock {
  public:
   explicit MachineClock(Machine& machine) : machine_(machine) {}
@@ -192,7 +192,7 @@ void Machine::StartArchive() {
                        const cluster::EventFields& fields) {
         std::string text = base::StrCat(name(), ": ", event);
         for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
-        // One cluster writes there, and all its replicas hold the same.
+        // Only one cluster writes there, and all its replicas hold the same records.
         event == "archive conflict" ? world_.Find(text) : world_.Note(text);
       }});
   boot_->archive->Start();
@@ -245,7 +245,7 @@ void Machine::InstallFaults() {
   });
 }
 
-// The moment of the power cut. What the program does until its task ends reaches nobody.
+// The moment of the power cut. The rest of the running task has no effect outside.
 void Machine::TakeImage() {
   doomed_ = true;
   crash_at_ = 0;
@@ -327,8 +327,8 @@ void Machine::Retire() {
   in_service_ = false;
 }
 
-// The server exits then, and nothing that it wrote is lost. When its cluster gave way, it starts
-// again. One that was removed refuses everything until somebody comes by.
+// The server exits then, and none of its writes is lost. When its cluster gave way, it starts
+// again. A removed node refuses everything until an operator acts.
 void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
   if (!up() || boot != boot_number_) return;
   ended_ = end;
@@ -340,7 +340,7 @@ void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
     world_.Note(base::StrCat(name(), " gives way: ", forgotten.ToString()));
   }
   Disk left = CopyDisk();
-  // The stable store is in the data directory, and goes with what it stored of the cluster.
+  // The stable store is in the data directory, and is removed with the cluster's other files.
   if (end == cluster::NodeEnd::kGivesWay) left.store->Wipe();
   doomed_ = true;
   image_ = std::move(left.fs);

@@ -1,14 +1,14 @@
 // Machine: one simulated computer that runs a cluster::Node: disk, stable store, clock, threads, a
-// host on the network; and what can happen to it.
+// host on the network; and its possible faults.
 //
 //   loop, disk, reader, io    MachineExecutors: the node's threads; disk and reader take time
 //   http_loop                 that of clients which call by HTTP/2
 //
-// A crash takes the machine's disk as a power cut would leave it, destroys the node without Stop,
-// and what was on its way in its threads with it. Stable store: durable at once, unless wiped.
+// A crash leaves the machine's disk as a power cut would, destroys the node without Stop, and drops
+// the tasks of its threads. The stable store is durable at once, unless it is wiped.
 //
-// What operators do to it: its disk can be copied, and replaced by a copy; it gets another address
-// or other flags while it is off; it is taken out of service and used again.
+// Operators can copy its disk, and replace the disk by a copy. They can change its address or flags
+// while it is off, take it out of service, and use it again.
 //
 // Belongs to the simulation's thread. Its functions are called from the fabric's tasks, not from
 // those of a node.
@@ -38,7 +38,7 @@ namespace cairn::sim {
 // A good disk: up to 0.4 ms for a write with its sync.
 inline constexpr int64_t kUsualDiskNs = 400'000;
 
-// What a node is: its data directory and the stable store in it.
+// A node's state: its data directory and the stable store in it.
 struct Disk {
   std::unique_ptr<env::SimFileSystem> fs;
   std::unique_ptr<env::SimKeyValueStore> store;
@@ -59,43 +59,44 @@ class Machine {
   ~Machine();
 
   const std::string& name() const { return options_.name; }
-  // What the network calls it; its name, until it is given another address.
+  // The machine's host on the network: its name, until it is given another address.
   const std::string& host() const { return host_; }
   std::string address() const { return host_ + ":7000"; }
-  // Where it will be from its next start on. Only while it is off; nobody else is there.
+  // Sets the host for the next start. The machine must be off, and the host unused.
   void SetHost(std::string host);
 
-  // With which flags it joins. Each list is what --start-join-addrs says from the next start on.
+  // The flags with which the node joins. Each list is the value of --start-join-addrs from the next
+  // start on.
   enum class Founding : uint8_t {
     kNever,
-    kBootstrap,  // --bootstrap: when nobody to be joined is heard
-    kAlone,      // nobody to be joined is named
+    kBootstrap,  // --bootstrap: when no node of the list answers
+    kAlone,      // no join address is given
   };
   void SetFounding(Founding founding) { founding_ = founding; }
   void Tell(std::vector<std::string> addresses) { join_ = std::move(addresses); }
   const std::vector<std::string>& join_addresses() const { return join_; }
-  // Whether it is told where the archive is, if there is one; from its next start on.
+  // Whether the node is configured with the archive, if there is one; from its next start on.
   void SetHasArchive(bool has) { has_archive_ = has; }
   bool has_archive() const { return has_archive_; }
 
-  // Part of the cluster, or meant to be; others are off for good, or until they are needed.
+  // Part of the cluster, or meant to be. Other machines are off for good, or until they are needed.
   bool in_service() const { return in_service_; }
   void PutInService() { in_service_ = true; }
   // Off, and out of service.
   void Retire();
 
-  // Starts the node, on what the disk holds.
+  // Starts the node on the disk's present content.
   void Boot();
-  // Power cut. `silent`: the others hear nothing of it; otherwise their streams are reset.
+  // Power cut. `silent`: the other machines notice nothing; otherwise their streams are reset.
   void Crash(bool silent);
   // A power cut at the `mutations`th change of the disk from now on, wherever in the program that
   // is; also while it starts.
   void CrashAt(uint64_t mutations);
-  // Off, and its disk is exchanged for an empty one.
+  // Turns the machine off, and exchanges its disk for an empty disk.
   void Wipe();
-  // What the disk holds at this moment, as a copy of the files of a running or dead node has it.
+  // The disk's present content, like a copy of the files of a running or dead node.
   Disk CopyDisk() const;
-  // Off, and its disk is exchanged for this one.
+  // Turns the machine off, and exchanges its disk for `disk`.
   void Insert(Disk disk);
   // Why the node ended by itself since it was started. The machine is off then, unless the node was
   // removed.
@@ -110,28 +111,28 @@ class Machine {
   groups::Coordinators& groups() const { return *boot_->groups; }
   // Null: it does not archive.
   const cluster::ArchiveService* archive() const { return boot_->archive.get(); }
-  // Those that are open, the controller's first.
+  // The open replicas, the controller's first.
   std::vector<std::shared_ptr<consensus::RaftReplica>> Replicas() const;
-  // Counts starts: what belongs to an earlier one is void.
+  // Counts starts. Objects of an earlier start are invalid.
   uint64_t boot_number() const { return boot_number_; }
 
   void Pause();
   void Resume();
   // Each task of the disk takes up to this long.
   void SetDiskLatency(int64_t max_ns) { disk_latency_ns_ = max_ns; }
-  // Of 1000 calls that write or sync, so many fail with EIO.
+  // This many of 1000 calls that write or sync fail with EIO.
   void SetIoErrors(uint64_t permille);
-  // Of those that read, open or look.
+  // The same for calls that read, open or inspect.
   void SetReadErrors(uint64_t permille) { read_error_permille_ = permille; }
   // The next such call for a file with this in its path fails with EIO.
   void FailNext(env::SimOp op, const std::string& path_part);
-  // The disk is full but for this many bytes; UINT64_MAX: roomy again.
+  // The disk is full except for this many bytes; UINT64_MAX: it has room again.
   void SetFreeBytes(uint64_t bytes);
   // It has no room for a single entry.
   bool disk_full();
   void SetStableStoreFails(bool fails);
-  // The disk takes no writes, as one that the kernel made read-only after an error; or everything
-  // that is asked of it waits until it is over. Both last until the next start at the longest.
+  // The disk takes no writes, as after the kernel made it read-only; or all its calls hang until
+  // the fault ends. Both faults last until the next start at most.
   void SetReadOnly(bool read_only);
   void SetHangs(bool hangs);
   bool takes_writes() const { return !read_only_ && !hangs_; }
@@ -139,9 +140,9 @@ class Machine {
   void SetWallClockRight() { wall_offset_ms_ = 0; }
   // How far the wall clock is ahead of the right time.
   int64_t wall_offset_ms() const { return wall_offset_ms_; }
-  // Flips one bit of what is committed in the first of several segments of a log, or of its first
-  // entry's header, which tells the term; or in any segment or small file of which the node has two
-  // copies. False when there is none.
+  // Flips one bit: in the committed entries of the first of several segments of a log; in the
+  // header of its first entry, which holds the term; or in any segment or small file of which the
+  // node has two copies. False when there is no such place.
   enum class Rotting { kBeginning, kFirstEntry, kAnything };
   bool Rot(Rotting what);
   bool rotten() const { return rotten_; }
@@ -151,11 +152,11 @@ class Machine {
   // Whether a flipped bit is still on the disk, in a file that is still there.
   bool RotRemains();
 
-  // Keeps what a client uses until its call is answered, or the machine is dead.
+  // Keeps a client's partition alive until its call is answered, or the machine is dead.
   uint64_t Hold(std::shared_ptr<broker::Partition> partition);
   void Release(uint64_t hold);
 
-  // While it lives, nothing that this machine's disk is asked to do fails: for checkers.
+  // While it lives, no call to this machine's disk fails. For checkers.
   class Calm {
    public:
     explicit Calm(Machine& machine) : machine_(machine), before_(machine.calm_) {
@@ -172,8 +173,8 @@ class Machine {
   class MachineClock;
   class BootStore;
 
-  // What a start makes and a crash takes away. Destroyed from the bottom up, but for what Bury
-  // does.
+  // The objects that a start makes and a crash destroys. Destroyed from the bottom up, except for
+  // the steps of Bury.
   struct Running {
     Running(World& world, Machine& machine, uint64_t seed);
     env::SimRandom random;
@@ -202,7 +203,7 @@ class Machine {
       http_loop.Pause();  // until Bury
     }
 
-    // Those that wait for the disk.
+    // The executors that wait for the disk.
     template <typename Do>
     void ForEachDisk(Do what) {
       for (auto& one : disks) what(one);
@@ -234,7 +235,7 @@ class Machine {
 
   World& world_;
   const Options options_;
-  env::SimRandom dice_;  // of its own, so that machines do not disturb each other's fates
+  env::SimRandom dice_;  // separate, so that machines do not change each other's random choices
   std::unique_ptr<env::Clock> clock_;
   std::unique_ptr<env::SimFileSystem> fs_;
   std::unique_ptr<env::SimKeyValueStore> store_;
@@ -248,7 +249,7 @@ class Machine {
   bool in_service_ = true;
   std::optional<cluster::NodeEnd> ended_;
 
-  // The power is gone; what the disk will hold.
+  // The power is gone; the disk's content after the cut.
   bool doomed_ = false;
   bool opening_ = false;
   bool silent_ = false;

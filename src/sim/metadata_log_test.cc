@@ -1,5 +1,6 @@
-// The log of group 0 is cut behind snapshots of the metadata, and who lacks its beginning gets one:
-// whatever the disk does meanwhile, nobody ends with a log and without what stood before it.
+// The log of group 0 is cut behind snapshots of the metadata, and a node that lacks its beginning
+// gets a snapshot. Under any disk fault, no node ends with a log but without the snapshot before
+// it.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -10,14 +11,14 @@ namespace cairn::sim {
 namespace {
 
 constexpr int64_t kFirstGraceMs = 100'000;
-// Of which a snapshot is taken every few, and the log holds but the last.
+// A snapshot is taken every few commands, and the log holds only the last commands.
 constexpr int64_t kCommands = 100;
 
 class MetadataLogTest : public SimClusterTest, public testing::WithParamInterface<uint64_t> {
  protected:
   MetadataLogTest() : SimClusterTest(GetParam()) {}
 
-  // Each changes a setting, which tells how far a node has come.
+  // Each command changes a setting, whose value shows a node's progress.
   void Change(int64_t commands = kCommands) {
     for (int64_t i = 0; i < commands; ++i) {
       bool done = false;
@@ -32,7 +33,7 @@ class MetadataLogTest : public SimClusterTest, public testing::WithParamInterfac
       }));
     }
   }
-  // Away for long, and back on a disk of which so many calls in 1,000 fail, from now on.
+  // The machine is away for long, and returns with a disk on which `permille` of 1,000 calls fail.
   void FailWhileItCatchesUp(Machine& away, uint64_t permille) {
     away.Crash(true);
     ASSERT_NO_FATAL_FAILURE(Change());
@@ -63,7 +64,7 @@ TEST_P(MetadataLogTest, WhoLacksItsBeginningGetsASnapshot) {
   away.Boot();
   ASSERT_TRUE(RunUntil([&] { return KnowsAll(away); }));
   EXPECT_GT(FirstIndex(away), end);
-  // What it got is on its disk.
+  // The state that it received is on its disk.
   for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(true);
   away.Boot();
   EXPECT_GE(GraceMs(away), kFirstGraceMs + 1);
@@ -71,7 +72,8 @@ TEST_P(MetadataLogTest, WhoLacksItsBeginningGetsASnapshot) {
   EXPECT_TRUE(RunUntil([&] { return KnowsAll(away) && Settled(); })) << cluster_.Unsettled(false);
 }
 
-// Its log began behind the snapshot that its disk had not taken, and it never started again.
+// The fault: the node's log began behind a snapshot that its disk had refused, and the node never
+// started again.
 TEST_P(MetadataLogTest, ASnapshotThatTheDiskRefusesTakesNothingAway) {
   Machine& away = cluster_.machine(2);
   ASSERT_NO_FATAL_FAILURE(FailWhileItCatchesUp(away, 300));
@@ -90,8 +92,8 @@ TEST_P(MetadataLogTest, ASnapshotThatTheDiskRefusedComesAgain) {
   EXPECT_TRUE(RunUntil([&] { return KnowsAll(away) && Settled(); })) << cluster_.Unsettled(false);
 }
 
-// The repair of its log dropped what nobody had any more, and left a log that began behind the
-// metadata on its disk: it never started again.
+// The fault: the repair dropped entries that no node had any more, and left a log that began behind
+// the metadata on the disk. The node never started again.
 TEST_P(MetadataLogTest, ADamagedBeginningThatOthersHaveCutGoesOnlyWithTheirMetadata) {
   Machine& rotten = cluster_.machine(2);
   constexpr std::array<uint64_t, 3> kPermille = {0, 300, 40};
@@ -102,14 +104,14 @@ TEST_P(MetadataLogTest, ADamagedBeginningThatOthersHaveCutGoesOnlyWithTheirMetad
     rotten.Crash(true);
     ASSERT_NO_FATAL_FAILURE(Change(8));
     rotten.Boot();
-    cluster_.history().LookAgain();  // somebody reads it
+    cluster_.history().LookAgain();  // reads the log
     rotten.SetIoErrors(kPermille[i % kPermille.size()]);
     world_.fabric.RunFor(3 * kSecond);
     rotten.SetIoErrors(0);
     cluster_.history().LookAgain();  // a log that was opened again has not been read
     ASSERT_TRUE(RunUntil([&] { return KnowsAll(rotten) && Settled(); }))
         << cluster_.Unsettled(false);
-    // A file that the disk did not let go goes with the next ones.
+    // A file that the disk failed to remove is removed with the next files.
     ASSERT_NO_FATAL_FAILURE(Change(20));
     ASSERT_TRUE(RunUntil([&] { return KnowsAll(rotten) && !rotten.RotRemains() && Settled(); }))
         << cluster_.Unsettled(false);
@@ -135,8 +137,7 @@ TEST_P(MetadataLogTest, WhateverRotsIsMended) {
   }
 }
 
-// It is damaged where it says which terms it holds: the node waits for its repair, and opens it
-// then.
+// The damage hides the log's terms: the node waits for the repair, and then opens the log.
 TEST_P(MetadataLogTest, ARepairedLogThatTheDiskDoesNotOpenIsTriedAgain) {
   Machine& rotten = cluster_.machine(2);
   bool waits = false;
@@ -155,7 +156,7 @@ TEST_P(MetadataLogTest, ARepairedLogThatTheDiskDoesNotOpenIsTriedAgain) {
   EXPECT_TRUE(waits);
 }
 
-// Nothing is committed any more that would have it read again.
+// No further commit makes the node read the log again.
 TEST_P(MetadataLogTest, WhatTheDiskDoesNotReadIsReadLater) {
   Machine& machine = cluster_.machine(2);
   const auto restart = [&] {
@@ -182,7 +183,8 @@ TEST_P(MetadataLogTest, WhatTheDiskDoesNotReadIsReadLater) {
   }
 }
 
-// It had said that it belongs to the cluster, and took no part until it was started again.
+// The fault: the node had stored that it belongs to the cluster, and took no part until it was
+// started again.
 TEST_P(MetadataLogTest, ADiskThatFailsWhileANodeJoinsIsTriedAgain) {
   Machine& replaced = cluster_.machine(2);
   ASSERT_NO_FATAL_FAILURE(Change());

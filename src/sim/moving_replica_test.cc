@@ -1,5 +1,5 @@
-// A replica that is to move to another node stays until its group has let it go: through restarts,
-// and whatever its disk does meanwhile.
+// A replica that is to move to another node stays until its group has let it go, through restarts
+// and disk faults.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -13,7 +13,7 @@
 namespace cairn::sim {
 namespace {
 
-// Not of the shard whose disk the controller writes to: its tasks are not in line with those.
+// This partition is on another shard than the controller, so their disk tasks are independent.
 constexpr int32_t kPartition = 1;
 
 // Three machines, and a partition with a replica on two of them.
@@ -43,7 +43,7 @@ class MovingReplicaTest : public SimClusterTest {
 
   Machine* MachineOf(NodeId node) { return &cluster_.machine(*cluster_.MachineOf(node)); }
 
-  // Tells the controller, wherever it is, who is to have the partition beside the one that stays.
+  // Tells the controller which node gets the partition beside the node that stays.
   void Give(const Machine* other) {
     const NodeId node = ids_.at(other);
     ASSERT_TRUE(RunUntil([&] {
@@ -66,13 +66,13 @@ class MovingReplicaTest : public SimClusterTest {
     }));
   }
 
-  // As with the node that is to have the partition down: the group cannot let the old one go.
+  // The partition's new node is down, so the group cannot let the old replica go.
   void GiveToOneThatIsDown() {
     comes_->Crash(true);
     Give(comes_);
   }
 
-  // Until the group has let the old one go, and that one does not know it yet.
+  // Runs until the group has let the old replica go, but that replica does not know it yet.
   void GiveAndLetGo() {
     Give(comes_);
     ASSERT_TRUE(RunUntil([&] {
@@ -134,8 +134,8 @@ TEST_F(MovingReplicaTest, IsRemovedWhenItsDiskRecovers) {
   EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
 }
 
-// What takes part again must not be what is being removed: it is wanted again as soon as it was
-// closed, on a disk whose tasks take so many tenths of a second.
+// A replica that takes part again must not be removed. It is wanted again as soon as it was closed,
+// on a disk whose tasks take the parameter's tenths of a second.
 class MovingReplicaRaceTest : public MovingReplicaTest, public testing::WithParamInterface<int> {};
 
 TEST_P(MovingReplicaRaceTest, IsThereWhenItIsWantedAgain) {

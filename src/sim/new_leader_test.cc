@@ -1,4 +1,4 @@
-// What a node says of a partition when it has just begun to lead it.
+// A node's answers about a partition that it has just begun to lead.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -21,7 +21,7 @@ class NewLeaderTest : public SimClusterTest {
     return {cluster_.machine(machine).node().host().Find(group_)};
   }
 
-  // The one with the last term.
+  // The replica with the highest term.
   Replica Leader() {
     Replica last;
     for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -46,8 +46,8 @@ class NewLeaderTest : public SimClusterTest {
   bool answered_ = false;
 };
 
-// It does not know yet how much of its log was committed before, and acknowledged. Whoever reads to
-// the end would miss the last records.
+// A new leader does not know yet how much of its log was committed and acknowledged. A reader to
+// its end would miss the last records.
 TEST_F(NewLeaderTest, KnowsTheEndOrSaysThatItDoesNot) {
   cluster_.machine(0).node().CreateTopic("t", 1, 3, {}, [](const auto&) {});
   const auto topic = [&] { return cluster_.Metadata()->metadata.FindTopic("t"); };

@@ -15,7 +15,7 @@ class OldMetadataTest : public SimClusterTest {
   const cluster::Topic* topic(Machine& machine) {
     return machine.node().metadata()->metadata.FindTopic("t");
   }
-  // Who is in the partition's group, as its leader has it.
+  // The members of the partition's group, as its leader has them.
   consensus::Configuration Members() {
     for (const auto& [node, machine] : machines_) {
       if (!machine->up()) continue;
@@ -49,7 +49,7 @@ TEST_F(OldMetadataTest, NobodyChangesMembersByThem) {
   group_ = topic(cluster_.machine(0))->group(0);
   const std::vector<NodeId> first = {NodeId(3), NodeId(4), NodeId(5)};
   Give(first);
-  // Many changes, so that everybody writes a snapshot.
+  // Many changes, so that every node writes a snapshot.
   for (int i = 0; i < 20; ++i) {
     cluster_.machine(0).node().AlterTopic("t", {.retention_ms = 1'000'000 + i}, std::nullopt,
                                           [](const auto&) {});
@@ -70,7 +70,7 @@ TEST_F(OldMetadataTest, NobodyChangesMembersByThem) {
   EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
 }
 
-// Seed 600136: the old disk of a node that was removed, and a node that nobody had told, were a
+// Seed 600136: the old disk of a removed node, and a node that had missed the removal, were a
 // majority of the members that both remembered.
 TEST_F(OldMetadataTest, ARemovedNodeVotesForNobody) {
   for (int32_t node = 1; node <= 5; ++node) {
@@ -101,7 +101,7 @@ TEST_F(OldMetadataTest, ARemovedNodeVotesForNobody) {
   copy.Insert(std::move(disk));
   copy.Boot();
   ASSERT_TRUE(RunUntil([&] { return copy.ended().has_value(); }));
-  world_.fabric.RunFor(15 * kSecond);  // what both have committed would be a finding
+  world_.fabric.RunFor(15 * kSecond);  // a commit by these two would be a finding
 }
 
 }  // namespace

@@ -11,9 +11,9 @@
 namespace cairn::sim {
 namespace {
 
-// More than at the start.
+// The most machines that operators add to those at the start.
 constexpr size_t kMostMore = 3;
-// Nodes that a drain leaves.
+// The least number of active nodes that a drain leaves.
 constexpr size_t kLeastActive = 3;
 // How often it is tried to remove a node that is being drained.
 constexpr int kRemoveTries = 60;
@@ -31,8 +31,8 @@ const auto kIgnore = [](const absl::StatusOr<cluster::CommandResult>&) {};
 void Operators::Scale() {
   const std::vector<size_t> machines = cluster_.InService();
   if (machines.size() >= usual_ + kMostMore || world_.Chance(500)) return Drain();
-  // Whoever lost its disk may have founded a cluster before the others were back: it gives way to
-  // them, but not when somebody has joined it.
+  // A node that lost its disk may have founded a cluster before the others were back. It gives way
+  // to them, but not when another node has joined it.
   if (faults_.losing()) return;
   Machine& fresh = cluster_.Add({});
   world_.Note("a machine more: " + fresh.name());
@@ -96,7 +96,7 @@ void Operators::LookAfterEnded() {
 void Operators::OnRemoved(size_t number) {
   Machine& machine = cluster_.machine(number);
   if (restored_.contains(number)) {
-    // It has to learn by itself that it has no place any more.
+    // The node has to learn by itself that it is no member any more.
     if (!machine.ended()) return;
     restored_.erase(number);
     return machine.Retire();
@@ -157,7 +157,7 @@ void Operators::Relocate(const std::vector<size_t>& numbers,
   }
 }
 
-// Whoever moved last knows where all others are; they know each other through it.
+// The node that moved last gets the addresses of all others, which find each other through it.
 void Operators::TellWhereOthersAre(size_t number) {
   std::vector<std::string> addresses;
   for (const size_t other : cluster_.InService()) {
@@ -195,7 +195,7 @@ bool Operators::Copy(size_t number) {
   return true;
 }
 
-// The one that ended by itself is of no use any more.
+// The machine that ended by itself is of no use any more.
 void Operators::EndCopy() {
   for (const size_t number : {pair_->original, pair_->copy}) {
     Machine& machine = cluster_.machine(number);
@@ -205,7 +205,7 @@ void Operators::EndCopy() {
   }
 }
 
-// Of two that still run, the copy has to go; one that has outlived the original is the node.
+// If both still run, the copy has to go. A copy that has outlived the original is the node.
 void Operators::BeforeCrash(size_t number) {
   if (pair_) EndCopy();
   if (!pair_ || (pair_->original != number && pair_->copy != number)) return;
@@ -242,7 +242,7 @@ void Operators::InsertOldVolume() {
   machine.Boot();
 }
 
-// Of an installation of one node, which is used for a moment.
+// Makes the volume of a short-lived installation of one node.
 void Operators::MakeOldVolume() {
   if (installation_) return;
   Machine& machine = cluster_.Add({});
@@ -310,7 +310,7 @@ void Operators::RestoreTopic() {
                                                  [](const absl::StatusOr<broker::TopicInfo>&) {});
 }
 
-// Until all are gone, also those whose creation came late.
+// Repeats until all topics are gone, including those that were created late.
 void Operators::DeleteTopics(const std::string& prefix) {
   const auto view = cluster_.Metadata();
   const auto through = cluster_.AnyWorking();

@@ -1,4 +1,4 @@
-// A few machines, told what befalls them step by step: for what seeds meet too seldom.
+// A few machines whose faults a test sets step by step, for cases that seeds meet too seldom.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -31,13 +31,13 @@ class SimClusterTest : public testing::Test {
   }
   bool Settled() { return cluster_.Unsettled(false).empty(); }
 
-  // The tests' own, with one partition.
+  // The tests' own topic, with one partition.
   const cluster::Topic* topic() { return cluster_.Metadata()->metadata.FindTopic("t"); }
   void CreateTopic(broker::TopicSettingsChange settings = {}) {
     cluster_.machine(0).node().CreateTopic("t", 1, 0, settings, [](const auto&) {});
     ASSERT_TRUE(RunUntil([&] { return topic() != nullptr && cluster_.Unsettled(true).empty(); }));
   }
-  // Of 20 kB each. Until all of them are committed.
+  // Produces records of 20 kB, and waits until all are committed.
   void Produce(int records) {
     for (int i = 0; i < records; ++i) {
       bool stored = false;

@@ -25,13 +25,13 @@ constexpr int64_t kFormMs = 30'000;
 constexpr int64_t kServeMs = 30'000;
 constexpr int64_t kCatchUpMs = 60'000;
 constexpr int64_t kPlaceMs = 180'000;
-// And to repair what has rotted, once it is read.
+// The time to repair rot, once it is read.
 constexpr int64_t kRepairMs = 60'000;
-// And until `cairn cluster why` says that all is well.
+// The time until `cairn cluster why` says that all is well.
 constexpr int64_t kWellMs = 30'000;
 // A node that is silent for this long is replaced: short, so that it happens in a short run.
 constexpr int64_t kGraceMs = 20'000;
-// And to archive the rest: a node tries again a minute after its last failure.
+// The time to archive the rest: a node tries again a minute after its last failure.
 constexpr int64_t kArchiveMs = 130'000;
 constexpr int64_t kTableLookMs = 2'000;
 constexpr size_t kHeirs = 3;
@@ -93,11 +93,11 @@ class Run {
     Settle();
   }
 
-  // A key that has come back is soon written again, and right.
+  // Check often: a key that has wrongly come back is soon overwritten with a correct value.
   void WatchTable() {
     world_.After(kTableLookMs, [this] {
       if (heirs_ != nullptr) return;
-      workload_.last_values().CompareReplicas(cluster_);  // a damaged one is read at the end
+      workload_.last_values().CompareReplicas(cluster_);  // a damaged replica is read at the end
       WatchTable();
     });
   }
@@ -124,7 +124,7 @@ class Run {
     broker::TopicSettingsChange rolling;
     rolling.retention_bytes = 256 << 10;
     cluster::Node& node = cluster_.machine(0).node();
-    // No record is ever so old, but for a node whose clock has jumped.
+    // No record is ever this old, except for a node whose clock has jumped.
     broker::TopicSettingsChange kept;
     kept.retention_ms = 100 * int64_t{86'400'000};
     if (world_.archives) kept.local_retention_bytes = 128 << 10;
@@ -190,8 +190,8 @@ class Run {
     if (!world_.failed()) CompareArchivedTable(cluster_, workload_.last_values());
   }
 
-  // From the disks, not from caches: what has rotted is met and repaired, and in the end every
-  // replica shows again what it showed before.
+  // Reads from the disks, not from caches, so that rot is found and repaired. In the end every
+  // replica shows the same records as before.
   void ReadAllAgain() {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Machine& machine = cluster_.machine(i);

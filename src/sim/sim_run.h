@@ -31,7 +31,7 @@ struct SimResult {
   uint64_t acknowledged = 0;
   uint64_t reads = 0;
   uint64_t streamed = 0;       // batches that came to clients by ConsumeStream
-  uint64_t archived = 0;       // reads of what only the archive had
+  uint64_t archived = 0;       // reads of records that only the archive had
   uint64_t compacted = 0;      // records that compaction removed, where no crash has forgotten it
   uint64_t tables = 0;         // read by clients from the beginning of a compacted topic
   uint64_t restored = 0;       // records that the heirs of the lost cluster showed
@@ -47,10 +47,10 @@ struct SimResult {
 
 SimResult RunSim(const SimOptions& options);
 
-// The command that does the same again.
+// The command that repeats the run.
 std::string ReplayCommand(const SimOptions& options);
 
-// One JSON object on one line: what was asked for and what came of it.
+// One JSON object on one line, with the options and the result.
 std::string ToJson(const SimOptions& options, const SimResult& result);
 
 }  // namespace cairn::sim

@@ -1,4 +1,4 @@
-// Seeds that are run for ever: a spread over the fault kinds, those that found something, and one
+// Seeds that always run: a spread over the fault kinds, the seeds that found a fault, and one seed
 // twice.
 #include <gtest/gtest.h>
 
@@ -12,7 +12,8 @@
 namespace cairn::sim {
 namespace {
 
-// What there was when the seeds below found something: with other faults they meet other things.
+// The fault kinds that existed when the seeds below found their faults. With other kinds the seeds
+// take other paths.
 constexpr char kByNature[] =
     "crash,cluster-crash,wipe,pause,slow-disk,eio,enospc,rot,delay,reset,cut,one-way,clock,drain";
 
@@ -53,7 +54,8 @@ TEST(SimTest, WhatRotsIsRepaired) {
   EXPECT_GT(repairs, 3U);
 }
 
-// Their connections break, and their nodes stand still and die, in the middle of calls over HTTP/2.
+// Clients' connections break, and their nodes stand still and die, in the middle of calls over
+// HTTP/2.
 TEST(SimTest, ClientsOfGrpcAreToldWhatIsTrue) {
   uint64_t streamed = 0;
   for (uint64_t seed = 500; seed < 502; ++seed) {
@@ -65,7 +67,7 @@ TEST(SimTest, ClientsOfGrpcAreToldWhatIsTrue) {
   EXPECT_GT(streamed, 500U);
 }
 
-// The third one needs a node that is taken again, which is rare: OldLogTest.
+// The third planted fault needs a node that is taken again, which is rare: see OldLogTest.
 TEST(SimTest, FindsTheFaultsThatArePlantedInCompaction) {
   for (const std::string_view planted : {kPlantedFaults[0], kPlantedFaults[1]}) {
     SimOptions options = Options(1, "crash,cut,drain", 120'000);
@@ -80,14 +82,14 @@ TEST(SimTest, SurvivesAllFaultsTogether) {
   for (uint64_t seed = 1; seed <= 8; ++seed) ExpectNothing(Options(seed, "all"));
 }
 
-// A follower whose cut failed, with its disk, showed what it should have cut: what it knew of the
-// commit was more than it had.
+// The fault: a follower whose disk failed during a cut showed the entries that it should have cut.
+// Its commit index was beyond its valid entries.
 TEST(SimTest, ACutThatFailedShowsNothingThatWasNotCommitted) {
   ExpectNothing(Options(6, kByNature, 380'000));
 }
 
-// A leader whose disk was full showed a record that it alone had: what the next leader committed in
-// its place was not written any more.
+// The fault: a leader with a full disk showed a record that only it had. The next leader's entry at
+// that place could not be written.
 TEST(SimTest, ALeaderThatStepsAsideShowsNothingThatWasNotCommitted) {
   ExpectNothing(Options(700'316, "all", 45'000));
 }
@@ -98,8 +100,8 @@ TEST(SimTest, ASnapshotShowsNothingBeforeTheDiskHasIt) {
   ExpectNothing(Options(113, kByNature, 480'000));
 }
 
-// A snapshot that the disk could not take in had already taken the place of the configuration that
-// the log here began with.
+// The fault: a snapshot that the disk refused had already replaced the configuration at the start
+// of the local log.
 TEST(SimTest, ASnapshotThatTheDiskRefusedTakesNothingAway) {
   ExpectNothing(Options(127, kByNature, 160'000));
 }
@@ -110,8 +112,8 @@ TEST(SimTest, WhoWasLetGoDoesNotLeadByAConfigurationOfLongAgo) {
   ExpectNothing(Options(215, kByNature, 240'000));
 }
 
-// Seed 111 of ten minutes hung: the power went while a node started, which kept it from starting,
-// and its blocking stop waited for what nobody ran any more.
+// Seed 111 of ten minutes hung: a power cut kept a node from starting, and its blocking stop waited
+// for tasks that no longer ran.
 TEST(SimTest, ANodeStartsAgainWhereverInItsStartThePowerWent) {
   uint64_t cuts = 0;
   bool cut = true;

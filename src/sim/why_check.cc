@@ -14,7 +14,7 @@ namespace {
 constexpr int64_t kAskEveryMs = 1'000;
 // After that long a question is asked again; the answer may be lost with a machine.
 constexpr int64_t kReplyMs = 12'000;
-// What was committed so long ago every replica should have.
+// Every replica should have the entries that were committed this long ago.
 constexpr int64_t kBehindMs = 2'000;
 
 std::string WaitsOf(const cluster::ClusterReport& report) {
@@ -48,8 +48,8 @@ void WhyCheck::Look() {
   uint64_t pauses = 0;
   for (const size_t number : cluster_.InService()) pauses += cluster_.machine(number).pauses();
   const bool starved = std::exchange(pauses_, pauses) != pauses;
-  // A node that runs for moments only answers often enough to pass for healthy: `why` does not see
-  // that yet.
+  // A node that runs only for moments still answers often enough to pass for healthy. `why` does
+  // not detect that yet.
   if (starved) {
     since_ms_.clear();
     progress_.clear();
@@ -163,15 +163,16 @@ void WhyCheck::LookAtPartition(const cluster::Metadata& metadata, const cluster:
     if (!machine.up() || !cluster_.Belongs(machine)) continue;
     const auto hosted = machine.node().host().Find(group);
     const bool open = hosted != nullptr && hosted->replica != nullptr;
-    // One that stands still for a moment leads all the same; for longer, the node itself is what
-    // hinders.
+    // A node that pauses for a moment still leads. After a longer pause, the node itself is the
+    // cause to report.
     led = led || (open && hosted->replica->serves());
     if (!machine.works()) continue;
     if (std::find(replicas.begin(), replicas.end(), machine.node().id()) == replicas.end())
       continue;
-    // That is what hinders. Once there is room, the replica has its time to open again.
+    // The full disk is the cause to report. Once there is room, the replica gets time to open
+    // again.
     if (machine.disk_full()) continue;
-    // What is open again has its time to catch up.
+    // A reopened replica gets time to catch up.
     if (!open || !hosted->replica->Status().open) {
       found.insert(base::StrCat(text, " is closed on ", machine.name()));
     } else if (FallsBehind(number, group, hosted->partition->high_watermark())) {
@@ -181,7 +182,7 @@ void WhyCheck::LookAtPartition(const cluster::Metadata& metadata, const cluster:
   if (!led) found.insert(text + " has no leader");
 }
 
-// Whether it still lacks what was committed a while ago.
+// Whether the replica still lacks entries that were committed a while ago.
 bool WhyCheck::FallsBehind(size_t number, GroupId group, Offset high_watermark) {
   const int64_t now_ms = world_.now_ms();
   Progress& progress = progress_[{number, group}];

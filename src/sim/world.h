@@ -1,5 +1,5 @@
-// What the machines of one simulation share: time, chance, the network, and the record of what
-// happened.
+// The state that the machines of one simulation share: time, chance, the network, and the trace of
+// events.
 #pragma once
 
 #include <algorithm>
@@ -63,8 +63,7 @@ class World {
     fabric.PostAfter(ms * kMs, std::move(what));
   }
 
-  // Lets time pass until `missing` says nothing, or something was found. False when the time is
-  // over.
+  // Lets time pass until `missing` returns "", or there is a finding. False when the time is over.
   bool RunUntil(int64_t limit_ms, const std::function<std::string()>& missing);
   // The same; when the time is over, that is a finding.
   void Expect(int64_t limit_ms, std::string_view what, const std::function<std::string()>& missing);
@@ -73,7 +72,7 @@ class World {
   void Note(std::string_view event);
   uint64_t trace_hash() const { return trace_hash_; }
 
-  // What must not be has happened. The first one counts.
+  // Records a finding: a violated rule. Only the first finding counts.
   void Find(const std::string& what) {
     if (!finding_.empty()) return;
     finding_ = base::StrCat("at ", now_ms(), " ms: ", what);

@@ -1,4 +1,4 @@
-// No single clock deletes records: a node whose clock is wrong says so, and keeps what it has.
+// No single clock deletes records: a node whose clock is wrong says so, and keeps its records.
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -38,7 +38,7 @@ TEST_F(WrongClockTest, TheMajorityKnowsBetterThanOneNode) {
     EXPECT_TRUE(RunUntil([&] { return Says(0, "its clock is ") && !Trusts(1); }));
     EXPECT_TRUE(Says(2, error_ms > 0 ? "400 days ahead of those" : "hours behind those"));
     EXPECT_TRUE(Trusts(0) && Trusts(2));
-    // What the node writes has the right time.
+    // The node's writes have the right time.
     const int64_t apart_ms = cluster_.machine(1).node().clock().WallMs() - world_.clock.WallMs();
     EXPECT_LT(std::abs(apart_ms), 1'000);
     world_.fabric.RunFor(20 * kSecond);  // retention looks
@@ -85,7 +85,7 @@ TEST_F(LoneClockTest, IsComparedWithTheLastRun) {
   EXPECT_TRUE(Says(0, "cairn cluster confirm-clock 1"));
   world_.fabric.RunFor(20 * kSecond);
   EXPECT_EQ(StartOn(0), Offset());
-  // The right time is no jump: the wrong one was never believed.
+  // The change to the right time is no jump: the wrong time was never trusted.
   RestartWithClockAt(kHourMs);
   EXPECT_TRUE(RunUntil([&] { return Trusts(0) && !Says(0, "its clock"); }));
   EXPECT_EQ(StartOn(0), Offset());

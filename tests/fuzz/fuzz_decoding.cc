@@ -1,4 +1,4 @@
-// A record as the console reads it by a schema: what it becomes is JSON, within its limits.
+// A record as the console decodes it by a schema. The result must be JSON, within the limits.
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string_view>

@@ -1,8 +1,8 @@
 // request_load kafka|redis ADDRESS TOPIC CONNECTIONS SECONDS [RECORD_BYTES [PER_SECOND]]
 // request_load append|overwrite FILE - 1 SECONDS [RECORD_BYTES]
 //
-// Small requests as clients make them that wait for each send: one record (default 100 bytes) at a
-// time on each connection, from one thread. The request is Kafka's Produce or Redis's XADD. With
+// Small requests as from clients that wait for each send: one record (default 100 bytes) at a time
+// on each connection, from one thread. The request is Kafka's Produce or Redis's XADD. With
 // PER_SECOND, requests are due at that rate, and their time counts from the moment they were due.
 // The second form is the floor: pwrite and fdatasync, at the end of a file or over zeros.
 //

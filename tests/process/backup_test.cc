@@ -1,4 +1,5 @@
-// `cairn backup` and `cairn restore` against real servers: what comes back is what was there.
+// `cairn backup` and `cairn restore` against real servers: the restored records equal the
+// originals.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -145,7 +146,7 @@ TEST_F(BackupTest, ATopicThatWasDeletedAndMadeAnewIsAnotherOne) {
   Restore();
   EXPECT_EQ(Records(target_, "orders", 1), Records(source_, "orders", 1));
 
-  // One that is gone comes back, too.
+  // A deleted topic comes back, too.
   Run(source_, {"topic", "delete", "orders"});
   BackUp();
   Restore({"--topic", "orders", "--as", "orders-again"});
@@ -262,7 +263,7 @@ TEST_F(BackupTest, ATopicComesBackAsItWasBesideThePresentOne) {
     Run(source_, {"produce", "orders", "--jsonl"},
         R"({"timestamp_ms":)" + std::to_string(time_ms) + R"(,"value":")" + value + "\"}\n");
   };
-  // By the records' own times, of which topics know nothing when they are older than they.
+  // The restore goes by the records' own times. A topic is unknown at a time before its creation.
   const int64_t begin_ms = std::chrono::duration_cast<std::chrono::milliseconds>(
                                std::chrono::system_clock::now().time_since_epoch())
                                .count() +

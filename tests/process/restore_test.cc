@@ -57,7 +57,7 @@ class RestoreTest : public ::testing::Test {
     return Json::parse(Run(server, {"cluster", "status", "--output", "json"}))["cluster_id"];
   }
 
-  // What a producer sends that counts its records, and sends again when it has no answer.
+  // The request of an idempotent producer, which sends again when it has no answer.
   static Json ProduceCounted(const ServerProcess& server, const std::string& topic, int sequence) {
     const Json request = {{"topic", topic},
                           {"record", {{"value", "Y291bnRlZA=="}}},
@@ -92,10 +92,10 @@ TEST_F(RestoreTest, ALostClusterIsThereAgainWithoutACopy) {
   EXPECT_THAT(described, HasSubstr("77,777,777 ms"));
   EXPECT_THAT(Restore(second_), HasSubstr("restored 6 records, 6 of them were there"));
 
-  // The producer did not hear what became of its last record.
+  // The producer missed the answer for its last record.
   EXPECT_EQ(ProduceCounted(second_, "orders", 2)["offset"], "4");
   EXPECT_EQ(ProduceCounted(second_, "orders", 3)["offset"], "5");
-  // Nobody else gets its number.
+  // No other producer gets its id.
   Run(second_, {"produce", "orders"}, "new\n");
   const std::string more = Records(second_, "orders");
   EXPECT_THAT(more, ::testing::StartsWith(records));
@@ -103,7 +103,7 @@ TEST_F(RestoreTest, ALostClusterIsThereAgainWithoutACopy) {
   Start(second_);
   EXPECT_EQ(Records(second_, "orders"), more);
 
-  // What was restored is lost and restored again.
+  // The restored cluster is lost and restored again.
   const std::string cluster = ClusterOf(second_);
   Lose(second_);
   Start(third_);
@@ -205,10 +205,10 @@ TEST_F(RestoreTest, AnHeirLetsGoOfOldRecords) {
     return RunCommand({"sh", "-c", "find " + place_ + "/" + lost + "/topics/orders* -type f"}).out;
   };
   EXPECT_TRUE(Await([&] { return old_objects().empty(); }, std::chrono::minutes(2)));
-  second_.Kill();  // what it has read may still be in its memory
+  second_.Kill();  // the node may still cache the records
   Start(second_);
   EXPECT_EQ(Run(second_, {"consume", "orders"}), "new\n");
-  // It was not gone, after all.
+  // The first cluster was not lost after all.
   Start(first_);
   EXPECT_TRUE(Await([&] {
     return Run(first_, {"archive", "status"}).find("has inherited the archive") !=
@@ -216,7 +216,7 @@ TEST_F(RestoreTest, AnHeirLetsGoOfOldRecords) {
   }));
 }
 
-// Each replica knows what was sent before the loss, whoever leads.
+// Each replica knows the batches from before the loss, so any replica can lead.
 TEST_F(RestoreTest, ThreeNewNodesGoOn) {
   Start(first_);
   Run(first_, {"topic", "create", "orders"});

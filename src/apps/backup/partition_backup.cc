@@ -20,11 +20,11 @@
 namespace cairn::apps {
 namespace {
 
-// How often the end of the chain is looked for again without having written anything since: another
-// backup of the same cluster may run, and retention may remove what is about to be read.
+// How often the backup looks for the end of the chain again without progress. Another backup of the
+// same cluster may run, and retention may remove the next records.
 constexpr int kMaxFruitlessTries = 5;
-// A record that compaction has removed may have its successor behind the end of what was read. So
-// the backup reads on until it has met no gap, so many times at most.
+// The successor of a record that compaction has removed may lie behind the last record read. So the
+// backup reads on until a round meets no gap, for this many rounds at most.
 constexpr int kMaxRounds = 5;
 
 class PartitionCopy {
@@ -47,7 +47,7 @@ class PartitionCopy {
   }
 
  private:
-  // From where the chain ends now to where the partition ends now.
+  // Copies from the end of the chain to the end of the partition.
   absl::Status GoOn() {
     using Found = absl::StatusOr<std::optional<archive::LastObject>>;
     CAIRN_ASSIGN_OR_RETURN(const client::LogRange range,
@@ -90,7 +90,7 @@ class PartitionCopy {
     const uint64_t start = std::max(range.log_start, end);
     if (start >= range.high_watermark)
       return start > end ? SkipTo(Offset(start)) : absl::OkStatus();
-    // Begins with the last batch that the backup has, which has to be the same here.
+    // Begin with the backup's last batch: the partition must have the same batch.
     const bool compares = end_.body_crc.has_value() && range.log_start < end;
     client::BatchReader reader(client_, chain_.topic, partition(), compares ? end - 1 : start,
                                range);
@@ -98,7 +98,7 @@ class PartitionCopy {
     if (compares) {
       stored = reader.Next();
       if (!stored.ok()) return stored.status();
-      // Compaction may have removed it since, or records of it.
+      // Compaction may have removed that batch since, or some of its records.
       const bool is_gone = *stored && (*stored)->base_offset >= end;
       const bool is_same =
           *stored && (*stored)->end_offset() == end &&
@@ -120,7 +120,8 @@ class PartitionCopy {
       const bool lacks = batch.removed_before > 0 || batch.batch.removed > 0;
       if (lacks && has_older && first < batch.deletions_before) return CopyAnew(range);
       if (!objects) {
-        // Retention removed what was between. A log may begin within a batch: that is kept whole.
+        // Retention removed the records in between. A log may begin within a batch, which is kept
+        // whole.
         if (Offset(first) > end_.offset) CAIRN_RETURN_IF_ERROR(SkipTo(Offset(first)));
         if (Offset(first) < end_.offset) {
           return Conflict(base::StrCat("ends within the batch at ", first));
@@ -169,7 +170,7 @@ class PartitionCopy {
     return base.end > end_.offset ? PutSkip(base.end) : absl::OkStatus();
   }
 
-  // To the chain, or to `base` if that is not null.
+  // Adds the batch to the chain, or to `base` if that is not null.
   absl::Status Add(client::StoredBatch stored, archive::BatchObjects& objects,
                    archive::ChainBase* base) {
     const uint32_t records = stored.batch.record_count - stored.batch.removed;
@@ -199,7 +200,7 @@ class PartitionCopy {
     return {.node = NodeId(0), .now_ms = env::SystemClock().WallMs()};
   }
 
-  // The next object of the chain.
+  // Writes the next object of the chain.
   absl::Status Put(archive::BuiltObject object) {
     CAIRN_RETURN_IF_ERROR(
         PutAs(archive::ObjectName(target_.folder, object.summary.first_offset), object));

@@ -19,12 +19,12 @@ namespace cairn::apps {
 struct BackupTarget {
   env::ObjectStore* store;
   std::string folder;   // archive::ChainFolder
-  bool verify = false;  // read back what was written
+  bool verify = false;  // read each written object back
 };
 
 struct PartitionBackup {
-  uint64_t end_offset = 0;  // the backup has what is below
-  // Of this run.
+  uint64_t end_offset = 0;  // the backup has all records below this offset
+  // The counts of this run.
   uint64_t records = 0;
   uint64_t objects = 0;
   uint64_t bytes = 0;

@@ -20,10 +20,10 @@
 namespace cairn::apps {
 namespace {
 
-// How often a broken connection is made anew without having written anything: about a minute.
+// How often a broken connection is reopened without progress: about a minute.
 constexpr int kMaxReconnects = 35;
 
-// The batch as the API takes and gives it, which knows neither gzip nor snappy.
+// The batch in the API's form, which has neither gzip nor snappy.
 absl::StatusOr<client::StoredBatch> ToStored(const log::EntryHeader& header,
                                              std::string_view body) {
   client::StoredBatch stored{.batch = {.record_count = header.record_count,
@@ -86,7 +86,7 @@ class PartitionWriting {
         const client::LogRange range,
         client::DescribeRange(client_->impl(), target_.topic, target_.partition));
     end_ = range.high_watermark;
-    // Retention may have removed what was restored.
+    // Retention may have removed restored records.
     position_ = std::max(position_, range.log_start);
     reader_.reset();
     here_.reset();
@@ -162,12 +162,12 @@ class PartitionWriting {
   const RestoreTarget& target_;
   const ChainPlan& chain_;
   CopyProgress& progress_;
-  uint64_t position_;  // what is before is in the partition, as it was
+  uint64_t position_;  // the records before it are restored
   uint64_t end_ = 0;   // of the partition, when it was last asked
   std::optional<client::BatchReader> reader_;
-  std::optional<client::StoredBatch> here_;  // the last one that it has read
+  std::optional<client::StoredBatch> here_;  // the last batch that was read from the partition
   uint64_t written_ = 0;
-  bool store_failed_ = false;  // which has been patient already
+  bool store_failed_ = false;  // the store has already retried
 };
 
 }  // namespace

@@ -30,7 +30,7 @@ absl::StatusOr<std::vector<base::Uuid>> ListClusters(env::ObjectStore& store) {
     if (next.empty()) return clusters;
     const std::string folder = next.front().name.substr(0, next.front().name.find('/'));
     if (const auto id = base::Uuid::Parse(folder); id.ok()) clusters.push_back(*id);
-    // The folder may have millions of names. All of them are before this one.
+    // The folder may have millions of names. All of them sort before this name.
     after = base::StrCat(folder, "0");
     static_assert('0' == '/' + 1);
   }
@@ -71,7 +71,7 @@ absl::StatusOr<archive::TopicList> ReadTopicList(env::ObjectStore& store,
 
 namespace {
 
-// The first offset of the batch that holds `offset`, in an object that does.
+// The first offset of the batch that holds `offset`. The object must hold that offset.
 absl::StatusOr<uint64_t> BatchHolding(env::ObjectStore& store, const std::string& name,
                                       uint64_t offset) {
   CAIRN_ASSIGN_OR_RETURN(const std::string content, env::GetObject(store, name));
@@ -85,7 +85,7 @@ absl::StatusOr<uint64_t> BatchHolding(env::ObjectStore& store, const std::string
                       base::StrCat(name, ": ", base::StdView(tail.status().message())));
 }
 
-// What an object has before its first batch with a later record.
+// The part of an object before its first batch with a later record.
 struct ObjectPart {
   uint64_t end_offset = 0;
   uint64_t records = 0;
@@ -126,7 +126,7 @@ absl::Status LeaveOutDeleted(env::ObjectStore& store, uint64_t deleted_before, C
   return absl::OkStatus();
 }
 
-// A backup has a gap where one of the `later` bases took the place of records: the plan ends there.
+// A backup has a gap where one of the `later` bases replaced records. The plan ends there.
 absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::ListedChain& chain,
                                       std::optional<int64_t> until_ms,
                                       std::span<const archive::ChainBase> later) {
@@ -148,7 +148,7 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
     chain.Cut(listed, summary.end);
     if (until_ms && summary.max_timestamp_ms > *until_ms) {
       CAIRN_ASSIGN_OR_RETURN(const ObjectPart part, PartBefore(store, object.name, *until_ms));
-      // Else the later record is where the chain was cut before.
+      // Otherwise the later record is at the earlier cut of the chain.
       if (part.end_offset < summary.end.offset.value()) {
         plan.end_offset = part.end_offset;
         if (part.records == 0) return plan;

@@ -1,4 +1,5 @@
-// What a store has to restore: clusters, their topics, and the chain of each partition.
+// The contents of a store that can be restored: clusters, their topics, and the chain of each
+// partition.
 #pragma once
 
 #include <cstdint>
@@ -13,13 +14,13 @@
 
 namespace cairn::apps {
 
-// What follows waits for the store, and has its errors.
+// The functions below wait for the store, and return its errors.
 
-// The clusters that have a folder there.
+// The clusters that have a folder in the store.
 absl::StatusOr<std::vector<base::Uuid>> ListClusters(env::ObjectStore& store);
 
-// The one that is meant: `wanted`, or for "" the only one there is beside `into`. Errors:
-// NOT_FOUND, INVALID_ARGUMENT naming those there are.
+// Returns `wanted`, or for "" the only cluster other than `into`. Errors: NOT_FOUND,
+// INVALID_ARGUMENT naming the clusters in the store.
 absl::StatusOr<base::Uuid> ChooseCluster(env::ObjectStore& store, const std::string& wanted,
                                          const base::Uuid& into);
 
@@ -27,7 +28,8 @@ absl::StatusOr<base::Uuid> ChooseCluster(env::ObjectStore& store, const std::str
 absl::StatusOr<archive::TopicList> ReadTopicList(env::ObjectStore& store,
                                                  const base::Uuid& cluster);
 
-// The records of a partition that can be in one log: those behind the last gap. A log has none.
+// The records of a partition behind its last gap. Only these can be restored, because a log has no
+// gaps.
 struct ChainPlan {
   std::vector<env::ObjectInfo> objects;
   std::vector<uint64_t> object_ends;  // the offset behind each
@@ -38,10 +40,10 @@ struct ChainPlan {
   uint64_t left_out = 0;  // records before the gap
 };
 
-// A compacted partition begins with its newest base. What a client has deleted is left out, but for
-// the batch that holds the first record that is kept. Reads the end of every object. With
-// `until_ms` the plan ends before the first batch that has a later record. Errors: DATA_LOSS naming
-// the object when the chain is not whole; FAILED_PRECONDITION when the store has a compacted
+// A compacted partition begins with its newest base. Records that a client has deleted are left
+// out, except the batch that holds the first record that is kept. Reads the end of every object.
+// With `until_ms` the plan ends before the first batch that has a later record. Errors: DATA_LOSS
+// naming the object when the chain is not whole; FAILED_PRECONDITION when the store has a compacted
 // partition only as it was after `until_ms`.
 absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& folder,
                                     std::optional<int64_t> until_ms);

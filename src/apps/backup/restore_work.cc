@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t kPlansAtATime = 16;
 
-// The topics that there were at that time, as they are now.
+// The topics that existed at that time, with their present settings.
 archive::TopicList ListAt(const archive::TopicList& list, int64_t time_ms) {
   archive::TopicList then;
   for (archive::ArchivedTopic topic : list.topics) {
@@ -51,7 +51,7 @@ absl::StatusOr<std::vector<TopicWork>> Choose(const archive::TopicList& list,
   return chosen;
 }
 
-// Such an error keeps no other topic from being restored.
+// Such an error does not stop the restore of other topics.
 bool ConcernsTopic(const absl::Status& status) {
   return absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
 }
@@ -97,7 +97,7 @@ absl::Status CheckExisting(const TopicInfo& here, const std::vector<const ChainP
   return absl::OkStatus();
 }
 
-// Makes the topic, or looks whether the one there will do.
+// Creates the topic, or checks that the existing topic fits.
 absl::Status PrepareTopic(Admin& admin, const TopicWork& topic,
                           const std::vector<PartitionWork*>& partitions, bool keep_all) {
   std::vector<const ChainPlan*> chains;

@@ -36,7 +36,7 @@ class Linking {
   }
 
  private:
-  // The cluster gives out no id that a producer of the lost one may have.
+  // The cluster must not give out an id that a producer of the lost cluster may have.
   absl::Status FindProducersEnd() {
     if (work_.cluster == target_) return absl::OkStatus();
     for (const PartitionWork& one : work_.partitions) {
@@ -46,7 +46,7 @@ class Linking {
     return absl::OkStatus();
   }
 
-  // When it fails, a few small objects are left that nobody knows.
+  // A failure leaves a few small, unused objects.
   absl::Status Link(const TopicWork& topic, const std::vector<PartitionWork*>& partitions) {
     const broker::LinkedTopic linked{
         .cluster = target_,
@@ -68,7 +68,7 @@ class Linking {
     }
     absl::Status made = Make(topic, linked.id, partitions, has_past);
     if (absl::IsAlreadyExists(made)) {
-      // Perhaps it is this one, and the answer was lost.
+      // The topic may be ours, if only the answer was lost.
       const auto here = admin_.DescribeTopic(topic.name);
       if (here.ok() && here->id == linked.id.ToString()) made = absl::OkStatus();
     }
@@ -115,7 +115,7 @@ absl::Status ChooseLinked(Admin& admin, RestoreWork& work) {
       continue;
     }
     CAIRN_RETURN_IF_ERROR(here.status());
-    // The others are copied, or compared: every cluster has the topic `default`.
+    // Other topics are copied or compared: every cluster has the topic `default`.
     if (here->restored_from == archive::TopicFolder(work.cluster, topic.archived.folder())) {
       topic.how = How::kThere;
     }

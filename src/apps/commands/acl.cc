@@ -1,4 +1,4 @@
-// cairn acl: what a model and a policy say, and the cluster's policy.
+// cairn acl: checks a model and a policy, and manages the cluster's policy.
 
 #include <CLI/CLI.hpp>
 #include <iostream>
@@ -54,7 +54,7 @@ absl::StatusOr<PolicyTexts> ReadTexts(const AclFlags& flags) {
   return texts;
 }
 
-// Those of the cluster, when no files are named.
+// The texts of the named files, or the cluster's texts when no files are named.
 absl::StatusOr<PolicyTexts> FindTexts(const AclFlags& flags) {
   if (!flags.model.empty()) return ReadTexts(flags);
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
@@ -159,7 +159,7 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
   });
 }
 
-// Kafka's rules as rows of a policy. What cannot be one goes to stderr.
+// Prints Kafka's rules as rows of a policy. Rules that cannot be converted go to stderr.
 absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
   std::string list;
   if (flags.policy.empty()) {

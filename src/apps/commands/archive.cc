@@ -1,5 +1,5 @@
-// cairn archive check | inherit: whether a bucket or a directory can hold an archive, and whose it
-// is.
+// cairn archive check | inherit: whether a bucket or a directory can hold an archive, and which
+// cluster owns it.
 
 #include <CLI/CLI.hpp>
 #include <iostream>

@@ -1,4 +1,4 @@
-// cairn archive status | flush | repair: what a cluster does for its archive.
+// cairn archive status | flush | repair: the cluster's work on its archive.
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -24,7 +24,7 @@ namespace {
 
 using ArchiveJson = nlohmann::ordered_json;
 
-// As often as nodes look what there is to archive.
+// As often as nodes look for records to archive.
 constexpr auto kFlushLooksEvery = std::chrono::seconds(1);
 // A flush gives up when nothing was archived for so long. A store may be busy.
 constexpr double kFlushPatienceS = 60;
@@ -97,7 +97,7 @@ absl::Status ShowArchive(Admin& admin, const ArchiveAdminFlags& flags) {
   return absl::OkStatus();
 }
 
-// How far the records are archived that were there when a flush began.
+// The progress of a flush: which of the records that existed at its start are archived.
 class FlushGoals {
  public:
   void Take(const std::vector<ArchivedPartition>& rows) {
@@ -140,7 +140,7 @@ absl::Status FlushArchive(Admin& admin, const ArchiveAdminFlags& flags) {
   Progress progress;
   Stopwatch since_progress;
   for (uint64_t archived = 0;;) {
-    // Again each time: another node may lead by now.
+    // Ask for the flush each time: another node may lead by now.
     CAIRN_ASSIGN_OR_RETURN(const auto rows, admin.DescribeArchive(flags.topic, /*flush=*/true));
     goals.Take(rows);
     if (goals.waiting() == 0) break;

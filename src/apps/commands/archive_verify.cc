@@ -1,5 +1,5 @@
-// cairn archive verify | accept: whether what a store holds is whole, and what to do when it is not
-// and nobody has the records.
+// cairn archive verify | accept: checks that a store's contents are whole, and accepts a loss that
+// cannot be repaired.
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -71,8 +71,8 @@ void PrintVerifiedJson(const archive::ChainVerifier& verifier) {
             << '\n';
 }
 
-// Where no records are: OK when there could be some. Errors: NOT_FOUND when nobody has written
-// there, or knows the topic.
+// For a store without records: OK when it could have some. Errors: NOT_FOUND when no cluster has
+// written there, or no cluster knows the topic.
 absl::Status CheckExpected(env::ObjectStore& store, const std::string& url,
                            const std::string& topic) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<base::Uuid> clusters, ListClusters(store));
@@ -103,7 +103,7 @@ int Verify(const Chosen& chosen, const VerifyFlags& flags) {
   return verifier->findings().empty() ? kDone : kFailed;
 }
 
-// The chains of the topic whose beginning is missing, which is now as it should be.
+// Accepts the missing beginnings of the topic's chains, and returns these chains.
 absl::StatusOr<std::vector<archive::VerifiedChain>> AcceptStarts(env::ObjectStore& store,
                                                                  const std::string& url,
                                                                  const std::string& topic) {

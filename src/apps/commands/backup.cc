@@ -1,5 +1,5 @@
-// cairn backup DEST [TOPIC…]: copies what topics hold to a directory or a bucket, and next time
-// what is new.
+// cairn backup DEST [TOPIC…]: copies topics to a directory or a bucket. Later runs copy only new
+// records.
 
 #include <CLI/CLI.hpp>
 #include <iostream>
@@ -54,13 +54,12 @@ struct PartitionRow {
 };
 
 struct BackupResult {
-  bool is_new = false;  // there was none of this cluster
+  bool is_new = false;  // the store had no backup of this cluster
   std::vector<PartitionRow> partitions;
-  std::vector<std::string>
-      findings;  // what is wrong with partitions, which did not stop the others
+  std::vector<std::string> findings;  // faults of single partitions; the other partitions went on
 };
 
-// What the backup is of. Errors: NOT_FOUND (UNKNOWN_TOPIC).
+// The topics to copy. Errors: NOT_FOUND (UNKNOWN_TOPIC).
 absl::StatusOr<std::vector<TopicInfo>> TopicsToBackUp(Admin& admin,
                                                       const std::vector<std::string>& names) {
   std::vector<TopicInfo> topics;
@@ -79,7 +78,7 @@ absl::StatusOr<std::vector<TopicInfo>> TopicsToBackUp(Admin& admin,
 
 absl::StatusOr<archive::ArchivedTopic> ToArchived(const TopicInfo& topic) {
   CAIRN_ASSIGN_OR_RETURN(const base::Uuid id, base::Uuid::Parse(topic.id));
-  // Not the replicas: the API does not say whether somebody chose their number.
+  // The replication factor is left out: the API does not say whether a user chose it.
   return archive::ArchivedTopic{.name = topic.name,
                                 .id = id,
                                 .partition_count = topic.partition_count,
@@ -87,8 +86,8 @@ absl::StatusOr<archive::ArchivedTopic> ToArchived(const TopicInfo& topic) {
                                 .created_ms = topic.created_ms};
 }
 
-// Makes the place that of a backup, unless it is. Returns whether there was none of this cluster:
-// then all records are copied, which may not be what was meant.
+// Marks the store as a backup, unless it is one. Returns true when it had no backup of this
+// cluster: then all records are copied, which the user may not expect.
 absl::StatusOr<bool> Claim(env::ObjectStore& store, const base::Uuid& cluster,
                            const BackupFlags& flags) {
   using Owner = absl::StatusOr<base::Uuid>;
@@ -251,7 +250,7 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
   BackupResult result;
   const absl::Status status = [&]() -> absl::Status {
     archive::SoleWriter store(opened.store());
-    // Of one topic: it takes no other right than that to describe it.
+    // Ask about one topic: that needs only the right to describe it.
     CAIRN_ASSIGN_OR_RETURN(const ClusterInfo info, admin.DescribeCluster(topics->front().name));
     CAIRN_ASSIGN_OR_RETURN(cluster, base::Uuid::Parse(info.id));
     CAIRN_ASSIGN_OR_RETURN(result.is_new, Claim(store, cluster, flags));

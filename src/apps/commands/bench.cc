@@ -35,7 +35,7 @@ struct ProduceLoad {
   std::vector<std::string> kafka_settings;
 };
 
-// Of consume and latency.
+// The flags of consume and latency.
 struct ReadFlags {
   BenchFlags bench;
   std::string mode = "library";
@@ -207,7 +207,7 @@ absl::Status BenchConsume(const ReadFlags& flags) {
   return ConsumeByKafka({.bench = flags.bench, .settings = flags.kafka_settings});
 }
 
-// One request at a time: what a caller waits for, beside an empty call and the bare disk.
+// One request at a time: a caller's wait, beside an empty call and the bare disk.
 absl::Status BenchLatency(const ReadFlags& flags) {
   if (flags.mode == "kafka") {
     return LatencyByKafka({.bench = flags.bench, .settings = flags.kafka_settings});

@@ -39,7 +39,7 @@ absl::StatusOr<int32_t> FindNode(Admin& admin, const std::string& text) {
   if (parsed.ec == std::errc() && parsed.ptr == text.data() + text.size() && id > 0) return id;
   CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
   std::string names;
-  // A wiped node comes back under its old name: the dead one is not meant.
+  // A wiped node comes back under its old name, so skip the dead node.
   const NodeInfo* found = nullptr;
   for (const NodeInfo& node : cluster.nodes) {
     names += base::StrCat(names.empty() ? "" : ", ", node.name);
@@ -51,7 +51,7 @@ absl::StatusOr<int32_t> FindNode(Admin& admin, const std::string& text) {
       base::StrCat("the cluster has no node '", text, "'; there are: ", names));
 }
 
-// What the node is to the group that decides.
+// The node's role in the controller's group.
 std::string_view ControllerRole(const ClusterInfo& cluster, int32_t node) {
   if (node == cluster.controller) return ", controller";
   for (const PartitionMember& member : cluster.controller_members) {
@@ -216,7 +216,7 @@ absl::Status MayStop(Admin& admin, const ClusterFlags& flags) {
   return absl::OkStatus();
 }
 
-// drain, resume and remove: what is done to a node, and how it reads when it was.
+// drain, resume and remove: makes the change, and prints `text` when it is done.
 absl::Status ChangeNode(Admin& admin, const ClusterFlags& flags,
                         absl::Status (Admin::*change)(int32_t), const char* key, const char* text) {
   CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));

@@ -37,8 +37,8 @@ constexpr int64_t kLookMs = 200;
 // Each partition that is followed takes a thread.
 constexpr int32_t kMaxFollowed = 256;
 
-// How much of the partitions, which are read one after the other, is in the file that they are
-// written to.
+// Shows how much of the partitions is written to the output file. They are read one after the
+// other.
 class FileProgress {
  public:
   FileProgress(const ConsumeFlags& flags, const std::vector<PartitionInfo>& partitions) {
@@ -50,7 +50,7 @@ class FileProgress {
     count_ = flags.count;
   }
 
-  // Of the partition that is read now: the first record, and those after it.
+  // Begins the next partition at `first_offset`.
   void Begin(const PartitionInfo& partition, uint64_t first_offset) {
     left_behind_ -= std::min(left_behind_, partition.high_watermark - partition.log_start);
     total_ += partition.high_watermark - std::min(first_offset, partition.high_watermark);
@@ -69,7 +69,7 @@ class FileProgress {
   bool wanted_ = false;
   uint64_t count_ = 0;
   uint64_t total_ = 0;        // of the partitions that were begun
-  uint64_t left_behind_ = 0;  // of the others, at most
+  uint64_t left_behind_ = 0;  // of the other partitions, at most
   Progress progress_;
   const Stopwatch watch_;
 };
@@ -115,7 +115,7 @@ class PartitionsReader {
           printer_.Append(record, "", show_partition_ ? partition : -1, decoder_, out.text());
           if (before + 1 == flags_.count) break;
         }
-        // Flushed when a lot has gathered, and before anything that may wait.
+        // Flush when the buffer is full, and before any call that may wait.
         if (out.full() || !consumer->ready()) CAIRN_RETURN_IF_ERROR(out.Flush());
       } else if (result == Consumer::Result::kEnd) {
         break;
@@ -138,7 +138,7 @@ class PartitionsReader {
   const RecordPrinter printer_;
   const decoding::RecordDecoder decoder_;
   const bool show_partition_;
-  // Nobody follows while these are used, so one thread reads.
+  // These are not used with --follow, so only one thread reads.
   FileProgress progress_;
   uint64_t read_ = 0;
   SharedOutput output_{STDOUT_FILENO};
@@ -185,7 +185,7 @@ absl::Status Consume(const ConsumeFlags& flags) {
     partitions = std::move(topic.partitions);
   }
   for (size_t i = 0; start.last > 0 && i < partitions.size(); ++i) {
-    // Where a partition ends its leader knows.
+    // Only a partition's leader knows where it ends.
     CAIRN_ASSIGN_OR_RETURN(const auto range,
                            cairn::client::DescribeRange(client->impl(), flags.topics.front(),
                                                         partitions[i].partition));
@@ -269,7 +269,7 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   OnChosen(*command, chosen, flags->client.output, [flags, &chosen] {
     CatchInterrupts();
     const absl::Status status = flags->group.empty() ? Consume(*flags) : ConsumeInGroup(*flags);
-    // A reader that closed the pipe has what it wanted.
+    // A reader that closed the pipe has read enough.
     if (status.ok() || (absl::IsCancelled(status))) return kDone;
     return Fail(chosen, status);
   });

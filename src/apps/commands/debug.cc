@@ -1,4 +1,4 @@
-// cairn debug bundle: everything that somebody needs who is to help, in one file.
+// cairn debug bundle: collects all information for support in one file.
 
 #include <CLI/CLI.hpp>
 #include <iostream>
@@ -36,7 +36,7 @@ struct DebugFlags {
 
 std::string Pretty(const Json& json) { return base::DumpJson(json, {.indent = 2}) + "\n"; }
 
-// What was gathered, in memory: a file is only begun when there is something for it.
+// The gathered parts, in memory: the file is created only when there is content.
 class Bundle {
  public:
   void Add(std::string name, std::string contents) {
@@ -47,7 +47,7 @@ class Bundle {
     if (const std::string reason = ErrorReason(why); !reason.empty()) row["reason"] = reason;
     missing_.push_back(std::move(row));
   }
-  // Adds what was got, or why it was not.
+  // Adds the result, or its error.
   template <typename Info>
   void AddJson(const std::string& name, const absl::StatusOr<Info>& info) {
     if (!info.ok()) return Miss(name, info.status());
@@ -62,7 +62,7 @@ class Bundle {
   Json missing_ = Json::array();
 };
 
-// Each part of what a node says of itself in a file of its own; the log as it was written.
+// Adds each part of a node's diagnostics as a file. The log is kept as it was written.
 void AddDiagnostics(Admin& admin, int32_t node, const std::string& folder, Bundle& bundle) {
   const std::string whole = folder + "/diagnostics.json";
   const auto text = admin.GetDiagnostics(node);
@@ -84,7 +84,7 @@ void AddDiagnostics(Admin& admin, int32_t node, const std::string& folder, Bundl
   bundle.Add(folder + "/node.json", Pretty(json));
 }
 
-// The nodes by the controller's word; without one by gossip's. None: whichever answers, 0.
+// The nodes that the controller lists, or else gossip. Without either: 0, the node that answers.
 std::set<int32_t> NodesOf(const absl::StatusOr<ClusterInfo>& cluster,
                           const absl::StatusOr<std::vector<MemberInfo>>& members) {
   std::set<int32_t> nodes;
@@ -102,7 +102,7 @@ std::set<int32_t> NodesOf(const absl::StatusOr<ClusterInfo>& cluster,
   return nodes;
 }
 
-// `node` 0: whichever answers.
+// `node` 0 means the node that answers.
 void AddNode(Admin& admin, int32_t node, Bundle& bundle) {
   const std::string folder = node == 0 ? "node-asked" : base::StrCat("node-", node);
   if (auto metrics = admin.GetMetrics(node); metrics.ok()) {
@@ -117,12 +117,12 @@ void AddNode(Admin& admin, int32_t node, Bundle& bundle) {
 absl::StatusOr<Bundle> Gather(Admin& admin) {
   Bundle bundle;
   const auto cluster = admin.DescribeCluster();
-  // Without an answer of a broker there is nothing else to be had, either.
+  // If no broker answers, nothing else can be gathered either.
   if (absl::IsUnavailable(cluster.status()) && ErrorReason(cluster.status()).empty()) {
     return cluster.status();
   }
   bundle.AddJson("cluster-status.json", cluster);
-  // Who cannot tell the one cannot tell the other, and would be waited for again.
+  // If the first call failed, this call would only wait and fail, too.
   bundle.AddJson("cluster-why.json", cluster.ok() ? admin.ExplainCluster() : cluster.status());
   const auto members = admin.ListMembers();
   bundle.AddJson("gossip-members.json", members);

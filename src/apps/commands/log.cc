@@ -275,8 +275,7 @@ CLI::App* AddSubcommand(CLI::App& parent, Chosen& chosen, const char* name, cons
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags, work] {
     const absl::StatusOr<bool> good = work(*flags);
-    if (absl::IsCancelled(good.status()))
-      return kDone;  // the reader of the pipe has what it wanted
+    if (absl::IsCancelled(good.status())) return kDone;  // the reader of the pipe has read enough
     if (!good.ok()) return Fail(chosen, good.status());
     return *good ? kDone : kFailed;
   });

@@ -40,10 +40,10 @@ struct ProduceFlags {
   std::string traceparent;
 };
 
-// Of the records only so many belong to the trace that is given: it is looked at whole.
+// Only this many records belong to the given trace, because viewers load a trace whole.
 constexpr uint64_t kMaxTracedRecords = 1000;
 
-// What was acknowledged, counted on the library's threads.
+// The acknowledged records, counted on the library's threads.
 struct Tally {
   std::atomic<uint64_t> acknowledged = 0;
   std::atomic<bool> failed = false;
@@ -61,7 +61,7 @@ struct Tally {
   }
 };
 
-// How much of the input was read, for people who wait; of a file that is no pipe, out of how much.
+// Shows how much of the input was read, and the total if the input is a regular file.
 class InputProgress {
  public:
   explicit InputProgress(int fd) {
@@ -81,7 +81,7 @@ class InputProgress {
   }
 
  private:
-  int64_t all_bytes_ = 0;  // 0: nobody knows
+  int64_t all_bytes_ = 0;  // 0: unknown
   Progress progress_;
   const Stopwatch watch_;
 };
@@ -137,8 +137,8 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   absl::Status failure;
   Record record;
   const std::string traceparent = TraceparentOf(flags.traceparent);
-  uint64_t records = 0;         // that the producer has taken
-  uint64_t taken = flags.skip;  // parts of the input that they, and those left out, are
+  uint64_t records = 0;         // records that the producer has taken
+  uint64_t taken = flags.skip;  // parts of the input, including the skipped parts
   while (!tally.failed.load(std::memory_order_relaxed)) {
     const absl::StatusOr<bool> more = source.Next(record);
     failure = more.ok() ? absl::OkStatus() : more.status();
@@ -168,7 +168,7 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   }
   std::string counted = base::StrCat(base::StdView(failure.message()), " (",
                                      tally.acknowledged.load(), " records before it are on disk");
-  // Only when all of them are is it known where to go on.
+  // The place to resume is known only when all records are acknowledged.
   if (tally.acknowledged == records && taken > 0) {
     counted += base::StrCat("; to go on behind them, add --skip ", taken);
   }

@@ -1,4 +1,4 @@
-// cairn restore --from SOURCE [--list | --copy]: what a backup or an archive holds, and topics made
+// cairn restore --from SOURCE [--list | --copy]: lists a backup or an archive, and restores topics
 // from it.
 #include <CLI/CLI.hpp>
 #include <iostream>
@@ -34,7 +34,7 @@ struct RestoreFlags {
   archive::StoreSettings store{.patience_ms = 60'000};
   std::string source;
   RestoreChoice choice;
-  std::string at;  // what choice.until_ms says
+  std::string at;  // the text of choice.until_ms
   bool list = false;
   bool copy = false;
   bool dry_run = false;
@@ -86,7 +86,7 @@ void PrintText(const RestoreWork& work, bool dry_run) {
   std::cout << '\n';
 }
 
-// Errors: INVALID_ARGUMENT naming what is no time.
+// Errors: INVALID_ARGUMENT naming the text that is not a time.
 absl::Status ReadTime(RestoreFlags& flags) {
   if (flags.at.empty()) return absl::OkStatus();
   const auto read = ParseStartAt("--at", flags.at, absl::Now(), absl::LocalTimeZone());
@@ -111,8 +111,8 @@ absl::StatusOr<bool> IsArchive(env::ObjectStore& store, const base::Uuid& cluste
   return tree.status();
 }
 
-// The nodes say that they archive there once they have tried the store, soon after their start. A
-// slow store takes more than 10 seconds for that.
+// The nodes claim the store after they have tried it, soon after their start. A slow store takes
+// more than 10 seconds for that.
 constexpr absl::Duration kClaimTime = absl::Seconds(30);
 
 absl::Status CheckIsShared(env::ObjectStore& store, const base::Uuid& into) {

@@ -41,7 +41,7 @@ int Run(const ServerFlags& flags, const Chosen& chosen) {
   return server::RunServer(
       *config,
       [](const std::string& address) {
-        // For scripts: with --rpc-port 0 nobody else knows the port.
+        // For scripts, which cannot know the port with --rpc-port 0.
         std::printf("listening on %s\n", address.c_str());
         std::fflush(stdout);
       },

@@ -1,4 +1,4 @@
-// cairn top: what a cluster does, again and again.
+// cairn top: a live view of a cluster's activity.
 
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -37,11 +37,11 @@ namespace {
 
 constexpr absl::Duration kMinInterval = absl::Milliseconds(100);
 constexpr absl::Duration kMaxInterval = absl::Hours(1);
-// A node that hangs makes the others wait; on a screen not for longer than this.
+// A hanging node delays the whole view. A live view waits this long at most.
 constexpr double kMaxLiveTimeoutS = 5;
 // Nodes that are asked at the same time.
 constexpr size_t kAskedAtOnce = 16;
-// Of a view on paper.
+// The width of a view that is printed, not shown on a terminal.
 constexpr size_t kPaperColumns = 120;
 constexpr size_t kMinColumns = 40;
 
@@ -96,8 +96,8 @@ class Watcher {
     CAIRN_CHECK(descriptor_ >= 0, "no descriptor for an event");
     thread_ = std::thread([this] { Run(); });
   }
-  // A look that is under way cannot be broken off. The process ends with it: there is nothing left
-  // to do but to wait for nodes that do not answer.
+  // A running sample cannot be cancelled. The process then exits, instead of waiting for nodes that
+  // do not answer.
   ~Watcher() {
     bool ended = false;
     {
@@ -113,7 +113,7 @@ class Watcher {
     close(descriptor_);
   }
 
-  // Can be read when there is a new look.
+  // Becomes readable when there is a new sample.
   int descriptor() const { return descriptor_; }
   std::optional<absl::StatusOr<ClusterSample>> Take() {
     uint64_t count = 0;
@@ -131,7 +131,7 @@ class Watcher {
       fresh_ = std::move(sample);
       const uint64_t one = 1;
       [[maybe_unused]] const ssize_t told = write(descriptor_, &one, sizeof(one));
-      // After a look that took longer than the interval the next one comes a whole one later.
+      // A sample that overran its interval moves the later samples back.
       next = std::max(next + interval_, std::chrono::steady_clock::now());
       while (!stop_ && std::chrono::steady_clock::now() < next) {
         changed_.WaitFor(mutex_, next - std::chrono::steady_clock::now());
@@ -154,7 +154,7 @@ class Watcher {
   std::thread thread_;
 };
 
-// What is on the screen, and what the keys have made of it.
+// The screen's content, and the choices that the user made by keys.
 class LiveView {
  public:
   explicit LiveView(SortKey sort) { options_.sort = sort; }
@@ -169,7 +169,7 @@ class LiveView {
     last_ = *std::move(sample);
   }
 
-  // False: the end.
+  // Returns false when the user quits.
   bool Press(Key key) {
     const size_t page = std::max<size_t>(1, Terminal::size().lines / 2);
     switch (key) {
@@ -259,7 +259,8 @@ std::string ToPaper(ClusterView view, SortKey sort) {
   return text;
 }
 
-// A view of each interval, as text or as an object of JSON, until an interrupt comes; or one.
+// Prints a view each interval, as text or JSON, until an interrupt comes. With `once`, prints one
+// view.
 absl::Status Print(const TopFlags& flags, absl::Duration interval, SortKey sort, bool once) {
   CatchInterrupts();
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
@@ -273,7 +274,7 @@ absl::Status Print(const TopFlags& flags, absl::Duration interval, SortKey sort,
                                  ? base::DumpJson(ToJson(view)) + "\n"
                                  : ToPaper(std::move(view), sort);
     const absl::Status written = output.Write(text);
-    if (absl::IsCancelled(written)) break;  // nobody reads any more
+    if (absl::IsCancelled(written)) break;  // the reader has closed the pipe
     CAIRN_RETURN_IF_ERROR(written);
     if (once) break;
     before = std::move(now);

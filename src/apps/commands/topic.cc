@@ -79,7 +79,7 @@ void PrintText(const TopicInfo& topic) {
             << "\n  replication       " << topic.replication_factor << "\n  retention         "
             << Limit(topic.settings.retention_bytes, " bytes") << ", "
             << Limit(topic.settings.retention_ms, " ms");
-  // Nothing but `delete` needs a line: servers of old releases do not know the others.
+  // `delete` needs no line, and servers of old releases know no other policy.
   if (topic.settings.cleanup_policy.value_or(CleanupPolicy::kDelete) != CleanupPolicy::kDelete) {
     std::cout << "\n  cleanup policy    " << ToText(*topic.settings.cleanup_policy);
   }

@@ -34,7 +34,7 @@ struct UserFlags {
   ClientFlags client;
 };
 
-// Only what proves the password leaves this machine.
+// Only the password's verifier leaves this machine.
 absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
   CAIRN_RETURN_IF_ERROR(security::ValidateUserName(flags.name));
   std::string password;

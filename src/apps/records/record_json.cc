@@ -45,13 +45,13 @@ absl::Status TakeBytes(const Json& object, const std::string& name,
   return absl::OkStatus();
 }
 
-// What records were read as, by their schemas, is left out when they are stored again.
+// The fields that schemas decoded are ignored when records are stored again.
 constexpr std::array<std::string_view, 13> kFields = {
     "key",       "value", "headers",  "timestamp_ms", "key_base64", "value_base64", "offset",
     "partition", "topic", "key_json", "value_json",   "key_note",   "value_note"};
 constexpr std::array<std::string_view, 4> kHeaderFields = {"name", "value", "name_base64",
                                                            "value_base64"};
-// What `kcat -J` prints. Its headers are names and values in turn.
+// The fields that `kcat -J` prints. Its headers are names and values in turn.
 constexpr std::array<std::string_view, 9> kKcatFields = {
     "key", "payload", "headers", "ts", "tstype", "topic", "partition", "offset", "broker"};
 
@@ -73,8 +73,8 @@ absl::StatusOr<int64_t> Timestamp(const Json& object, const std::string& name) {
   return timestamp->get<int64_t>();
 }
 
-// What to say of `line` when it should have been whole JSON in one line, and is the beginning of
-// something longer, or many records.
+// A hint for a `line` that is not one whole JSON record, but the start of a longer value or many
+// records.
 std::string LayoutHint(std::string_view line) {
   const size_t first = line.find_first_not_of(" \t\r");
   if (first == std::string_view::npos) return "";
@@ -201,7 +201,7 @@ absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& 
                                                      "\" to take the key from",
                                                      json.is_array() ? LayoutHint(line) : ""));
     }
-    // A number is the key as it reads.
+    // A number becomes the key as text.
     key_ = key->is_string() ? key->get<std::string>() : key->dump();
   }
   record_ = {.key = key_, .value = line};

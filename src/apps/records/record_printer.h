@@ -15,8 +15,9 @@ class RecordPrinter {
   // `format` is "value", "json" or "raw".
   RecordPrinter(std::string_view format, std::string key_separator);
 
-  // JSON says from where it is: `partition` unless it is negative, `topic` unless it is empty. What
-  // `decoder` reads is printed as JSON, but with "raw"; with "json" beside the bytes.
+  // JSON names the record's origin: `partition` unless it is negative, `topic` unless it is empty.
+  // Data that `decoder` can read is printed as JSON, except with "raw"; "json" prints it beside the
+  // bytes.
   void Append(const ConsumedRecord& record, std::string_view topic, int32_t partition,
               const decoding::RecordDecoder& decoder, std::string& out) const;
 

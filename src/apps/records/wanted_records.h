@@ -16,7 +16,7 @@ class WantedRecords {
   // Errors: as RecordFilter::Make.
   static absl::StatusOr<WantedRecords> Make(std::string_view text, std::string_view field);
 
-  // As it is, or as `decoder` reads it.
+  // Matches the record's bytes, or their decoded form.
   bool Has(const ConsumedRecord& record, const decoding::RecordDecoder& decoder) const;
 
  private:

@@ -1,5 +1,5 @@
-// A node over a simulated disk, and beside it what its clients were told: whatever happens to the
-// machine, the node that comes back must agree with that. For tests only.
+// A node on a simulated disk, and a model of the answers that its clients got. After any fault of
+// the machine, the restarted node must agree with the model. For tests only.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -70,8 +70,8 @@ class BorrowedStore final : public env::KeyValueStore {
   env::KeyValueStore& store_;
 };
 
-// A cluster of one node on one thread and simulated time, whose disk is as quick or as slow as
-// chance will have it. Destroying it without Stop is the death of the process.
+// A cluster of one node on one thread and simulated time, whose disk has random latency. Destroying
+// it without Stop is the death of the process.
 class SimBroker {
  public:
   SimBroker(SimMachine machine, uint64_t seed, int64_t wall_ms) : random_(seed) {
@@ -102,16 +102,16 @@ class SimBroker {
     opened_ = Node::Open(std::move(dependencies), std::move(options));
     if (opened_.ok()) Run();
   }
-  ~SimBroker() { executor_.reset(); }  // what was still to be done is not done
+  ~SimBroker() { executor_.reset(); }  // drops the pending tasks
 
   absl::Status status() const { return opened_.status(); }
   Node& operator*() { return **opened_; }
   Node* operator->() { return opened_->get(); }
   env::SimExecutor& executor() { return *executor_; }
   int64_t wall_ms() const { return clock_.WallMs(); }
-  const std::string& damages() const { return damages_; }  // that recovery reported
+  const std::string& damages() const { return damages_; }  // as recovery reported them
 
-  // Runs what is to be done now or in a moment.
+  // Runs the tasks that are due now or very soon.
   void Run() {
     executor_->RunUntilIdle();
     executor_->RunFor(kMomentNs);
@@ -152,7 +152,7 @@ class SimBroker {
   absl::StatusOr<std::unique_ptr<Node>> opened_ = absl::UnknownError("not opened");
 };
 
-// A batch that a client sent, and what it knows of it.
+// A batch that a client sent, and the client's knowledge of it.
 struct SentBatch {
   enum class Fate {
     kUnknown,  // not answered, or UNAVAILABLE: stored or not
@@ -160,7 +160,7 @@ struct SentBatch {
     kRefused,  // certainly not stored
   };
   log::Batch batch;
-  std::string key;  // of its first record; tells it from all others
+  std::string key;  // of its first record; unique
   Fate fate = Fate::kUnknown;
   Offset base_offset;  // when stored
 };
@@ -222,7 +222,7 @@ inline absl::StatusOr<std::vector<StoredBatch>> ReadAll(Partition& partition) {
   return found;
 }
 
-// Compares the partition with what clients know. Empty, or what is wrong.
+// Compares the partition with the clients' knowledge. Returns the difference, or "".
 inline std::string Compare(Partition& partition, const PartitionModel& model) {
   const Offset end = partition.high_watermark();
   if (end < model.acknowledged_end()) {
@@ -268,9 +268,9 @@ inline absl::StatusOr<ProduceResult> ProduceNow(SimBroker& broker, Partition& pa
   return result;
 }
 
-// Retries what the producer of the partition may still retry: what is stored is answered as a
-// duplicate, at its offset; the rest is stored now. Nothing is stored twice. Empty, or what is
-// wrong.
+// Retries the batches that the partition's producer may still retry. A stored batch is answered as
+// a duplicate, at its offset; the others are stored now. Nothing is stored twice. Returns the
+// fault, or "".
 inline std::string CheckRetries(SimBroker& broker, Partition& partition,
                                 const PartitionModel& model) {
   constexpr size_t kRetries = 6;
@@ -279,13 +279,15 @@ inline std::string CheckRetries(SimBroker& broker, Partition& partition,
     const bool has_sequence = sent->batch.producer_id != log::kNoProducerId;
     if (has_sequence && sent->fate != SentBatch::Fate::kRefused) batches.push_back(sent.get());
   }
-  // All that are unanswered, because they must come in order, and the last ones before them.
+  // Retry all unanswered batches, because they must come in order, and the last batches before
+  // them.
   while (batches.size() > kRetries && batches.front()->fate == SentBatch::Fate::kStored) {
     batches.erase(batches.begin());
   }
   for (const SentBatch* sent : batches) {
     const bool was_stored = sent->fate == SentBatch::Fate::kStored;
-    if (was_stored && sent->base_offset < partition.log_start()) continue;  // left with its record
+    // Removed with its record.
+    if (was_stored && sent->base_offset < partition.log_start()) continue;
     const auto result = ProduceNow(broker, partition, sent->batch);
     if (!result.ok()) return "retry of " + sent->key + ": " + result.status().ToString();
     if (was_stored && (!result->duplicate || result->base_offset != sent->base_offset)) {
@@ -296,7 +298,7 @@ inline std::string CheckRetries(SimBroker& broker, Partition& partition,
   return Compare(partition, model);
 }
 
-// Compares a broker with all that clients know. With `try_retries` it also writes.
+// Compares a broker with the clients' knowledge. With `try_retries` it also writes.
 inline std::string Compare(SimBroker& broker, const Model& model, bool try_retries) {
   if (!broker.damages().empty()) return "damage: " + broker.damages();
   std::set<std::string> names;

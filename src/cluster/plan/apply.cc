@@ -1,4 +1,4 @@
-// What each command does. Every function checks all of its preconditions before it changes
+// The effect of each command. Every function checks all of its preconditions before it changes
 // anything.
 #include <algorithm>
 #include <map>
@@ -75,8 +75,8 @@ absl::Status CheckRoom(const Metadata& metadata, size_t new_partitions) {
       "the cluster has ", count, " partitions; the limit is ", kMaxPartitionsPerCluster));
 }
 
-// Compaction needs all records on the disks. Those of a topic that was restored without a copy, or
-// had local retention, may lack the oldest ones.
+// Compaction needs all records on the disks. The disks may lack the oldest records of a topic that
+// was restored without a copy, or had local retention.
 absl::Status CheckCompactable(const broker::TopicSettings& settings,
                               std::string_view restored_from) {
   const bool all_on_disks = restored_from.empty() && !settings.was_trimmed;
@@ -86,8 +86,8 @@ absl::Status CheckCompactable(const broker::TopicSettings& settings,
       "`cairn restore --copy --as` makes a topic that has them on its disks");
 }
 
-// Notes in `now` what a change of settings ends. Not while nodes are there that know no such note;
-// no topic is compacted before they are gone.
+// Notes in `now` the settings that this change ends. Skipped while some nodes do not know such
+// notes; no topic is compacted before those nodes are gone.
 void NotePast(const Metadata& metadata, const broker::TopicSettings& before,
               broker::TopicSettings& now) {
   if (!KnowCompaction(metadata)) return;
@@ -111,7 +111,7 @@ absl::StatusOr<PartitionInfo*> FindPartition(Topic& topic, PartitionId partition
                          {{"partition_count", base::StrCat(count)}});
 }
 
-// The node, if it is one that can change.
+// The node, if it is still a member.
 absl::StatusOr<NodeInfo*> FindMember(Metadata& metadata, NodeId id) {
   const auto it = metadata.nodes.find(id);
   if (it == metadata.nodes.end()) return UnknownNode(id);
@@ -221,7 +221,7 @@ Result ApplyTo(Metadata& metadata, const SetNodeState& c) {
 }
 
 Result ApplyTo(Metadata& metadata, const RemoveNode& c) {
-  // A drain ends with it, and whoever asks may not have heard the answer.
+  // A drain ends with this command, and the caller may have missed the first answer.
   const NodeInfo* known = metadata.FindNode(c.node);
   if (known != nullptr && !known->is_member()) return CommandResult{};
   CAIRN_ASSIGN_OR_RETURN(NodeInfo * node, FindMember(metadata, c.node));
@@ -282,8 +282,8 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
         std::min(c.deleted_before[i], topic.partitions[i].first_offset);
   }
   ++metadata.next_topic;
-  // Of the first lost cluster. Producers of a second one may have ids that were given out here
-  // since.
+  // Only the first lost cluster counts. Producers of a second lost cluster may have ids that were
+  // given out here since.
   if (metadata.foreign_producers.end == 0 && c.foreign_producers_end > metadata.next_producer_id) {
     metadata.foreign_producers = {metadata.next_producer_id, c.foreign_producers_end};
     metadata.next_producer_id = c.foreign_producers_end;

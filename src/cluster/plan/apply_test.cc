@@ -13,7 +13,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-// What `command` answers; checks that an error left the metadata as it was.
+// The status of `command`. Checks that an error left the metadata as it was.
 absl::Status Refused(Metadata metadata, const Command& command) {
   const Metadata before = metadata;
   const auto result = Apply(metadata, command);
@@ -79,7 +79,7 @@ TEST(ApplyTest, AWipedNodeComesBackUnderItsNameAsANewNode) {
   EXPECT_EQ(Do(metadata, join).node, NodeId(4));
   EXPECT_EQ(metadata.FindNode(NodeId(2))->state, NodeState::kDead);
   EXPECT_EQ(metadata.FindNodeByName("b")->id, NodeId(4));
-  // The old directory turns up again: not under this name.
+  // The old directory returns, but its name is taken.
   EXPECT_EQ(ReasonOf(Refused(metadata, SetNodeState{NodeId(2), NodeState::kActive, 10})),
             "NODE_NAME_TAKEN");
   Do(metadata, UpdateNode{.node = NodeId(2), .name = "old-b"});

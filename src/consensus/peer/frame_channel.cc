@@ -11,8 +11,8 @@
 namespace cairn::consensus {
 namespace {
 
-// How long Urgency::kSoon waits: the heartbeats of many groups, and the answers to them, share a
-// write and a wake-up of the other side; beside a heartbeat's time it is nothing.
+// How long Urgency::kSoon waits. The heartbeats of many groups, and their answers, then share one
+// write and one wake-up of the peer. The delay is small beside the heartbeat interval.
 constexpr int64_t kSoonNs = 5'000'000;
 
 }  // namespace
@@ -32,7 +32,7 @@ FrameChannel::~FrameChannel() = default;
 void FrameChannel::Start(std::string_view received) {
   SetTick();
   if (received.empty()) return Read();
-  // Not within the owner's call: frames may be complete already.
+  // Post, so that complete frames are not delivered inside the owner's call.
   options_.loop->Post([self = shared_from_this(), bytes = std::string(received)] {
     std::string_view rest = bytes;
     while (!rest.empty()) {
@@ -159,7 +159,7 @@ bool FrameChannel::Process() {
       Fail(status);
       return false;
     }
-    if (ending_) return false;  // whatever else it says is of no interest
+    if (ending_) return false;  // later frames are ignored
   }
 }
 

@@ -23,7 +23,7 @@ absl::Status Perform(const LogWork& work, log::Log& log, bool has_room) {
   if (work.entries.empty()) return absl::OkStatus();
   const log::EntryHeader& first = work.entries.front().header;
   if (first.index != log.end_index() || first.base_offset != log.end_offset()) {
-    // Entries of a peer whose offsets are not those of our log: never written.
+    // A peer's entries whose offsets do not continue our log are never written.
     return absl::InternalError(
         base::StrCat("entry at index ", first.index.value(), " and offset ",
                      first.base_offset.value(), " does not continue a log that ends at index ",
@@ -46,7 +46,7 @@ struct GroupCommit::Group {
   std::vector<Member> members;
 };
 
-// All logs of a node are on one disk. A file system that cannot tell is tried.
+// All logs of a node are on one disk. If the free space is unknown, the write is tried.
 bool GroupCommit::HasRoom(const Group& group) const {
   const auto free = fs_.FreeBytes(group.members.front().log->options().directory);
   return !free.ok() || *free >= kReservedFreeBytes;
@@ -77,7 +77,8 @@ void GroupCommit::Persist(Group& group) {
 void GroupCommit::Schedule(std::shared_ptr<Source> source) {
   scheduled_.push_back(std::move(source));
   if (busy_ || start_posted_) return;
-  // Behind what the loop already has to do, so that requests which came together go together.
+  // Queue behind the loop's pending tasks, so that requests that came together are written
+  // together.
   start_posted_ = true;
   loop_.Relay([this] {
     start_posted_ = false;
@@ -106,8 +107,9 @@ void GroupCommit::Finish(std::unique_ptr<Group> group) {
   groups_.fetch_add(1, std::memory_order_relaxed);
   busy_ = false;
   NoteProgress();
-  // A source whose entries were not stored takes back what follows them before it can reach the
-  // disk. Then the disk gets its next group, and only then the producers of this one their answers.
+  // A source whose entries were not stored withdraws its later entries before they can reach the
+  // disk. Then the disk gets its next group, and only then the producers of this group get their
+  // answers.
   for (Group::Member& member : group->members) {
     if (!member.status.ok()) member.Report();
   }

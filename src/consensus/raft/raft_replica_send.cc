@@ -1,4 +1,4 @@
-// RaftReplica: what it sends to other nodes, and what its outboxes ask for that.
+// RaftReplica: sending to other nodes, and the calls that its outboxes make for that.
 #include <algorithm>
 #include <utility>
 
@@ -7,8 +7,8 @@
 namespace cairn::consensus {
 namespace {
 
-// A follower hears of a commit with the next entries or heartbeat; when there are none, after this
-// time, so that those who read from it wait no longer. One message for all commits meanwhile.
+// A follower learns of a commit with the next entries or heartbeat, or at the latest after this
+// time, so that its readers wait no longer. One message covers all commits meanwhile.
 constexpr int64_t kCommitNoticeNs = 2'000'000;
 // Bounds of the entries on their way to one follower, whatever their size.
 constexpr uint64_t kMinInflightEntries = 16;
@@ -19,7 +19,8 @@ constexpr uint64_t kMaxInflightEntries = 8192;
 void RaftReplica::Send(SendMessage send) {
   if (auto* snapshot = std::get_if<InstallSnapshot>(&send.message)) {
     const log::LogStart first = log_->first();
-    if (first.index != snapshot->last_index + 1) return;  // retention was faster; it comes again
+    // Retention was faster; the core will send it again.
+    if (first.index != snapshot->last_index + 1) return;
     snapshot->start_offset = first.offset;
     snapshot->state = owner_.SnapshotState();
     dependencies_.counters->snapshots_sent.Add();
@@ -91,7 +92,7 @@ void RaftReplica::ReadEntries(Index from, Index limit, size_t max_bytes, ReadCal
 }
 
 void RaftReplica::OnSend(NodeId to, std::span<log::Entry> entries) {
-  // What was traced when it was written is not, when it is sent again much later.
+  // An entry that is sent again much later is no longer traced.
   for (log::Entry& entry : entries) {
     if (entry.trace.sampled) entry.trace = traces_.ContextFor(to, entry);
   }
@@ -109,7 +110,7 @@ Index RaftReplica::commit_index() const {
   return core_ == nullptr ? Index() : core_->commit_index();
 }
 
-// The core counts what is on its way in entries; what matters is bytes.
+// The core limits the entries in flight by their number, but their bytes matter.
 void RaftReplica::SetInflightLimit(const std::vector<log::Entry>& entries) {
   if (entries.empty()) return;
   uint64_t bytes = 0;
