@@ -3,22 +3,22 @@
 #include <google/protobuf/descriptor.h>
 
 #include "base/strings.h"
-#include "cairn/v1/admin.grpc.pb.h"
-#include "cairn/v1/groups.grpc.pb.h"
-#include "log/v1/log.grpc.pb.h"
+#include "cairn/v1/admin.pb.h"
+#include "cairn/v1/groups.pb.h"
+#include "log/v1/log.pb.h"
 
 namespace cairn::monitoring {
 
 using telemetry::Metric;
 
 RpcMetrics::RpcMetrics(rpc::RpcObserver& next) : next_(next) {
-  for (const char* service :
-       {logapi::v1::Log::service_full_name(), cairn::v1::Admin::service_full_name(),
-        cairn::v1::Groups::service_full_name()}) {
-    const auto* descriptor =
-        google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(service);
-    for (int i = 0; i < descriptor->method_count(); ++i) {
-      methods_.emplace_back(base::StrCat("/", service, "/", descriptor->method(i)->name()));
+  // One message of each file leads to the file's service, without the large headers of gRPC.
+  for (const auto* message :
+       {logapi::v1::Record::descriptor(), cairn::v1::TopicSettings::descriptor(),
+        cairn::v1::GroupOffset::descriptor()}) {
+    const google::protobuf::ServiceDescriptor& service = *message->file()->service(0);
+    for (int i = 0; i < service.method_count(); ++i) {
+      methods_.emplace_back(base::StrCat("/", service.full_name(), "/", service.method(i)->name()));
       by_name_.emplace(methods_.back().name, &methods_.back());
     }
   }
