@@ -34,6 +34,9 @@ constexpr size_t kKeptTaskCapacity = 8192;
 // many loops it follows relayed tasks. The way of an append has up to four rounds and two loops.
 constexpr int kMaxRounds = 8;
 constexpr int kMaxHops = 4;
+// More waiting tasks are worth a wake-up: they would keep the lending thread from its own work,
+// such as the disk's next sync.
+constexpr size_t kMaxBorrowedTasks = 4;
 // A thread works for other loops no longer than it has slept, so a busy node uses all its cores.
 // A shorter pause is no sleep, and longer ones do not add up beyond the second limit.
 constexpr int64_t kLeastSleepNs = 10'000;
@@ -235,6 +238,7 @@ class EventLoop::Impl {
     {
       base::MutexLock lock(mutex_);
       waits = !tasks_.empty() && !std::exchange(awake_, true);
+      if (tasks_.size() > kMaxBorrowedTasks) may_borrow = false;
     }
     if (waits && may_borrow && turn_.try_lock()) {
       current = this;

@@ -232,6 +232,25 @@ TEST(EventLoopTest, ALoopThatDoesNotLendKeepsItsThread) {
   EXPECT_FALSE(BorrowsThread(other, shard, 200));
 }
 
+TEST(EventLoopTest, ManyRelayedTasksWakeTheirOwnThread) {
+  constexpr int kTasks = 16;
+  EventLoop connection("connection", EventLoop::Lends::kAlways);
+  EventLoop disk("disk", EventLoop::Lends::kAfterLastTask);
+  for (int i = 0; i < 200; ++i) {
+    int borrowed = 0;
+    RunOn(disk, [&] {
+      for (int task = 0; task < kTasks; ++task) {
+        connection.Relay([&, lender = std::this_thread::get_id()] {
+          if (std::this_thread::get_id() == lender) ++borrowed;
+        });
+      }
+    });
+    RunOn(disk, [] {});  // the disk's thread has had its chance to run them
+    RunOn(connection, [] {});
+    ASSERT_LT(borrowed, kTasks);
+  }
+}
+
 TEST(EventLoopTest, ARelayDoesNotWaitForABusyLoop) {
   std::latch began(1);
   std::latch may_end(1);
