@@ -2,8 +2,9 @@
 
 #include <utility>
 
+#include "base/strings.h"
 #include "kafka/big_endian.h"
-#include "kafka/describer.h"
+#include "kafka/message_codec.h"
 #include "kafka/reader.h"
 #include "kafka/writer.h"
 
@@ -83,71 +84,16 @@ std::vector<env::Slice> FrameRequest(const RequestHeader& request, env::SliceBuf
   return Frame(std::move(header), std::move(body));
 }
 
-template <typename Message>
-absl::Status Decode(std::string_view bytes, int16_t version, Message& message) {
-  Reader reader(bytes, version, IsFlexible(Message::kApi, version));
-  reader.ReadStruct(message);
-  return reader.status();
-}
+#define CAIRN_KAFKA_BROKER(Name)                                           \
+  template absl::Status Decode(std::string_view, int16_t, Name##Request&); \
+  template void Encode(const Name##Response&, int16_t, env::SliceBuffer&);
+#define CAIRN_KAFKA_MERGING_BROKER(Name) \
+  CAIRN_KAFKA_BROKER(Name)               \
+  template absl::Status Decode(std::string_view, int16_t, Name##Response&);
 
-template <typename Message>
-void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
-  Writer(out, version, IsFlexible(Message::kApi, version)).WriteStruct(message);
-}
+CAIRN_KAFKA_APIS(CAIRN_KAFKA_BROKER, CAIRN_KAFKA_MERGING_BROKER)
 
-template <typename Message>
-std::string Describe(const Message& message, int16_t version) {
-  return Describer(version).Describe(message);
-}
-
-// Its argument is a type, which takes no parentheses. NOLINTBEGIN(bugprone-macro-parentheses)
-#define CAIRN_KAFKA_MESSAGE(Message)                                 \
-  template absl::Status Decode(std::string_view, int16_t, Message&); \
-  template void Encode(const Message&, int16_t, env::SliceBuffer&);  \
-  template std::string Describe(const Message&, int16_t);
-// NOLINTEND(bugprone-macro-parentheses)
-#define CAIRN_KAFKA_API(Name)        \
-  CAIRN_KAFKA_MESSAGE(Name##Request) \
-  CAIRN_KAFKA_MESSAGE(Name##Response)
-
-CAIRN_KAFKA_API(ApiVersions)
-CAIRN_KAFKA_API(OffsetCommit)
-CAIRN_KAFKA_API(OffsetFetch)
-CAIRN_KAFKA_API(FindCoordinator)
-CAIRN_KAFKA_API(JoinGroup)
-CAIRN_KAFKA_API(Heartbeat)
-CAIRN_KAFKA_API(LeaveGroup)
-CAIRN_KAFKA_API(SyncGroup)
-CAIRN_KAFKA_API(DescribeGroups)
-CAIRN_KAFKA_API(ListGroups)
-CAIRN_KAFKA_API(DeleteGroups)
-CAIRN_KAFKA_API(OffsetDelete)
-CAIRN_KAFKA_API(ConsumerGroupHeartbeat)
-CAIRN_KAFKA_API(ConsumerGroupDescribe)
-CAIRN_KAFKA_API(SaslHandshake)
-CAIRN_KAFKA_API(SaslAuthenticate)
-CAIRN_KAFKA_API(DescribeClientQuotas)
-CAIRN_KAFKA_API(DescribeUserScramCredentials)
-CAIRN_KAFKA_API(AlterUserScramCredentials)
-CAIRN_KAFKA_API(DescribeAcls)
-CAIRN_KAFKA_API(CreateAcls)
-CAIRN_KAFKA_API(DeleteAcls)
-CAIRN_KAFKA_API(DescribeConfigs)
-CAIRN_KAFKA_API(AlterConfigs)
-CAIRN_KAFKA_API(IncrementalAlterConfigs)
-CAIRN_KAFKA_API(CreatePartitions)
-CAIRN_KAFKA_API(DeleteRecords)
-CAIRN_KAFKA_API(DescribeLogDirs)
-CAIRN_KAFKA_API(CreateTopics)
-CAIRN_KAFKA_API(DeleteTopics)
-CAIRN_KAFKA_API(Fetch)
-CAIRN_KAFKA_API(InitProducerId)
-CAIRN_KAFKA_API(ListOffsets)
-CAIRN_KAFKA_API(Metadata)
-CAIRN_KAFKA_API(OffsetForLeaderEpoch)
-CAIRN_KAFKA_API(Produce)
-
-#undef CAIRN_KAFKA_API
-#undef CAIRN_KAFKA_MESSAGE
+#undef CAIRN_KAFKA_MERGING_BROKER
+#undef CAIRN_KAFKA_BROKER
 
 }  // namespace cairn::kafka

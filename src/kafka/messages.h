@@ -47,6 +47,9 @@ int32_t DecodeLength(std::string_view four_bytes);
 // client. Errors: INVALID_ARGUMENT naming the field.
 absl::StatusOr<RequestHeader> TakeRequestHeader(std::string_view& frame);
 
+// The program has Decode and Encode for the broker's side of each call. Builds with tests have the
+// client's side, too (message_codec.h).
+
 // A message of an API, in a version of the table. What it holds borrows from `bytes`; bytes behind
 // it are ignored, as Kafka does. Errors: INVALID_ARGUMENT naming the field.
 template <typename Message>
@@ -56,7 +59,7 @@ absl::Status Decode(std::string_view bytes, int16_t version, Message& message);
 template <typename Message>
 void Encode(const Message& message, int16_t version, env::SliceBuffer& out);
 
-// The message as one line of text.
+// The message as one line of text. Only in builds with tests (messages_testing.cc).
 template <typename Message>
 std::string Describe(const Message& message, int16_t version);
 

@@ -16,7 +16,6 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "base/strings.h"
 #include "base/uuid.h"
 #include "kafka/big_endian.h"
 #include "kafka/fields.h"
@@ -83,13 +82,10 @@ class Reader {
 
   template <typename T>
   void ReadTags(T& value) {
-    int64_t last = -1;
+    int64_t number = -1;
     for (uint32_t count = ReadVarint("tags"); count > 0 && status_.ok(); --count) {
-      const int64_t number = ReadVarint("tags");
-      const std::string_view bytes = Take(ReadVarint("tags"), "a tag");
+      const std::string_view bytes = TakeTag(number);
       if (!status_.ok()) return;
-      if (number <= last) return Fail(base::StrCat("tag ", number, " behind tag ", last));
-      last = number;
       const std::string_view behind = std::exchange(rest_, bytes);
       TagFinder finder{*this, number};
       T::Fields(value, finder);
@@ -163,18 +159,8 @@ class Reader {
   template <typename T>
   requires kIsArray<T>
   bool ReadValue(T& value) {
-    const int64_t count = ReadLength<int32_t>();
+    const int64_t count = ReadCount();
     if (count < 0) return false;
-    // No element is shorter than a byte.
-    if (static_cast<uint64_t>(count) > rest_.size()) {
-      Fail(base::StrCat(count, " elements in ", rest_.size(), " bytes"));
-      return false;
-    }
-    elements_ += static_cast<size_t>(count);
-    if (elements_ > kMaxElements) {
-      Fail(base::StrCat("over ", kMaxElements, " elements in the message"));
-      return false;
-    }
     value.resize(static_cast<size_t>(count));
     for (auto& element : value) {
       Read(element);
@@ -183,6 +169,12 @@ class Reader {
     return true;
   }
 
+  // The bytes of the next tag. `number` is that of the tag before, and becomes that of this tag.
+  std::string_view TakeTag(int64_t& number);
+
+  // The number of an array's elements. -1: null, or an error.
+  int64_t ReadCount();
+
   // -1: null, or an error. `Old` is what the length is before the flexible versions.
   template <typename Old>
   int64_t ReadLength() {
@@ -190,7 +182,7 @@ class Reader {
     Old length = -1;
     Read(length);
     if (length < -1) {
-      Fail(base::StrCat("a length of ", length));
+      FailLength(length);
       return -1;
     }
     return length;
@@ -204,7 +196,7 @@ class Reader {
 
   std::string_view Take(uint64_t size, std::string_view what) {
     if (size > rest_.size()) {
-      Fail(base::StrCat(what, " of ", size, " bytes where ", rest_.size(), " are left"));
+      FailShort(what, size);
       return {};
     }
     const std::string_view taken = rest_.substr(0, size);
@@ -213,29 +205,13 @@ class Reader {
   }
 
   // Unsigned, as protobuf's uint32. 0 after an error.
-  uint32_t ReadVarint(std::string_view what) {
-    uint32_t value = 0;
-    for (int shift = 0; shift < 35; shift += 7) {
-      const std::string_view byte = Take(1, what);
-      if (!status_.ok()) return 0;
-      const auto bits = static_cast<uint8_t>(byte[0]);
-      if (shift == 28 && bits > 0x0f) break;
-      value |= static_cast<uint32_t>(bits & 0x7f) << shift;
-      if (bits < 0x80) return value;
-    }
-    Fail(base::StrCat(what, ": a varint of more than 32 bits"));
-    return 0;
-  }
+  uint32_t ReadVarint(std::string_view what);
 
-  void Fail(std::string_view why) {
-    if (status_.ok()) status_ = absl::InvalidArgumentError(base::AbslView(why));
-  }
+  void Fail(std::string_view why);
+  void FailLength(int64_t length);
+  void FailShort(std::string_view what, uint64_t size);
   // Puts the name of a field, or of one around it, before the error.
-  void Name(std::string_view field) {
-    const std::string_view why = base::StdView(status_.message());
-    status_ = absl::InvalidArgumentError(base::StrCat(field, named_ ? "." : ": ", why));
-    named_ = true;
-  }
+  void Name(std::string_view field);
 
   std::string_view rest_;
   const int16_t version_;

@@ -1,0 +1,71 @@
+// The definitions of Decode and Encode, for the files that instantiate them: messages.cc for the
+// broker's side of each call, and messages_testing.cc for the client's side.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "env/slice.h"
+#include "kafka/api_table.h"
+#include "kafka/messages.h"
+#include "kafka/reader.h"
+#include "kafka/writer.h"
+
+namespace cairn::kafka {
+
+template <typename Message>
+absl::Status Decode(std::string_view bytes, int16_t version, Message& message) {
+  Reader reader(bytes, version, IsFlexible(Message::kApi, version));
+  reader.ReadStruct(message);
+  return reader.status();
+}
+
+template <typename Message>
+void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
+  Writer(out, version, IsFlexible(Message::kApi, version)).WriteStruct(message);
+}
+
+// Calls MERGED(Name) for each API whose answers a node reads from other nodes to merge them
+// (kafka_rpc/merge_answers.h), and PLAIN(Name) for each other API.
+// clang-format off
+#define CAIRN_KAFKA_APIS(PLAIN, MERGED) \
+  PLAIN(AlterConfigs) \
+  PLAIN(AlterUserScramCredentials) \
+  PLAIN(ApiVersions) \
+  MERGED(ConsumerGroupDescribe) \
+  PLAIN(ConsumerGroupHeartbeat) \
+  PLAIN(CreateAcls) \
+  PLAIN(CreatePartitions) \
+  PLAIN(CreateTopics) \
+  PLAIN(DeleteAcls) \
+  MERGED(DeleteGroups) \
+  MERGED(DeleteRecords) \
+  PLAIN(DeleteTopics) \
+  PLAIN(DescribeAcls) \
+  PLAIN(DescribeClientQuotas) \
+  PLAIN(DescribeConfigs) \
+  MERGED(DescribeGroups) \
+  PLAIN(DescribeLogDirs) \
+  PLAIN(DescribeUserScramCredentials) \
+  PLAIN(Fetch) \
+  PLAIN(FindCoordinator) \
+  PLAIN(Heartbeat) \
+  PLAIN(IncrementalAlterConfigs) \
+  PLAIN(InitProducerId) \
+  PLAIN(JoinGroup) \
+  PLAIN(LeaveGroup) \
+  MERGED(ListGroups) \
+  MERGED(ListOffsets) \
+  PLAIN(Metadata) \
+  PLAIN(OffsetCommit) \
+  PLAIN(OffsetDelete) \
+  MERGED(OffsetFetch) \
+  MERGED(OffsetForLeaderEpoch) \
+  PLAIN(Produce) \
+  PLAIN(SaslAuthenticate) \
+  PLAIN(SaslHandshake) \
+  PLAIN(SyncGroup)
+// clang-format on
+
+}  // namespace cairn::kafka
