@@ -22,6 +22,7 @@ function(cairn_generate out proto)
     list(APPEND arguments --grpc_out=${generated}
                 --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
   endif()
+  string(MAKE_C_IDENTIFIER ${stem} identifier)
   set(rename)
   if(A_RENAME)
     set(rename COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/rename_namespace.sh ${files})
@@ -31,42 +32,45 @@ function(cairn_generate out proto)
     COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} -I ${generated} ${arguments}
             ${source}
     ${rename}
-    DEPENDS ${source} ${CMAKE_CURRENT_SOURCE_DIR}/rename_namespace.sh
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/rename_tables.sh ${generated}/${stem}.pb.cc ${identifier}
+    DEPENDS ${source} ${CMAKE_CURRENT_SOURCE_DIR}/rename_namespace.sh ${CMAKE_CURRENT_SOURCE_DIR}/rename_tables.sh
     VERBATIM)
   set(${out} ${${out}} ${files} PARENT_SCOPE)
 endfunction()
 
-cairn_generate(sources log/v1/log.proto GRPC RENAME)
-cairn_generate(sources cairn/v1/admin.proto GRPC)
-cairn_generate(sources cairn/v1/groups.proto GRPC)
-cairn_generate(sources cairn/status/details.proto)
-# What every gRPC server answers.
-if(NOT CAIRN_CLIENT_ONLY)
-  cairn_generate(sources grpc/health/v1/health.proto)
-  foreach(VERSION v1 v1alpha)
-    configure_file(grpc/reflection/reflection.proto.in ${generated}/grpc/reflection/${VERSION}/reflection.proto @ONLY)
-    cairn_generate(sources grpc/reflection/${VERSION}/reflection.proto)
-  endforeach()
-endif()
+cairn_generate(cold log/v1/log.proto GRPC RENAME)
+cairn_generate(cold cairn/v1/admin.proto GRPC)
+cairn_generate(cold cairn/v1/groups.proto GRPC)
+cairn_generate(cold cairn/status/details.proto)
+add_custom_target(cairn_api_files DEPENDS ${cold})
 
-add_library(cairn_api STATIC ${sources} status_codec.cc)
+# Only the messages of log.proto carry records.
+set(hot ${generated}/log/v1/log.pb.cc status_codec.cc)
+list(REMOVE_ITEM cold ${hot})
+set(depends cairn::base protobuf::libprotobuf)
 if(CAIRN_WITH_GRPC)
-  target_sources(cairn_api PRIVATE grpc_status.cc)
-  target_link_libraries(cairn_api PUBLIC gRPC::grpc++)
+  list(APPEND hot grpc_status.cc)
+  list(APPEND depends gRPC::grpc++)
 endif()
-add_library(cairn::api ALIAS cairn_api)
+cairn_layer(api SOURCES ${hot} COLD ${cold} DEPENDS ${depends})
 target_include_directories(cairn_api SYSTEM PUBLIC ${generated})
 target_include_directories(cairn_api PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(cairn_api PUBLIC cairn::base protobuf::libprotobuf)
-# Generated code is not ours to make warning-free. Only the messages of log.proto carry records; the rest is cold.
-# Files of messages cannot share a batch: their private tables have the same names.
-foreach(source ${sources})
-  if(source MATCHES "log\\.pb\\.cc$")
-    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS -w)
-  elseif(NOT source MATCHES "grpc\\.pb\\.cc$")
-    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-w;${CAIRN_COLD_OPTIONS}")
-  endif()
-endforeach()
+add_dependencies(cairn_api_cold cairn_api_files)
+# Generated code is not ours to make warning-free.
+set_source_files_properties(${generated}/log/v1/log.pb.cc PROPERTIES COMPILE_OPTIONS -w)
+target_compile_options(cairn_api_cold PRIVATE -w)
+
+# The services that every gRPC server has. A library of its own keeps them out of the client library: protobuf ends a
+# process that registers a file twice, and a user's program may have these files, too.
+if(NOT CAIRN_CLIENT_ONLY)
+  cairn_generate(standard grpc/health/v1/health.proto)
+  foreach(VERSION v1 v1alpha)
+    configure_file(grpc/reflection/reflection.proto.in ${generated}/grpc/reflection/${VERSION}/reflection.proto @ONLY)
+    cairn_generate(standard grpc/reflection/${VERSION}/reflection.proto)
+  endforeach()
+  cairn_layer(standard_services COLD ${standard} DEPENDS cairn::api)
+  target_compile_options(cairn_standard_services PRIVATE -w)
+endif()
 
 if(CAIRN_WITH_GRPC)
   cairn_test(api SOURCES status_codec_test.cc)
