@@ -8,19 +8,17 @@ cairn_layer(apps
           bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc consume_group.cc interrupt.cc log_verify.cc
           records/encoding_hint.cc records/output_writer.cc records/produce_source.cc records/record_json.cc
           records/record_printer.cc records/record_reader.cc records/start_position.cc records/wanted_records.cc report.cc
-          safe_output.cc store_verify.cc stored_log.cc tar_writer.cc workers.cc
+          safe_output.cc store_verify.cc stored_log.cc workers.cc
   COLD bench/run.cc certificate_files.cc cluster_json.cc cluster_view.cc command.cc command_page.cc commands/acl.cc
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
        commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc commands/docs.cc commands/gossip.cc
        commands/group.cc commands/log.cc commands/produce.cc commands/recover.cc commands/restore.cc commands/server.cc
        commands/sim.cc commands/top.cc commands/topic.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
-       man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc separator_flag.cc terminal.cc
-       top_screen.cc usage.cc why_text.cc
+       man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc separator_flag.cc tar_writer.cc
+       terminal.cc top_screen.cc usage.cc why_text.cc
   DEPENDS cairn::server cairn::client cairn::sim cairn::archive cairn::log cairn::security cairn::env CLI11::CLI11
           cairn::json PkgConfig::libarchive PkgConfig::rdkafka absl::time absl::strings)
 target_compile_definitions(cairn_apps PUBLIC CAIRN_VERSION="${PROJECT_VERSION}")
-# Its class has a member from a nameless namespace, which warns elsewhere than in its own file.
-set_source_files_properties(tar_writer.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)

@@ -16,11 +16,6 @@ namespace {
 
 constexpr mode_t kOwnerOnly = 0600;
 
-struct Free {
-  void operator()(archive* writer) const { archive_write_free(writer); }
-  void operator()(archive_entry* entry) const { archive_entry_free(entry); }
-};
-
 }  // namespace
 
 // Writes POSIX tar (ustar, or pax where ustar is not enough) in gzip, through libarchive.
@@ -72,6 +67,11 @@ class TarWriter::Impl {
   }
 
  private:
+  struct Free {
+    void operator()(::archive* writer) const { archive_write_free(writer); }
+    void operator()(archive_entry* entry) const { archive_entry_free(entry); }
+  };
+
   absl::Status Failed() const {
     const char* text = archive_error_string(writer_.get());
     return absl::UnavailableError(
@@ -80,7 +80,7 @@ class TarWriter::Impl {
 
   const std::string file_;
   int fd_;
-  std::unique_ptr<archive, Free> writer_{archive_write_new()};
+  std::unique_ptr<::archive, Free> writer_{archive_write_new()};
 };
 
 absl::StatusOr<std::unique_ptr<TarWriter>> TarWriter::Create(const std::string& file,

@@ -1,18 +1,18 @@
 cairn_layer(cluster
   SOURCES archive/archive_reads.cc archive/archive_service.cc node/node.cc node/node_core.cc node/node_partition.cc
-          node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peer_methods.cc peers/peer_payloads.cc
-          peers/peer_span.cc peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc
-          reads/remote_log.cc replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc
-          replicas/compactor.cc replicas/entries_codec.cc replicas/repairer.cc
+          node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peer_methods.cc peers/peer_span.cc
+          peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
+          replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
+          replicas/entries_codec.cc replicas/repairer.cc
   COLD archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
        membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
        metadata/controller.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/health_check.cc
        node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
-       node/topics.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc plan/codec_parts.cc
-       plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc plan/known_by_all.cc
-       plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc plan/reconcile.cc
-       plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc upkeep/disk_watch.cc
-       upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
+       node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
+       plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
+       plan/known_by_all.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
+       plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
+       upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::security cairn::base cairn::json)
 cairn_test(cluster
   SOURCES archive/archive_report_test.cc archive/archive_status_test.cc archive/topic_list_writer_test.cc replicas/compaction_marks_test.cc replicas/compaction_state_test.cc replicas/entries_codec_test.cc

@@ -12,5 +12,3 @@ if(BUILD_TESTING)
 endif()
 cairn_test(otel SOURCES export_retry_test.cc metric_unit_test.cc options_test.cc otlp_exporters_test.cc DEPENDS cairn::otel_testing gRPC::grpc++)
 cairn_benchmark(tracer_bench tracer_bench.cc cairn::otel cairn::otel_testing)
-# The SDK has one vocabulary for spans and metrics, and so have the two files that use it.
-set_source_files_properties(metric_pusher.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

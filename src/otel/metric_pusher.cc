@@ -44,7 +44,7 @@ using telemetry::Samples;
 // than 4 MiB unless they are told otherwise.
 constexpr size_t kMaxPoints = 4096;
 
-std::unique_ptr<sdk::metrics::PushMetricExporter> MakeExporter(const Target& target) {
+std::unique_ptr<sdk::metrics::PushMetricExporter> MakeMetricExporter(const Target& target) {
   constexpr auto kTemporality = otlp::PreferredAggregationTemporality::kCumulative;
   if (target.protocol == Protocol::kGrpc) {
     auto options = GrpcOptionsFor<otlp::OtlpGrpcMetricExporterOptions>(target);
@@ -126,7 +126,7 @@ class MetricPusher::Impl : public std::enable_shared_from_this<Impl> {
   Impl(const Options& options, Collect collect, std::shared_ptr<ExportCounters> counters)
       : interval_(options.metric_interval_ms),
         counters_(std::move(counters)),
-        exporter_(MakeExporter(options.metrics)),
+        exporter_(MakeMetricExporter(options.metrics)),
         retry_(options.first_retry_ms),
         resource_(sdk::resource::Resource::Create(
             AttributesFor<sdk::resource::ResourceAttributes>(options))),

@@ -56,7 +56,7 @@ constexpr int64_t kMaxDriftNs = 1'000'000;
 
 nostd::string_view View(std::string_view text) { return {text.data(), text.size()}; }
 
-std::unique_ptr<sdk::trace::SpanExporter> MakeExporter(const Target& target) {
+std::unique_ptr<sdk::trace::SpanExporter> MakeSpanExporter(const Target& target) {
   if (target.protocol == Protocol::kGrpc) {
     return otlp::OtlpGrpcExporterFactory::Create(
         GrpcOptionsFor<otlp::OtlpGrpcExporterOptions>(target));
@@ -171,7 +171,7 @@ class OtlpTracer::Impl {
     batching.max_export_batch_size = options.max_batch_spans;
     batching.schedule_delay_millis = std::chrono::milliseconds(options.schedule_delay_ms);
     processor_ = sdk::trace::BatchSpanProcessorFactory::Create(
-        std::make_unique<Counting>(*this, MakeExporter(options.traces)), batching);
+        std::make_unique<Counting>(*this, MakeSpanExporter(options.traces)), batching);
   }
 
   base::TraceContext Begin(const base::TraceContext& caller) {
