@@ -1,9 +1,12 @@
-# Shared by scripts/bench and scripts/bench-cluster; sourced after common.sh. The caller sets `cairn` (the
-# binary), `seconds` (of one measurement) and `runs`.
+# Shared by scripts/bench, scripts/bench-cluster and scripts/bench-gateway; sourced after common.sh. The caller sets `cairn`
+# (the binary), `seconds` (of one measurement) and `runs`.
 # shellcheck shell=bash
 
 # After thousands of partitions were made, the disk is busy with them for some seconds.
 settle_seconds=10
+
+# check_count OPTION VALUE: ends with a usage error unless VALUE can be a number of repetitions.
+check_count() { [[ $2 =~ ^[1-9][0-9]*$ ]] || usage_error "$1 takes a whole number above 0, not '$2'"; }
 
 # number KEY...: the number at that path of the JSON object on stdin; KEYs are matched one after the other.
 number() {
