@@ -13,7 +13,7 @@ cairn_layer(cluster
        plan/known_by_all.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
        plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
-  DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::security cairn::base cairn::json)
+  DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
 cairn_test(cluster
   SOURCES archive/archive_report_test.cc archive/archive_status_test.cc archive/topic_list_writer_test.cc replicas/compaction_marks_test.cc replicas/compaction_state_test.cc replicas/entries_codec_test.cc
           membership/gossip_files_test.cc membership/gossip_loss_test.cc membership/gossip_membership_test.cc membership/join_schedule_test.cc
