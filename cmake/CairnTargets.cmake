@@ -7,15 +7,31 @@ set(CAIRN_LAYER_BATCH_SIZE 50)
 # Cold code seldom runs, or only passes records and requests on to other code. It is compiled with -O1.
 set(CAIRN_COLD_OPTIONS $<$<NOT:$<CONFIG:Debug>>:-O1>)
 
-# cairn_layer(NAME SOURCES... [COLD...] DEPENDS...) — the static library of one folder of src/. COLD lists its cold files.
+# No exception crosses a function of ours, so a layer has no code to unwind one. nlohmann/json still throws on misuse,
+# because its abort() would end the process without a message.
+set(CAIRN_WITHOUT_EXCEPTIONS -fno-exceptions "-DJSON_THROW_USER(e)=std::rethrow_exception(std::make_exception_ptr(e))")
+
+# cairn_layer(NAME [EXCEPTIONS] [JOINS LAYER] SOURCES... [COLD...] DEPENDS...) — a static library of a folder of src/.
+#   COLD        lists the cold files.
+#   EXCEPTIONS  marks a layer that calls a library or a callback that throws.
+#   JOINS       names an earlier layer with the same headers and options. With CAIRN_UNITY, both layers are one batch.
 function(cairn_layer name)
-  cmake_parse_arguments(A "" "" "SOURCES;COLD;DEPENDS" ${ARGN})
+  cmake_parse_arguments(A "EXCEPTIONS" "JOINS" "SOURCES;COLD;DEPENDS" ${ARGN})
+  if(A_JOINS AND CAIRN_UNITY)
+    cairn_join_layer(${name} ${A_JOINS} "${A_SOURCES};${A_COLD}" "${A_DEPENDS}")
+    return()
+  endif()
+  set(options)
+  if(NOT A_EXCEPTIONS)
+    set(options ${CAIRN_WITHOUT_EXCEPTIONS})
+  endif()
   add_library(cairn_${name} STATIC ${A_SOURCES})
   # Where the client is all there is, its name is that of the shared library, as in the installed package.
   if(NOT CAIRN_CLIENT_ONLY OR NOT name STREQUAL "client")
     add_library(cairn::${name} ALIAS cairn_${name})
   endif()
   target_include_directories(cairn_${name} PUBLIC ${PROJECT_SOURCE_DIR}/src)
+  target_compile_options(cairn_${name} PRIVATE ${options})
   target_link_libraries(cairn_${name} PUBLIC ${A_DEPENDS})
   set_target_properties(cairn_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE})
   if(NOT A_SOURCES)
@@ -27,10 +43,22 @@ function(cairn_layer name)
     set_target_properties(cairn_${name}_cold PROPERTIES UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE})
     target_include_directories(cairn_${name}_cold PRIVATE $<TARGET_PROPERTY:cairn_${name},INCLUDE_DIRECTORIES>)
     target_compile_definitions(cairn_${name}_cold PRIVATE $<TARGET_PROPERTY:cairn_${name},COMPILE_DEFINITIONS>)
-    target_compile_options(cairn_${name}_cold PRIVATE ${CAIRN_COLD_OPTIONS})
+    target_compile_options(cairn_${name}_cold PRIVATE ${options} ${CAIRN_COLD_OPTIONS})
     target_link_libraries(cairn_${name}_cold PRIVATE ${A_DEPENDS})
     target_sources(cairn_${name} PRIVATE $<TARGET_OBJECTS:cairn_${name}_cold>)
   endif()
+endfunction()
+
+# Adds the files and dependencies of the layer `name` to the library of `host`, and makes cairn::NAME stand for it.
+function(cairn_join_layer name host files depends)
+  add_library(cairn::${name} ALIAS cairn_${host})
+  target_sources(cairn_${host} PRIVATE ${files})
+  foreach(dependency IN LISTS depends)
+    get_target_property(library ${dependency} ALIASED_TARGET)
+    if(NOT library STREQUAL cairn_${host})
+      target_link_libraries(cairn_${host} PUBLIC ${dependency})
+    endif()
+  endforeach()
 endfunction()
 
 # What a test takes of the slots that ctest --parallel gives out, of which a core has five: one that computes a core, one

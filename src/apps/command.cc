@@ -8,9 +8,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "apps/option_text.h"
 #include "apps/report.h"
-#include "apps/safe_output.h"
 #include "apps/usage.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -158,57 +156,6 @@ int Fail(const Chosen& chosen, const absl::Status& status) {
   }
   const bool flag_refused = status.code() == absl::StatusCode::kInvalidArgument && reason.empty();
   return flag_refused ? kUsage : kFailed;
-}
-
-std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
-  auto app = std::make_unique<CLI::App>("A replicated commit log in one binary", "cairn");
-  app->formatter(std::make_shared<HelpFormatter>());  // subcommands inherit it
-  app->require_subcommand(1);
-  app->set_version_flag("--version", CAIRN_VERSION);
-  app->set_help_flag("-h,--help", "Print this help and exit");
-  app->failure_message(CLI::FailureMessage::simple);
-  app->footer(
-      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 denied (`acl check`). Logs and progress go "
-      "to stderr.\n"
-      "Each command has its own --help.");
-  AddServerCommand(*app, chosen);
-  AddProduceCommand(*app, chosen);
-  AddConsumeCommand(*app, chosen);
-  AddTopicCommand(*app, chosen);
-  AddGroupCommand(*app, chosen);
-  AddClusterCommand(*app, chosen);
-  AddBackupCommand(*app, chosen);
-  AddRestoreCommand(*app, chosen);
-  AddTopCommand(*app, chosen);
-  AddDebugCommand(*app, chosen);
-  AddLogCommand(*app, chosen);
-  AddCertsCommand(*app, chosen);
-  AddArchiveCommand(*app, chosen);
-  AddAclCommand(*app, chosen);
-  AddUserCommand(*app, chosen);
-  AddBenchCommand(*app, chosen);
-  AddSimCommand(*app, chosen);
-  AddDocsCommand(*app, chosen);
-  AddVersionCommand(*app, chosen);
-  return app;
-}
-
-int RunCommandLine(int argc, char** argv) {
-  Chosen chosen;
-  const auto app = MakeApp(chosen);
-  const SafeOutput safe_output(std::cout);
-  const SafeOutput safe_errors(std::cerr);
-  // CLI11 reports errors by exceptions, which end here.
-  try {
-    app->parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) {
-      return app->exit(error);  // --help, --version
-    }
-    std::cerr << ExplainParseError(*app, error) << '\n';
-    return kUsage;
-  }
-  return chosen.run();
 }
 
 }  // namespace cairn::apps

@@ -8,11 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "apps/program.h"
 #include "cairn/client.h"
-
-namespace CLI {
-class App;
-}  // namespace CLI
 
 namespace cairn::apps {
 
@@ -35,7 +32,7 @@ struct ClientFlags {
   OutputFormat output = OutputFormat::kText;
 };
 
-// The command that the command line chose. RunCommandLine runs it after parsing.
+// The command that the command line chose. RunProgram runs it after parsing.
 struct Chosen {
   std::function<int()> run;
   std::string name;                           // "topic create", "cluster keys list"
@@ -67,41 +64,5 @@ constexpr int64_t ReconnectMs(bool follow) { return follow ? -1 : 60'000; }
 // Prints the error and advice to stderr, in the format of the chosen command. Returns kFailed, or
 // kUsage for INVALID_ARGUMENT without a reason (a flag that the library refused).
 int Fail(const Chosen& chosen, const absl::Status& status);
-
-// Each function adds one command and its subcommands.
-void AddServerCommand(CLI::App& app, Chosen& chosen);
-void AddProduceCommand(CLI::App& app, Chosen& chosen);
-void AddConsumeCommand(CLI::App& app, Chosen& chosen);
-void AddTopicCommand(CLI::App& app, Chosen& chosen);
-void AddGroupCommand(CLI::App& app, Chosen& chosen);
-void AddClusterCommand(CLI::App& app, Chosen& chosen);
-// The gossip subcommands of `cairn cluster`.
-void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
-// `cairn cluster recover`, which needs no server.
-void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
-void AddBackupCommand(CLI::App& app, Chosen& chosen);
-void AddRestoreCommand(CLI::App& app, Chosen& chosen);
-void AddTopCommand(CLI::App& app, Chosen& chosen);
-void AddDebugCommand(CLI::App& app, Chosen& chosen);
-void AddLogCommand(CLI::App& app, Chosen& chosen);
-// `cairn certs`, which needs neither a server nor a log.
-void AddCertsCommand(CLI::App& app, Chosen& chosen);
-void AddArchiveCommand(CLI::App& app, Chosen& chosen);
-// The subcommands of `cairn archive` that ask a cluster.
-void AddArchiveAdminCommands(CLI::App& archive, Chosen& chosen);
-// The subcommands of `cairn archive` that read a store.
-void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen);
-void AddAclCommand(CLI::App& app, Chosen& chosen);
-void AddUserCommand(CLI::App& app, Chosen& chosen);
-void AddBenchCommand(CLI::App& app, Chosen& chosen);
-void AddSimCommand(CLI::App& app, Chosen& chosen);
-void AddDocsCommand(CLI::App& app, Chosen& chosen);
-void AddVersionCommand(CLI::App& app, Chosen& chosen);
-
-// The whole tree of commands.
-std::unique_ptr<CLI::App> MakeApp(Chosen& chosen);
-
-// Parses the command line and runs the chosen command. Returns the exit code.
-int RunCommandLine(int argc, char** argv);
 
 }  // namespace cairn::apps

@@ -1,24 +1,23 @@
 // Bytes from their hexadecimal digits; absl::BytesToHexString goes the other way.
 #pragma once
 
-#include <boost/algorithm/hex.hpp>
-#include <iterator>
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "base/strings.h"
+
 namespace cairn::base {
 
-// Nothing for an odd number of digits, or for what is no digit.
+// Returns nothing for an odd number of digits, or for a character that is no digit.
 inline std::optional<std::string> BytesOfHex(std::string_view digits) {
-  std::string bytes;
-  bytes.reserve(digits.size() / 2);
-  try {
-    boost::algorithm::unhex(digits.begin(), digits.end(), std::back_inserter(bytes));
-  } catch (const boost::algorithm::hex_decode_error&) {
+  if (digits.size() % 2 != 0 || !std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) {
     return std::nullopt;
   }
-  return bytes;
+  return absl::HexStringToBytes(AbslView(digits));
 }
 
 }  // namespace cairn::base

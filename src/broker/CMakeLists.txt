@@ -1,4 +1,4 @@
-cairn_layer(broker
+cairn_layer(broker JOINS archive
   SOURCES chain_cut.cc chain_link.cc compaction_settings.cc data_directory.cc forgotten_producers.cc partition.cc partition_read.cc producer_snapshot.cc producer_states.cc
           producer_states_codec.cc replica_host.cc replica_store.cc shard_partition.cc shard_produce.cc shard_reads.cc state_log.cc topic.cc producer_trail.cc
           waiting_readers.cc

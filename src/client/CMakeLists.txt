@@ -7,7 +7,7 @@ set(sources admin.cc any_node_call.cc batch_filler.cc brokers.cc channel.cc clie
             fetch_thread.cc group_admin.cc group_consumer.cc log.cc membership.cc partition_reader.cc partition_sender.cc
             pending_batch.cc produce_stream.cc producer.cc sender_context.cc topic_reader.cc)
 
-cairn_layer(client
+cairn_layer(client EXCEPTIONS
   SOURCES ${sources} batch_reader.cc batch_writer.cc rpc_load.cc
   DEPENDS cairn::log cairn::api cairn::security)
 target_include_directories(cairn_client PUBLIC ${PROJECT_SOURCE_DIR}/include)

@@ -11,7 +11,7 @@ target_link_libraries(cairn_consensus PRIVATE cairn_libraft)
 if(BUILD_TESTING)
   # The core's simulator, for its tests and for long runs: build/dev/bin/core_sim.
   add_library(cairn_core_sim STATIC simulator/core_sim.cc simulator/core_sim_actions.cc simulator/core_sim_checks.cc simulator/core_sim_run.cc)
-  target_link_libraries(cairn_core_sim PUBLIC cairn::consensus)
+  target_link_libraries(cairn_core_sim PUBLIC cairn::consensus cairn::env_sim)
   add_executable(core_sim simulator/core_sim_main.cc)
   target_link_libraries(core_sim PRIVATE cairn_core_sim)
 endif()
@@ -22,4 +22,4 @@ cairn_test(consensus
           peer/peer_transport_strangers_test.cc peer/peer_transport_test.cc raft/check_message_test.cc
           raft/configuration_test.cc raft/replica_phase_test.cc raft/write_traces_test.cc simulator/core_sim_test.cc
   DEPENDS cairn::env_testing cairn_core_sim)
-cairn_benchmark(peer_transport_bench peer/peer_transport_bench.cc cairn::consensus)
+cairn_benchmark(peer_transport_bench peer/peer_transport_bench.cc cairn::consensus cairn::env_sim)

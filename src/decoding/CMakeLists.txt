@@ -1,4 +1,4 @@
-cairn_layer(decoding
+cairn_layer(decoding JOINS monitoring
   SOURCES avro_schema.cc cbor.cc json_text.cc message_pack.cc protobuf_schema.cc record_decoder.cc
   DEPENDS cairn::env cairn::api cairn::json absl::strings)
 cairn_test(decoding

@@ -1,11 +1,8 @@
-cairn_layer(env
+cairn_layer(env EXCEPTIONS
   SOURCES asio_datagram.cc asio_network.cc descriptor_sink.cc directory_store.cc event_loop.cc file_sink.cc files.cc
           host_port.cc limited_file_system.cc line_log.cc lmdb_store.cc missing_mount.cc new_name.cc object_store.cc
           posix_error.cc posix_file.cc posix_file_system.cc posix_lock.cc resolve.cc sync_pool.cc system_clock.cc
-          system_random.cc task_thread.cc text_file.cc
-          timer_queue.cc waiting.cc worker_pool.cc sim/sim_core.cc sim/sim_crash.cc sim/sim_datagram.cc sim/sim_executor.cc
-          sim/sim_file.cc sim/sim_file_data.cc sim/sim_file_system.cc sim/sim_network.cc sim/sim_object_store.cc
-          sim/sim_tree.cc
+          system_random.cc task_thread.cc text_file.cc timer_queue.cc waiting.cc worker_pool.cc
   DEPENDS cairn::base absl::flat_hash_map absl::status absl::statusor absl::strings absl::inlined_vector
           absl::any_invocable absl::function_ref Boost::headers PkgConfig::lmdb Threads::Threads)
 # Asio's fences are beyond ThreadSanitizer (gcc refuses them); its mutexes order the same memory.
@@ -13,9 +10,15 @@ if(CAIRN_SANITIZE MATCHES thread)
   target_compile_definitions(cairn_env PUBLIC BOOST_ASIO_DISABLE_FENCED_BLOCK)
 endif()
 
+# The simulated machine, for tests and `cairn sim`.
+cairn_layer(env_sim
+  SOURCES sim/sim_core.cc sim/sim_crash.cc sim/sim_datagram.cc sim/sim_executor.cc sim/sim_file.cc sim/sim_file_data.cc
+          sim/sim_file_system.cc sim/sim_network.cc sim/sim_object_store.cc sim/sim_tree.cc
+  DEPENDS cairn::env)
+
 # What tests of any layer may use; no part of the program.
 if(BUILD_TESTING)
-  cairn_layer(env_testing SOURCES raw_client_testing.cc sim/sim_thread_testing.cc temporary_directory_testing.cc DEPENDS cairn::env)
+  cairn_layer(env_testing SOURCES raw_client_testing.cc sim/sim_thread_testing.cc temporary_directory_testing.cc DEPENDS cairn::env_sim)
 endif()
 
 cairn_test(env
@@ -26,5 +29,5 @@ cairn_test(env
           sim/sim_crash_test.cc sim/sim_executor_test.cc sim/sim_fault_test.cc sim/sim_network_test.cc
   DEPENDS cairn::env_testing)
 cairn_benchmark(event_loop_bench event_loop_bench.cc cairn::env)
-cairn_benchmark(sim_file_system_bench sim/sim_file_system_bench.cc cairn::env)
+cairn_benchmark(sim_file_system_bench sim/sim_file_system_bench.cc cairn::env_sim)
 cairn_benchmark(sync_bench sync_bench.cc cairn::env_testing)

@@ -2,7 +2,8 @@
 
 #include <fcntl.h>
 
-#include <boost/asio.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/udp.hpp>
 #include <utility>
 
 #include "base/check.h"

@@ -1,3 +1,4 @@
-cairn_layer(http2 SOURCES connection.cc connections.cc grpc_stream.cc grpc_wire.cc http_stream.cc mailbox.cc server.cc
+cairn_layer(http2 JOINS port
+  SOURCES connection.cc connections.cc grpc_stream.cc grpc_wire.cc http_stream.cc mailbox.cc server.cc
   DEPENDS cairn::http cairn::port cairn::security PkgConfig::nghttp2 PkgConfig::zlib)
 cairn_test(http2 SOURCES client_testing.cc connections_test.cc grpc_wire_test.cc DEPENDS cairn::env_testing)

@@ -1,4 +1,4 @@
-cairn_layer(otel
+cairn_layer(otel EXCEPTIONS
   COLD export_failure.cc export_retry.cc grpc_log.cc metric_pusher.cc options.cc otlp_tracer.cc sdk_log.cc
   DEPENDS cairn::telemetry cairn::env cairn::base absl::strings)
 # Not for whoever links this: no header here has anything of it.

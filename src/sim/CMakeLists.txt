@@ -4,7 +4,7 @@ cairn_layer(sim
   COLD ../http2/client_testing.cc archive_check.cc client.cc clients.cc consumer_member.cc faults.cc group_member.cc heirs.cc
        history.cc http_caller.cc http_port.cc last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc
        restored_topic.cc sim_cluster.cc sim_run.cc stream_reader.cc why_check.cc workload.cc world.cc
-  DEPENDS cairn::rpc cairn::archive cairn::cluster cairn::groups cairn::base cairn::json absl::flat_hash_map
+  DEPENDS cairn::rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
           absl::str_format)
 add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)

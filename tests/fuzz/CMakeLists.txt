@@ -2,6 +2,7 @@
 # operator controls. scripts/test runs each for a few seconds from its corpus in corpus/NAME.
 add_compile_options(-fsanitize=fuzzer)
 add_link_options(-fsanitize=fuzzer)
+link_libraries(cairn::env_sim)
 
 foreach(target records store index snapshot log_start peer)
   add_executable(fuzz_${target} fuzz_${target}.cc)

@@ -1,0 +1,55 @@
+#include "apps/program.h"
+
+#include <CLI/CLI.hpp>
+#include <csignal>
+#include <iostream>
+
+#include "apps/command.h"
+#include "apps/option_text.h"
+#include "apps/safe_output.h"
+#include "apps/usage.h"
+#include "base/malloc_tuning.h"
+#include "otel/grpc_log.h"
+
+namespace cairn::apps {
+
+std::unique_ptr<CLI::App> MakeApp(Commands commands, Chosen& chosen) {
+  auto app = std::make_unique<CLI::App>("A replicated commit log in one binary", "cairn");
+  app->formatter(std::make_shared<HelpFormatter>());  // subcommands inherit it
+  app->require_subcommand(1);
+  app->set_version_flag("--version", CAIRN_VERSION);
+  app->set_help_flag("-h,--help", "Print this help and exit");
+  app->failure_message(CLI::FailureMessage::simple);
+  app->footer(
+      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 denied (`acl check`). Logs and progress go "
+      "to stderr.\n"
+      "Each command has its own --help.");
+  for (const AddCommand add : commands) add(*app, chosen);
+  return app;
+}
+
+int RunProgram(Commands commands, int argc, char** argv) {
+  base::TuneMalloc();
+  // A closed pipe is a write error, not a reason to die silently.
+  std::signal(SIGPIPE, SIG_IGN);
+  // gRPC's important messages are in the errors of its calls; the server logs the rest.
+  otel::SetGrpcLogSink(nullptr);
+
+  Chosen chosen;
+  const auto app = MakeApp(commands, chosen);
+  const SafeOutput safe_output(std::cout);
+  const SafeOutput safe_errors(std::cerr);
+  // CLI11 reports errors by exceptions, which end here.
+  try {
+    app->parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) {
+      return app->exit(error);  // --help, --version
+    }
+    std::cerr << ExplainParseError(*app, error) << '\n';
+    return kUsage;
+  }
+  return chosen.run();
+}
+
+}  // namespace cairn::apps

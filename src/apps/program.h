@@ -1,0 +1,57 @@
+// The commands of cairn, and the program that a list of commands makes.
+#pragma once
+
+#include <memory>
+#include <span>
+
+namespace CLI {
+class App;
+}  // namespace CLI
+
+namespace cairn::apps {
+
+struct Chosen;
+
+// Each function adds one command and its subcommands.
+void AddServerCommand(CLI::App& app, Chosen& chosen);
+void AddProduceCommand(CLI::App& app, Chosen& chosen);
+void AddConsumeCommand(CLI::App& app, Chosen& chosen);
+void AddTopicCommand(CLI::App& app, Chosen& chosen);
+void AddGroupCommand(CLI::App& app, Chosen& chosen);
+void AddClusterCommand(CLI::App& app, Chosen& chosen);
+// The gossip subcommands of `cairn cluster`.
+void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
+// `cairn cluster recover`, which needs no server.
+void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
+void AddBackupCommand(CLI::App& app, Chosen& chosen);
+void AddRestoreCommand(CLI::App& app, Chosen& chosen);
+void AddTopCommand(CLI::App& app, Chosen& chosen);
+void AddDebugCommand(CLI::App& app, Chosen& chosen);
+void AddLogCommand(CLI::App& app, Chosen& chosen);
+// `cairn certs`, which needs neither a server nor a log.
+void AddCertsCommand(CLI::App& app, Chosen& chosen);
+void AddArchiveCommand(CLI::App& app, Chosen& chosen);
+// The subcommands of `cairn archive` that ask a cluster.
+void AddArchiveAdminCommands(CLI::App& archive, Chosen& chosen);
+// The subcommands of `cairn archive` that read a store.
+void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen);
+void AddAclCommand(CLI::App& app, Chosen& chosen);
+void AddUserCommand(CLI::App& app, Chosen& chosen);
+void AddBenchCommand(CLI::App& app, Chosen& chosen);
+void AddSimCommand(CLI::App& app, Chosen& chosen);
+void AddDocsCommand(CLI::App& app, Chosen& chosen);
+void AddVersionCommand(CLI::App& app, Chosen& chosen);
+
+using AddCommand = void (*)(CLI::App& app, Chosen& chosen);
+using Commands = std::span<const AddCommand>;
+
+// The commands of the program `cairn`, in the order of its help.
+Commands AllCommands();
+
+// Returns the tree of `commands` and their flags.
+std::unique_ptr<CLI::App> MakeApp(Commands commands, Chosen& chosen);
+
+// Sets the process up, parses the command line and runs the chosen command. Returns the exit code.
+int RunProgram(Commands commands, int argc, char** argv);
+
+}  // namespace cairn::apps
