@@ -13,9 +13,10 @@ add_custom_command(
   DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake
   VERBATIM)
 
-cairn_layer(page COLD ${page_files_cc})
+cairn_layer(console_page COLD ${page_files_cc})
+
 cairn_layer(console JOINS monitoring
   SOURCES console.cc groups_endpoint.cc json_answer.cc record_filter.cc record_search.cc records_endpoint.cc records_json.cc
           records_query.cc search_endpoint.cc search_query.cc status_endpoint.cc status_json.cc
-  DEPENDS cairn::page cairn::monitoring cairn::decoding PkgConfig::cairn_re2)
+  DEPENDS cairn::console_page cairn::monitoring cairn::decoding PkgConfig::cairn_re2)
 cairn_test_with_server(console_test.cc groups_endpoint_test.cc record_filter_test.cc search_test.cc)

@@ -1,4 +1,4 @@
-cairn_layer(telemetry
+cairn_layer(telemetry JOINS port
   SOURCES instruments.cc metric_table.cc prometheus_parser.cc prometheus_text.cc registry.cc samples.cc
   DEPENDS cairn::base absl::strings prometheus-cpp::core)
 cairn_test(telemetry SOURCES instruments_test.cc metric_table_test.cc prometheus_parser_test.cc prometheus_text_test.cc registry_test.cc)
