@@ -35,8 +35,8 @@ endif()
 set(CMAKE_UNITY_BUILD ${CAIRN_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 20)
 if(CAIRN_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC collects no garbage below 1 GB, which saves time, and collects often above it, which bounds the memory.
-  add_compile_options(--param=ggc-min-heapsize=1000000 --param=ggc-min-expand=20)
+  # GCC collects no garbage below 1.4 GB, which saves time, and collects often above it, which bounds the memory.
+  add_compile_options(--param=ggc-min-heapsize=1400000 --param=ggc-min-expand=20)
 endif()
 
 find_program(CAIRN_CCACHE ccache)

@@ -21,11 +21,11 @@ usage_error() {
 # Prints the comment block at the top of the running script, which is its help.
 print_help() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$0"; }
 
-# How many compilers may run at once: one per core, and one per 1.5 GB of free memory, which the largest batches take.
+# How many compilers may run at once: one per core, and one per 1.75 GB of free memory, which the largest batches take.
 build_jobs() {
   local cores by_memory
   cores=$(nproc)
-  by_memory=$(awk '/^MemAvailable:/ { print int($2 / 1572864) }' /proc/meminfo)
+  by_memory=$(awk '/^MemAvailable:/ { print int($2 / 1835008) }' /proc/meminfo)
   ((by_memory < 1)) && by_memory=1
   echo $((cores < by_memory ? cores : by_memory))
 }

@@ -14,17 +14,20 @@ cairn_layer(apps_core EXCEPTIONS JOINS server
        cluster_json.cc number_flag.cc option_text.cc program.cc separator_flag.cc usage.cc
   DEPENDS cairn::apps_records cairn::server cairn::security CLI11::CLI11)
 
-cairn_layer(apps EXCEPTIONS
+cairn_layer(apps_tools EXCEPTIONS JOINS client_tools
   SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/partition_backup.cc backup/partition_restore.cc
           backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
           bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc store_verify.cc workers.cc
+  DEPENDS cairn::apps_core cairn::client_tools cairn::archive PkgConfig::rdkafka)
+
+cairn_layer(apps EXCEPTIONS
   COLD all_commands.cc bench/run.cc certificate_files.cc cluster_view.cc command_page.cc commands/acl.cc
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
        commands/certs.cc commands/cluster.cc commands/debug.cc commands/docs.cc commands/gossip.cc commands/group.cc
        commands/recover.cc commands/restore.cc commands/sim.cc commands/top.cc commands/user.cc commands/version.cc
        completion.cc kafka_acls.cc man_page.cc new_password.cc opened_store.cc policy_check.cc tar_writer.cc terminal.cc
        top_screen.cc why_text.cc
-  DEPENDS cairn::apps_core cairn::sim cairn::archive PkgConfig::libarchive PkgConfig::rdkafka)
+  DEPENDS cairn::apps_tools cairn::sim PkgConfig::libarchive)
 
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)

@@ -8,9 +8,16 @@ set(sources admin.cc any_node_call.cc batch_filler.cc brokers.cc channel.cc clie
             pending_batch.cc produce_stream.cc producer.cc sender_context.cc topic_reader.cc)
 
 cairn_layer(client EXCEPTIONS
-  SOURCES ${sources} batch_reader.cc batch_writer.cc rpc_load.cc
+  SOURCES ${sources}
   DEPENDS cairn::log cairn::api cairn::security)
 target_include_directories(cairn_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
+
+if(NOT CAIRN_CLIENT_ONLY)
+  # The parts that only the tools of the program need.
+  cairn_layer(client_tools EXCEPTIONS
+    SOURCES batch_reader.cc batch_writer.cc rpc_load.cc
+    DEPENDS cairn::client)
+endif()
 
 add_library(cairn_client_shared SHARED ${sources})
 set_target_properties(cairn_client_shared PROPERTIES
@@ -49,5 +56,6 @@ string(REGEX REPLACE "/$" "" up_from_pkgconfig ${up_from_pkgconfig})
 configure_file(${PROJECT_SOURCE_DIR}/cmake/cairn.pc.in ${CMAKE_CURRENT_BINARY_DIR}/cairn.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/cairn.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
-cairn_test(client SOURCES any_node_call_test.cc batch_reader_test.cc brokers_test.cc channel_test.cc histogram_test.cc partitioner_test.cc producer_test.cc)
+cairn_test(client SOURCES any_node_call_test.cc batch_reader_test.cc brokers_test.cc channel_test.cc histogram_test.cc partitioner_test.cc producer_test.cc
+  DEPENDS cairn::client_tools)
 cairn_test_with_server(group_consumer_test.cc readers_test.cc)
