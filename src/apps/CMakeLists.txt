@@ -17,11 +17,11 @@ cairn_layer(apps_core EXCEPTIONS JOINS server
 cairn_layer(apps_tools EXCEPTIONS JOINS client_tools
   SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/partition_backup.cc backup/partition_restore.cc
           backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
-          bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc store_verify.cc workers.cc
+          bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc bench/run.cc store_verify.cc workers.cc
   DEPENDS cairn::apps_core cairn::client_tools cairn::archive PkgConfig::rdkafka)
 
 cairn_layer(apps EXCEPTIONS
-  COLD all_commands.cc bench/run.cc certificate_files.cc cluster_view.cc command_page.cc commands/acl.cc
+  COLD all_commands.cc certificate_files.cc cluster_view.cc command_page.cc commands/acl.cc
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
        commands/certs.cc commands/cluster.cc commands/debug.cc commands/docs.cc commands/gossip.cc commands/group.cc
        commands/recover.cc commands/restore.cc commands/sim.cc commands/top.cc commands/user.cc commands/version.cc

@@ -2,12 +2,10 @@
 
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "apps/number_flag.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -64,42 +62,6 @@ std::string UsedText(const std::optional<Used>& used) {
 }
 
 }  // namespace
-
-void AddBenchFlags(CLI::App& command, BenchFlags& flags) {
-  command
-      .add_option("--topic", flags.topic,
-                  "Work on this topic (default: one of its own, deleted at the end)")
-      ->type_name("TOPIC");
-  AddNumber(command, "--partitions", flags.partitions, "Partitions of its own topic")
-      ->type_name("N")
-      ->check(CLI::Range(1, 10'000))
-      ->capture_default_str();
-  command.add_flag("--keep", flags.keep, "Do not delete its own topic");
-  AddNumber(command, "--record-bytes", flags.record_bytes, "Size of each record's value")
-      ->type_name("BYTES")
-      ->check(CLI::Range(size_t{0}, size_t{32} << 20))
-      ->capture_default_str();
-  command.add_option("--seconds", flags.seconds, "How long to measure")
-      ->type_name("S")
-      ->check(CLI::Range(0.1, 86'400.0))
-      ->capture_default_str();
-  AddNumber(command, "--records", flags.records, "Measure this many records, however long it takes")
-      ->type_name("N")
-      ->check(CLI::PositiveNumber);
-  AddNumber(command, "--server-pid", flags.server_pid,
-            "The server's process (default: the one that listens on the port, on this machine)")
-      ->type_name("PID");
-  command.add_flag(
-      "--floor", flags.floor,
-      "Also measure, for 2 s, a bare loop of pwrite and fdatasync: of a batch each with "
-      "the library, otherwise of 4 KiB");
-  command
-      .add_option("--data-dir", flags.data_dir,
-                  "Where --floor writes: a file system as the server's")
-      ->type_name("DIR")
-      ->capture_default_str();
-  AddClientFlags(command, flags.client);
-}
 
 absl::StatusOr<std::unique_ptr<BenchTopic>> BenchTopic::Open(std::shared_ptr<Client> client,
                                                              const BenchFlags& flags) {

@@ -31,8 +31,6 @@ struct BenchFlags {
   std::string data_dir = ".";
 };
 
-void AddBenchFlags(CLI::App& command, BenchFlags& flags);
-
 // What was measured, in the order in which it is printed.
 struct BenchResult {
   std::string what = {};  // "produce, client library"
