@@ -1,7 +1,6 @@
 # The cairn program, its man page and its shell completions.
 #
-# Everything but main() is in libraries, so that the tests reach it. The first two libraries have the commands that
-# scripts/demo needs.
+# Everything but main() is in libraries, so that the tests reach it. scripts/demo needs only apps_records and apps_core.
 
 cairn_layer(apps_records EXCEPTIONS JOINS client
   SOURCES consume_group.cc interrupt.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
