@@ -30,14 +30,16 @@ absl::Status CheckContinues(const log::Log& log, const ChainEnd& end) {
     if (first.offset == end.offset && first.term == end.term) return absl::OkStatus();
     return Conflict(end, base::StrCat("begins there, behind term ", first.term.value()));
   }
-  if (end.index > log.end_index()) {
-    if (log.end_offset() >= end.offset) {
-      return Conflict(end, base::StrCat("ends at index ", log.end_index().value()));
+  const log::LogStart next = log.next();
+  if (end.index > next.index) {
+    if (next.offset >= end.offset) {
+      return Conflict(end, base::StrCat("ends at index ", next.index.value()));
     }
-    return absl::OutOfRangeError(base::StrCat("the log ends at index ", log.end_index().value(),
+    return absl::OutOfRangeError(base::StrCat("the log ends at index ", next.index.value(),
                                               ", the archive at ", end.index.value()));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto entries, log.ReadByIndex(end.index - 1, end.index, 1));
+  if (entries.empty()) return absl::OutOfRangeError("the end of the log was cut meanwhile");
   const log::EntryHeader& header = entries.front().header;
   if (header.term == end.term && header.end_offset() == end.offset &&
       (header.removed > 0 || header.body_crc == end.body_crc.value_or(header.body_crc))) {

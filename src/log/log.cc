@@ -56,12 +56,28 @@ StoreHeader Log::HeaderFor(Offset base_offset, Index base_index, Term base_term)
   return header;
 }
 
-void Log::PublishBounds() {
-  start_offset_.store(start_.offset.value(), std::memory_order_release);
+// The end comes first, so that a start that moves forward never passes it.
+void Log::StoreBounds() {
   end_offset_.store(active_->end_offset().value(), std::memory_order_release);
   end_index_.store(active_->end_index().value(), std::memory_order_release);
-  base::MutexLock lock(mutex_);
+  start_offset_.store(start_.offset.value(), std::memory_order_release);
   first_index_.store(segments_.front()->base_index().value(), std::memory_order_release);
+}
+
+void Log::PublishBounds() {
+  base::MutexLock lock(mutex_);
+  StoreBounds();
+}
+
+void Log::Publish(Segments segments) {
+  base::MutexLock lock(mutex_);
+  segments_.swap(segments);  // the old files are closed after the lock is released
+  StoreBounds();
+}
+
+absl::Status Log::FailUnlessOk(absl::Status status) {
+  failed_ = !status.ok();
+  return status;
 }
 
 void Log::SetLimits(uint64_t segment_bytes, int64_t segment_ms) {
@@ -98,20 +114,22 @@ bool Log::OutgrowsRetention(const RetentionPolicy& policy) const {
          (policy.bytes > 0 && active_->size_bytes() >= static_cast<uint64_t>(policy.bytes));
 }
 
-absl::Status Log::AppendSegment(Offset base_offset, Index base_index, Term base_term) {
+absl::StatusOr<std::shared_ptr<Segment>> Log::CreateSegment(Offset base_offset, Index base_index,
+                                                            Term base_term) {
   auto created =
       Segment::Create(fs_, options_.directory, HeaderFor(base_offset, base_index, base_term));
-  if (!created.ok()) {
-    // Half a segment must not come back: entries that the one before gets instead would be taken
-    // for damage.
-    if (!absl::IsAlreadyExists(created.status())) {
-      absl::Status removed = RemoveSegmentFiles(base_offset);
-      if (removed.ok()) removed = fs_.SyncDir(options_.directory);
-      if (!removed.ok()) failed_ = true;
-    }
-    return created.status();
+  // Half a segment must not come back: entries that the previous segment gets instead would be
+  // taken for damage.
+  if (!created.ok() && !absl::IsAlreadyExists(created.status())) {
+    absl::Status removed = RemoveSegmentFiles(base_offset);
+    if (removed.ok()) removed = fs_.SyncDir(options_.directory);
+    if (!removed.ok()) failed_ = true;
   }
-  std::shared_ptr<Segment> segment = *std::move(created);
+  return created;
+}
+
+absl::Status Log::AppendSegment(Offset base_offset, Index base_index, Term base_term) {
+  CAIRN_ASSIGN_OR_RETURN(auto segment, CreateSegment(base_offset, base_index, base_term));
   Segments list = segments();
   list.push_back(segment);
   active_ = std::move(segment);
@@ -242,18 +260,26 @@ absl::Status Log::RemoveVictims() {
 
 absl::Status Log::TruncateSuffix(Index from) {
   if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
-  Segments list = segments();
-  if (from < list.front()->base_index()) {
+  if (from < first_index()) {
     return absl::OutOfRangeError(base::StrCat("cannot cut at index ", from.value(),
-                                              ": the log begins at ",
-                                              list.front()->base_index().value()));
+                                              ": the log begins at ", first_index().value()));
   }
   if (from >= active_->end_index()) return absl::OkStatus();
   if (options_.tail_cache != nullptr) options_.tail_cache->TruncateSuffix(cache_id_, from);
-  // Later segments go first, newest first, each durably: a crash in between leaves a shorter log,
-  // no hole. Their predecessor loses its seal before that, or it would testify to a successor that
-  // is gone.
-  failed_ = true;  // until all steps are done
+  ++cut_marks_;
+  const absl::Status cut = FailUnlessOk(CutFiles(from));
+  if (cut.ok()) PublishBounds();
+  ++cut_marks_;
+  CAIRN_RETURN_IF_ERROR(cut);
+  ForgetOldDamages();
+  return absl::OkStatus();
+}
+
+// Later segments go first, newest first, each durably: a crash in between leaves a shorter log, no
+// hole. Their predecessor loses its seal before that, or it would testify to a successor that is
+// gone.
+absl::Status Log::CutFiles(Index from) {
+  Segments list = segments();
   while (list.back()->base_index() > from ||
          (list.back()->base_index() == from && list.size() > 1)) {
     const Offset base = list.back()->base_offset();
@@ -264,11 +290,7 @@ absl::Status Log::TruncateSuffix(Index from) {
     CAIRN_RETURN_IF_ERROR(RemoveSegmentFiles(base));
     CAIRN_RETURN_IF_ERROR(fs_.SyncDir(options_.directory));
   }
-  CAIRN_RETURN_IF_ERROR(active_->TruncateSuffix(from));
-  failed_ = false;
-  PublishBounds();
-  ForgetOldDamages();
-  return absl::OkStatus();
+  return active_->TruncateSuffix(from);
 }
 
 absl::Status Log::DeletePrefix(Offset offset) {
@@ -299,8 +321,7 @@ absl::Status Log::DeletePrefix(Offset offset) {
     victims_.push_back((*victim)->base_offset());
   }
   list.erase(list.begin(), kept);
-  SetSegments(std::move(list));
-  PublishBounds();
+  Publish(std::move(list));
   ForgetOldDamages();
   return RemoveVictims();
 }
@@ -338,9 +359,18 @@ Offset Log::RetentionStart(const RetentionPolicy& policy, Offset limit) const {
 }
 
 absl::Status Log::Reset(LogStart start) {
+  CAIRN_RETURN_IF_ERROR(FailUnlessOk(BeginGeneration(start)));
+  Publish({active_});
+  base::MutexLock lock(mutex_);
+  damages_.clear();
+  damaged_ = false;
+  return absl::OkStatus();
+}
+
+// Replaces the files by one empty segment. Readers keep the old segments meanwhile.
+absl::Status Log::BeginGeneration(LogStart start) {
   start.generation = start_.generation + 1;
   start.pending = true;
-  failed_ = true;  // until all steps are done
   CAIRN_RETURN_IF_ERROR(WriteLogStart(fs_, options_.directory, start));
   if (options_.tail_cache != nullptr) {
     options_.tail_cache->TruncateSuffix(cache_id_, Index(0));
@@ -349,19 +379,10 @@ absl::Status Log::Reset(LogStart start) {
   // not.
   for (const auto& segment : segments()) victims_.push_back(segment->base_offset());
   CAIRN_RETURN_IF_ERROR(RemoveVictims());
-  {
-    base::MutexLock lock(mutex_);
-    segments_.clear();
-    damages_.clear();
-    damaged_ = false;
-  }
   start_ = start;
-  CAIRN_RETURN_IF_ERROR(AppendSegment(start.offset, start.index, start.term));
+  CAIRN_ASSIGN_OR_RETURN(active_, CreateSegment(start.offset, start.index, start.term));
   start_.pending = false;
-  CAIRN_RETURN_IF_ERROR(WriteLogStart(fs_, options_.directory, start_));
-  failed_ = false;
-  PublishBounds();
-  return absl::OkStatus();
+  return WriteLogStart(fs_, options_.directory, start_);
 }
 
 absl::Status Log::Close() {
@@ -373,10 +394,9 @@ absl::Status Log::Close() {
   }
   if (active_->damaged_tail()) return absl::OkStatus();
   if (start_unsure_) CAIRN_RETURN_IF_ERROR(WriteLogStart(fs_, options_.directory, start_));
-  const absl::Status closed = active_->Close(/*sealed=*/false);
-  failed_ = !closed.ok();
-  closed_ = closed.ok();
-  return closed;
+  CAIRN_RETURN_IF_ERROR(FailUnlessOk(active_->Close(/*sealed=*/false)));
+  closed_ = true;
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::log

@@ -4,8 +4,8 @@
 // the Segments. It is at once Raft's log store and the partition's data: there is no second copy.
 //
 // Threads: the writer functions belong to one thread at a time (the shard's disk executor); the
-// reader functions may run on any thread beside it. Readers must ask only for committed entries,
-// which are never truncated.
+// reader functions may run on any thread beside it, and never take a half-done step for a failure
+// or for damage. Reads by offset must ask only for committed entries, which are never truncated.
 //
 // Durability: Write is not durable until Sync (or SyncLogs) has returned OK. Everything else is
 // durable on return. After a failed sync the log is failed(): every writer call fails until it is
@@ -161,9 +161,10 @@ class Log {
 
   void SetLimits(uint64_t segment_bytes, int64_t segment_ms);
 
-  bool failed() const { return failed_; }
-
   // ---- any thread ----
+
+  // True only after an error, and never because a writer function is under way.
+  bool failed() const { return failed_; }
 
   Offset start_offset() const { return Offset(start_offset_.load(std::memory_order_acquire)); }
   Offset end_offset() const { return Offset(end_offset_.load(std::memory_order_acquire)); }
@@ -201,7 +202,8 @@ class Log {
   std::optional<std::vector<Entry>> ReadCached(Offset from, Offset limit, size_t max_bytes) const;
 
   // Entries of every kind with indexes [from, limit), about max_bytes of them and at least one.
-  // From the tail cache or the store files, as Read. Blocking. Errors: as Read.
+  // From the tail cache or the store files, as Read. Blocking. Errors: as Read; ABORTED when
+  // TruncateSuffix has cut the file during the read.
   absl::StatusOr<std::vector<Entry>> ReadByIndex(Index from, Index limit, size_t max_bytes) const;
 
   // The same without touching the disk: nullopt when the tail cache does not have the first of
@@ -217,6 +219,8 @@ class Log {
   // The position of the first entry, and the term of the entry before it. A snapshot carries this:
   // all earlier entries are gone.
   LogStart first() const;
+  // end_offset() and end_index() of the same moment.
+  LogStart next() const;
 
   // The term of the entry. Errors: OUT_OF_RANGE outside [first_index(), end_index()); DATA_LOSS.
   absl::StatusOr<Term> TermAt(Index index) const;
@@ -250,6 +254,8 @@ class Log {
   absl::Status RemoveOrphanIndexes(const std::vector<env::DirectoryEntry>& names);
   absl::Status RemoveSegmentFiles(Offset base);
   absl::Status RemoveVictims();
+  absl::StatusOr<std::shared_ptr<Segment>> CreateSegment(Offset base_offset, Index base_index,
+                                                         Term base_term);
   absl::Status AppendSegment(Offset base_offset, Index base_index, Term base_term);
   absl::Status Roll();
   bool NeedsRoll(uint64_t more_bytes) const;
@@ -257,7 +263,14 @@ class Log {
   bool IsActiveOlderThan(int64_t age_ms) const;
   absl::Status WriteRuns(std::span<const Entry> entries);
   absl::Status Rollback(Index from);
+  absl::Status CutFiles(Index from);
+  absl::Status BeginGeneration(LogStart start);
+  // Takes the result of steps that must not be left half done.
+  absl::Status FailUnlessOk(absl::Status status);
+  void StoreBounds() CAIRN_REQUIRES(mutex_);
   void PublishBounds();
+  // Shows new segments and their bounds to readers in one step.
+  void Publish(Segments segments);
   StoreHeader HeaderFor(Offset base_offset, Index base_index, Term base_term) const;
 
   // OffsetForTimestamp among the records that can be read.
@@ -269,6 +282,8 @@ class Log {
   // range.
   void ForgetOldDamages();
   absl::Status MoveIn(const std::string& from, const Segment& made);
+  absl::StatusOr<std::shared_ptr<Segment>> MoveInCleaned(const CleanedFile& cleaned,
+                                                         const Segment& next);
 
   absl::StatusOr<TermStart> TermStartAt(Index index) const;
   absl::Status AddTermsBetween(const TermStart& low, const TermStart& high,
@@ -297,6 +312,7 @@ class Log {
   std::atomic<uint64_t> first_index_{0};
   std::atomic<uint64_t> end_index_{0};
   std::atomic<uint64_t> repairs_{0};
+  std::atomic<uint64_t> cut_marks_{0};  // counts beginnings and ends of cuts: odd during a cut
 
   mutable base::Mutex mutex_;
   Segments segments_ CAIRN_GUARDED_BY(mutex_);  // shared because readers outlive deletion

@@ -17,6 +17,11 @@ absl::Status BeforeStart(std::string_view what, uint64_t asked, uint64_t start) 
                          base::reason::kOffsetOutOfRange, {{"log_start", base::StrCat(start)}});
 }
 
+absl::Status CutMeanwhile(Index index) {
+  return absl::AbortedError(
+      base::StrCat("the end of the log was cut while index ", index.value(), " was read"));
+}
+
 }  // namespace
 
 Term Log::last_term() const {
@@ -28,6 +33,11 @@ LogStart Log::first() const {
   base::MutexLock lock(mutex_);
   const StoreHeader& header = segments_.front()->header();
   return {.offset = header.base_offset, .index = header.base_index, .term = header.base_term};
+}
+
+LogStart Log::next() const {
+  base::MutexLock lock(mutex_);
+  return {.offset = end_offset(), .index = end_index()};
 }
 
 uint64_t Log::size_bytes() const {
@@ -77,6 +87,8 @@ absl::StatusOr<std::vector<Entry>> Log::ReadFiles(Offset from, Offset limit, siz
   const Segments list = segments();
   int at = FindOffset(list, from);
   if (at < 0) {
+    // The start may have moved since the check above.
+    if (from < start_offset()) return BeforeStart("offset", from.value(), start_offset().value());
     return DamageError({options_.directory, 0, 0, from, list.front()->base_offset(),
                         "the store files that held these records are missing"});
   }
@@ -131,19 +143,27 @@ absl::StatusOr<std::vector<Entry>> Log::ReadByIndex(Index from, Index limit,
   if (from >= limit) return std::vector<Entry>();
   if (auto cached = ReadCachedByIndex(from, limit, max_bytes)) return *std::move(cached);
   std::vector<Entry> entries;
+  const uint64_t cut_marks = cut_marks_;
+  const auto met_cut = [&] { return cut_marks % 2 != 0 || cut_marks != cut_marks_; };
   const Segments list = segments();
   const int at = FindIndex(list, from);
-  const Segment& segment = *list[static_cast<size_t>(std::max(at, 0))];
+  // The start may have moved since the check above.
+  if (at < 0) return BeforeStart("index", from.value(), list.front()->base_index().value());
+  const Segment& segment = *list[static_cast<size_t>(at)];
   Segment::ReadOptions options;
   options.from_index = from;
   options.limit_offset = Offset(UINT64_MAX);
   options.max_bytes = max_bytes;
   Damage damage;
   const absl::Status status = segment.Read(options, entries, &damage);
-  if (absl::IsDataLoss(status)) NoteDamage(segment, damage);
+  if (absl::IsDataLoss(status)) {
+    if (met_cut()) return CutMeanwhile(from);
+    NoteDamage(segment, damage);
+  }
   if (!status.ok()) return status;
   while (!entries.empty() && entries.back().header.index >= limit) entries.pop_back();
   if (entries.empty() && from < end_index()) {
+    if (met_cut()) return CutMeanwhile(from);
     return absl::DataLossError(base::StrCat(segment.path(), " does not hold index ", from.value()));
   }
   return entries;
@@ -213,6 +233,7 @@ absl::StatusOr<std::vector<TermStart>> Log::Terms() const {
 
 absl::StatusOr<TermStart> Log::TermStartAt(Index index) const {
   CAIRN_ASSIGN_OR_RETURN(const auto entries, ReadByIndex(index, index + 1, 1));
+  if (entries.empty()) return CutMeanwhile(index);
   const EntryHeader& header = entries.front().header;
   return TermStart{header.term, header.index, header.base_offset};
 }

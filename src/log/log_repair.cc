@@ -10,11 +10,10 @@
 namespace cairn::log {
 
 void Log::NoteDamage(const Segment& segment, const Damage& damage) const {
-  const Segments list = segments();
   base::MutexLock lock(mutex_);
   // A reader may still hold a segment that was deleted or repaired since.
-  const bool is_part =
-      std::any_of(list.begin(), list.end(), [&](const auto& one) { return one.get() == &segment; });
+  const bool is_part = std::any_of(segments_.begin(), segments_.end(),
+                                   [&](const auto& one) { return one.get() == &segment; });
   // One damage for each file is enough: a repair reads the whole file.
   const bool known = std::any_of(damages_.begin(), damages_.end(),
                                  [&](const Damage& one) { return one.file == segment.path(); });
@@ -149,18 +148,9 @@ absl::Status Log::AdoptRepair(const SegmentRepair& repair) {
   return fs_.SyncDir(options_.directory);
 }
 
-absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
-  const Segments list = segments();
-  const auto first = std::find(list.begin(), list.end(), cleaned.sources.front());
-  const auto count = static_cast<std::ptrdiff_t>(cleaned.sources.size());
-  const bool unchanged =
-      list.end() - first > count &&  // the last segment is written to
-      std::equal(cleaned.sources.begin(), cleaned.sources.end(), first) &&
-      std::none_of(first, first + count, [](const auto& segment) { return segment->damaged(); });
-  if (!unchanged) return absl::AbortedError("the log changed while it was cleaned");
-  const Segment& next = **(first + count);
-  failed_ = true;  // until the segments in memory match the disk again
+// Replaces the files of the first source, and opens the result. `next` follows the last source.
+absl::StatusOr<std::shared_ptr<Segment>> Log::MoveInCleaned(const CleanedFile& cleaned,
+                                                            const Segment& next) {
   // The old index would vouch for the old store.
   const std::string index = IndexFileName(cleaned.made->base_offset());
   const absl::Status removed = fs_.RemoveFile(env::JoinPath(options_.directory, index));
@@ -175,16 +165,27 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
                      Segment::OpenOptions::End{next.base_offset(), next.base_index()}},
                     report));
   if (!report.damages.empty()) return DamageError(report.damages.front());
-  {
-    base::MutexLock lock(mutex_);
-    const auto place = segments_.begin() + (first - list.begin());
-    segments_.insert(segments_.erase(place, place + count), std::move(segment));
-  }
-  failed_ = false;
+  return segment;
+}
+
+absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
+  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  Segments list = segments();
+  const auto first = std::find(list.begin(), list.end(), cleaned.sources.front());
+  const auto count = static_cast<std::ptrdiff_t>(cleaned.sources.size());
+  const bool unchanged =
+      list.end() - first > count &&  // the last segment is written to
+      std::equal(cleaned.sources.begin(), cleaned.sources.end(), first) &&
+      std::none_of(first, first + count, [](const auto& segment) { return segment->damaged(); });
+  if (!unchanged) return absl::AbortedError("the log changed while it was cleaned");
+  auto segment = MoveInCleaned(cleaned, **(first + count));
+  // After an error, the segments in memory may not match the disk.
+  CAIRN_RETURN_IF_ERROR(FailUnlessOk(segment.status()));
+  list.insert(list.erase(first, first + count), *std::move(segment));
+  Publish(std::move(list));
   for (size_t i = 1; i < cleaned.sources.size(); ++i) {
     victims_.push_back(cleaned.sources[i]->base_offset());
   }
-  PublishBounds();
   return RemoveVictims();
 }
 

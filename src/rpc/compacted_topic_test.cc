@@ -49,7 +49,8 @@ class CompactedTopicTest : public ServerFixture {
     request.set_topic("table");
     request.mutable_record()->set_key(key);
     if (value) request.mutable_record()->set_value(*value);
-    ASSERT_TRUE(Produce(request).ok());
+    const auto stored = Produce(request);
+    ASSERT_TRUE(stored.ok()) << stored.status();
   }
 
   // Offset and value of each record, and how the stream ended.

@@ -393,7 +393,8 @@ void RaftReplica::RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl:
       [self = shared_from_this(), epoch = epoch_,
        done = std::move(done)](absl::Status status) mutable {
         if (epoch == self->epoch_ && self->Writes()) {
-          if (self->log_->failed()) {
+          // After a success, a failure belongs to later work, which reports it with its cause.
+          if (!status.ok() && self->log_->failed()) {
             self->OnDiskError(status);
           } else if (const Index first = self->log_->first_index();
                      !self->resetting_ && first > self->core_->snapshot_index() + 1 &&
