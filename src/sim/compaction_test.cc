@@ -183,6 +183,33 @@ class LoneCompactionTest : public SimClusterTest {
   LoneCompactionTest() : SimClusterTest(1, 1) {}
 };
 
+// The fault: the loop heard of a finished retention while the writer adopted a compacted file. It
+// took the half-done step for a failure of the disk, and closed the replica.
+TEST_F(LoneCompactionTest, APassBesideRetentionLeavesTheReplicaOpen) {
+  broker::TopicSettingsChange settings = TableSettings();
+  settings.segment_ms = 100;
+  ASSERT_NO_FATAL_FAILURE(CreateTopic(settings));
+  Machine& machine = cluster_.machine(0);
+  machine.SetOverlaps(true);
+  const auto hosted = machine.node().host().Find(topic()->group(0));
+  const cluster::CompactionCounters& counters = machine.node().compaction();
+  int refused = 0;
+  for (int i = 0; i < 400'000 && counters.passes < 100 && !world_.failed(); ++i) {
+    if (i % 100 == 0) {
+      log::BatchBuilder builder;
+      builder.Add("k", std::to_string(i), world_.clock.WallMs());
+      hosted->partition->Produce(builder.Take(), std::nullopt,
+                                 [&](const auto& result) { refused += result.ok() ? 0 : 1; });
+    }
+    hosted->partition->ApplyRetention();
+    world_.fabric.RunFor(kMs / 2);
+  }
+  machine.SetOverlaps(false);
+  world_.fabric.RunFor(kSecond);
+  EXPECT_GE(counters.passes, 100U);
+  EXPECT_EQ(refused, 0);
+}
+
 TEST_F(LoneCompactionTest, ADiskWithoutRoomForItIsToldToOperators) {
   const std::string words = "too little room to compact";
   broker::TopicSettingsChange settings = TableSettings();

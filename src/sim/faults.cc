@@ -11,13 +11,13 @@ namespace cairn::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaults> kNames = {
-    "crash",  "cluster-crash", "wipe",   "pause",  "slow-disk", "eio",     "enospc",
-    "rot",    "delay",         "reset",  "cut",    "one-way",   "clock",   "store",
-    "client", "drain",         "scale",  "move",   "copy",      "restore", "refound",
-    "away",   "fill",          "starve", "topics", "read-only", "hang",    "volume"};
+    "crash",   "cluster-crash", "wipe",      "pause",   "slow-disk", "eio",     "enospc", "rot",
+    "delay",   "reset",         "cut",       "one-way", "clock",     "store",   "client", "drain",
+    "overlap", "scale",         "move",      "copy",    "restore",   "refound", "away",   "fill",
+    "starve",  "topics",        "read-only", "hang",    "volume"};
 // How often each comes, relative to the others.
-constexpr std::array<uint64_t, kFaults> kWeights = {20, 2, 2, 8, 6, 4, 4, 4, 8, 10, 10, 8, 4, 6,
-                                                    8,  3, 8, 6, 2, 4, 2, 3, 4, 6,  3,  4, 4, 2};
+constexpr std::array<uint64_t, kFaults> kWeights = {20, 2, 2, 8, 6, 4, 4, 4, 8, 10, 10, 8, 4, 6, 8,
+                                                    3,  8, 8, 6, 2, 4, 2, 3, 4, 6,  3,  4, 4, 2};
 // Between two faults.
 constexpr int64_t kLeastPauseMs = 200;
 constexpr int64_t kMostPauseMs = 4'000;
@@ -187,6 +187,9 @@ void Faults::Do(Fault fault) {
       return TroubleClient(machine.host());
     case Fault::kDrain:
       return operators_->Drain();
+    case Fault::kOverlap:
+      machine.SetOverlaps(true);
+      return Later(5'000, 60'000, [&machine] { machine.SetOverlaps(false); });
     case Fault::kScale:
       return operators_->Scale();
     case Fault::kMove:
@@ -406,6 +409,7 @@ void Faults::Heal() {
     machine.SetFreeBytes(UINT64_MAX);
     machine.SetReadOnly(false);
     machine.SetHangs(false);
+    machine.SetOverlaps(false);
     machine.SetStableStoreFails(false);
     machine.SetWallClockRight();
     if (!machine.has_archive() && machine.up()) machine.Crash(false);

@@ -35,6 +35,7 @@ enum class Fault : uint8_t {
   kStore,     // all is archived, in a store that fails, is slow and loses answers
   kClient,    // clients call over HTTP/2, and their connections are reset, cut and delayed
   kDrain,     // a node is drained, and taken back or removed
+  kOverlap,   // a node's threads run in the middle of each other's changes to the disk
   kScale,     // machines come and go
   kMove,      // nodes come back under other addresses: one, two that swap, or all
   kCopy,      // a second node starts with a copy of a data directory
@@ -48,7 +49,7 @@ enum class Fault : uint8_t {
   kHang,      // a disk answers nothing for a while
   kVolume,    // a node starts with the data directory of another cluster
 };
-inline constexpr size_t kFaults = 28;
+inline constexpr size_t kFaults = 29;
 // From here on people do it, and ask what the cluster waits for.
 inline constexpr Fault kFirstOfOperators = Fault::kScale;
 std::string_view ToString(Fault fault);

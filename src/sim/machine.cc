@@ -54,7 +54,8 @@ class Machine::BootStore final : public env::KeyValueStore {
 
 Machine::Running::Running(World& world, Machine& machine, uint64_t seed)
     : random(seed),
-      loops{MachineExecutor(world.fabric), MachineExecutor(world.fabric)},
+      loops{MachineExecutor(world.fabric, [&machine] { return machine.LoopLatency(); }),
+            MachineExecutor(world.fabric, [&machine] { return machine.LoopLatency(); })},
       disks{MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); }),
             MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
       openers{MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); }),
@@ -93,6 +94,34 @@ int64_t Machine::DiskLatency() {
          static_cast<int64_t>(dice_.Below(static_cast<uint64_t>(disk_latency_ns_)));
 }
 
+int64_t Machine::LoopLatency() {
+  return overlaps_ ? static_cast<int64_t>(dice_.Below(kUsualDiskNs)) : 0;
+}
+
+// Called in the middle of a task that changes the disk. The openers are left out: an opener may
+// hold a lock during a change, and a second opener would wait for it on the same real thread.
+void Machine::RunOtherThreads() {
+  if (!overlaps_ || overlapping_ || opening_ || calm_ || !works() || dice_.Below(2) != 0) return;
+  overlapping_ = true;
+  boot_->io.RunQueued();
+  for (MachineExecutor& loop : boot_->loops) loop.RunQueued();
+  for (MachineExecutor& disk : boot_->disks) disk.RunQueued();
+  boot_->reader.RunQueued();
+  boot_->groups_loop.RunQueued();
+  boot_->archive_loop.RunQueued();
+  overlapping_ = false;
+}
+
+void Machine::OnEvent(const std::string& event, const cluster::EventFields& fields) {
+  if (event == "damaged log repaired") ++repairs_;
+  std::string text = base::StrCat(name(), ": ", event);
+  for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
+  if (event.starts_with("replica closed") && !disk_hurt_ && !rotten_ && !doomed_) {
+    return world_.Find(base::StrCat("on a disk without faults: ", text));
+  }
+  world_.Note(text);
+}
+
 void Machine::Boot() {
   if (boot_ != nullptr || !in_service_) return;
   ++boot_number_;
@@ -105,6 +134,7 @@ void Machine::Boot() {
   SetStableStoreFails(false);
   read_only_ = false;
   hangs_ = false;
+  disk_hurt_ = false;
   cluster::Node::Dependencies dependencies;
   dependencies.fs = fs_.get();
   dependencies.clock = clock_.get();
@@ -124,10 +154,7 @@ void Machine::Boot() {
   dependencies.events = [this](cluster::EventLevel level, const std::string& event,
                                const cluster::EventFields& fields) {
     if (level == cluster::EventLevel::kInfo && event == "peer up") return;
-    if (event == "damaged log repaired") ++repairs_;
-    std::string text = base::StrCat(name(), ": ", event);
-    for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
-    world_.Note(text);
+    OnEvent(event, fields);
   };
   dependencies.on_end = [this, boot = boot_number_](cluster::NodeEnd end) {
     world_.fabric.Post([this, boot, end] { OnEnd(boot, end); });
@@ -231,6 +258,7 @@ void Machine::AcceptNext() {
 
 void Machine::InstallFaults() {
   fs_->SetMutationHook([this](const env::SimCall&) {
+    RunOtherThreads();
     if (crash_at_ == 0 || doomed_ || calm_ || --crash_at_ > 0) return;
     TakeImage();
     if (!opening_) world_.fabric.Post([this] { Bury(); });
@@ -240,6 +268,7 @@ void Machine::InstallFaults() {
     const uint64_t permille = IsMutation(call.op) ? io_error_permille_ : read_error_permille_;
     if (permille == 0 || calm_ || opening_ || doomed_) return env::SimFault::kNone;
     if (dice_.Below(1000) >= permille) return env::SimFault::kNone;
+    disk_hurt_ = true;
     if (!IsMutation(call.op)) return env::SimFault::kIoError;
     return dice_.Below(2) == 0 ? env::SimFault::kIoError : env::SimFault::kShortWrite;
   });
@@ -372,10 +401,12 @@ void Machine::Resume() {
 void Machine::SetIoErrors(uint64_t permille) { io_error_permille_ = permille; }
 
 void Machine::FailNext(env::SimOp op, const std::string& path_part) {
+  disk_hurt_ = true;
   fs_->FailNext(op, path_part, env::SimFault::kIoError);
 }
 
 void Machine::SetFreeBytes(uint64_t bytes) {
+  disk_hurt_ = disk_hurt_ || bytes != UINT64_MAX;
   fs_->SetFreeBytes(bytes == UINT64_MAX ? kRoomyDisk : bytes);
 }
 
@@ -386,6 +417,7 @@ bool Machine::disk_full() {
 }
 
 void Machine::SetStableStoreFails(bool fails) {
+  disk_hurt_ = disk_hurt_ || fails;
   store_->SetFailure(fails ? absl::InternalError("simulated: EIO in the stable store")
                            : absl::OkStatus());
 }
@@ -399,6 +431,7 @@ void Machine::SetReadOnly(bool read_only) {
 void Machine::SetHangs(bool hangs) {
   if (!up()) return;
   hangs_ = hangs;
+  disk_hurt_ = disk_hurt_ || hangs;
   if (paused_) return;  // it goes on in that state
   boot_->ForEachDisk([hangs](MachineExecutor& one) { hangs ? one.Pause() : one.Resume(); });
 }

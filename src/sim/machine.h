@@ -120,6 +120,9 @@ class Machine {
   void Resume();
   // Each task of the disk takes up to this long.
   void SetDiskLatency(int64_t max_ns) { disk_latency_ns_ = max_ns; }
+  // The shards' loops are late, and the node's threads run their queued tasks in the middle of each
+  // other's changes to the disk. Otherwise each task runs alone from its beginning to its end.
+  void SetOverlaps(bool overlaps) { overlaps_ = overlaps; }
   // This many of 1000 calls that write or sync fail with EIO.
   void SetIoErrors(uint64_t permille);
   // The same for calls that read, open or inspect.
@@ -231,6 +234,9 @@ class Machine {
   void StartGroups();
   void StartArchive();
   int64_t DiskLatency();
+  int64_t LoopLatency();
+  void RunOtherThreads();
+  void OnEvent(const std::string& event, const cluster::EventFields& fields);
   std::string Around(const std::string& path, uint64_t byte);
 
   World& world_;
@@ -274,6 +280,9 @@ class Machine {
   uint64_t read_error_permille_ = 0;
   bool read_only_ = false;
   bool hangs_ = false;
+  bool overlaps_ = false;
+  bool overlapping_ = false;  // RunOtherThreads is under way
+  bool disk_hurt_ = false;    // since the last start, the disk was made to fail
   int64_t wall_offset_ms_ = 0;
   uint64_t next_hold_ = 1;
 };

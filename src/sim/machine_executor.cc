@@ -16,6 +16,7 @@ struct MachineExecutor::State {
   TimerId next_timer = 1;
   bool on = true;
   bool paused = false;
+  bool running = false;    // a task has begun and not ended
   bool scheduled = false;  // a call of RunNext is on its way
 };
 
@@ -40,11 +41,23 @@ void MachineExecutor::Schedule(const std::shared_ptr<State>& state) {
 
 void MachineExecutor::RunNext(const std::shared_ptr<State>& state) {
   state->scheduled = false;
-  if (!state->on || state->paused || state->tasks.empty()) return;
-  Task task = std::move(state->tasks.front());
-  state->tasks.pop_front();
+  if (RunFirst(*state)) Schedule(state);
+}
+
+// False when no task can run.
+bool MachineExecutor::RunFirst(State& state) {
+  if (!state.on || state.paused || state.running || state.tasks.empty()) return false;
+  Task task = std::move(state.tasks.front());
+  state.tasks.pop_front();
+  state.running = true;
   task();
-  Schedule(state);
+  state.running = false;
+  return true;
+}
+
+void MachineExecutor::RunQueued() {
+  size_t left = state_->tasks.size();
+  while (left > 0 && RunFirst(*state_)) --left;
 }
 
 void MachineExecutor::Post(Task task) {

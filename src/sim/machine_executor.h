@@ -37,6 +37,10 @@ class MachineExecutor final : public env::Executor {
   // Runs all that is queued, and timers without waiting, until there is nothing left. Paused.
   void RunOut();
 
+  // Runs the queued tasks now, in the middle of a task of another executor. Does nothing in the
+  // middle of a task of this executor.
+  void RunQueued();
+
   // What is due waits.
   void Pause();
   void Resume();
@@ -45,6 +49,7 @@ class MachineExecutor final : public env::Executor {
   struct State;
   static void Schedule(const std::shared_ptr<State>& state);
   static void RunNext(const std::shared_ptr<State>& state);
+  static bool RunFirst(State& state);
 
   const std::shared_ptr<State> state_;  // shared with what is on its way in the fabric
 };

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/strings.h"
 #include "sim/sim_cluster.h"
 #include "sim/sim_run.h"
 
@@ -16,6 +17,8 @@ namespace {
 // take other paths.
 constexpr char kByNature[] =
     "crash,cluster-crash,wipe,pause,slow-disk,eio,enospc,rot,delay,reset,cut,one-way,clock,drain";
+constexpr char kByPeople[] =
+    "store,client,scale,move,copy,restore,refound,away,fill,starve,topics,read-only,hang,volume";
 
 SimOptions Options(uint64_t seed, const std::string& faults, int64_t duration_ms = 20'000) {
   SimOptions options;
@@ -91,7 +94,7 @@ TEST(SimTest, ACutThatFailedShowsNothingThatWasNotCommitted) {
 // The fault: a leader with a full disk showed a record that only it had. The next leader's entry at
 // that place could not be written.
 TEST(SimTest, ALeaderThatStepsAsideShowsNothingThatWasNotCommitted) {
-  ExpectNothing(Options(700'316, "all", 45'000));
+  ExpectNothing(Options(700'316, base::StrCat(kByNature, ",", kByPeople), 45'000));
 }
 
 // A follower whose log was about to be replaced by a snapshot, on a slow disk, showed the new high
