@@ -116,7 +116,9 @@ void Machine::OnEvent(const std::string& event, const cluster::EventFields& fiel
   if (event == "damaged log repaired") ++repairs_;
   std::string text = base::StrCat(name(), ": ", event);
   for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
-  if (event.starts_with("replica closed") && !disk_hurt_ && !rotten_ && !doomed_) {
+  // A disk also stalls while its machine is paused.
+  const bool stalled = text.find("the disk finished nothing") != std::string::npos;
+  if (event.starts_with("replica closed") && !stalled && !disk_hurt_ && !rotten_ && !doomed_) {
     return world_.Find(base::StrCat("on a disk without faults: ", text));
   }
   world_.Note(text);
@@ -431,7 +433,6 @@ void Machine::SetReadOnly(bool read_only) {
 void Machine::SetHangs(bool hangs) {
   if (!up()) return;
   hangs_ = hangs;
-  disk_hurt_ = disk_hurt_ || hangs;
   if (paused_) return;  // it goes on in that state
   boot_->ForEachDisk([hangs](MachineExecutor& one) { hangs ? one.Pause() : one.Resume(); });
 }
