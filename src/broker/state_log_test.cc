@@ -25,7 +25,7 @@ class MemoryPartition final : public Partition {
                ProduceCallback done) override {
     ++writes;
     if (holds) {
-      held.push_back(
+      held.emplace_back(
           [this, batch = std::move(batch), expected_offset, done = std::move(done)]() mutable {
             Append(std::move(batch), expected_offset, std::move(done));
           });

@@ -269,6 +269,7 @@ class ClusterGroupConsumerTest : public ClusterFixture {
 TEST_F(ClusterGroupConsumerTest, NodesMayStopOneAfterTheOther) {
   CreateTopic("orders", 4);
   std::vector<std::unique_ptr<Reader>> readers;
+  readers.reserve(2);
   for (int i = 0; i < 2; ++i) {
     readers.push_back(std::make_unique<Reader>(
         Join(Client::Create({.address = Address(i) + "," + Address(i + 1)}).value())));

@@ -20,7 +20,7 @@ RecordFilter Of(std::string_view text, std::string_view field = "") {
 TEST(RecordFilterTest, FindsTextInKeyValueAndHeadersWhateverItsCase) {
   log::RecordView record;
   record.key = "Order-17";
-  record.value = std::string_view("\xff\x00\x01 J\xc3\x9cRGEN", 12);
+  record.value = std::string_view("\xff\x00\x01 J\xc3\x9cRGEN", 11);
   record.headers = {{"trace", "aBc"}, {"empty", std::nullopt}};
   for (const char* text : {"order-17", "j\xc3\xbcrgen", "TRACE", "ABC", ""}) {
     EXPECT_TRUE(Of(text).Matches(record)) << text;

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <memory>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -37,7 +38,7 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
     std::string record_schemas;             // the folder for RecordDecoder
   };
   // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
-  explicit SearchEndpoint(Dependencies dependencies) : dependencies_(dependencies) {}
+  explicit SearchEndpoint(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   void AddTo(http::RouteTable& routes);
 

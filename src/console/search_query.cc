@@ -25,8 +25,8 @@ absl::StatusOr<std::map<PartitionId, Offset>> ReadPlaces(const std::string& text
     uint64_t offset = 0;
     if (!absl::SimpleAtoi(place.first, &partition) || partition < 0 ||
         !absl::SimpleAtoi(place.second, &offset)) {
-      return absl::InvalidArgumentError(base::StrCat(
-          "\"at\" is what an earlier answer said, as \"0:17,1:4\", not \"", text, "\""));
+      return absl::InvalidArgumentError(
+          base::StrCat(R"("at" is what an earlier answer said, as "0:17,1:4", not ")", text, "\""));
     }
     at[PartitionId(partition)] = Offset(offset);
   }

@@ -138,7 +138,7 @@ class ConsumerGroupTest : public testing::Test {
     client.heartbeat_ms = answer.heartbeat_ms;
     if (answer.assigned) client.owned = *answer.assigned;
   }
-  void BeatInTurn(std::vector<Consumer*> clients, int rounds = 4) {
+  void BeatInTurn(const std::vector<Consumer*>& clients, int rounds = 4) {
     for (int i = 0; i < rounds; ++i) {
       for (Consumer* client : clients) Beat(*client);
     }
@@ -273,8 +273,7 @@ TEST_F(ConsumerGroupTest, TheNextCoordinatorDisturbsNobody) {
 }
 
 TEST_F(ConsumerGroupTest, AGroupHasALimit) {
-  std::vector<Consumer> clients;
-  for (int i = 0; i < 4; ++i) clients.push_back({.id = std::string(1, static_cast<char>('a' + i))});
+  std::vector<Consumer> clients = {{.id = "a"}, {.id = "b"}, {.id = "c"}, {.id = "d"}};
   for (Consumer& client : clients) Beat(client);
   EXPECT_EQ(clients[2].error, ErrorCode::kNone);
   EXPECT_EQ(clients[3].error, ErrorCode::kGroupFull);

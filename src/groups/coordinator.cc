@@ -81,7 +81,7 @@ void Coordinator::Commit(const std::string& group, const MemberRef& who,
   const bool as_member = who.generation >= 0 || !who.member.empty();
   ErrorCode error = as_member ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
   if (live != nullptr) {
-    Group* const classic = As<Group>(live);
+    auto* const classic = As<Group>(live);
     error = classic != nullptr ? classic->MayCommit(who, now_ns())
                                : As<ConsumerGroup>(live)->MayCommit(who);
   }

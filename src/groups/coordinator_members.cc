@@ -38,7 +38,7 @@ void Coordinator::OpenStored(const std::string& group, const GroupTable::Entry& 
 
 template <typename Kind>
 std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, ErrorCode& error) {
-  const std::shared_ptr<Live> known = FindLive(group);
+  std::shared_ptr<Live> known = FindLive(group);
   if (As<Kind>(known) != nullptr) return known;
   error = ErrorCode::kInconsistentProtocol;
   if (known != nullptr && known->has_members()) return nullptr;
@@ -170,7 +170,7 @@ void Coordinator::Beat(const std::string& group, ConsumerBeat beat, ConsumerDone
     live = Open<ConsumerGroup>(group, error);
     if (live == nullptr) return refuse(error);
   }
-  ConsumerGroup* const consumers = As<ConsumerGroup>(live);
+  auto* const consumers = As<ConsumerGroup>(live);
   if (consumers == nullptr) return refuse(ErrorCode::kUnknownMember);
   consumers->Beat(std::move(beat), now_ns(), std::move(done));
   Schedule(live);

@@ -20,7 +20,7 @@
 #include "http2/server_call.h"
 #include "http2/stream.h"
 
-typedef struct nghttp2_session nghttp2_session;
+struct nghttp2_session;
 
 namespace cairn::http2 {
 

@@ -23,7 +23,7 @@ class KafkaGatewayTest : public ClusterFixture {
   void SetUp() override {
     ClusterFixture::SetUp();
     const std::string log = log_lines_.str();
-    const std::string told = "reach the whole cluster\",\"address\":\"";
+    const std::string told = R"(reach the whole cluster","address":")";
     for (size_t at = log.find(told); at != std::string::npos; at = log.find(told, at + 1)) {
       const size_t begin = at + told.size();
       gateways_.push_back(log.substr(begin, log.find('"', begin) - begin));
@@ -109,6 +109,7 @@ TEST_F(KafkaGatewayTest, AnswersForPartitionsThatOtherNodesLead) {
 TEST_F(KafkaGatewayTest, AnswersForGroupsThatOtherNodesCoordinate) {
   CreateTopic("orders");
   std::vector<std::string> names;
+  names.reserve(12);
   for (int i = 0; i < 12; ++i) names.push_back("group-" + std::to_string(i));
   monitoring::GroupClient client(gateways_[0]);
   for (const std::string& name : names) {

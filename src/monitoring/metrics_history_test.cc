@@ -34,7 +34,7 @@ TEST(MetricsHistoryTest, ReadsOnceAMinuteAndKeepsAnHour) {
   EXPECT_THAT(history.Text(), StartsWith("# AT "));
   EXPECT_THAT(history.Text(), HasSubstr("\ncairn_partition_produced_records_total 20\n"));
   EXPECT_THAT(history.Text(), HasSubstr("\ncairn_rpc_requests_total{code=\"OK\"} 7\n"));
-  executor.RunFor(3 * 3600 * int64_t{1'000'000'000});
+  executor.RunFor(int64_t{1'000'000'000} * 3 * 3600);
   EXPECT_EQ(readings, 181u);
   EXPECT_THAT(history.Text(), Not(HasSubstr("produced_records_total 2400\n"))) << "of before";
   EXPECT_THAT(history.Text(), HasSubstr("produced_records_total 2420\n"));

@@ -28,7 +28,7 @@ class ClientLoops::Loop {
     std::shared_ptr<void> place(nullptr, [size = size_](void*) { --*size; });
     events.Post([this, descriptor, peer = std::move(peer), first_bytes = std::move(first_bytes),
                  place = std::move(place)]() mutable {
-      Adopt(descriptor, std::move(peer), std::move(first_bytes), std::move(place));
+      Adopt(descriptor, peer, std::move(first_bytes), std::move(place));
     });
   }
 

@@ -292,6 +292,7 @@ class ClusterGroupsTest : public ClusterFixture {
 TEST_F(ClusterGroupsTest, AnyNodeHasMembersOfOneGroup) {
   CreateTopic("orders", 3);
   std::vector<std::unique_ptr<Member>> members;
+  members.reserve(kNodes);
   for (int i = 0; i < kNodes; ++i) members.push_back(std::make_unique<Member>(ChannelTo(i)));
   // Each member reads to the end, because a later member gets a partition only when the others give
   // it up.

@@ -150,14 +150,14 @@ class ReflectionCall final : public StreamCall<Request, Response> {
 void AddReflection(MethodTable& methods, const Security& security, env::Workers& workers) {
   methods.Add("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
               {.many_requests = true, .start = [&](ServerCall& call, std::string_view) {
-                 using namespace grpc::reflection::v1;
-                 new ReflectionCall<ServerReflectionRequest, ServerReflectionResponse>(
+                 namespace wire = grpc::reflection::v1;
+                 new ReflectionCall<wire::ServerReflectionRequest, wire::ServerReflectionResponse>(
                      security, workers, call);
                }});
   methods.Add("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
               {.many_requests = true, .start = [&](ServerCall& call, std::string_view) {
-                 using namespace grpc::reflection::v1alpha;
-                 new ReflectionCall<ServerReflectionRequest, ServerReflectionResponse>(
+                 namespace wire = grpc::reflection::v1alpha;
+                 new ReflectionCall<wire::ServerReflectionRequest, wire::ServerReflectionResponse>(
                      security, workers, call);
                }});
 }

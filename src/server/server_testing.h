@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <future>
+#include <iostream>
 #include <memory>
 #include <sstream>
 #include <string>
@@ -27,6 +28,18 @@ namespace cairn::server {
 
 class ServerFixture : public testing::Test {
  protected:
+  // A failed test shows the server's first errors, which often name the cause.
+  ~ServerFixture() override {
+    if (!HasFailure()) return;
+    std::istringstream lines(log_lines_.str());
+    int shown = 0;
+    for (std::string line; shown < 10 && std::getline(lines, line);) {
+      if (line.find(R"("level":"error")") == std::string::npos) continue;
+      std::cout << line << '\n';
+      ++shown;
+    }
+  }
+
   void SetUp() override { StartServer(); }
 
   virtual ServerConfig Config() {

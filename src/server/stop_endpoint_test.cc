@@ -6,7 +6,6 @@
 namespace cairn::server {
 namespace {
 
-using testing::HasSubstr;
 using testing::StartsWith;
 
 class StopEndpointTest : public ClusterFixture {

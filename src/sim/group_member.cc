@@ -181,6 +181,7 @@ class LastReader final : public GroupCaller {
           coordinator.ReadOffsets(
               kGroup, [partitions, done](const groups::GroupTable::Entry* entry, ErrorCode error) {
                 std::vector<int64_t> offsets;
+                offsets.reserve(static_cast<size_t>(partitions));
                 for (int32_t partition = 0; partition < partitions; ++partition) {
                   offsets.push_back(OffsetIn(entry, partition));
                 }

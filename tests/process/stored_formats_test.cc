@@ -30,8 +30,8 @@ std::vector<std::string> SortedLines(const std::string& text) {
 class StoredFormatsTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    const FinishedProcess done =
-        RunCommand({"tar", "-xJf", FORMATS_DIRECTORY "/data-format-2.tar.xz", "-C", data_.path()});
+    const std::string sample = FORMATS_DIRECTORY "/data-format-2.tar.xz";
+    const FinishedProcess done = RunCommand({"tar", "-xJf", sample, "-C", data_.path()});
     ASSERT_EQ(done.exit_code, 0) << done.err;
   }
 
@@ -39,7 +39,9 @@ class StoredFormatsTest : public ::testing::Test {
   // yet how far the logs are committed, and shows less until it does.
   void ExpectAllTopics(const std::string& prefix, const std::string& address) {
     for (const std::string topic : {"default", "plain", "zstd", "lz4"}) {
-      const auto then = SortedLines(ReadWholeFile(data_ / (prefix + "." + topic + ".jsonl")));
+      std::string name = prefix;
+      name.append(".").append(topic).append(".jsonl");
+      const auto then = SortedLines(ReadWholeFile(data_ / name));
       ASSERT_FALSE(then.empty()) << topic;
       std::vector<std::string> now;
       ASSERT_TRUE(Await([&] {

@@ -17,7 +17,7 @@ NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& n
 }
 
 absl::Status MakeTopic(Admin& admin, NewTopic wanted) {
-  const absl::Status made = admin.CreateTopic(wanted).status();
+  absl::Status made = admin.CreateTopic(wanted).status();
   if (!absl::IsInvalidArgument(made) || wanted.replication_factor == 0) return made;
   wanted.replication_factor = 0;
   return admin.CreateTopic(wanted).status();

@@ -40,7 +40,7 @@ class RemoteLogTest : public testing::Test {
     question.answered(std::move(answer));
   }
   RemoteLog::WaitId Await(uint64_t from) {
-    return log_->Await(Offset(from), [this](absl::Status status) { outcome_ = status; });
+    return log_->Await(Offset(from), [this](const absl::Status& status) { outcome_ = status; });
   }
 
   env::SimClock clock_;

@@ -65,7 +65,7 @@ void DiskWatch::Look() {
 absl::Status DiskWatch::Probe() const {
   env::FileSystem& fs = *dependencies_.fs;
   const std::string path = env::JoinPath(dependencies_.directory, "probe.new");
-  if (const absl::Status left = fs.RemoveFile(path); !left.ok() && !absl::IsNotFound(left)) {
+  if (absl::Status left = fs.RemoveFile(path); !left.ok() && !absl::IsNotFound(left)) {
     return left;  // left by a killed process
   }
   CAIRN_ASSIGN_OR_RETURN(const auto file, fs.Open(path, env::OpenMode::kCreate));

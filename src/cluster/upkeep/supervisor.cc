@@ -363,10 +363,10 @@ void Supervisor::SendReport() {
 void Supervisor::TakeReport(NodeId from, GroupReport report) {
   if (!IsController()) return;
   const int64_t now_ms = NowMs();
-  for (auto& [group, view] : report) {
+  for (auto& reported : report) {
+    auto& view = observed_.groups[reported.first] = std::move(reported.second);
     view.leader = from;
     view.reported_ms = now_ms;
-    observed_.groups[group] = std::move(view);
   }
 }
 
