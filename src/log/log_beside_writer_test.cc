@@ -155,7 +155,7 @@ TEST_F(LogBesideWriterTest, AResetThatFailsLeavesSegments) {
   EXPECT_EQ(log_->generation(), generation);
 }
 
-TEST_F(LogBesideWriterTest, AReaderAtTheStartMeetsNoDamageWhileTheStartMoves) {
+TEST_F(LogBesideWriterTest, AReaderAtTheStartMeetsNoLossWhileTheStartMoves) {
   std::atomic<bool> done = false;
   std::string wrong;
   std::thread reader([&] {
