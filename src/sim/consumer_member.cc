@@ -40,9 +40,10 @@ class ConsumerMember : public GroupCaller {
  protected:
   bool has_all() const { return owned_.size() == static_cast<size_t>(CountPartitions()); }
   virtual void GoOn() { Again(50, 1'500); }
+  virtual std::string IdForJoin() { return base::StrCat(name_, "-", ++lives_); }
 
   void Beat() {
-    if (epoch_ == groups::kJoins) member_ = base::StrCat(name_, "-", ++lives_);
+    if (epoch_ == groups::kJoins) member_ = IdForJoin();
     const int64_t sent_ms = world_.now_ms();
     Ask(epoch_, [this, sent_ms](const std::optional<ConsumerAnswer>& answer) {
       if (!answer) return GoOn();
@@ -148,6 +149,10 @@ class LastConsumer final : public ConsumerMember {
   void Act() override { Beat(); }
 
  private:
+  // A join may be stored although it was refused. A member with another id would then wait for the
+  // end of that session.
+  std::string IdForJoin() override { return name_; }
+
   void GoOn() override {
     if (has_all()) return all_->SetProbed();
     world_.After(200, [self = shared_from_this()] { self->Act(); });

@@ -116,9 +116,10 @@ void Machine::OnEvent(const std::string& event, const cluster::EventFields& fiel
   if (event == "damaged log repaired") ++repairs_;
   std::string text = base::StrCat(name(), ": ", event);
   for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
-  // A disk also stalls while its machine is paused.
-  const bool stalled = text.find("the disk finished nothing") != std::string::npos;
-  if (event.starts_with("replica closed") && !stalled && !disk_hurt_ && !rotten_ && !doomed_) {
+  // A disk also stalls while its machine is paused, and a leader also closes for a peer's loss.
+  const bool excused = text.find("the disk finished nothing") != std::string::npos ||
+                       text.find("has lost entries") != std::string::npos;
+  if (event.starts_with("replica closed") && !excused && !disk_hurt_ && !rotten_ && !doomed_) {
     return world_.Find(base::StrCat("on a disk without faults: ", text));
   }
   world_.Note(text);
