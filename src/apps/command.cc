@@ -47,7 +47,7 @@ void AddOutputFlag(CLI::App& command, OutputFormat& output) {
   command
       .add_option_function<std::string>(
           "--output", [&output](const std::string& name) { output = kFormats.at(name); },
-          "How to print results: text or json")
+          "Output format: text or json")
       ->check(CLI::IsMember({"text", "json"}))
       ->type_name("FORMAT")
       ->default_str("text");
@@ -55,31 +55,34 @@ void AddOutputFlag(CLI::App& command, OutputFormat& output) {
 
 void AddClientFlags(CLI::App& command, ClientFlags& flags) {
   command
-      .add_option("--addr", flags.address, "Address of a node, or of several, separated by commas")
+      .add_option("--addr", flags.address, "Node address, or a comma-separated list of addresses")
       ->envname("CAIRN_ADDR")
       ->type_name("HOST:PORT")
       ->capture_default_str();
   command
       .add_option("--tls-ca-file", flags.tls.ca_file,
-                  "Use TLS, and trust nodes whose certificates this authority has signed (PEM)")
+                  "Enable TLS, and verify nodes against this CA certificate (PEM)")
       ->envname("CAIRN_TLS_CA_FILE")
       ->type_name("FILE");
-  command.add_option("--tls-cert-file", flags.tls.cert_file, "The client's certificate (PEM)")
+  command.add_option("--tls-cert-file", flags.tls.cert_file, "Client certificate (PEM)")
       ->envname("CAIRN_TLS_CERT_FILE")
       ->type_name("FILE");
-  command.add_option("--tls-key-file", flags.tls.key_file, "The key of that certificate (PEM)")
+  command
+      .add_option("--tls-key-file", flags.tls.key_file,
+                  "Private key for the client certificate (PEM)")
       ->envname("CAIRN_TLS_KEY_FILE")
       ->type_name("FILE");
-  CLI::Option* user = command
-                          .add_option("--user", flags.user,
-                                      "Log in as this user; the certificate is then not needed")
-                          ->envname("CAIRN_USER")
-                          ->type_name("NAME");
-  command.add_option("--password-file", flags.password_file, "The file with the user's password")
+  CLI::Option* user =
+      command
+          .add_option("--user", flags.user,
+                      "Authenticate as this user instead of with a client certificate")
+          ->envname("CAIRN_USER")
+          ->type_name("NAME");
+  command.add_option("--password-file", flags.password_file, "File containing the user's password")
       ->envname("CAIRN_PASSWORD_FILE")
       ->type_name("FILE")
       ->needs(user);
-  command.add_option("--timeout", flags.timeout_s, "How long to wait for an answer")
+  command.add_option("--timeout", flags.timeout_s, "Request timeout")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.001, 86'400.0))
       ->capture_default_str();
@@ -89,7 +92,7 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags) {
 void AddTraceparentFlag(CLI::App& command, std::string& traceparent) {
   command
       .add_option("--traceparent", traceparent,
-                  "The trace that this belongs to, as W3C Trace Context writes it [TRACEPARENT]")
+                  "Parent trace, in W3C Trace Context format [TRACEPARENT]")
       ->type_name("00-TRACE-SPAN-FLAGS")
       ->check([](const std::string& text) {
         return base::ParseTraceparent(text)

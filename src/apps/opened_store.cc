@@ -18,7 +18,8 @@ std::string Variable(const char* name) {
 }  // namespace
 
 void AddStoreUrlFlags(CLI::App& command, archive::StoreSettings& store) {
-  command.add_option("--archive-url", store.url, "s3://BUCKET/PREFIX, or file:///DIR")
+  command
+      .add_option("--archive-url", store.url, "Archive location: s3://BUCKET/PREFIX or file:///DIR")
       ->envname("CAIRN_ARCHIVE_URL")
       ->type_name("URL")
       ->required();
@@ -28,24 +29,26 @@ void AddStoreUrlFlags(CLI::App& command, archive::StoreSettings& store) {
 void AddStoreFlags(CLI::App& command, archive::StoreSettings& store) {
   command
       .add_option("--archive-endpoint", store.endpoint,
-                  "The server, when it is not Amazon's: https://HOST[:PORT]")
+                  "Endpoint of an S3-compatible service other than Amazon S3: https://HOST[:PORT]")
       ->envname("CAIRN_ARCHIVE_ENDPOINT")
       ->type_name("URL");
-  command.add_option("--archive-region", store.region, "The region of the bucket")
+  command.add_option("--archive-region", store.region, "Bucket region")
       ->envname("CAIRN_ARCHIVE_REGION")
       ->type_name("NAME")
       ->default_str("us-east-1");
   command
-      .add_option("--archive-ca-file", store.ca_file,
-                  "Authorities for the server's certificate, instead of the system's")
+      .add_option(
+          "--archive-ca-file", store.ca_file,
+          "CA certificates for verifying the S3 endpoint, instead of the system trust store")
       ->envname("CAIRN_ARCHIVE_CA_FILE")
       ->type_name("FILE");
   command
       .add_option("--archive-credentials-file", store.credentials_file,
-                  "Keys as Amazon's tools have them: the profile [default]")
+                  "AWS credentials file; the [default] profile is used")
       ->envname("CAIRN_ARCHIVE_CREDENTIALS_FILE")
       ->type_name("FILE");
-  command.add_flag("--insecure", store.insecure, "Allow http:// beyond this machine");
+  command.add_flag("--insecure", store.insecure,
+                   "Allow unencrypted http:// endpoints on other hosts");
 }
 
 absl::StatusOr<std::string> StoreUrlOf(const std::string& place) {

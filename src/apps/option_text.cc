@@ -53,11 +53,11 @@ std::string OptionText(const CLI::Option& option, std::string_view quote) {
   const auto quoted = [&](const std::string& value) {
     return value.empty() ? "" : std::string(quote) + value + std::string(quote);
   };
-  add("From ", Range(option.get_type_name()));
+  add("Range: ", Range(option.get_type_name()));
   add("Default: ", quoted(option.get_default_str()));
-  add("Variable: ", quoted(option.get_envname()));
-  add("Needs ", Names(option.get_needs(), quote));
-  add("Not with ", Names(option.get_excludes(), quote));
+  add("Environment: ", quoted(option.get_envname()));
+  add("Requires ", Names(option.get_needs(), quote));
+  add("Cannot be combined with ", Names(option.get_excludes(), quote));
   if (option.get_required() && !option.get_positional()) out += ". Required";
   return out;
 }

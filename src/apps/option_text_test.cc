@@ -23,7 +23,7 @@ TEST_F(OptionTextTest, TellsRangeDefaultAndVariable) {
                                   ->default_str("5");
   EXPECT_EQ(ValueName(*option), "MS");
   EXPECT_EQ(OptionText(*option, "`"),
-            "How long a record waits. From 0 to 60000. Default: `5`. Variable: `LINGER`");
+            "How long a record waits. Range: 0 to 60000. Default: `5`. Environment: `LINGER`");
 }
 
 TEST_F(OptionTextTest, KeepsColonsThatBelongToTheName) {
@@ -39,7 +39,7 @@ TEST_F(OptionTextTest, NamesOptionsThatExcludeEachOther) {
   CLI::Option* one = app_.add_flag("--raw", raw, "Bytes");
   CLI::Option* other = app_.add_flag("--jsonl", jsonl, "Objects")->excludes(one);
   EXPECT_EQ(ValueName(*other), "");
-  EXPECT_EQ(OptionText(*other), "Objects. Not with --raw");
+  EXPECT_EQ(OptionText(*other), "Objects. Cannot be combined with --raw");
 }
 
 // Whatever is added to the program: nothing of CLI11's own words gets into the manual.

@@ -14,16 +14,17 @@
 namespace cairn::apps {
 
 std::unique_ptr<CLI::App> MakeApp(Commands commands, Chosen& chosen) {
-  auto app = std::make_unique<CLI::App>("A replicated commit log in one binary", "cairn");
+  auto app = std::make_unique<CLI::App>(
+      "A Kafka-compatible, Raft-replicated commit log in one binary", "cairn");
   app->formatter(std::make_shared<HelpFormatter>());  // subcommands inherit it
   app->require_subcommand(1);
   app->set_version_flag("--version", CAIRN_VERSION);
   app->set_help_flag("-h,--help", "Print this help and exit");
   app->failure_message(CLI::FailureMessage::simple);
   app->footer(
-      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 denied (`acl check`). Logs and progress go "
-      "to stderr.\n"
-      "Each command has its own --help.");
+      "Exit codes: 0 success, 1 failure, 2 usage error, 3 denied (`acl check`). Logs and progress "
+      "go to stderr.\n"
+      "Run `cairn COMMAND --help` for help on a command.");
   for (const AddCommand add : commands) add(*app, chosen);
   return app;
 }

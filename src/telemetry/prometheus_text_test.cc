@@ -17,7 +17,7 @@ TEST(PrometheusTextTest, ShowsNumbersWithHelpTypeAndLabels) {
   EXPECT_THAT(text, HasSubstr("# TYPE cairn_rpc_requests_total counter\n"
                               "cairn_rpc_requests_total{method=\"/log.v1.Log/Produce\","
                               "code=\"OK\"} 3\n"));
-  EXPECT_THAT(text, HasSubstr("# HELP cairn_disk_full 1 since a write failed"));
+  EXPECT_THAT(text, HasSubstr("# HELP cairn_disk_full 1 after a write fails"));
   EXPECT_THAT(text, HasSubstr("# TYPE cairn_disk_full gauge\ncairn_disk_full 0\n"));
   EXPECT_THAT(text, Not(HasSubstr("cairn_ready")));
 }

@@ -30,7 +30,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::string_view kNotInUse =
-    "the node that answered does not follow it: start it with --acl-from-cluster";
+    "the node that responded does not use this policy; start it with --acl-from-cluster";
 
 struct AclFlags {
   std::string subject;
@@ -61,8 +61,8 @@ absl::StatusOr<PolicyTexts> FindTexts(const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(AccessPolicyInfo info, Admin(std::move(client)).GetAccessPolicy());
   if (info.version == 0) {
     return absl::NotFoundError(
-        "the cluster has no policy; set one with `cairn acl set`, or name files with --model and "
-        "--policy");
+        "the cluster has no policy; set one with `cairn acl set`, or specify files with --model "
+        "and --policy");
   }
   return PolicyTexts{.model = std::move(info.model),
                      .model_name = "model",
@@ -106,7 +106,7 @@ absl::Status Get(Admin& admin, const AclFlags& flags) {
     return absl::OkStatus();
   }
   if (info.version == 0) {
-    std::cout << "the cluster has no policy: each node goes by its own files\n";
+    std::cout << "the cluster has no policy: each node uses its own policy files\n";
     return absl::OkStatus();
   }
   std::cout << "version " << info.version << ", set " << Rfc3339(info.set_ms) << '\n';
@@ -130,15 +130,16 @@ absl::Status Set(Admin& admin, const AclFlags& flags) {
 }
 
 void AddCheck(CLI::App& acl, Chosen& chosen) {
-  CLI::App* check = acl.add_subcommand(
-      "check",
-      "Check whether a policy allows something, and which rule decides. With --model and --policy "
-      "it reads files and needs no server; otherwise it asks the cluster. Exits with 3 when it is "
-      "denied");
+  CLI::App* check =
+      acl.add_subcommand("check",
+                         "Check whether the policy allows an action, and show the deciding rule. "
+                         "With --model and --policy, checks local files instead of the cluster's "
+                         "policy. Exits with status 3 if the action is denied");
   auto flags = std::make_shared<AclFlags>();
   const auto names = security::ActionNames();
-  check->add_option("SUBJECT", flags->subject, "The common name of a certificate")->required();
-  check->add_option("OBJECT", flags->object, "A topic, group:NAME, or * for the cluster")
+  check->add_option("SUBJECT", flags->subject, "User name, or common name of a client certificate")
+      ->required();
+  check->add_option("OBJECT", flags->object, "Topic name, group:NAME, or * for the cluster")
       ->required();
   check
       ->add_option("ACTION", flags->action,
@@ -146,9 +147,9 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
       ->required()
       ->check(CLI::IsMember(std::vector<std::string>(names.begin(), names.end())));
   CLI::Option* model =
-      check->add_option("--model", flags->model, "A Casbin model")->type_name("FILE");
+      check->add_option("--model", flags->model, "Casbin model file")->type_name("FILE");
   CLI::Option* policy =
-      check->add_option("--policy", flags->policy, "A Casbin policy")->type_name("FILE");
+      check->add_option("--policy", flags->policy, "Casbin policy file")->type_name("FILE");
   model->needs(policy);
   policy->needs(model);
   AddClientFlags(*check, flags->client);
@@ -183,10 +184,11 @@ absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
 void AddFromKafka(CLI::App& acl, Chosen& chosen) {
   CLI::App* from_kafka = acl.add_subcommand(
       "from-kafka",
-      "Translate the output of `kafka-acls --list` into rows for the model of the manual. Rules "
-      "that the model cannot say are named and left out; the command then exits with 1");
+      "Convert the output of `kafka-acls --list` to policy rules for the Casbin model in the "
+      "manual. Reports and skips ACLs that the model cannot express, and then exits with status 1");
   auto flags = std::make_shared<AclFlags>();
-  from_kafka->add_option("FILE", flags->policy, "The output (default: standard input)");
+  from_kafka->add_option("FILE", flags->policy,
+                         "File containing the output of kafka-acls (default: stdin)");
   AddOutputFlag(*from_kafka, flags->client.output);
   OnChosen(*from_kafka, chosen, flags->client.output, [&chosen, flags] {
     const absl::StatusOr<bool> whole = FromKafka(*flags);
@@ -198,26 +200,28 @@ void AddFromKafka(CLI::App& acl, Chosen& chosen) {
 }  // namespace
 
 void AddAclCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* acl = app.add_subcommand("acl", "Show, check and set the access policy");
+  CLI::App* acl = app.add_subcommand("acl", "Show, check and set the access control policy (ACLs)");
   acl->require_subcommand(1);
   AddCheck(*acl, chosen);
   AddFromKafka(*acl, chosen);
 
   auto [get, get_flags] = AddAdminSubcommand<AclFlags>(
       *acl, chosen, "get", "Show the cluster's policy, or write it to files", Get);
-  get->add_option("--model", get_flags->model, "Write the model there")->type_name("FILE");
-  get->add_option("--policy", get_flags->policy, "Write the policy there")->type_name("FILE");
+  get->add_option("--model", get_flags->model, "Write the model to this file")->type_name("FILE");
+  get->add_option("--policy", get_flags->policy, "Write the policy to this file")
+      ->type_name("FILE");
 
   auto [set, set_flags] = AddAdminSubcommand<AclFlags>(
       *acl, chosen, "set",
-      "Give the cluster a policy, for all nodes that were started with --acl-from-cluster", Set);
-  set->add_option("--model", set_flags->model, "The Casbin model")->required()->type_name("FILE");
-  set->add_option("--policy", set_flags->policy, "The Casbin policy")
+      "Set the cluster-wide policy, which applies to all nodes started with --acl-from-cluster",
+      Set);
+  set->add_option("--model", set_flags->model, "Casbin model file")->required()->type_name("FILE");
+  set->add_option("--policy", set_flags->policy, "Casbin policy file")
       ->required()
       ->type_name("FILE");
   AddNumber(*set, "--expected-version", set_flags->expected_version,
-            "Only if the cluster has this version of the policy now, as `cairn acl get` shows it. "
-            "0: it has none")
+            "Fail unless the current policy has this version, as shown by `cairn acl get`. Use 0 "
+            "if no policy is set")
       ->type_name("N");
 }
 

@@ -120,24 +120,25 @@ int RunInherit(const Chosen& chosen, const InheritFlags& flags) {
 
 void AddArchiveCommand(CLI::App& app, Chosen& chosen) {
   CLI::App* archive =
-      app.add_subcommand("archive", "Check, show and repair the archive of a cluster");
+      app.add_subcommand("archive", "Check, inspect and repair the archive (tiered storage)");
   archive->require_subcommand(1);
   AddArchiveAdminCommands(*archive, chosen);
   auto flags = std::make_shared<ArchiveFlags>();
-  CLI::App* check = archive->add_subcommand(
-      "check",
-      "Test whether a store can hold an archive. Writes a few small objects, and removes them");
+  CLI::App* check = archive->add_subcommand("check",
+                                            "Test whether an object store is suitable for an "
+                                            "archive. Writes and deletes a few small objects");
   AddStoreUrlFlags(*check, flags->store);
   AddOutputFlag(*check, flags->output);
   OnChosen(*check, chosen, flags->output, [&chosen, flags] { return Check(chosen, *flags); });
 
   AddArchiveVerifyCommands(*archive, chosen);
   auto heir = std::make_shared<InheritFlags>();
-  CLI::App* inherit = archive->add_subcommand(
-      "inherit",
-      "Take over the archive of a cluster that is gone for good: the retention of restored topics "
-      "then removes old records there, too. The nodes of the other cluster can archive no more");
-  inherit->add_option("CLUSTER", heir->cluster, "The id of the cluster that is gone")->required();
+  CLI::App* inherit =
+      archive->add_subcommand("inherit",
+                              "Take ownership of the archive of a permanently lost cluster, so "
+                              "that retention on restored topics also deletes old records from it. "
+                              "The other cluster can no longer write to the archive");
+  inherit->add_option("CLUSTER", heir->cluster, "ID of the lost cluster")->required();
   AddStoreUrlFlags(*inherit, heir->store);
   AddClientFlags(*inherit, heir->client);
   OnChosen(*inherit, chosen, heir->client.output,

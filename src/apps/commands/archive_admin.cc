@@ -179,24 +179,23 @@ absl::Status RepairArchive(Admin& admin, const ArchiveAdminFlags& flags) {
 
 void AddArchiveAdminCommands(CLI::App& archive, Chosen& chosen) {
   const auto [status, status_flags] = AddAdminSubcommand<ArchiveAdminFlags>(
-      archive, chosen, "status", "Show how far each partition is archived, and why one waits",
-      ShowArchive);
-  status->add_option("TOPIC", status_flags->topic, "Only this topic");
+      archive, chosen, "status",
+      "Show the archiving progress of each partition, and the reason for any delay", ShowArchive);
+  status->add_option("TOPIC", status_flags->topic, "Limit the command to this topic");
 
   const auto [flush, flush_flags] = AddAdminSubcommand<ArchiveAdminFlags>(
-      archive, chosen, "flush",
-      "Archive all records that are there now, and wait until that is done", FlushArchive);
-  flush->add_option("TOPIC", flush_flags->topic, "Only this topic");
+      archive, chosen, "flush", "Archive all committed records now, and wait for completion",
+      FlushArchive);
+  flush->add_option("TOPIC", flush_flags->topic, "Limit the command to this topic");
 
   const auto [repair, repair_flags] = AddAdminSubcommand<ArchiveAdminFlags>(
       archive, chosen, "repair",
-      "Write a damaged or lost object of the archive anew, from the disk of the node that leads "
-      "the partition. `cairn archive verify` names such objects",
+      "Rewrite a corrupt or missing archive object from the partition leader's disk. Use `cairn "
+      "archive verify` to find such objects",
       RepairArchive);
-  repair->add_option("TOPIC", repair_flags->topic, "The topic")->required();
-  AddNumber(*repair, "PARTITION", repair_flags->partition, "The partition")->required();
-  AddNumber(*repair, "OFFSET", repair_flags->offset, "The offset in the name of the object")
-      ->required();
+  repair->add_option("TOPIC", repair_flags->topic, "Topic name")->required();
+  AddNumber(*repair, "PARTITION", repair_flags->partition, "Partition number")->required();
+  AddNumber(*repair, "OFFSET", repair_flags->offset, "Offset in the object's name")->required();
 }
 
 }  // namespace cairn::apps

@@ -147,20 +147,20 @@ void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen) {
   auto flags = std::make_shared<VerifyFlags>();
   CLI::App* verify = archive.add_subcommand(
       "verify",
-      "Read an archive, and name objects that are missing, damaged or unknown. Needs no server. "
-      "Ends with 1 when there are some, and when the store has no archive");
-  verify->add_option("TOPIC", flags->topic, "Only this topic");
-  verify->add_flag("--deep", flags->deep, "Read all records and compare their checksums");
+      "Check an archive for missing, corrupt or unknown objects. Does not require a server. Exits "
+      "with status 1 if it finds any, or if there is no archive");
+  verify->add_option("TOPIC", flags->topic, "Limit the command to this topic");
+  verify->add_flag("--deep", flags->deep, "Read all records and verify their checksums");
   AddStoreUrlFlags(*verify, flags->store);
   AddOutputFlag(*verify, flags->output);
   OnChosen(*verify, chosen, flags->output, [&chosen, flags] { return Verify(chosen, *flags); });
 
   auto accepted = std::make_shared<VerifyFlags>();
-  CLI::App* accept =
-      archive.add_subcommand("accept",
-                             "Accept that the archive has lost the oldest records of a topic. "
-                             "Nodes and `cairn archive verify` then stop reporting it");
-  accept->add_option("TOPIC", accepted->topic, "The topic")->required();
+  CLI::App* accept = archive.add_subcommand(
+      "accept",
+      "Acknowledge that the oldest records of a topic are missing from the archive, so that nodes "
+      "and `cairn archive verify` stop reporting the loss");
+  accept->add_option("TOPIC", accepted->topic, "Topic name")->required();
   AddStoreUrlFlags(*accept, accepted->store);
   AddOutputFlag(*accept, accepted->output);
   OnChosen(*accept, chosen, accepted->output,

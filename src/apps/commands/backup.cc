@@ -274,22 +274,24 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
 void AddBackupCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<BackupFlags>();
   CLI::App* backup = app.add_subcommand(
-      "backup", "Copy topics to a directory or a bucket. Each further run copies only new records");
-  backup->add_option("DEST", flags->place, "s3://BUCKET/PREFIX, or a directory: /mnt/backup")
+      "backup", "Back up topics to a directory or an S3 bucket. Subsequent runs are incremental");
+  backup
+      ->add_option("DEST", flags->place,
+                   "Destination: s3://BUCKET/PREFIX, or a directory such as /mnt/backup")
       ->required();
-  backup->add_option("TOPIC", flags->topics, "Only these topics");
+  backup->add_option("TOPIC", flags->topics, "Topics to back up (default: all)");
   backup->add_flag("--verify", flags->verify,
-                   "Read back what was written and compare its checksums");
+                   "Read back the newly written data and verify its checksums");
+  backup->add_flag("--verify-all", flags->verify_all,
+                   "Read back the entire backup and verify its checksums. Exits with status 1 if "
+                   "verification fails");
   backup->add_flag(
-      "--verify-all", flags->verify_all,
-      "Read back the whole backup and compare its checksums. Ends with 1 when something is wrong");
-  backup->add_flag("--existing", flags->existing,
-                   "Refuse to begin a new backup: for a disk that may not be mounted");
+      "--existing", flags->existing,
+      "Fail unless the destination already contains a backup. Guards against an unmounted disk");
   backup->footer(
-      "You may interrupt it at any time: the next run goes on. `cairn restore` brings topics "
-      "back.\n"
-      "The keys of a bucket come from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and "
-      "AWS_SESSION_TOKEN, or from a file.");
+      "An interrupted backup resumes on the next run. Use `cairn restore` to restore topics.\n"
+      "S3 credentials are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and "
+      "AWS_SESSION_TOKEN, or from a credentials file.");
   AddStoreFlags(*backup, flags->store);
   AddClientFlags(*backup, flags->client);
   OnChosen(*backup, chosen, flags->client.output,

@@ -224,42 +224,41 @@ void AddKafkaSettings(CLI::App& command, std::vector<std::string>& settings) {
   command
       .add_option(
           "--kafka-setting", settings,
-          "kafka: one of librdkafka's, such as enable.idempotence=true; as often as you like")
+          "librdkafka property for kafka mode, such as enable.idempotence=true; may be repeated")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
 }
 
 void AddBenchFlags(CLI::App& command, BenchFlags& flags) {
-  command
-      .add_option("--topic", flags.topic,
-                  "Work on this topic (default: one of its own, deleted at the end)")
+  command.add_option("--topic", flags.topic, "Use this topic (default: a temporary topic)")
       ->type_name("TOPIC");
-  AddNumber(command, "--partitions", flags.partitions, "Partitions of its own topic")
+  AddNumber(command, "--partitions", flags.partitions,
+            "Number of partitions of the temporary topic")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
-  command.add_flag("--keep", flags.keep, "Do not delete its own topic");
+  command.add_flag("--keep", flags.keep, "Keep the temporary topic");
   AddNumber(command, "--record-bytes", flags.record_bytes, "Size of each record's value")
       ->type_name("BYTES")
       ->check(CLI::Range(size_t{0}, size_t{32} << 20))
       ->capture_default_str();
-  command.add_option("--seconds", flags.seconds, "How long to measure")
+  command.add_option("--seconds", flags.seconds, "Duration of the measurement")
       ->type_name("S")
       ->check(CLI::Range(0.1, 86'400.0))
       ->capture_default_str();
-  AddNumber(command, "--records", flags.records, "Measure this many records, however long it takes")
+  AddNumber(command, "--records", flags.records,
+            "Run for this many records instead of a fixed duration")
       ->type_name("N")
       ->check(CLI::PositiveNumber);
   AddNumber(command, "--server-pid", flags.server_pid,
-            "The server's process (default: the one that listens on the port, on this machine)")
+            "Process ID of the server (default: the local process listening on the port)")
       ->type_name("PID");
-  command.add_flag(
-      "--floor", flags.floor,
-      "Also measure, for 2 s, a bare loop of pwrite and fdatasync: of a batch each with "
-      "the library, otherwise of 4 KiB");
+  command.add_flag("--floor", flags.floor,
+                   "Also measure a disk baseline for 2 s: a loop of pwrite and fdatasync, writing "
+                   "one batch at a time in library mode and 4 KiB otherwise");
   command
       .add_option("--data-dir", flags.data_dir,
-                  "Where --floor writes: a file system as the server's")
+                  "Directory that --floor writes to; use the same file system as the server")
       ->type_name("DIR")
       ->capture_default_str();
   AddClientFlags(command, flags.client);
@@ -288,33 +287,35 @@ void Finish(CLI::App& command, Chosen& chosen, const std::shared_ptr<Flags>& fla
 }  // namespace
 
 void AddBenchCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* bench = app.add_subcommand("bench", "Measure a running server");
+  CLI::App* bench = app.add_subcommand("bench", "Benchmark a running server");
   bench->require_subcommand(1);
 
-  CLI::App* produce =
-      bench->add_subcommand("produce", "Measure how many records per second a producer stores");
+  CLI::App* produce = bench->add_subcommand("produce", "Measure producer throughput");
   auto produce_flags = std::make_shared<ProduceLoad>();
   produce
-      ->add_option(
-          "--mode", produce_flags->mode,
-          "library: the client library's producer; kafka: librdkafka, for any broker; stream: one "
-          "ProduceStream; unary: single calls; empty: calls that do nothing, for comparison")
+      ->add_option("--mode", produce_flags->mode,
+                   "library: the C++ client library; kafka: librdkafka, against any "
+                   "Kafka-compatible broker; stream: one ProduceStream; unary: individual Produce "
+                   "calls; empty: no-op calls, as a baseline")
       ->type_name("MODE")
       ->check(CLI::IsMember({"library", "kafka", "stream", "unary", "empty"}))
       ->capture_default_str();
   AddNumber(*produce, "--in-flight", produce_flags->in_flight,
-            "Batches (library: 16) or requests (kafka: 5, others: 64) without an answer")
+            "Maximum number of unacknowledged batches or requests (default: 16 in library mode, 5 "
+            "in kafka mode, otherwise 64)")
       ->type_name("N")
       ->check(CLI::Range(1, 1024));
   AddNumber(*produce, "--batch-bytes", produce_flags->batch_bytes,
-            "library, kafka: size at which a batch is sent")
+            "Batch size in library and kafka modes")
       ->type_name("BYTES")
       ->capture_default_str();
   AddNumber(*produce, "--linger-ms", produce_flags->linger_ms,
-            "library, kafka: how long a record waits")
+            "Linger time in library and kafka modes")
       ->type_name("MS")
       ->capture_default_str();
-  produce->add_option("--codec", produce_flags->codec, "library, kafka: none, lz4 or zstd")
+  produce
+      ->add_option("--codec", produce_flags->codec,
+                   "Compression in library and kafka modes: none, lz4 or zstd")
       ->type_name("CODEC")
       ->check(CLI::IsMember({"none", "lz4", "zstd"}))
       ->capture_default_str();
@@ -322,22 +323,21 @@ void AddBenchCommand(CLI::App& app, Chosen& chosen) {
   AddBenchFlags(*produce, produce_flags->bench);
   Finish(*produce, chosen, produce_flags, produce_flags->bench, &BenchProduce);
 
-  CLI::App* consume = bench->add_subcommand("consume",
-                                            "Measure how many records per second a consumer reads. "
-                                            "Without --topic it first stores 5 million");
+  CLI::App* consume = bench->add_subcommand(
+      "consume", "Measure consumer throughput. Without --topic, first produces 5 million records");
   auto consume_flags = std::make_shared<ReadFlags>();
   AddReadFlags(*consume, {"library", "kafka", "stream"},
-               "library: the client library's consumer; kafka: librdkafka, for any broker; stream: "
-               "one ConsumeStream, record by record",
+               "library: the C++ client library; kafka: librdkafka, against any Kafka-compatible "
+               "broker; stream: one ConsumeStream, one record at a time",
                *consume_flags);
   Finish(*consume, chosen, consume_flags, consume_flags->bench, &BenchConsume);
 
   CLI::App* latency = bench->add_subcommand(
-      "latency", "Measure how long it takes to store one record, and to make an empty call");
+      "latency", "Measure the latency of producing one record, and of a no-op call");
   auto latency_flags = std::make_shared<ReadFlags>();
   AddReadFlags(*latency, {"library", "kafka"},
-               "library: single calls; kafka: from a producer to a consumer, by librdkafka for any "
-               "broker",
+               "library: individual calls; kafka: end-to-end latency with librdkafka, against any "
+               "Kafka-compatible broker",
                *latency_flags);
   Finish(*latency, chosen, latency_flags, latency_flags->bench, &BenchLatency);
 }

@@ -53,11 +53,12 @@ CLI::App* AddSubcommand(CLI::App& parent, Chosen& chosen, const char* name, cons
   CLI::App* command = parent.add_subcommand(name, what);
   flags->days = days;
   command
-      ->add_option("--dir", flags->directory, "The directory of the authority and its certificates")
+      ->add_option("--dir", flags->directory,
+                   "Directory containing the certificate authority (CA) and its certificates")
       ->type_name("DIR")
       ->capture_default_str();
   constexpr int64_t kCentury = 36'500;
-  AddNumber(*command, "--days", flags->days, "Number of days for which it is valid")
+  AddNumber(*command, "--days", flags->days, "Validity period in days")
       ->type_name("DAYS")
       ->check(CLI::Range(int64_t{1}, kCentury))
       ->capture_default_str();
@@ -76,32 +77,34 @@ CLI::App* AddSubcommand(CLI::App& parent, Chosen& chosen, const char* name, cons
 void AddInit(CLI::App& certs, Chosen& chosen) {
   auto flags = std::make_shared<CertsFlags>();
   flags->name = "cairn development CA";
-  AddSubcommand(certs, chosen, "init", "Make an authority: ca.pem and ca-key.pem", flags, 3650,
+  AddSubcommand(certs, chosen, "init", "Create a certificate authority (CA): ca.pem and ca-key.pem",
+                flags, 3650,
                 [](CertificateDirectory& directory, const CertsFlags& given) {
                   return directory.Init(given.name, given.days);
                 })
-      ->add_option("--name", flags->name, "The name of the authority")
+      ->add_option("--name", flags->name, "Common name of the CA")
       ->type_name("NAME")
       ->capture_default_str();
 }
 
 void AddIssue(CLI::App& certs, Chosen& chosen) {
   auto flags = std::make_shared<CertsFlags>();
-  CLI::App* issue = AddSubcommand(
-      certs, chosen, "issue",
-      "Issue a certificate for a client, or with --node for a node: NAME.pem and NAME-key.pem",
-      flags, 365, Issue);
+  CLI::App* issue = AddSubcommand(certs, chosen, "issue",
+                                  "Issue a client certificate, or a node certificate with --node. "
+                                  "Writes NAME.pem and NAME-key.pem",
+                                  flags, 365, Issue);
   issue
       ->add_option(
           "NAME", flags->name,
-          "The common name, by which a policy knows the client. The files get this name, too")
+          "Common name, which identifies the client in the policy. Also used for the file names")
       ->required();
   CLI::Option* node =
-      issue->add_flag("--node", flags->node, "For a node, which is both server and client");
+      issue->add_flag("--node", flags->node,
+                      "Issue a node certificate, valid for both server and client authentication");
   issue
       ->add_option("--host", flags->hosts,
-                   "A host name or IP address at which the node is reached; can be repeated "
-                   "(default: localhost, 127.0.0.1 and ::1)")
+                   "Host name or IP address of the node; may be repeated (default: localhost, "
+                   "127.0.0.1 and ::1)")
       ->type_name("HOST")
       ->allow_extra_args(false)
       ->needs(node);
@@ -109,21 +112,23 @@ void AddIssue(CLI::App& certs, Chosen& chosen) {
 
 void AddRevoke(CLI::App& certs, Chosen& chosen) {
   auto flags = std::make_shared<CertsFlags>();
-  AddSubcommand(certs, chosen, "revoke",
-                "Revoke a certificate: writes the revocation list ca-crl.pem, with those in "
-                "revoked.txt. Without a NAME it only renews the list, before that expires",
-                flags, 30,
-                [](CertificateDirectory& directory, const CertsFlags& given) {
-                  return directory.Revoke(given.revoked, given.days);
-                })
-      ->add_option("NAME", flags->revoked, "The certificate: its NAME in the directory, or a file");
+  AddSubcommand(
+      certs, chosen, "revoke",
+      "Revoke certificates. Adds them to revoked.txt and writes the revocation list ca-crl.pem. "
+      "Without NAME, only renews the list, which you must do before it expires",
+      flags, 30,
+      [](CertificateDirectory& directory, const CertsFlags& given) {
+        return directory.Revoke(given.revoked, given.days);
+      })
+      ->add_option("NAME", flags->revoked,
+                   "Name of a certificate in the directory, or the path of a certificate file");
 }
 
 }  // namespace
 
 void AddCertsCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* certs =
-      app.add_subcommand("certs", "Make certificates for development, without a server");
+  CLI::App* certs = app.add_subcommand(
+      "certs", "Create TLS certificates for development. Does not require a server");
   certs->require_subcommand(1);
   AddInit(*certs, chosen);
   AddIssue(*certs, chosen);

@@ -235,7 +235,7 @@ void AddNodeCommand(CLI::App& parent, Chosen& chosen, const char* name, const ch
       parent, chosen, name, what, [=](Admin& admin, const ClusterFlags& given) {
         return ChangeNode(admin, given, change, key, text);
       });
-  command->add_option("NODE", flags->node, "The node's number or name")->required();
+  command->add_option("NODE", flags->node, "Node ID or name")->required();
 }
 
 }  // namespace
@@ -245,43 +245,46 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   cluster->require_subcommand(1);
 
   auto [status, status_flags] = AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "status", "Show the nodes, and which of them hold and lead each partition",
+      *cluster, chosen, "status", "Show the nodes, and the leader and replicas of each partition",
       Status);
-  status->add_option("--topic", status_flags->topic, "Only the partitions of this topic")
+  status->add_option("--topic", status_flags->topic, "Show only the partitions of this topic")
       ->type_name("NAME");
 
   AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "why", "Show what the cluster has not finished yet, and what it waits for",
-      Why);
+      *cluster, chosen, "why", "Show pending cluster operations and what is blocking them", Why);
 
-  auto [may_stop, may_stop_flags] = AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "may-stop",
-      "Say whether a node may be stopped now, as for an upgrade; fails while it has to stay",
-      MayStop);
-  may_stop->add_option("NODE", may_stop_flags->node, "The node's number or name")->required();
+  auto [may_stop, may_stop_flags] =
+      AddAdminSubcommand<ClusterFlags>(*cluster, chosen, "may-stop",
+                                       "Check whether a node can be stopped safely, for example "
+                                       "during a rolling upgrade. Fails if it cannot",
+                                       MayStop);
+  may_stop->add_option("NODE", may_stop_flags->node, "Node ID or name")->required();
 
   auto [transfer, transfer_flags] = AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "transfer", "Make another node lead a partition", Transfer);
-  transfer->add_option("TOPIC", transfer_flags->topic, "The topic")->required();
-  AddNumber(*transfer, "PARTITION", transfer_flags->partition, "The partition")
+      *cluster, chosen, "transfer", "Transfer the leadership of a partition to another node",
+      Transfer);
+  transfer->add_option("TOPIC", transfer_flags->topic, "Topic name")->required();
+  AddNumber(*transfer, "PARTITION", transfer_flags->partition, "Partition number")
       ->required()
       ->check(CLI::NonNegativeNumber);
   transfer
       ->add_option("--to", transfer_flags->node,
-                   "The new leader, by number or name (default: a replica that can lead)")
+                   "ID or name of the new leader (default: any eligible replica)")
       ->type_name("NODE");
 
-  AddNodeCommand(*cluster, chosen, "drain",
-                 "Move all replicas away from a node, then remove it from the cluster",
-                 &Admin::DrainNode, "draining",
-                 "is being drained; `cairn cluster why` shows what is left to do");
-  AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain that has not finished",
-                 &Admin::ResumeNode, "resumed", "takes replicas again");
-  AddNodeCommand(*cluster, chosen, "remove", "Remove a node that holds no replicas, for good",
+  AddNodeCommand(
+      *cluster, chosen, "drain",
+      "Decommission a node: move its replicas to other nodes, then remove it from the cluster",
+      &Admin::DrainNode, "draining",
+      "is being drained; `cairn cluster why` shows what is left to do");
+  AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain in progress", &Admin::ResumeNode,
+                 "resumed", "takes replicas again");
+  AddNodeCommand(*cluster, chosen, "remove", "Permanently remove a node that holds no replicas",
                  &Admin::RemoveNode, "removed", "was removed");
-  AddNodeCommand(*cluster, chosen, "confirm-clock",
-                 "Confirm that the clock of a node is right, so that it deletes old records again",
-                 &Admin::ConfirmClock, "confirmed", "deletes old records again");
+  AddNodeCommand(
+      *cluster, chosen, "confirm-clock",
+      "Confirm that a node's clock is correct, so that the node resumes time-based retention",
+      &Admin::ConfirmClock, "confirmed", "deletes old records again");
   AddRecoverCommand(*cluster, chosen);
   AddGossipCommands(*cluster, chosen);
 }

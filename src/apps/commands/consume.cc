@@ -205,65 +205,64 @@ absl::Status Consume(const ConsumeFlags& flags) {
 }  // namespace
 
 void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* command = app.add_subcommand("consume", "Print the records of a topic, in order");
+  CLI::App* command = app.add_subcommand("consume", "Print the records of a topic in order");
   auto flags = std::make_shared<ConsumeFlags>();
-  command->add_option("TOPIC", flags->topics, "The topic; several with --group")->required();
-  AddNumber(
-      *command, "--partition", flags->partition,
-      "Read this partition (default: all; one after the other, or side by side with --follow)")
+  command->add_option("TOPIC", flags->topics, "Topic name; with --group, one or more topics")
+      ->required();
+  AddNumber(*command, "--partition", flags->partition,
+            "Read only this partition (default: all partitions, sequentially, or concurrently with "
+            "--follow)")
       ->type_name("P")
       ->check(CLI::NonNegativeNumber);
   command
       ->add_option(
           "--from", flags->from,
-          "Where to start: earliest, latest, an offset, -N for the last N records of each "
+          "Start position: earliest, latest, an offset, -N for the last N records of each "
           "partition, an age (90s, 15m, 1h, 7d), or a date or time (2026-11-22, "
-          "2026-11-22T10:00:00Z, or milliseconds since the Unix epoch as in 1795341600000ms)")
+          "2026-11-22T10:00:00Z, or milliseconds since the Unix epoch, such as 1795341600000ms)")
       ->type_name("POSITION")
       ->capture_default_str();
   command
       ->add_option(
           "--group", flags->group,
-          "Read as a member of this group: its members share the partitions, and it goes on where "
-          "it has stopped. Kafka's clients may be members, too. --from is for partitions that the "
-          "group has not read yet. At the end, or with --follow when interrupted, what was printed "
-          "is committed")
+          "Join this consumer group and resume from its committed offsets. The group may include "
+          "Kafka clients. --from applies only to partitions with no committed offset. The offsets "
+          "of printed records are committed on exit, including when --follow is interrupted")
       ->type_name("GROUP");
   command
       ->add_option("--find", flags->find,
-                   "Print only records that have this text in their key, value or headers, in "
-                   "capital or small letters; with --field, those that have it in this field")
+                   "Print only records whose key, value or headers contain this text, ignoring "
+                   "case. With --field, match only that field")
       ->type_name("TEXT");
   command
       ->add_option("--field", flags->field,
-                   "Print only records whose value or key is JSON with this field, as customer.id "
-                   "or items.0.name; with --find, the whole field has to be that text")
+                   "Print only records whose JSON key or value has this field, such as customer.id "
+                   "or items.0.name. With --find, the entire field must match the text")
       ->type_name("FIELD");
   command
-      ->add_option(
-          "--record-schemas", flags->record_schemas,
-          "Print binary records as JSON, and let --field look into them, by the schemas in "
-          "this folder, as the server's --record-schemas")
+      ->add_option("--record-schemas", flags->record_schemas,
+                   "Decode binary records to JSON, for output and for --field, using the schemas "
+                   "in this directory (see the server's --record-schemas)")
       ->type_name("DIR")
       ->check(CLI::ExistingDirectory);
   AddNumber(*command, "--count", flags->count, "Stop after this many records")
       ->type_name("N")
       ->check(CLI::PositiveNumber)
       ->default_str("all");
-  command->add_flag("--follow", flags->follow, "At the end, wait for more, until interrupted");
+  command->add_flag("--follow", flags->follow, "Wait for new records until interrupted");
   command
-      ->add_option(
-          "--format", flags->format,
-          "value: each value and a newline; json: one object per line; raw: the bytes of the "
-          "values alone")
+      ->add_option("--format", flags->format,
+                   "value: one value per line; json: one JSON object per line; raw: values with no "
+                   "separator")
       ->type_name("FORMAT")
       ->check(CLI::IsMember({"value", "json", "raw"}))
       ->capture_default_str();
   AddKeySeparator(*command, flags->key_separator,
-                  "Print the key and this before each value (not with json); \\t is a tab");
-  command->add_flag(
-      "--linearizable", flags->linearizable,
-      "Ask the leader first, so that no record is missing that was acknowledged before");
+                  "Print the key and this separator before each value (not with --format json); "
+                  "use \\t for a tab");
+  command->add_flag("--linearizable", flags->linearizable,
+                    "Check with the leader first, so that the output includes every record "
+                    "acknowledged before the command started");
   AddTraceparentFlag(*command, flags->traceparent);
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output, [flags, &chosen] {

@@ -186,18 +186,18 @@ absl::Status MakeBundle(Admin& admin, const DebugFlags& flags) {
 }  // namespace
 
 void AddDebugCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* debug = app.add_subcommand("debug", "Find out what is wrong with a cluster");
+  CLI::App* debug = app.add_subcommand("debug", "Troubleshoot a cluster");
   debug->require_subcommand(1);
   auto [bundle, flags] = AddAdminSubcommand<DebugFlags>(
       *debug, chosen, "bundle",
-      "Collect support data of every node in one archive (.tar.gz): state, configuration without "
-      "keys, health, metrics and the last log lines. Its manifest lists what is missing",
+      "Collect a support bundle (.tar.gz) with each node's state, redacted configuration, health, "
+      "metrics and recent log lines. The manifest lists anything that could not be collected",
       MakeBundle);
   bundle
       ->add_option("--file", flags->file,
-                   "The archive (default: cairn-debug-TIME.tar.gz in this directory)")
+                   "Output file (default: cairn-debug-TIME.tar.gz in the current directory)")
       ->type_name("FILE");
-  bundle->add_flag("--force", flags->force, "Replace an existing file");
+  bundle->add_flag("--force", flags->force, "Overwrite an existing file");
 }
 
 }  // namespace cairn::apps

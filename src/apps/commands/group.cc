@@ -168,35 +168,35 @@ absl::Status DeleteGroup(GroupAdmin& admin, const GroupFlags& flags) {
 }  // namespace
 
 void AddGroupCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* group = app.add_subcommand("group", "Show consumer groups, and change their offsets");
+  CLI::App* group = app.add_subcommand("group", "Inspect consumer groups and reset their offsets");
   group->require_subcommand(1);
-  AddAdminSubcommand<GroupFlags, GroupAdmin>(*group, chosen, "list", "List the groups", ListGroups);
+  AddAdminSubcommand<GroupFlags, GroupAdmin>(*group, chosen, "list", "List consumer groups",
+                                             ListGroups);
 
   const auto add = [&](const char* name, const char* what, auto work) {
     auto [command, flags] =
         AddAdminSubcommand<GroupFlags, GroupAdmin>(*group, chosen, name, what, work);
-    command->add_option("GROUP", flags->group, "The group")->required();
+    command->add_option("GROUP", flags->group, "Consumer group name")->required();
     return std::pair(command, flags);
   };
-  add("describe", "Show the members of a group, its offsets, and how many records are left to read",
-      DescribeGroup);
+  add("describe", "Show a group's members, committed offsets and lag", DescribeGroup);
 
   auto [reset, reset_flags] =
-      add("reset", "Set the offsets of a group that has no members", ResetGroup);
-  reset->add_option("--topic", reset_flags->topic, "The topic, or one of its partitions")
+      add("reset", "Reset the offsets of a group that has no active members", ResetGroup);
+  reset->add_option("--topic", reset_flags->topic, "Topic, or a single partition of it")
       ->type_name("TOPIC[:PARTITION]")
       ->required();
   reset
       ->add_option("--to", reset_flags->to,
-                   "New offset: earliest, latest, a number, -N for the last N records of each "
-                   "partition, an age (1h), a date or time")
+                   "New position: earliest, latest, an offset, -N for the last N records of each "
+                   "partition, an age (1h), or a date or time")
       ->type_name("POSITION")
       ->required();
-  reset->add_flag("--dry-run", reset_flags->dry_run, "Only show what would be done");
+  reset->add_flag("--dry-run", reset_flags->dry_run, "Show the changes without applying them");
 
-  auto [remove, remove_flags] =
-      add("delete", "Delete a group that has no members, with its offsets", DeleteGroup);
-  remove->add_flag("--dry-run", remove_flags->dry_run, "Only say what would be done");
+  auto [remove, remove_flags] = add(
+      "delete", "Delete a group that has no active members, including its offsets", DeleteGroup);
+  remove->add_flag("--dry-run", remove_flags->dry_run, "Show the changes without applying them");
 }
 
 }  // namespace cairn::apps

@@ -269,8 +269,7 @@ template <typename Work>
 CLI::App* AddSubcommand(CLI::App& parent, Chosen& chosen, const char* name, const char* what,
                         const std::shared_ptr<LogFlags>& flags, Work work) {
   CLI::App* command = parent.add_subcommand(name, what);
-  command
-      ->add_option("PATH", flags->path, "A data directory, a partition's directory or a store file")
+  command->add_option("PATH", flags->path, "Data directory, partition directory or store file")
       ->required();
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags, work] {
@@ -285,15 +284,15 @@ CLI::App* AddSubcommand(CLI::App& parent, Chosen& chosen, const char* name, cons
 }  // namespace
 
 void AddLogCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* log = app.add_subcommand("log", "Look at stored logs, without a server");
+  CLI::App* log = app.add_subcommand("log", "Inspect log files on disk. Does not require a server");
   log->require_subcommand(1);
   auto dump_flags = std::make_shared<LogFlags>();
-  CLI::App* dump = AddSubcommand(*log, chosen, "dump", "Print the entries of stored logs",
-                                 dump_flags, [](const LogFlags& flags) { return Dump(flags); });
-  dump->add_flag("--records", dump_flags->records, "Print the records too, as JSON");
+  CLI::App* dump = AddSubcommand(*log, chosen, "dump", "Print the entries in log files", dump_flags,
+                                 [](const LogFlags& flags) { return Dump(flags); });
+  dump->add_flag("--records", dump_flags->records, "Also print the records, as JSON");
   AddSubcommand(*log, chosen, "verify",
-                "Check stored logs: every checksum and every record. Ends with 1 when something is "
-                "wrong or missing",
+                "Verify every checksum and record in log files. Exits with status 1 if data is "
+                "corrupt or missing",
                 std::make_shared<LogFlags>(), [](const LogFlags& flags) { return Verify(flags); });
 }
 

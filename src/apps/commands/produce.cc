@@ -195,31 +195,31 @@ int Run(const ProduceFlags& flags, const Chosen& chosen) {
 }  // namespace
 
 void AddProduceCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* command =
-      app.add_subcommand("produce", "Append records to a topic: the lines of a file or of stdin");
+  CLI::App* command = app.add_subcommand(
+      "produce", "Produce records to a topic from a file or stdin, one record per line");
   auto flags = std::make_shared<ProduceFlags>();
-  command->add_option("TOPIC", flags->topic, "The topic")->required();
+  command->add_option("TOPIC", flags->topic, "Topic name")->required();
   AddNumber(*command, "--partition", flags->partition,
-            "Append to this partition (default: by key, or batch by batch in turn)")
+            "Write to this partition (default: partition by key, or round-robin by batch)")
       ->type_name("P")
       ->check(CLI::NonNegativeNumber);
   command->add_option("--file", flags->file, "Read this file instead of stdin")->type_name("FILE");
   CLI::Option* separator =
       AddKeySeparator(*command, flags->source.key_separator,
-                      "The part of a line before this text is the key of its record; \\t is a tab");
+                      "Split each line into key and value at this separator; use \\t for a tab");
   CLI::Option* raw = AddNumber(*command, "--raw", flags->source.raw_bytes,
-                               "Make each record of this many bytes of the input, not of a line")
+                               "Split the input into records of this many bytes instead of lines")
                          ->type_name("BYTES")
                          ->check(CLI::Range(size_t{1}, kMaxLineBytes));
-  CLI::Option* jsonl = command->add_flag("--jsonl", flags->source.jsonl,
-                                         "Each line is a JSON object: key, value (or key_base64, "
-                                         "value_base64), headers, timestamp_ms; or what kcat -J "
-                                         "prints");
-  CLI::Option* json_value = command->add_flag("--json-value", flags->source.json_value,
-                                              "Each line is any JSON, and is stored as the value");
+  CLI::Option* jsonl = command->add_flag(
+      "--jsonl", flags->source.jsonl,
+      "Parse each line as a JSON object with the fields key, value (or key_base64, value_base64), "
+      "headers and timestamp_ms. Also accepts the output of kcat -J");
+  CLI::Option* json_value =
+      command->add_flag("--json-value", flags->source.json_value,
+                        "Validate each line as JSON and store it as the value");
   command
-      ->add_option("--key-field", flags->source.key_field,
-                   "With --json-value: the key of a record is this field of its line")
+      ->add_option("--key-field", flags->source.key_field, "Use this JSON field as the record key")
       ->type_name("NAME")
       ->needs(json_value);
   raw->excludes(separator)->excludes(jsonl)->excludes(json_value);
@@ -227,22 +227,22 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
   json_value->excludes(separator);
   AddNumber(
       *command, "--skip", flags->skip,
-      "Skip this many lines at the beginning of the input (with --raw: blocks). A produce that "
-      "failed prints the number")
+      "Skip this many lines of input (blocks with --raw). A failed run prints the number to use")
       ->type_name("N");
-  command->add_option("--codec", flags->codec, "Compress batches: none, lz4 or zstd")
+  command->add_option("--codec", flags->codec, "Compression codec: none, lz4 or zstd")
       ->type_name("CODEC")
       ->check(CLI::IsMember({"none", "lz4", "zstd"}))
       ->capture_default_str();
-  AddNumber(*command, "--linger-ms", flags->linger_ms, "How long a record waits to share a batch")
+  AddNumber(*command, "--linger-ms", flags->linger_ms,
+            "Time to wait for more records before sending a batch")
       ->type_name("MS")
       ->check(CLI::Range(0, 60'000))
       ->capture_default_str();
-  AddNumber(*command, "--batch-bytes", flags->batch_bytes, "Size at which a batch is sent")
+  AddNumber(*command, "--batch-bytes", flags->batch_bytes, "Send a batch when it reaches this size")
       ->type_name("BYTES")
       ->capture_default_str();
   command->add_flag("--no-idempotence", flags->no_idempotence,
-                    "Allow a record to be stored twice when a batch is sent again");
+                    "Disable idempotence; retries may then create duplicates");
   AddTraceparentFlag(*command, flags->traceparent);
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output,

@@ -20,19 +20,17 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr const char* kWhat =
-    "Bring back partitions that lost most of their replicas for good. All nodes have to be stopped";
+    "Recover partitions that have permanently lost their quorum. All nodes must be stopped";
 constexpr const char* kFooter =
-    "A group of replicas goes on while more than half of its voters are there. When the others "
-    "will\n"
-    "never come back, this command lets those that are left go on alone.\n\n"
-    "What it may cost: records that only the lost nodes had are gone, acknowledged or not. The\n"
-    "command says for each group whether that can be.\n\n"
-    "1. Stop every node that is left.\n"
-    "2. Run this on each of them, with the same --lost. Try it with --dry-run first.\n"
-    "3. Start them again. They let go of the lost nodes by themselves.\n\n"
-    "A lost node must never start again with its old data directory. With an empty one it joins "
-    "as\n"
-    "a new node.";
+    "A Raft group is available while a majority of its voters is running. If a majority is\n"
+    "permanently lost, this command reconfigures the group to use only the surviving replicas.\n\n"
+    "Warning: records stored only on the lost nodes are lost, even if they were acknowledged. The\n"
+    "command reports for each group whether data loss is possible.\n\n"
+    "1. Stop all surviving nodes.\n"
+    "2. Run this command on each of them with the same --lost value. Try --dry-run first.\n"
+    "3. Start the nodes. They remove the lost nodes from the cluster automatically.\n\n"
+    "Never restart a lost node with its old data directory. With an empty data directory, it\n"
+    "joins as a new node.";
 
 struct RecoverFlags {
   OutputFormat output = OutputFormat::kText;
@@ -109,17 +107,16 @@ void AddRecoverCommand(CLI::App& cluster, Chosen& chosen) {
   auto flags = std::make_shared<RecoverFlags>();
   CLI::App* command = cluster.add_subcommand("recover", kWhat);
   command->footer(kFooter);
-  command->add_option("--data-dir", flags->data_dir, "The data directory of a node that is left")
+  command->add_option("--data-dir", flags->data_dir, "Data directory of a surviving node")
       ->required()
       ->type_name("DIR");
   command
-      ->add_option(
-          "--lost", flags->lost,
-          "Nodes that will never come back, by number or name; those that were removed are "
-          "always among them")
+      ->add_option("--lost", flags->lost,
+                   "IDs or names of the permanently lost nodes. Nodes already removed from the "
+                   "cluster are always included")
       ->delimiter(',')
       ->type_name("NODE,...");
-  command->add_flag("--dry-run", flags->dry_run, "Only show what would be done");
+  command->add_flag("--dry-run", flags->dry_run, "Show the changes without applying them");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {
     const absl::Status status = Recover(*flags);

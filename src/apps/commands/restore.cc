@@ -196,43 +196,43 @@ int Run(const Chosen& chosen, RestoreFlags& flags) {
 
 void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<RestoreFlags>();
-  CLI::App* restore =
-      app.add_subcommand("restore",
-                         "Bring back topics from a backup, or from the archive of a cluster. After "
-                         "an interruption, run it again: it goes on");
+  CLI::App* restore = app.add_subcommand("restore",
+                                         "Restore topics from a backup or from a cluster's "
+                                         "archive. Run it again to resume after an interruption");
   restore
       ->add_option("--from", flags->source,
-                   "The backup or archive: s3://BUCKET/PREFIX, or a directory")
+                   "Location of the backup or archive: s3://BUCKET/PREFIX, or a directory")
       ->type_name("SOURCE")
       ->required();
-  CLI::Option* list = restore->add_flag("--list", flags->list,
-                                        "Only show the clusters and topics there; needs no server");
+  CLI::Option* list =
+      restore->add_flag("--list", flags->list,
+                        "List the clusters and topics in the source. Does not require a server");
   restore
-      ->add_flag("--copy", flags->copy,
-                 "Write the records to the cluster anew, with the same offsets and timestamps. "
-                 "Without --copy they stay where they are, and the servers read them there: SOURCE "
-                 "has to be their --archive-url")
+      ->add_flag(
+          "--copy", flags->copy,
+          "Copy the records into the cluster, preserving offsets and timestamps. Without --copy, "
+          "the nodes read the records in place, and SOURCE must be their --archive-url")
       ->excludes(list);
-  restore->add_option("--topic", flags->choice.topics, "Only this topic; may be repeated")
+  restore->add_option("--topic", flags->choice.topics, "Restore only this topic; may be repeated")
       ->type_name("TOPIC")
       ->allow_extra_args(false);
-  restore->add_option("--as", flags->choice.as, "Give the restored topic this name")
+  restore->add_option("--as", flags->choice.as, "Restore the topic under this name")
       ->type_name("NAME");
   restore
       ->add_option("--at", flags->at,
-                   "Restore the topics as they were at this time, without later records: "
-                   "2026-11-22T10:00:00Z, or 90m for 90 minutes ago")
+                   "Restore to a point in time, omitting later records: 2026-11-22T10:00:00Z, or "
+                   "90m for 90 minutes ago")
       ->type_name("TIME")
       ->excludes(list);
   restore
       ->add_option("--cluster", flags->choice.cluster,
-                   "Restore the topics of this cluster, when the place has several")
+                   "Cluster to restore from, if the source contains more than one")
       ->type_name("UUID");
   restore->add_flag("--dry-run", flags->dry_run,
-                    "Only show what would be restored; needs no server");
+                    "Show what would be restored. Does not require a server");
   restore->add_flag(
       "--keep-all", flags->keep_all,
-      "Switch retention off in the restored topics. It would soon remove old records again");
+      "Disable retention on the restored topics, so that old records are not deleted again");
   AddStoreFlags(*restore, flags->store);
   AddClientFlags(*restore, flags->client);
   OnChosen(*restore, chosen, flags->client.output,

@@ -57,7 +57,8 @@ void AddServerCommand(CLI::App& app, Chosen& chosen) {
   const server::ServerConfig defaults;
   command
       ->add_option("--config-file", flags->config_file,
-                   "Read settings from this YAML file; flags and CAIRN_* variables override it")
+                   "Read settings from this YAML file. Flags and CAIRN_* environment variables "
+                   "take precedence")
       ->envname("CAIRN_CONFIG_FILE")
       ->type_name("FILE");
   for (const server::ConfigKey& key : server::ConfigKeys()) {
@@ -82,10 +83,10 @@ void AddServerCommand(CLI::App& app, Chosen& chosen) {
         ->default_str(key.show(defaults));
   }
   command->footer(
-      "Prints \"listening on HOST:PORT\" to stdout once it serves. SIGTERM and SIGINT stop it: it "
-      "finishes what "
-      "it accepted,\nsyncs, and exits with 0. SIGHUP re-reads certificates, policy and the log "
-      "levels, and opens log files again.");
+      "Prints \"listening on HOST:PORT\" to stdout at startup. On SIGTERM or SIGINT, the node "
+      "completes accepted requests,\n"
+      "syncs its data and exits with status 0. SIGHUP reloads certificates, the policy and log "
+      "levels, and reopens log files.");
   OnChosen(*command, chosen, kText, [flags, &chosen] { return Run(*flags, chosen); });
 }
 

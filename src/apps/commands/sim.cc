@@ -42,24 +42,27 @@ void Print(const sim::SimOptions& options, const sim::SimResult& result, OutputF
 }  // namespace
 
 void AddSimCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* command = app.add_subcommand(
-      "sim", "Run a simulated cluster under load and faults. Ends with 1 when it breaks a promise");
+  CLI::App* command = app.add_subcommand("sim",
+                                         "Run a simulated cluster under load with injected faults. "
+                                         "Exits with status 1 if a guarantee is violated");
   auto flags = std::make_shared<SimFlags>();
-  AddNumber(*command, "--seed", flags->options.seed, "The first seed")
+  AddNumber(*command, "--seed", flags->options.seed, "First random seed")
       ->type_name("N")
       ->capture_default_str();
-  AddNumber(*command, "--seeds", flags->seeds, "How many seeds")
+  AddNumber(*command, "--seeds", flags->seeds, "Number of seeds to run")
       ->type_name("N")
       ->capture_default_str();
-  AddNumber(*command, "--nodes", flags->options.nodes, "Nodes of the cluster")
+  AddNumber(*command, "--nodes", flags->options.nodes, "Number of nodes")
       ->type_name("N")
       ->check(CLI::Range(1, 15))
       ->capture_default_str();
-  command->add_option("--hours", flags->hours, "Simulated hours of faults for each seed")
+  command->add_option("--hours", flags->hours, "Simulated hours of fault injection per seed")
       ->type_name("HOURS")
       ->check(CLI::Range(0.0, 1000.0))
       ->capture_default_str();
-  command->add_option("--faults", flags->faults, "all, none, or kinds with commas")
+  command
+      ->add_option("--faults", flags->faults,
+                   "Faults to inject: all, none, or a comma-separated list")
       ->type_name("KIND,...")
       ->capture_default_str();
   command->add_flag("--verbose", flags->options.verbose, "Print every event to stderr");

@@ -309,22 +309,23 @@ absl::Status Top(const TopFlags& flags) {
 void AddTopCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<TopFlags>();
   CLI::App* command = app.add_subcommand(
-      "top", "Watch nodes, topics and consumer groups, with their rates and lag");
+      "top", "Monitor the throughput and lag of nodes, topics and consumer groups");
   command
       ->add_option("--interval", flags->interval,
-                   "Time between two looks, over which rates are computed: 500ms, 2s; seconds "
-                   "without a unit")
+                   "Refresh interval, over which rates are computed, such as 500ms or 2s. The "
+                   "default unit is seconds")
       ->type_name("TIME")
       ->capture_default_str();
   command->add_option("--sort", flags->sort, "Sort topics and groups by name, in, out, size or lag")
       ->check(CLI::IsMember(std::vector<std::string>(std::begin(kSortNames), std::end(kSortNames))))
       ->type_name("KEY")
       ->capture_default_str();
-  command->add_flag("--once", flags->once, "Print one view, and end");
+  command->add_flag("--once", flags->once, "Print one snapshot and exit");
   command->footer(
-      "Keys: q quits, s changes the order, arrows, j, k and the page keys scroll.\n"
-      "Without a terminal it prints one view, and with --output json an object for each interval "
-      "until it is interrupted.");
+      "Keys: q quits; s changes the sort order; the arrow keys, j, k, Page Up and Page Down "
+      "scroll.\n"
+      "If stdout is not a terminal, prints one snapshot. With --output json, prints one object per "
+      "interval until interrupted.");
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output, [&chosen, flags] {
     const absl::Status status = Top(*flags);

@@ -38,27 +38,26 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
     AddNumber(command, name, value, Unit::kBytes, what);
   };
   size("--retention-bytes", settings.retention_bytes,
-       "Delete the oldest records of a partition beyond this size; -1 keeps all");
-  time("--retention-ms", settings.retention_ms,
-       "Delete records that are older than this; -1 keeps all");
+       "Delete the oldest records when a partition exceeds this size; -1 for no limit");
+  time("--retention-ms", settings.retention_ms, "Delete records older than this; -1 for no limit");
   size("--local-retention-bytes", settings.local_retention_bytes,
-       "Once records are archived, keep only this much of a partition on the nodes' disks; -1 "
-       "keeps all");
+       "Maximum size of a partition on local disk once its records are archived; -1 for no limit");
   time("--local-retention-ms", settings.local_retention_ms,
-       "Once records are archived, keep them on the nodes' disks for this time only; -1 keeps all");
-  size("--segment-bytes", settings.segment_bytes, "Begin a new segment file at this size");
-  time("--segment-ms", settings.segment_ms, "Begin a new segment file at this age");
-  size("--max-record-bytes", settings.max_record_bytes, "Refuse larger records");
+       "Time to keep archived records on local disk; -1 for no limit");
+  size("--segment-bytes", settings.segment_bytes, "Roll a new segment at this size");
+  time("--segment-ms", settings.segment_ms, "Roll a new segment at this age");
+  size("--max-record-bytes", settings.max_record_bytes, "Maximum record size");
   size("--max-batch-bytes", settings.max_batch_bytes,
-       "Refuse larger batches. A single record of the largest size is taken, whatever this says");
+       "Maximum batch size. A batch containing a single record of the maximum record size is "
+       "always accepted");
   command.footer(
-      "Times are in milliseconds, or have a unit: 90s, 15m, 12h, 7d. Sizes are in bytes, or have a "
-      "unit: 500MB, 10GiB.");
+      "Durations are in milliseconds unless they have a unit: 90s, 15m, 12h, 7d. Sizes are in "
+      "bytes unless they have a unit: 500MB, 10GiB.");
   command
-      .add_option("--cleanup-policy", settings.cleanup_policy,
-                  "delete removes old records as the retention says. compact keeps the last record "
-                  "of each key for ever, and refuses records without a key. compact,delete does "
-                  "both")
+      .add_option(
+          "--cleanup-policy", settings.cleanup_policy,
+          "delete: remove old records according to the retention settings. compact: keep the "
+          "latest record for each key, and reject records without a key. compact,delete: do both")
       ->type_name("POLICY")
       ->transform(
           CLI::CheckedTransformer(std::map<std::string, CleanupPolicy>(std::begin(kCleanupPolicies),
@@ -165,25 +164,26 @@ absl::Status DeleteRecords(Admin& admin, const TopicFlags& flags) {
 }  // namespace
 
 void AddTopicCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* topic = app.add_subcommand("topic", "Create, show, change and delete topics");
+  CLI::App* topic = app.add_subcommand("topic", "Create, inspect, alter and delete topics");
   topic->require_subcommand(1);
 
   auto [create, create_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "create", "Create a topic", [](Admin& admin, const TopicFlags& flags) {
         return PrintOr(admin.CreateTopic(flags.topic), flags.client.output);
       });
-  create->add_option("NAME", create_flags->topic.name, "The new topic")->required();
+  create->add_option("NAME", create_flags->topic.name, "Topic name")->required();
   AddNumber(*create, "--partitions", create_flags->topic.partition_count,
-            "Number of partitions (default: default_partitions of the node, usually 1)")
+            "Number of partitions (default: the node's default_partitions, usually 1)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000));
-  AddNumber(*create, "--replication-factor", create_flags->topic.replication_factor,
-            "Number of replicas of each partition (default: 3, or as many as there are nodes)")
+  AddNumber(
+      *create, "--replication-factor", create_flags->topic.replication_factor,
+      "Number of replicas per partition (default: 3, or the number of nodes if there are fewer)")
       ->type_name("N")
       ->check(CLI::Range(1, 7));
   AddSettings(*create, create_flags->topic.settings);
 
-  AddAdminSubcommand<TopicFlags>(*topic, chosen, "list", "List the topics",
+  AddAdminSubcommand<TopicFlags>(*topic, chosen, "list", "List topics",
                                  [](Admin& admin, const TopicFlags& flags) {
                                    const auto topics = admin.ListTopics();
                                    if (topics.ok()) PrintList(*topics, flags.client.output);
@@ -195,7 +195,7 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
       [](Admin& admin, const TopicFlags& flags) {
         return PrintOr(admin.DescribeTopic(flags.topic.name), flags.client.output);
       });
-  describe->add_option("NAME", describe_flags->topic.name, "The topic")->required();
+  describe->add_option("NAME", describe_flags->topic.name, "Topic name")->required();
 
   auto [alter, alter_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "alter", "Change a topic's settings",
@@ -209,14 +209,14 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
             admin.AlterTopic(flags.topic.name, flags.topic.settings, flags.replication_factor),
             flags.client.output);
       });
-  alter->add_option("NAME", alter_flags->topic.name, "The topic")->required();
+  alter->add_option("NAME", alter_flags->topic.name, "Topic name")->required();
   AddNumber(*alter, "--replication-factor", alter_flags->replication_factor,
-            "Number of replicas of each partition; 0 means the cluster's default")
+            "Number of replicas per partition; 0 for the cluster default")
       ->type_name("N")
       ->check(CLI::Range(0, 7));
   AddNumber(*alter, "--partitions", alter_flags->partition_count,
-            "New number of partitions, higher than the present one. Records of a key may go to "
-            "another partition than before")
+            "Increase the number of partitions to this value. Existing keys may then map to "
+            "different partitions")
       ->type_name("N")
       ->check(CLI::Range(2, 10'000));
   AddSettings(*alter, alter_flags->topic.settings);
@@ -234,20 +234,20 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
         }
         return status;
       });
-  remove->add_option("NAME", delete_flags->topic.name, "The topic")->required();
+  remove->add_option("NAME", delete_flags->topic.name, "Topic name")->required();
 
   auto [records, records_flags] = AddAdminSubcommand<TopicFlags>(
-      *topic, chosen, "delete-records", "Delete the oldest records of a topic for good",
+      *topic, chosen, "delete-records", "Permanently delete the oldest records of a topic",
       DeleteRecords);
-  records->add_option("NAME", records_flags->topic.name, "The topic")->required();
+  records->add_option("NAME", records_flags->topic.name, "Topic name")->required();
   records
       ->add_option("--before", records_flags->before,
-                   "Delete the records before this offset, age (1h), date or time. -N keeps the "
-                   "last N records of each partition, end keeps none")
+                   "Delete records before this offset, age (1h), date or time. -N keeps the last N "
+                   "records of each partition; end deletes all records")
       ->type_name("POSITION")
       ->required();
   AddNumber(*records, "--partition", records_flags->partitions,
-            "Only in this partition; may be given several times")
+            "Limit the deletion to this partition; may be repeated")
       ->type_name("N");
 }
 

@@ -81,23 +81,24 @@ absl::Status Delete(Admin& admin, const UserFlags& flags) { return admin.DeleteU
 }  // namespace
 
 void AddUserCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* user = app.add_subcommand("user", "Set, list and delete users with passwords");
+  CLI::App* user = app.add_subcommand("user", "Manage users and passwords");
   user->require_subcommand(1);
   {
     const auto [command, flags] = AddAdminSubcommand<UserFlags>(
         *user, chosen, "set",
-        "Give a user a password, whether there is one or not. Asks for it, or reads a line of "
-        "standard input. Connections that the old one has let in end",
+        "Create a user or change its password. Prompts for the password, or reads it from stdin. "
+        "Closes connections that used the old password",
         SetPassword);
-    command->add_option("NAME", flags->name, "The user, as the policy names it")->required();
+    command->add_option("NAME", flags->name, "User name, as used in the policy")->required();
     command
-        ->add_option("--new-password-file", flags->new_password_file, "Read the password from here")
+        ->add_option("--new-password-file", flags->new_password_file,
+                     "Read the new password from this file")
         ->type_name("FILE");
   }
-  AddAdminSubcommand<UserFlags>(*user, chosen, "list", "List the users", List);
+  AddAdminSubcommand<UserFlags>(*user, chosen, "list", "List users", List);
   const auto [command, flags] = AddAdminSubcommand<UserFlags>(
-      *user, chosen, "delete", "Delete a user, and end its connections", Delete);
-  command->add_option("NAME", flags->name, "The user")->required();
+      *user, chosen, "delete", "Delete a user and close its connections", Delete);
+  command->add_option("NAME", flags->name, "User name")->required();
 }
 
 }  // namespace cairn::apps
