@@ -41,12 +41,12 @@ absl::Status CheckName(const std::string& name) {
   } else if (name == "." || name == "..") {
     why = "is a directory";
   } else if (name == "ca" || name == "ca-key" || name == "ca-crl") {
-    why = "is one of the authority's own";
+    why = "is reserved for the CA's files";
   } else {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
-      base::StrCat("NAME names the files, and \"", absl::CHexEscape(name), "\" ", why));
+      base::StrCat("NAME is used for the file names, and \"", absl::CHexEscape(name), "\" ", why));
 }
 
 absl::Status WriteAll(int descriptor, std::string_view content, const std::string& path) {
@@ -64,7 +64,8 @@ absl::Status WriteAll(int descriptor, std::string_view content, const std::strin
 absl::Status CreateFile(const std::string& path, std::string_view content, mode_t mode) {
   const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
   if (descriptor < 0 && errno == EEXIST) {
-    return absl::AlreadyExistsError(base::StrCat(path, " exists already and is not overwritten"));
+    return absl::AlreadyExistsError(
+        base::StrCat(path, " already exists and will not be overwritten"));
   }
   if (descriptor < 0) return env::PosixError(errno, "create", path);
   absl::Status status = WriteAll(descriptor, content, path);
@@ -95,7 +96,7 @@ std::string CertificateDirectory::PathOf(std::string_view name, std::string_view
 absl::Status CertificateDirectory::Create() {
   const absl::StatusOr<env::FileInfo> info = fs_.Stat(path_);
   if (info.ok() && info->is_directory) return absl::OkStatus();
-  if (info.ok()) return absl::FailedPreconditionError(base::StrCat(path_, " is no directory"));
+  if (info.ok()) return absl::FailedPreconditionError(base::StrCat(path_, " is not a directory"));
   if (!absl::IsNotFound(info.status())) return info.status();
   const std::string parent = env::DirName(path_);
   CAIRN_RETURN_IF_ERROR(env::CreateDirs(fs_, parent));
@@ -133,8 +134,8 @@ absl::StatusOr<security::PemPair> CertificateDirectory::ReadAuthority() {
         env::ReadTextFile(fs_, PathOf("ca", ending), security::kMaxPemBytes);
     if (absl::IsNotFound(read.status())) {
       return absl::FailedPreconditionError(
-          base::StrCat("there is no authority in ", path_, " (", PathOf("ca", ending),
-                       " is missing); make one with `cairn certs init`"));
+          base::StrCat("there is no CA in ", path_, " (", PathOf("ca", ending),
+                       " is missing); create one with `cairn certs init`"));
     }
     CAIRN_RETURN_IF_ERROR(read.status());
     *content = *std::move(read);
@@ -161,7 +162,7 @@ absl::StatusOr<std::string> CertificateDirectory::SerialOf(const security::PemPa
     pem = env::ReadTextFile(fs_, name_or_file, security::kMaxPemBytes);
     if (absl::IsNotFound(pem.status())) {
       return absl::NotFoundError(
-          base::StrCat("there is neither ", path, " nor a file ", name_or_file));
+          base::StrCat("neither ", path, " nor a file named ", name_or_file, " exists"));
     }
     path = name_or_file;
   }
@@ -185,9 +186,9 @@ absl::StatusOr<std::vector<std::string>> CertificateDirectory::ReadRevoked() {
     at = end + 1;
     if (line.empty()) continue;
     if (line.find_first_not_of("0123456789ABCDEFabcdef") != std::string::npos) {
-      return absl::InvalidArgumentError(base::StrCat(path, ":", number,
-                                                     ": a serial number is hexadecimal, not \"",
-                                                     absl::CHexEscape(line), "\""));
+      return absl::InvalidArgumentError(
+          base::StrCat(path, ":", number, ": expected a hexadecimal serial number, not \"",
+                       absl::CHexEscape(line), "\""));
     }
     serials.push_back(line);
   }

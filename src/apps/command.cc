@@ -26,15 +26,16 @@ std::string HintFor(const absl::Status& status, const std::string& reason) {
   if (reason == "OFFSET_OUT_OF_RANGE")
     return "use --from earliest, or an offset in the range above";
   if (reason == "DISK_FULL")
-    return "free space in the broker's data directory; it recovers by itself";
+    return "free up space in the broker's data directory; the broker recovers automatically";
   if (reason == "DAMAGED_LOG") return "run `cairn log verify` on the broker's data directory";
-  if (reason == "NODE_IN_USE") return "empty it first: `cairn cluster drain NODE`";
+  if (reason == "NODE_IN_USE") return "drain it first: `cairn cluster drain NODE`";
   if (reason == "NOT_LEADER")
-    return "`cairn cluster status` shows who leads; elections take a second";
-  if (reason == "TOPIC_EXISTS") return "see it with `cairn topic describe NAME`";
+    return "`cairn cluster status` shows the leaders; an election takes about a second";
+  if (reason == "TOPIC_EXISTS") return "inspect it with `cairn topic describe NAME`";
   if (reason.empty() && status.code() == absl::StatusCode::kUnavailable) {
-    return "is the server running? Start one with `cairn server`, or name its address with --addr; "
-           "one with TLS needs --tls-ca-file, and --tls-cert-file with --tls-key-file or --user";
+    return "is the server running? Start one with `cairn server`, or specify its address with "
+           "--addr. For TLS, use --tls-ca-file and either --user or --tls-cert-file with "
+           "--tls-key-file";
   }
   return "";
 }
@@ -97,7 +98,7 @@ void AddTraceparentFlag(CLI::App& command, std::string& traceparent) {
       ->check([](const std::string& text) {
         return base::ParseTraceparent(text)
                    ? std::string()
-                   : "\"" + text + "\" is no traceparent; expected 00-TRACE-SPAN-FLAGS";
+                   : "\"" + text + "\" is not a valid traceparent; expected 00-TRACE-SPAN-FLAGS";
       });
 }
 

@@ -24,14 +24,14 @@ constexpr int64_t kMemberLookMs = 200;
 absl::Status CheckGroupFlags(const ConsumeFlags& flags, const StartPosition& start) {
   if (flags.partition >= 0) {
     return absl::InvalidArgumentError(
-        "--partition does not go with --group: the group decides who reads which");
+        "--partition cannot be combined with --group: the group assigns the partitions");
   }
   if (flags.linearizable)
-    return absl::InvalidArgumentError("--linearizable does not go with --group");
+    return absl::InvalidArgumentError("--linearizable cannot be combined with --group");
   if (start.last > 0 || start.at.kind == StartAt::Kind::kOffset) {
     return absl::InvalidArgumentError(
-        "with --group, --from takes earliest, latest, an age or a time; `cairn group reset` moves "
-        "a group to an offset");
+        "with --group, --from accepts earliest, latest, an age or a time; use `cairn group reset` "
+        "to move a group to an offset");
   }
   return absl::OkStatus();
 }

@@ -93,12 +93,12 @@ class Translation {
     const auto operation = MemberOf(rule, "operation", "permissionType");
     const auto permission = MemberOf(rule, "permissionType", "");
     if (!principal || !host || !operation || !permission) return "not a rule";
-    if (*permission != "ALLOW") return "the model has no denials";
-    if (*host != "*") return "the model knows no hosts";
+    if (*permission != "ALLOW") return "the model does not support deny rules";
+    if (*host != "*") return "the model does not support host restrictions";
     constexpr std::string_view kUser = "User:";
-    if (!principal->starts_with(kUser)) return "only users can have rights";
+    if (!principal->starts_with(kUser)) return "only User principals are supported";
     const std::string_view user = principal->substr(kUser.size());
-    if (user == "*") return "the model has no name for everybody";
+    if (user == "*") return "the model does not support the wildcard principal";
     const std::string subject = SubjectOf(user);
     if (!IsPlain(subject)) return "the user's name cannot be written in a policy";
     return TakeRights(subject, resource, *operation);
@@ -122,7 +122,7 @@ class Translation {
       const bool is_group = resource.kind == "GROUP";
       rights = is_group ? &kOnGroups : &kOnTopics;
       if (resource.name == "*" && !is_group) {
-        return "* would cover consumer groups and the cluster, too; name topics by a prefix, as in "
+        return "* would also match consumer groups and the cluster; use a topic prefix, such as "
                "orders*";
       }
       if (resource.name != "*" && !IsPlain(resource.name)) {
@@ -136,11 +136,11 @@ class Translation {
       rights = &kOnCluster;
       object = "*";
     } else {
-      return base::StrCat("there is nothing like ", resource.kind, " here");
+      return base::StrCat("resource type ", resource.kind, " is not supported");
     }
     const auto found = std::ranges::find(*rights, operation, &Rights::operation);
     if (found == rights->end()) {
-      return base::StrCat(operation, " on ", resource.kind, " has no counterpart of its own");
+      return base::StrCat(operation, " on ", resource.kind, " has no direct equivalent");
     }
     std::vector<std::string_view>& actions = actions_[{subject, object}];
     for (const std::string_view action : found->actions) {
@@ -165,7 +165,7 @@ TranslatedAcls TranslateKafkaAcls(std::string_view list) {
       continue;
     }
     const std::string why = !line.starts_with('(') ? "not the output of kafka-acls --list"
-                            : !resource            ? "no resource stands before it"
+                            : !resource            ? "the ACL is not preceded by a resource"
                                                    : translation.Take(*resource, line);
     if (why.empty()) continue;
     translated.problems.push_back(

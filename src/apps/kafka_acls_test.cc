@@ -52,9 +52,10 @@ TEST(KafkaAclsTest, WhatTheModelCannotSayIsNamedAndLeftOut) {
       "(principal=User:eve, host=*, operation=WRITE, permissionType=ALLOW)\n");
   EXPECT_THAT(translated.rows, IsEmpty());
   EXPECT_THAT(translated.problems,
-              ElementsAre(HasSubstr("no resource stands before it"), HasSubstr("name topics by a"),
-                          HasSubstr("no denials"), HasSubstr("no hosts"), HasSubstr("everybody"),
-                          HasSubstr("not the output"), HasSubstr("nothing like TRANSACTIONAL_ID")));
+              ElementsAre(HasSubstr("not preceded by a resource"), HasSubstr("use a topic"),
+                          HasSubstr("deny rules"), HasSubstr("host restrictions"),
+                          HasSubstr("wildcard principal"), HasSubstr("not the output"),
+                          HasSubstr("TRANSACTIONAL_ID is not supported")));
 }
 
 }  // namespace

@@ -46,9 +46,9 @@ absl::StatusOr<std::string> AskNewPassword(const std::string& user) {
   std::string password;
   if (isatty(STDIN_FILENO) == 1) {
     const Silence silence;
-    password = ReadLine("New password of " + base::Printable(user) + ": ");
-    if (ReadLine("Once more: ") != password) {
-      return absl::InvalidArgumentError("the two passwords differ");
+    password = ReadLine("New password for " + base::Printable(user) + ": ");
+    if (ReadLine("Retype the password: ") != password) {
+      return absl::InvalidArgumentError("the passwords do not match");
     }
   } else {
     password = ReadLine("");

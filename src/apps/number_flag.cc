@@ -55,12 +55,12 @@ std::string ReadAsDecimal(std::string& text, int64_t least, uint64_t most) {
   const char* const end = digits.data() + digits.size();
   const auto read = std::from_chars(digits.data(), end, size, hexadecimal ? 16 : 10);
   if (read.ec == std::errc::invalid_argument || read.ptr != end) {
-    return base::StrCat("\"", text, "\" is not a whole number, as in 1000");
+    return base::StrCat("\"", text, "\" is not a whole number, such as 1000");
   }
   // The size of the least number, without an overflow for that of int64_t.
   const uint64_t lowest = least == 0 ? 0 : static_cast<uint64_t>(-(least + 1)) + 1;
   if (read.ec != std::errc() || size > (negative ? lowest : most)) {
-    return base::StrCat(trimmed, " is not from ", least, " to ", most);
+    return base::StrCat(trimmed, " is outside the range ", least, " to ", most);
   }
   text = base::StrCat(negative ? "-" : "", size);
   return "";

@@ -51,7 +51,7 @@ TEST(NumberFlagTest, NumbersBeyondTheRangeAreRefused) {
   EXPECT_THAT(Read<int64_t>("99999999999999999999"), HasSubstr("to 9223372036854775807"));
   EXPECT_THAT(Read<int64_t>("9223372036854775808"), HasSubstr("to 9223372036854775807"));
   EXPECT_THAT(Read<int32_t>("2147483648"), HasSubstr("to 2147483647"));
-  EXPECT_THAT(Read<uint64_t>("-1"), HasSubstr("from 0"));
+  EXPECT_THAT(Read<uint64_t>("-1"), HasSubstr("the range 0"));
 }
 
 TEST(NumberFlagTest, WhatIsNoNumberIsNamed) {

@@ -54,11 +54,11 @@ void AddStoreFlags(CLI::App& command, archive::StoreSettings& store) {
 absl::StatusOr<std::string> StoreUrlOf(const std::string& place) {
   if (place.find("://") != std::string::npos) return place;
   if (place.find('/') == std::string::npos) {
-    return absl::InvalidArgumentError(base::StrCat(
-        "'", place,
-        "' is no place for a backup; expected s3://BUCKET/PREFIX or a directory with a "
-        "slash in it, as in ./",
-        place));
+    return absl::InvalidArgumentError(
+        base::StrCat("'", place,
+                     "' is not a valid backup location; expected s3://BUCKET/PREFIX or a path "
+                     "containing a slash, such as ./",
+                     place));
   }
   std::error_code error;
   const std::filesystem::path path = std::filesystem::absolute(place, error);

@@ -122,7 +122,7 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
     const std::string list =
         archive::BaseListName(chain, archive::ParseStartNote(note.name)->start);
     if (note.size_bytes > 0 && !base_lists.contains(list)) {
-      verifier.Find(list, "this base is missing, and the chain has lost the records that it held");
+      verifier.Find(list, "this base is missing, and the records it held are lost");
     }
   }
   return verifier;

@@ -43,7 +43,7 @@ absl::Status CheckNotInUse(env::FileSystem& fs, const std::string& path) {
   if (!absl::IsFailedPrecondition(unlocked)) return absl::OkStatus();
   return absl::FailedPreconditionError(base::StrCat(
       base::StdView(unlocked.message()),
-      "; stop the server first: the end of a log that is being written looks damaged"));
+      "; stop the server first: the end of a log that is being written can appear corrupt"));
 }
 
 }  // namespace
@@ -57,8 +57,8 @@ absl::StatusOr<std::vector<StoredLog>> FindStoredLogs(env::FileSystem& fs,
     const auto base =
         log::ParseStoreFileName(slash == std::string::npos ? path : path.substr(slash + 1));
     if (!base) {
-      return absl::NotFoundError(
-          base::StrCat(path, " is no store file: its name should be 20 digits and .store"));
+      return absl::NotFoundError(base::StrCat(
+          path, " is not a store file: its name must be 20 digits followed by .store"));
     }
     logs.push_back({.directory = env::DirName(path),
                     .segments = {{.path = path, .base_offset = *base}},
@@ -69,8 +69,8 @@ absl::StatusOr<std::vector<StoredLog>> FindStoredLogs(env::FileSystem& fs,
   CAIRN_RETURN_IF_ERROR(Collect(fs, path, 0, logs));
   if (logs.empty()) {
     return absl::NotFoundError(
-        base::StrCat("no log below ", path,
-                     ": expected a data directory, a partition's directory or a store file"));
+        base::StrCat("no log found under ", path,
+                     ": expected a data directory, a partition directory or a store file"));
   }
   return logs;
 }

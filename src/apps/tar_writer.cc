@@ -30,7 +30,7 @@ class TarWriter::Impl {
   }
 
   absl::Status Open() {
-    if (writer_ == nullptr) return absl::ResourceExhaustedError("no memory for an archive");
+    if (writer_ == nullptr) return absl::ResourceExhaustedError("out of memory for the archive");
     if (archive_write_add_filter_gzip(writer_.get()) != ARCHIVE_OK ||
         archive_write_set_format_pax_restricted(writer_.get()) != ARCHIVE_OK ||
         archive_write_open_fd(writer_.get(), fd_) != ARCHIVE_OK) {
@@ -91,9 +91,9 @@ absl::StatusOr<std::unique_ptr<TarWriter>> TarWriter::Create(const std::string& 
   }
   const int fd = open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kOwnerOnly);
   if (fd < 0 && errno == EEXIST) {
-    return absl::AlreadyExistsError(base::StrCat("there is a file '", file, "' already"));
+    return absl::AlreadyExistsError(base::StrCat("file '", file, "' already exists"));
   }
-  if (fd < 0) return absl::ErrnoToStatus(errno, base::StrCat("cannot make '", file, "'"));
+  if (fd < 0) return absl::ErrnoToStatus(errno, base::StrCat("cannot create '", file, "'"));
   auto impl = std::make_unique<Impl>(file, fd);
   if (absl::Status opened = impl->Open(); !opened.ok()) return opened;
   return std::unique_ptr<TarWriter>(new TarWriter(std::move(impl)));

@@ -272,7 +272,8 @@ std::vector<std::string> GroupLines(const ClusterView& view, const ScreenOptions
   std::vector<std::string> lines = table.Lines(options.width, options.color);
   lines.emplace(lines.begin());
   if (view.groups_incomplete) {
-    lines.push_back(PlainText("some groups are left out: --metrics-max-partitions", options.width));
+    lines.push_back(
+        PlainText("some groups are omitted: see --metrics-max-partitions", options.width));
   }
   return lines;
 }
@@ -285,7 +286,7 @@ std::string Flow(std::string_view name, const std::optional<double>& records,
 }
 
 std::string Waits(const ClusterView& view) {
-  if (!view.waits_error.empty()) return "what it waits for is not known: " + view.waits_error;
+  if (!view.waits_error.empty()) return "pending operations unknown: " + view.waits_error;
   if (view.waits.empty()) return "all is as it should be";
   const WaitInfo& first = view.waits.front();
   const std::string others =
@@ -318,7 +319,7 @@ std::vector<std::string> HeaderLines(const ClusterView& view, const ScreenOption
   if (view.incomplete) second += " (some have no metrics: --metrics-max-partitions)";
   lines.push_back(line(second, view.under_replicated > 0 ? Tone::kWarn : Tone::kPlain));
   if (!options.error.empty()) {
-    lines.push_back(line("no answer, this is old: " + options.error, Tone::kBad));
+    lines.push_back(line("no response, showing stale data: " + options.error, Tone::kBad));
   } else {
     const bool waits = !view.waits_error.empty() || !view.waits.empty();
     lines.push_back(line(Waits(view), waits ? Tone::kWarn : Tone::kGood));

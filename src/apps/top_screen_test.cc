@@ -117,14 +117,14 @@ TEST(TopScreenTest, ColorsAddNothingButColors) {
 TEST(TopScreenTest, SaysThatGroupsAreLeftOutAndNothingOfGroupsWhereThereAreNone) {
   ClusterView view = View();
   view.groups_incomplete = true;
-  EXPECT_THAT(Draw(view, {.width = 80}).lines.back(), HasSubstr("some groups are left out"));
+  EXPECT_THAT(Draw(view, {.width = 80}).lines.back(), HasSubstr("some groups are omitted"));
   view.groups.clear();
   EXPECT_THAT(Text(Draw(view, {.width = 80})), Not(HasSubstr("GROUP")));
 }
 
 TEST(TopScreenTest, SaysWhenTheViewIsOld) {
   EXPECT_THAT(Text(Draw(View(), {.width = 80, .error = "nobody answers"})),
-              HasSubstr("no answer, this is old: nobody answers"));
+              HasSubstr("no response, showing stale data: nobody answers"));
 }
 
 }  // namespace

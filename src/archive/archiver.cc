@@ -191,8 +191,9 @@ absl::Status Archiver::ReadEntries(Building& building) {
   if (filling == Filling::kGoesOn) return absl::OkStatus();
   building.next.more = filling == Filling::kFull;
   if (builder.empty()) {
-    return absl::InternalError(base::StrCat("the log has no records behind offset ",
-                                            building.end.offset.value(), ", and should"));
+    return absl::InternalError(base::StrCat("expected records after offset ",
+                                            building.end.offset.value(),
+                                            " in the log, but found none"));
   }
   building.next.object = builder.Finish();
   building.ready = true;

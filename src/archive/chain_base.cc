@@ -126,7 +126,8 @@ std::string EncodeBase(const ChainBase& base) {
 
 absl::StatusOr<ChainBase> DecodeBase(std::string_view text) {
   Json json = base::ParseOrderedJson(text);
-  if (!json.is_object()) return absl::DataLossError(base::StrCat(kBaseWords, " is no JSON object"));
+  if (!json.is_object())
+    return absl::DataLossError(base::StrCat(kBaseWords, " is not a JSON object"));
   MemberReader reader(json, kBaseWords);
   const auto crc = reader.Integer<uint32_t>("crc");
   json.erase("crc");
@@ -134,8 +135,9 @@ absl::StatusOr<ChainBase> DecodeBase(std::string_view text) {
   const auto format = reader.Integer<uint16_t>("format");
   CAIRN_RETURN_IF_ERROR(reader.status());
   if (format != kObjectFormatVersion) {
-    return absl::UnimplementedError(base::StrCat(
-        kBaseWords, " has format ", format, "; this program knows format ", kObjectFormatVersion));
+    return absl::UnimplementedError(base::StrCat(kBaseWords, " has format ", format,
+                                                 "; this version of cairn supports format ",
+                                                 kObjectFormatVersion));
   }
   ChainBase base{.parts_folder = reader.Text("folder"),
                  .end = Offset(reader.Integer<uint64_t>("end_offset")),

@@ -90,19 +90,19 @@ absl::StatusOr<std::shared_ptr<const Block>> ChainReader::Opened::Parse(size_t n
     return absl::DataLossError(base::StrCat(name, ": at byte ", range.first + at, ": ", why));
   };
   const auto buffer = std::make_shared<const std::string>(std::move(bytes));
-  if (buffer->size() != range.size_bytes) return damaged(buffer->size(), "the object is cut short");
+  if (buffer->size() != range.size_bytes) return damaged(buffer->size(), "the object is truncated");
   auto block = std::make_shared<Block>();
   block->first = block->end = blocks[number].first;
   block->bytes = buffer->size();
   for (size_t at = 0; at < buffer->size();) {
     const std::string_view rest = std::string_view(*buffer).substr(at);
-    if (rest.size() < log::kEntryHeaderBytes) return damaged(at, "an entry is cut short");
+    if (rest.size() < log::kEntryHeaderBytes) return damaged(at, "an entry is truncated");
     const auto entry = log::DecodeEntryHeader(rest, header.SeedAt(range.first + at));
     if (!entry.ok()) return damaged(at, base::StdView(entry.status().message()));
     const std::string_view body = rest.substr(log::kEntryHeaderBytes, entry->body_bytes);
-    if (body.size() != entry->body_bytes) return damaged(at, "an entry is cut short");
+    if (body.size() != entry->body_bytes) return damaged(at, "an entry is truncated");
     if (base::Crc32c(body) != entry->body_crc) return damaged(at, "an entry's body CRC32C");
-    if (entry->base_offset != block->end) return damaged(at, "an entry is not the next one");
+    if (entry->base_offset != block->end) return damaged(at, "an entry is out of sequence");
     if (block->end >= limit) break;  // what follows belongs to another chain
     if (entry->kind == log::EntryKind::kBatch) {
       block->batches.push_back(
@@ -408,7 +408,7 @@ void ChainReader::AskForRecords(Offset from) {
   if (object == nullptr) {
     // Retention was faster. Whoever asks again is told where the log begins now.
     Forget();
-    return Fail(from, from + 1, absl::UnavailableError("the archive begins later by now"));
+    return Fail(from, from + 1, absl::UnavailableError("the start of the archive has advanced"));
   }
   const auto opened = opened_.find(object->first);
   if (opened == opened_.end()) return OpenObject(*object);
@@ -430,16 +430,15 @@ void ChainReader::AskForRecords(Offset from) {
     missing_.reset();
     return Fail(from, from + 1,
                 absl::DataLossError(base::StrCat(ObjectName(chain_.PartOf(*object).folder, end),
-                                                 " is missing in the archive")));
+                                                 " is missing from the archive")));
   }
   if (std::exchange(beyond_, from) != from) {
     listed_ = false;
     return ListNames();
   }
   beyond_.reset();
-  Fail(
-      from, from + 1,
-      absl::UnavailableError(base::StrCat("the archive ends at offset ", end.value(), " for now")));
+  Fail(from, from + 1,
+       absl::UnavailableError(base::StrCat("the archive currently ends at offset ", end.value())));
 }
 
 void ChainReader::ListNames() {

@@ -112,7 +112,8 @@ void ChainRetention::Look() {
         }
         const env::ObjectInfo oldest = listed->front();
         const auto first = ParseObjectName(self->folder_, oldest.name);
-        if (!first) return self->Finish(absl::DataLossError(oldest.name + " is no object"));
+        if (!first)
+          return self->Finish(absl::DataLossError(oldest.name + " is not an archive object"));
         self->CheckStart(*first, [self, oldest, is_last = listed->size() < 2] {
           self->TakeOldest(oldest, is_last);
         });

@@ -24,7 +24,7 @@ std::optional<Offset> ChainVerifier::LatestStart(const std::string& chain_folder
 void ChainVerifier::Take(const env::ObjectInfo& object, const absl::StatusOr<ObjectTail>& tail) {
   const auto place = ParseChainPlace(object.name);
   const auto first = place ? ParseObjectName(place->folder, object.name) : std::nullopt;
-  if (!first) return Find(object.name, "is no object of an archive");
+  if (!first) return Find(object.name, "is not an archive object");
   if (chains_.empty() || chains_.back().place != *place) {
     chains_.push_back({.place = *place, .first = *first});
     end_ = {.offset = *first};  // retention may have removed what was before

@@ -56,7 +56,7 @@ class MemberReader {
   }
   absl::Status status() const {
     if (wrong_ == nullptr) return absl::OkStatus();
-    return absl::DataLossError(base::StrCat(what_, ": '", wrong_, "' is missing or wrong"));
+    return absl::DataLossError(base::StrCat(what_, ": '", wrong_, "' is missing or invalid"));
   }
 
  private:

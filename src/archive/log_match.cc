@@ -10,9 +10,10 @@ namespace {
 absl::Status Conflict(const ChainEnd& end, std::string_view found) {
   return base::MakeError(
       absl::StatusCode::kFailedPrecondition,
-      base::StrCat("the archive has other records than the log: before offset ", end.offset.value(),
-                   " it has index ", end.index.value() - 1, " of term ", end.term.value(),
-                   ", the log ", found, ". Did two copies of this cluster run?"),
+      base::StrCat("the archive and the log have different records: before offset ",
+                   end.offset.value(), " the archive has index ", end.index.value() - 1,
+                   " of term ", end.term.value(), ", and the log ", found,
+                   ". Did two copies of this cluster run?"),
       kConflictReason);
 }
 
@@ -28,7 +29,7 @@ absl::Status CheckContinues(const log::Log& log, const ChainEnd& end) {
   }
   if (first.index == end.index) {
     if (first.offset == end.offset && first.term == end.term) return absl::OkStatus();
-    return Conflict(end, base::StrCat("begins there, behind term ", first.term.value()));
+    return Conflict(end, base::StrCat("begins there, after term ", first.term.value()));
   }
   const log::LogStart next = log.next();
   if (end.index > next.index) {
@@ -39,7 +40,7 @@ absl::Status CheckContinues(const log::Log& log, const ChainEnd& end) {
                                               ", the archive at ", end.index.value()));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto entries, log.ReadByIndex(end.index - 1, end.index, 1));
-  if (entries.empty()) return absl::OutOfRangeError("the end of the log was cut meanwhile");
+  if (entries.empty()) return absl::OutOfRangeError("the log was truncated during the comparison");
   const log::EntryHeader& header = entries.front().header;
   if (header.term == end.term && header.end_offset() == end.offset &&
       (header.removed > 0 || header.body_crc == end.body_crc.value_or(header.body_crc))) {

@@ -18,7 +18,7 @@ absl::Status Damaged(uint64_t position, std::string_view why) {
 absl::StatusOr<ObjectTail> CheckObject(
     std::string_view object,
     absl::FunctionRef<void(const log::EntryHeader&, std::string_view body)> visit) {
-  if (object.size() < kTrailerBytes) return Damaged(0, "the object is cut short");
+  if (object.size() < kTrailerBytes) return Damaged(0, "the object is truncated");
   CAIRN_ASSIGN_OR_RETURN(const uint64_t tail_bytes,
                          TailBytes(object.substr(object.size() - kTrailerBytes), object.size()));
   CAIRN_ASSIGN_OR_RETURN(ObjectTail tail,
@@ -30,7 +30,7 @@ absl::StatusOr<ObjectTail> CheckObject(
   log::StoreHeader expected = StoreHeaderOf(tail.summary);
   expected.base_term = header.base_term;
   expected.format = header.format;
-  if (header != expected) return Damaged(0, "the header is not that of the object's summary");
+  if (header != expected) return Damaged(0, "the header does not match the object's summary");
 
   ObjectSummary found = tail.summary;
   found.records = 0;
@@ -46,11 +46,11 @@ absl::StatusOr<ObjectTail> CheckObject(
   uint64_t position = log::kStoreHeaderBytes;
   while (position < store.size()) {
     const std::string_view rest = store.substr(position);
-    if (rest.size() < log::kEntryHeaderBytes) return Damaged(position, "an entry is cut short");
+    if (rest.size() < log::kEntryHeaderBytes) return Damaged(position, "an entry is truncated");
     const auto entry = log::DecodeEntryHeader(rest, header.SeedAt(position));
     if (!entry.ok()) return Damaged(position, base::StdView(entry.status().message()));
     const std::string_view body = rest.substr(log::kEntryHeaderBytes, entry->body_bytes);
-    if (body.size() != entry->body_bytes) return Damaged(position, "an entry is cut short");
+    if (body.size() != entry->body_bytes) return Damaged(position, "an entry is truncated");
     if (base::Crc32c(body) != entry->body_crc) return Damaged(position, "an entry's body CRC32C");
     if (entry->index != end.index || entry->base_offset != end.offset || entry->term < end.term) {
       return Damaged(position, "the entry does not follow the one before it");
@@ -74,7 +74,7 @@ absl::StatusOr<ObjectTail> CheckObject(
     position += log::kEntryHeaderBytes + entry->body_bytes;
   }
   found.end = end;
-  if (found != tail.summary) return Damaged(position, "the summary does not fit the entries");
+  if (found != tail.summary) return Damaged(position, "the summary does not match the entries");
   if (indexed != tail.index.end()) return Damaged(position, "the index points between entries");
   return tail;
 }

@@ -56,29 +56,29 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     if (!damaged_ && !next_ && !(chain_end_ > repair_.first)) {
       return done_(absl::NotFoundError(
           base::StrCat("the archive ends at or before offset ", repair_.first.value(),
-                       "; nodes write the next objects by themselves")));
+                       "; the nodes write subsequent objects automatically")));
     }
     if (before_) {
       return ReadTail(store(), *before_,
                       [self = shared_from_this()](const auto& tail) { self->TakeBefore(tail); });
     }
     if (repair_.first == Offset(0)) return Build(ChainEnd{}, "");
-    done_(absl::FailedPreconditionError(
-        base::StrCat("the archive has nothing before offset ", repair_.first.value(),
-                     ", which an object there would have to continue")));
+    done_(absl::FailedPreconditionError(base::StrCat("the archive has no records before offset ",
+                                                     repair_.first.value(),
+                                                     " for a repaired object to follow")));
   }
 
   void TakeBefore(const absl::StatusOr<ObjectTail>& tail) {
     if (!tail.ok()) {
       return done_(absl::Status(tail.status().code(),
-                                base::StrCat("the object before it has to be repaired first: ",
+                                base::StrCat("the preceding object must be repaired first: ",
                                              base::StdView(tail.status().message()))));
     }
     const Offset end = tail->summary.end.offset;
     if (end != repair_.first) {
-      return done_(absl::NotFoundError(
-          base::StrCat("no object begins at offset ", repair_.first.value(), "; one does at ",
-                       tail->summary.first_offset.value(), " and the next at ", end.value())));
+      return done_(absl::NotFoundError(base::StrCat(
+          "no object begins at offset ", repair_.first.value(), "; the nearest objects begin at ",
+          tail->summary.first_offset.value(), " and ", end.value())));
     }
     Build(tail->summary.end, tail->producers);
   }
@@ -87,8 +87,8 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     const log::Log& log = *repair_.committed.log;
     if (const Offset first = log.first().offset; first > repair_.first) {
       return done_(absl::FailedPreconditionError(base::StrCat(
-          "the disk of the node that leads the partition begins at offset ", first.value(),
-          "; another replica may have more: give it the lead and try again")));
+          "the partition leader's local log begins at offset ", first.value(),
+          "; another replica may have older records: transfer leadership to it and try again")));
     }
     repair_.dependencies.reader->Post([self = shared_from_this(), before, producers] {
       const absl::Status begun = self->Begin(before, producers);
@@ -127,8 +127,8 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     // The later objects would not say that deletions may be missing here.
     if (next_ && object.summary.end.lacks_before > repair_.first) {
       return Answer(absl::FailedPreconditionError(
-          "compaction has removed records of this object from the disks, so it cannot be written "
-          "as it was; a restore does not need it once the archive has a later base"));
+          "compaction has removed some of this object's records from disk, so it cannot be "
+          "rewritten; a restore will not need it once the archive has a newer base"));
     }
     repair_.dependencies.loop->Post(
         [self = shared_from_this(), object = std::move(object)]() mutable {
@@ -137,8 +137,9 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
   }
 
   absl::Status DoesNotFit(Offset end) const {
-    return absl::FailedPreconditionError(base::StrCat(
-        "the new object would end at offset ", end.value(), ", where the next one does not begin"));
+    return absl::FailedPreconditionError(
+        base::StrCat("the new object would end at offset ", end.value(),
+                     ", which is not where the next object begins"));
   }
 
   void Answer(absl::Status status) {

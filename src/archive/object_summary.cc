@@ -32,7 +32,7 @@ std::string EncodeSummary(const ObjectSummary& summary) {
 
 absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view text) {
   const Json json = base::ParseOrderedJson(text);
-  if (!json.is_object()) return absl::DataLossError("the object's summary is no JSON object");
+  if (!json.is_object()) return absl::DataLossError("the object's summary is not a JSON object");
   MemberReader reader(json, "the object's summary");
   ObjectSummary summary;
   summary.chain = {.cluster = reader.Id("cluster"),

@@ -30,12 +30,12 @@ struct PartSizes {
 
 absl::StatusOr<PartSizes> DecodeTrailer(std::string_view trailer, uint64_t object_bytes) {
   if (trailer.size() != kTrailerBytes || !trailer.starts_with(kTrailerMagic)) {
-    return absl::DataLossError("not an object of an archive: the magic \"cairnarc\" is missing");
+    return absl::DataLossError("not an archive object: the magic \"cairnarc\" is missing");
   }
   const char* from = trailer.data() + kTrailerMagic.size();
   if (const auto version = LoadLittleEndian<uint16_t>(from); version != kObjectFormatVersion) {
     return absl::UnimplementedError(base::StrCat("archive format version ", version,
-                                                 "; this program knows version ",
+                                                 "; this version of cairn supports version ",
                                                  kObjectFormatVersion, ". Use a newer cairn"));
   }
   const PartSizes sizes{.store = LoadLittleEndian<uint32_t>(from + 4),
@@ -94,14 +94,14 @@ absl::StatusOr<uint64_t> TailBytes(std::string_view trailer, uint64_t object_byt
 }
 
 absl::StatusOr<ObjectTail> DecodeTail(std::string_view bytes, uint64_t object_bytes) {
-  if (bytes.size() < kTrailerBytes) return absl::DataLossError("the object's end is cut short");
+  if (bytes.size() < kTrailerBytes) return absl::DataLossError("the object's footer is truncated");
   CAIRN_ASSIGN_OR_RETURN(const PartSizes sizes,
                          DecodeTrailer(bytes.substr(bytes.size() - kTrailerBytes), object_bytes));
-  if (bytes.size() != sizes.tail()) return absl::DataLossError("the object's end is cut short");
+  if (bytes.size() != sizes.tail()) return absl::DataLossError("the object's footer is truncated");
   const auto expected = LoadLittleEndian<uint32_t>(bytes.data() + bytes.size() - 4);
   if (const uint32_t found = base::Crc32c(bytes.substr(0, bytes.size() - 4)); found != expected) {
-    return absl::DataLossError(
-        absl::StrFormat("CRC32C of the object's end: expected %08x, found %08x", expected, found));
+    return absl::DataLossError(absl::StrFormat(
+        "CRC32C of the object's footer: expected %08x, found %08x", expected, found));
   }
   ObjectTail tail;
   tail.store_bytes = sizes.store;
@@ -109,7 +109,7 @@ absl::StatusOr<ObjectTail> DecodeTail(std::string_view bytes, uint64_t object_by
   CAIRN_ASSIGN_OR_RETURN(tail.summary,
                          DecodeSummary(bytes.substr(sizes.index + sizes.producers, sizes.summary)));
   if (tail.summary.has_entries() != (sizes.store > 0)) {
-    return absl::DataLossError("the object's summary does not fit what it holds");
+    return absl::DataLossError("the object's summary does not match its contents");
   }
   const log::StoreHeader store = StoreHeaderOf(tail.summary);
   for (uint32_t i = 0; i < sizes.index / log::kIndexEntryBytes; ++i) {

@@ -39,7 +39,7 @@ void SoleWriter::LookAndWrite(std::string name, std::vector<env::Slice> content,
        done = std::move(done)](const absl::StatusOr<std::vector<ObjectInfo>>& found) mutable {
         if (!found.ok()) return done(found.status());
         if (!found->empty() && found->front().name == name) {
-          return done(absl::AlreadyExistsError(base::StrCat(name, ": the object is there")));
+          return done(absl::AlreadyExistsError(base::StrCat(name, ": the object already exists")));
         }
         store_.Put(std::move(name), std::move(content), PutMode::kReplace, std::move(done));
       });

@@ -21,7 +21,7 @@ constexpr int kRaces = 3;
 
 constexpr std::string_view kCreate = "create an object";
 constexpr std::string_view kCreateAgain = "refuse to create it again";
-constexpr std::string_view kRace = "let one win of several that create a name at once";
+constexpr std::string_view kRace = "accept only one of several concurrent creates";
 constexpr std::string_view kDeleteStep = "delete it, so that retention works in the store";
 
 absl::Status Wrong(std::string_view why) {
@@ -51,10 +51,11 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
     Put(name_, PutMode::kCreate, "2st", [this](const absl::StatusOr<PutResult>& put) {
       absl::Status status;
       if (put.ok()) {
-        status = Wrong(put->versioned
-                           ? "the name was created twice: the bucket keeps versions, and this "
-                             "store then forgets the difference; turn versions off"
-                           : "the name was created twice: two writers would overwrite each other");
+        status =
+            Wrong(put->versioned
+                      ? "the object was created twice: this store ignores conditional writes when "
+                        "versioning is enabled; disable bucket versioning"
+                      : "the object was created twice: two writers could overwrite each other");
       } else if (!absl::IsAlreadyExists(put.status())) {
         status = put.status();
       }
@@ -83,8 +84,8 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
     // None may have won: a request whose answer is lost is sent again, and finds its own object.
     if (race_.ok() && winners_ > 1) {
       race_ = Wrong(base::StrCat(winners_, " of ", kRacers,
-                                 " writers created the same name at once: nodes would overwrite "
-                                 "each other's records"));
+                                 " concurrent writers created the same object: nodes could "
+                                 "overwrite each other's records"));
     }
     if (race_.ok() && races_ < kRaces) return Race();
     Note(kRace, std::move(race_));
@@ -96,9 +97,9 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
                 [self = shared_from_this()](const absl::StatusOr<std::vector<ObjectInfo>>& listed) {
                   absl::Status status = listed.status();
                   if (listed.ok() && *listed != std::vector<ObjectInfo>{{self->name_, 3}}) {
-                    status = Wrong("the list does not show what was just written");
+                    status = Wrong("the listing does not include the object just written");
                   }
-                  self->Note("list it at once", std::move(status));
+                  self->Note("list it immediately", std::move(status));
                   self->ReadRange();
                 });
   }
@@ -107,15 +108,16 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
     store_.Get(name_, {.first = 1, .size_bytes = 2},
                [self = shared_from_this()](const absl::StatusOr<std::string>& read) {
                  absl::Status status = read.status();
-                 if (read.ok() && *read != "st") status = Wrong("other bytes came than were asked");
-                 self->Note("read a part of it", std::move(status));
+                 if (read.ok() && *read != "st")
+                   status = Wrong("the store returned a different byte range than requested");
+                 self->Note("read a byte range of it", std::move(status));
                  self->Replace();
                });
   }
 
   void Replace() {
     Put(name_, PutMode::kReplace, "three", [this](const absl::StatusOr<PutResult>& put) {
-      Note("replace it, to repair damage", put.status(), /*needed=*/false);
+      Note("replace it, to repair corruption", put.status(), /*needed=*/false);
       Delete(name_);
     });
   }
@@ -133,10 +135,10 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
 
   void End() {
     if (versioned_) {
-      Note("free the space of what is deleted",
-           Wrong("the bucket keeps versions, also of what retention removes: have a lifecycle rule "
-                 "of the bucket remove noncurrent versions (whether there is one cannot be seen "
-                 "from here)"),
+      Note("free the space of deleted objects",
+           Wrong("the bucket has versioning enabled, so objects deleted by retention still use "
+                 "space: add a lifecycle rule that expires noncurrent versions (this check cannot "
+                 "detect such a rule)"),
            /*needed=*/false);
     }
     done_(std::move(requests_));

@@ -54,7 +54,7 @@ TEST_F(StoreCheckTest, ABucketWithVersionsThatCreatesTwiceIsRefused) {
   const auto requests = Check();
   EXPECT_FALSE(IsUsable(requests));
   EXPECT_TRUE(CanHoldBackup(requests));
-  EXPECT_THAT(requests[1].status.message(), HasSubstr("turn versions off"));
+  EXPECT_THAT(requests[1].status.message(), HasSubstr("disable bucket versioning"));
 }
 
 TEST_F(StoreCheckTest, ABucketWithVersionsKeepsWhatIsDeletedAndSaysSo) {
@@ -63,7 +63,7 @@ TEST_F(StoreCheckTest, ABucketWithVersionsKeepsWhatIsDeletedAndSaysSo) {
   EXPECT_TRUE(IsUsable(requests));
   EXPECT_TRUE(DeletionOf(requests).ok());
   EXPECT_FALSE(requests.back().needed);
-  EXPECT_THAT(requests.back().status.message(), HasSubstr("remove noncurrent versions"));
+  EXPECT_THAT(requests.back().status.message(), HasSubstr("expires noncurrent versions"));
 }
 
 TEST_F(StoreCheckTest, AStoreThatLetsSeveralWinARaceIsRefused) {
@@ -72,7 +72,8 @@ TEST_F(StoreCheckTest, AStoreThatLetsSeveralWinARaceIsRefused) {
   EXPECT_FALSE(IsUsable(requests));
   EXPECT_TRUE(CanHoldBackup(requests));
   EXPECT_TRUE(requests[1].status.ok()) << "one after the other it is right";
-  EXPECT_THAT(requests[2].status.message(), HasSubstr("created the same name at once"));
+  EXPECT_THAT(requests[2].status.message(),
+              HasSubstr("concurrent writers created the same object"));
   EXPECT_THAT(Objects(), IsEmpty());
 }
 

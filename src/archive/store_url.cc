@@ -49,9 +49,9 @@ absl::Status CheckEndpoint(const StoreSettings& settings) {
     return Unfit("the store's endpoint", settings.endpoint, "https://HOST[:PORT]");
   }
   if (plain && !settings.insecure && !IsLoopback(rest)) {
-    return absl::InvalidArgumentError(base::StrCat(
-        "the store's endpoint ", settings.endpoint,
-        " is not encrypted: everybody on the way could read the records; use https://"));
+    return absl::InvalidArgumentError(
+        base::StrCat("the store's endpoint ", settings.endpoint,
+                     " is not encrypted, so records could be read in transit; use https://"));
   }
   return absl::OkStatus();
 }
@@ -90,8 +90,8 @@ absl::StatusOr<std::unique_ptr<env::ObjectStore>> OpenStore(const StoreSettings&
   if (settings.credentials_file.empty()) {
     if (settings.credentials.access_key.empty() || settings.credentials.secret_key.empty()) {
       return absl::InvalidArgumentError(
-          "a bucket takes keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a file "
-          "that has them");
+          "S3 credentials are required: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+          "specify a credentials file");
     }
     options.credentials = [credentials = settings.credentials] { return credentials; };
   } else {

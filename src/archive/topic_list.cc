@@ -34,7 +34,8 @@ Json TopicJson(const ArchivedTopic& topic) {
 }
 
 absl::StatusOr<ArchivedTopic> ReadTopic(const Json& json) {
-  if (!json.is_object()) return absl::DataLossError(base::StrCat(kWhat, " has one that is none"));
+  if (!json.is_object())
+    return absl::DataLossError(base::StrCat(kWhat, " contains an invalid entry"));
   MemberReader reader(json, kWhat);
   ArchivedTopic topic{.number = reader.Integer<uint64_t>("number"),
                       .name = reader.Text("name"),
@@ -132,13 +133,14 @@ std::string EncodeTopicList(const TopicList& list, int64_t now_ms) {
 
 absl::StatusOr<TopicList> DecodeTopicList(std::string_view text) {
   const Json json = base::ParseOrderedJson(text);
-  if (!json.is_object()) return absl::DataLossError(base::StrCat(kWhat, " is no JSON object"));
+  if (!json.is_object()) return absl::DataLossError(base::StrCat(kWhat, " is not a JSON object"));
   MemberReader reader(json, kWhat);
   const auto format = reader.Integer<uint16_t>("format");
   CAIRN_RETURN_IF_ERROR(reader.status());
   if (format != kObjectFormatVersion) {
-    return absl::UnimplementedError(base::StrCat(
-        kWhat, " has format ", format, "; this program knows format ", kObjectFormatVersion));
+    return absl::UnimplementedError(base::StrCat(kWhat, " has format ", format,
+                                                 "; this version of cairn supports format ",
+                                                 kObjectFormatVersion));
   }
   TopicList list{.next_number = reader.Integer<uint64_t>("next_number"), .topics = {}};
   const auto topics = json.find("topics");

@@ -16,7 +16,7 @@ constexpr std::string_view kBackupWord = "backup";
 absl::StatusOr<base::Uuid> Decode(const std::string& name, std::string_view text,
                                   const base::Uuid& cluster, TreeOwner owner) {
   const Json json = base::ParseOrderedJson(text);
-  if (!json.is_object()) return absl::DataLossError(base::StrCat(name, " is no JSON object"));
+  if (!json.is_object()) return absl::DataLossError(base::StrCat(name, " is not a JSON object"));
   const auto word = json.find("kind");
   const bool is_backup = word != json.end() && *word == kBackupWord;
   if (is_backup == (owner == TreeOwner::kBackup)) {
@@ -26,11 +26,11 @@ absl::StatusOr<base::Uuid> Decode(const std::string& name, std::string_view text
   }
   return absl::FailedPreconditionError(
       is_backup ? base::StrCat(name,
-                               " says that `cairn backup` writes here; give the archive another "
-                               "directory or prefix")
+                               " marks this location as used by `cairn backup`; choose another "
+                               "directory or prefix for the archive")
                 : base::StrCat(name,
-                               " says that the nodes of the cluster archive here; give the "
-                               "backup another directory or prefix"));
+                               " marks this location as the cluster's archive; choose another "
+                               "directory or prefix for the backup"));
 }
 
 std::string HeirName(const base::Uuid& cluster) {
@@ -47,7 +47,7 @@ void ReadHeir(env::ObjectStore& store, const base::Uuid& cluster, HeirDone done)
               if (!text.ok()) return done(text.status());
               const Json json = base::ParseOrderedJson(*text);
               if (!json.is_object())
-                return done(absl::DataLossError(base::StrCat(name, " is no JSON object")));
+                return done(absl::DataLossError(base::StrCat(name, " is not a JSON object")));
               MemberReader reader(json, name);
               const base::Uuid heir = reader.Id("heir");
               if (!reader.status().ok()) return done(reader.status());

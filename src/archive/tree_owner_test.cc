@@ -39,8 +39,8 @@ TEST_F(TreeOwnerTest, ABackupAndAnArchiveKeepOutOfEachOthersFolders) {
   EXPECT_TRUE(Claim(one_, TreeOwner::kArchive).ok());
   EXPECT_TRUE(Claim(other_, TreeOwner::kBackup).ok());
   EXPECT_TRUE(Claim(other_, TreeOwner::kBackup).ok());
-  EXPECT_THAT(Claim(one_, TreeOwner::kBackup).message(), HasSubstr("the nodes of the cluster"));
-  EXPECT_THAT(Claim(other_, TreeOwner::kArchive).message(), HasSubstr("`cairn backup` writes"));
+  EXPECT_THAT(Claim(one_, TreeOwner::kBackup).message(), HasSubstr("the cluster's archive"));
+  EXPECT_THAT(Claim(other_, TreeOwner::kArchive).message(), HasSubstr("used by `cairn backup`"));
 }
 
 TEST_F(TreeOwnerTest, AStoreIsKnownByItsId) {

@@ -40,7 +40,8 @@ absl::StatusOr<size_t> AppendUnits(TextEncoding encoding, std::string_view bytes
     const size_t position = static_cast<size_t>(character - units.data()) * sizeof(Unit);
     if (point == utf::incomplete) return position;
     if (point == utf::illegal) {
-      return absl::InvalidArgumentError(StrCat("byte ", position, " is no ", NameOf(encoding)));
+      return absl::InvalidArgumentError(
+          StrCat("byte ", position, " is not valid ", NameOf(encoding)));
     }
     utf::utf_traits<char>::encode(point, std::back_inserter(out));
   }
@@ -112,7 +113,7 @@ absl::StatusOr<std::string> DecodeText(std::string bytes) {
   CAIRN_ASSIGN_OR_RETURN(const size_t taken, AppendAsUtf8(encoding, rest, text));
   if (taken < rest.size()) {
     return absl::InvalidArgumentError(
-        StrCat("the text ends within a character of ", NameOf(encoding)));
+        StrCat("the text ends in the middle of a ", NameOf(encoding), " character"));
   }
   EndLinesAsOnUnix(text);
   return text;

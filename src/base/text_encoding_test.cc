@@ -46,12 +46,12 @@ TEST(TextEncodingTest, WhatIsBrokenIsNamed) {
                              "a\0b"))
                 .status()
                 .message(),
-            "the text ends within a character of UTF-16");
+            "the text ends in the middle of a UTF-16 character");
   EXPECT_EQ(DecodeText(Bytes("\xff\xfe"
                              "a\0\0\xdc"))
                 .status()
                 .message(),
-            "byte 2 is no UTF-16");
+            "byte 2 is not valid UTF-16");
 }
 
 TEST(TextEncodingTest, AMarkIsKnownAsSoonAsItsBytesSay) {

@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(env::FileSyst
   if (absl::IsFailedPrecondition(file_lock.status())) {
     return absl::FailedPreconditionError(base::StrCat(
         "the data directory ", path, " is in use (", base::StdView(file_lock.status().message()),
-        "); stop that process or give another --data-dir"));
+        "); stop that process or use another --data-dir"));
   }
   CAIRN_ASSIGN_OR_RETURN(directory->lock_, std::move(file_lock));
   CAIRN_RETURN_IF_ERROR(directory->LoadIdentity(random));
@@ -72,8 +72,8 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
   }
   if (const int format = identity["format"].get<int>(); format != kDataFormatVersion) {
     return absl::UnimplementedError(base::StrCat(
-        path_, " has data format ", format, "; this program knows format ", kDataFormatVersion,
-        ". Use the version of cairn that wrote it, or a newer one"));
+        path_, " has data format ", format, "; this version of cairn supports format ",
+        kDataFormatVersion, ". Use the version of cairn that wrote it, or a newer one"));
   }
   if (!identity.contains("node_uuid") || !identity["node_uuid"].is_string()) {
     return absl::DataLossError(base::StrCat(file, " has no node_uuid"));
@@ -83,7 +83,8 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
   if (!identity.contains("node_id")) {
     if (!identity.contains("awaited_cluster_id")) return absl::OkStatus();
     if (!identity["awaited_cluster_id"].is_string()) {
-      return absl::DataLossError(base::StrCat(file, " has an awaited_cluster_id of another type"));
+      return absl::DataLossError(
+          base::StrCat(file, " has an awaited_cluster_id of the wrong type"));
     }
     CAIRN_ASSIGN_OR_RETURN(identity_.awaited,
                            base::Uuid::Parse(identity["awaited_cluster_id"].get<std::string>()));
@@ -115,10 +116,11 @@ absl::Status DataDirectory::SaveIdentity() const {
 absl::Status DataDirectory::Join(const base::Uuid& cluster_id, NodeId node) {
   if (identity_.has_joined()) {
     if (identity_.cluster_id == cluster_id && identity_.node == node) return absl::OkStatus();
-    return absl::FailedPreconditionError(base::StrCat(
-        path_, " belongs to node ", identity_.node.value(), " of cluster ",
-        identity_.cluster_id.ToString(), ", not to node ", node.value(), " of cluster ",
-        cluster_id.ToString(), "; start with an empty --data-dir, or join the cluster it is of"));
+    return absl::FailedPreconditionError(
+        base::StrCat(path_, " belongs to node ", identity_.node.value(), " of cluster ",
+                     identity_.cluster_id.ToString(), ", not to node ", node.value(),
+                     " of cluster ", cluster_id.ToString(),
+                     "; start with an empty --data-dir, or join the cluster it belongs to"));
   }
   return ChangeIdentity({.node_uuid = identity_.node_uuid, .cluster_id = cluster_id, .node = node});
 }

@@ -153,8 +153,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
 
 absl::Status TooManyReads() {
   return base::MakeError(absl::StatusCode::kResourceExhausted,
-                         "the queue of reads that wait for the disk is full; try again later",
-                         base::reason::kOverloaded);
+                         "the disk read queue is full; try again later", base::reason::kOverloaded);
 }
 
 void Reading::Cancel() const {

@@ -45,13 +45,13 @@ absl::Status CheckUnknown(const log::Batch& batch, std::optional<int16_t> forgot
   if (batch.producer_epoch > *forgotten_epoch) {
     return batch.base_sequence == 0 ? absl::OkStatus() : OutOfOrder(batch, 0);
   }
-  return base::MakeError(
-      absl::StatusCode::kFailedPrecondition,
-      base::StrCat("the partition has forgotten producer ", batch.producer_id,
-                   ", which was silent for long; a batch that was sent before may be stored or "
-                   "not, a new one can be sent with epoch ",
-                   *forgotten_epoch + 1, " and sequence 0"),
-      base::reason::kUnknownProducer, {{"forgotten_epoch", base::StrCat(*forgotten_epoch)}});
+  return base::MakeError(absl::StatusCode::kFailedPrecondition,
+                         base::StrCat("the state of producer ", batch.producer_id,
+                                      " has expired after inactivity; earlier batches may or may "
+                                      "not be stored; send new batches with epoch ",
+                                      *forgotten_epoch + 1, " and sequence 0"),
+                         base::reason::kUnknownProducer,
+                         {{"forgotten_epoch", base::StrCat(*forgotten_epoch)}});
 }
 
 }  // namespace
@@ -71,8 +71,8 @@ absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
   if (batch.producer_epoch < last.epoch) {
     return base::MakeError(
         absl::StatusCode::kFailedPrecondition,
-        base::StrCat("producer ", batch.producer_id, " has epoch ", last.epoch,
-                     " now; this is epoch ", batch.producer_epoch, " of an earlier instance"),
+        base::StrCat("producer ", batch.producer_id, " is now at epoch ", last.epoch, "; epoch ",
+                     batch.producer_epoch, " belongs to an earlier instance"),
         base::reason::kStaleProducerEpoch,
         {{"current_epoch", base::StrCat(last.epoch)},
          {"epoch", base::StrCat(batch.producer_epoch)}});
@@ -96,7 +96,7 @@ absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
     return base::MakeError(
         absl::StatusCode::kAlreadyExists,
         base::StrCat("sequence ", batch.base_sequence, " of producer ", batch.producer_id,
-                     " was stored before; its offset is no longer remembered"),
+                     " is already stored; its offset is no longer known"),
         base::reason::kDuplicateSequence);
   }
   return OutOfOrder(batch, expected);

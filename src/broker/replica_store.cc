@@ -228,8 +228,9 @@ absl::Status ReplicaStore::Create(const ReplicaSpec& spec) {
   const bool took_part = known.term > kFirstTerm && known.term != BirthTerm(spec);
   if (took_part || known.vote.value() != 0) {
     return absl::DataLossError(base::StrCat(
-        PathOf(spec), " is gone, but this node took part in its group up to term ",
-        known.term.value(), "; restore the directory, or drain this node and start it empty"));
+        PathOf(spec), " is missing, but this node was a member of its group up to term ",
+        known.term.value(),
+        "; restore the directory, or drain this node and restart it with an empty data directory"));
   }
   // Not before: what is gone, and comes back because somebody restores it, is not ours to undo.
   SetUnmade(spec.group, true);

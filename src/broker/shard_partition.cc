@@ -70,7 +70,7 @@ consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
   auto snapshot = ProducerStates::Decode(state);
   absl::Status status = snapshot.status();
   if (status.ok() && snapshot->end_offset < start) {
-    status = absl::DataLossError("the states of the producers end before the log begins");
+    status = absl::DataLossError("the producer state ends before the log begins");
   }
   if (!status.ok()) {
     return [status] { return status; };

@@ -58,7 +58,7 @@ absl::Status ShardPartition::CheckRequest(log::Batch& batch, bool has_offset,
   if (inflight + batch.records.size() > dependencies_.max_inflight_bytes) {
     return base::MakeError(
         absl::StatusCode::kResourceExhausted,
-        base::StrCat("the broker has ", inflight, " bytes of unanswered requests, its limit is ",
+        base::StrCat("the broker has ", inflight, " bytes of requests in flight, and its limit is ",
                      dependencies_.max_inflight_bytes, "; try again later"),
         base::reason::kOverloaded);
   }

@@ -94,17 +94,16 @@ void ShardPartition::Cancel(uint64_t wait) {
 // If this replica still has no leader by then, the readers that wait now are sent to another
 // replica. The log may be continuing there.
 void ShardPartition::EndReadersLater() {
-  dependencies_.loop->PostAfter(
-      kLeaderlessReadNs,
-      [weak = weak_from_this(), last = readers_.NewId(), changes = leader_changes_] {
-        const auto self = weak.lock();
-        if (self == nullptr || self->leader_changes_ != changes) return;
-        self->readers_.TellUpTo(
-            last, base::MakeError(absl::StatusCode::kUnavailable,
-                                  "this replica hears no leader of the partition, and may lack new "
-                                  "records; ask another",
-                                  base::reason::kNotLeader));
-      });
+  dependencies_.loop->PostAfter(kLeaderlessReadNs, [weak = weak_from_this(),
+                                                    last = readers_.NewId(),
+                                                    changes = leader_changes_] {
+    const auto self = weak.lock();
+    if (self == nullptr || self->leader_changes_ != changes) return;
+    self->readers_.TellUpTo(last, base::MakeError(absl::StatusCode::kUnavailable,
+                                                  "this replica has no contact with a partition "
+                                                  "leader and may be stale; try another node",
+                                                  base::reason::kNotLeader));
+  });
 }
 
 absl::StatusOr<Offset> ShardPartition::Find(LogPlace place) const {

@@ -22,13 +22,13 @@ absl::Status CheckRange(const TopicSetting& setting, int64_t value) {
   }
   return absl::InvalidArgumentError(base::StrCat(setting.name, " is ", value, ", expected ",
                                                  setting.low, " to ", setting.high,
-                                                 setting.keeps_all ? ", or -1 to keep all" : ""));
+                                                 setting.keeps_all ? ", or -1 for no limit" : ""));
 }
 
 absl::Status CheckKept(const KeptSettings& kept) {
   if (kept.size() > kMaxKeptSettings) {
-    return absl::InvalidArgumentError(base::StrCat(kept.size(), " settings that change nothing; ",
-                                                   kMaxKeptSettings, " are allowed"));
+    return absl::InvalidArgumentError(base::StrCat(
+        kept.size(), " settings that have no effect; at most ", kMaxKeptSettings, " are allowed"));
   }
   for (const auto& [name, text] : kept) {
     if (name.empty() || name.size() > kMaxKeptSettingBytes || text.size() > kMaxKeptSettingBytes) {
@@ -57,7 +57,7 @@ absl::Status ValidateTopicName(std::string_view name) {
       absl::StatusCode::kInvalidArgument,
       base::StrCat("\"", shown, name.size() > kShownBytes ? "…" : "", "\" (", name.size(),
                    " bytes) is not a topic name: use 1 to ", kMaxTopicNameBytes,
-                   " of the letters, digits, '.', '_' and '-', other than \".\" and \"..\""),
+                   " letters, digits, '.', '_' or '-'; \".\" and \"..\" are not allowed"),
       base::reason::kInvalidTopicName);
 }
 
@@ -67,7 +67,7 @@ absl::Status ValidateTopicSettings(const TopicSettings& settings) {
   }
   if (IsCompacted(settings) && HasLocalRetention(settings)) {
     return absl::InvalidArgumentError(
-        "cleanup_policy with compact needs all records on the nodes' disks: leave "
+        "cleanup_policy compact requires all records to stay on local disk: leave "
         "local_retention_bytes and local_retention_ms at -1");
   }
   return CheckKept(settings.kept);
@@ -80,16 +80,16 @@ log::RetentionPolicy RetentionOf(const TopicSettings& settings) {
 
 absl::Status CheckMayDeleteRecords(const TopicInfo& topic) {
   if (topic.name == kGroupsTopic) {
-    return base::MakeError(absl::StatusCode::kInvalidArgument,
-                           base::StrCat("the records of \"", topic.name,
-                                        "\" are the consumer groups; delete these instead"),
-                           base::reason::kInvalidTopicName);
+    return base::MakeError(
+        absl::StatusCode::kInvalidArgument,
+        base::StrCat("\"", topic.name, "\" stores the consumer groups; delete the groups instead"),
+        base::reason::kInvalidTopicName);
   }
   if ((topic.settings.cleanup_policy & kCleanupDelete) != 0) return absl::OkStatus();
   return absl::FailedPreconditionError(
       base::StrCat("topic \"", topic.name,
                    "\" keeps the last record of each key, because its cleanup_policy is compact; "
-                   "change that to compact,delete first"));
+                   "change it to compact,delete first"));
 }
 
 TopicSettings NewTopicSettings(TopicSettings defaults, const TopicSettingsChange& change) {

@@ -231,7 +231,7 @@ absl::StatusOr<client::LogRange> client::DescribeRange(const Client::Impl& clien
       error = absl::UnavailableError(
           !row.error().empty() ? row.error()
           : row.leader() == 0
-              ? "the partition has no leader now, so nobody knows where its log ends"
+              ? "the partition currently has no leader, so its end offset is unknown"
               : "the leader of the partition does not answer");
     } else if (!IsTransient(error)) {
       return error;

@@ -122,7 +122,7 @@ void BatchWriter::OnBroken() {
 }
 
 void BatchWriter::OnClosed(absl::Status status) {
-  if (status.ok()) status = absl::UnavailableError(base::StrCat(address_, " ended the stream"));
+  if (status.ok()) status = absl::UnavailableError(base::StrCat(address_, " closed the stream"));
   if (IsTransientForStream(status)) {
     client_->impl().brokers().Failed(address_, topic_, partition_, status);
   }

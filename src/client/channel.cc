@@ -44,14 +44,13 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> MakeCredentials(const 
   if (tls.ca_file.empty()) {
     if (!tls.cert_file.empty() || !tls.key_file.empty()) {
       return absl::InvalidArgumentError(
-          "a TLS certificate without a CA file: name the CA that signed the broker's certificate "
-          "too");
+          "a TLS certificate was given without a CA file: also specify the CA that signed the "
+          "broker's certificate");
     }
     return grpc::InsecureChannelCredentials();
   }
   if (tls.cert_file.empty() != tls.key_file.empty()) {
-    return absl::InvalidArgumentError(
-        "a TLS certificate and its key are given together or not at all");
+    return absl::InvalidArgumentError("a TLS certificate and its key must be specified together");
   }
   grpc::SslCredentialsOptions options;
   CAIRN_ASSIGN_OR_RETURN(options.pem_root_certs, ReadPem(tls.ca_file, "TLS CA"));
@@ -108,11 +107,11 @@ class PasswordShowers final : public Interceptors {
 // "" without a user. Errors: INVALID_ARGUMENT.
 absl::StatusOr<std::string> AuthorizationOf(const ClientOptions& options) {
   if (options.user.empty() != options.password.empty()) {
-    return absl::InvalidArgumentError("a user and a password are given together or not at all");
+    return absl::InvalidArgumentError("a user and a password must be specified together");
   }
   if (options.user.empty()) return std::string();
   if (options.user.find(':') != std::string::npos) {
-    return absl::InvalidArgumentError("a user's name has no colon");
+    return absl::InvalidArgumentError("a user name must not contain a colon");
   }
   return base::StrCat("Basic ",
                       absl::Base64Escape(base::StrCat(options.user, ":", options.password)));
@@ -143,9 +142,9 @@ absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list) {
     const auto address = env::ParseHostPort(WithoutScheme(part));
     if (!address.ok() || address->port == 0) {
       return absl::InvalidArgumentError(base::StrCat(
-          address.ok() ? base::StrCat("\"", part, "\" is not an address: port 0 is no port")
+          address.ok() ? base::StrCat("\"", part, "\" is not an address: port 0 is not valid")
                        : base::StdView(address.status().message()),
-          "; a broker is given as HOST:PORT, as in 127.0.0.1:8400 or [::1]:8400"));
+          "; specify a broker as HOST:PORT, such as 127.0.0.1:8400 or [::1]:8400"));
     }
     addresses.emplace_back(part);
     if (comma == std::string_view::npos) return addresses;
@@ -157,19 +156,19 @@ std::string_view TlsAdvice(const TlsFiles& tls, std::string_view why) {
   const auto says = [why](std::string_view text) { return why.find(text) != why.npos; };
   if (tls.ca_file.empty() || !says("failed to connect to all addresses")) return "";
   if (says("certificate verify failed")) {
-    return "; the broker's certificate is not signed by the authority in ca_file";
+    return "; the broker's certificate is not signed by the CA in ca_file";
   }
   if (says("Peer name") || says("Hostname Verification")) {
-    return "; the broker's certificate is for other names than this address";
+    return "; the broker's certificate is not valid for this address";
   }
   // Both sides say no more than that: the connection was there, and closed during the handshake.
   if (!says("Connection reset") && !says("Endpoint read failed")) return "";
   if (tls.cert_file.empty()) {
-    return "; the broker ends the connection when TLS begins: it wants a client certificate "
-           "(cert_file and key_file), or serves without TLS (no ca_file)";
+    return "; the broker closed the connection during the TLS handshake: it either requires a "
+           "client certificate (cert_file and key_file) or does not use TLS (omit ca_file)";
   }
-  return "; the broker ends the connection when TLS begins: it does not accept the client "
-         "certificate, or serves without TLS (no ca_file)";
+  return "; the broker closed the connection during the TLS handshake: it either rejects the "
+         "client certificate or does not use TLS (omit ca_file)";
 }
 
 absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) {

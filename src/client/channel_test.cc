@@ -32,7 +32,7 @@ TEST(ChannelTest, SaysWhatIsProbablyWrongWithTls) {
   const std::string closed = "failed to connect to all addresses; last error: Endpoint read failed";
   EXPECT_THAT(std::string(TlsAdvice({.ca_file = "ca"}, closed)), HasSubstr("client certificate"));
   EXPECT_THAT(std::string(TlsAdvice({.ca_file = "ca", .cert_file = "c", .key_file = "k"}, closed)),
-              HasSubstr("does not accept"));
+              HasSubstr("rejects"));
   EXPECT_EQ(TlsAdvice({}, closed), "");
   EXPECT_EQ(TlsAdvice({.ca_file = "ca"}, "recvmsg:Connection reset by peer"), "")
       << "a broker that dies in the middle of a call";

@@ -276,7 +276,7 @@ void FetchThread::Run() {
     if (cancelled_) {
       ended = absl::CancelledError("the consumer was cancelled");
     } else if (ended.ok() && !at_end) {
-      ended = absl::UnavailableError("the broker keeps ending the stream");
+      ended = absl::UnavailableError("the broker keeps closing the stream");
     }
     over_ = true;
     status_ = std::move(ended);

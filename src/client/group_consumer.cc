@@ -134,8 +134,9 @@ class GroupConsumer::Impl {
   absl::Status TakeAssigned(const client::GroupPlaces& assigned, bool resumed) {
     if (assigned.size() > client::kMaxReaders) {
       return absl::ResourceExhaustedError(
-          base::StrCat("the group gives this consumer ", assigned.size(),
-                       " partitions; it can read ", client::kMaxReaders, ". Start more members"));
+          base::StrCat("the group assigned ", assigned.size(),
+                       " partitions to this consumer, which can read at most ", client::kMaxReaders,
+                       ". Start more members"));
     }
     current_ = nullptr;
     last_ = nullptr;
@@ -332,12 +333,12 @@ absl::Status CheckMs(std::string_view name, int64_t value, int64_t least) {
 
 absl::StatusOr<std::unique_ptr<GroupConsumer>> GroupConsumer::Create(std::shared_ptr<Client> client,
                                                                      GroupConsumerOptions options) {
-  if (options.group.empty()) return absl::InvalidArgumentError("name the group");
-  if (options.topics.empty()) return absl::InvalidArgumentError("name at least one topic");
+  if (options.group.empty()) return absl::InvalidArgumentError("a group name is required");
+  if (options.topics.empty()) return absl::InvalidArgumentError("at least one topic is required");
   if (options.start.kind == StartAt::Kind::kOffset) {
     return absl::InvalidArgumentError(
-        "a group starts at the earliest or latest record, or at a time: each partition has offsets "
-        "of its own");
+        "a group must start at the earliest record, the latest record or a time, because offsets "
+        "differ between partitions");
   }
   if (options.auto_commit_ms < 0) {
     return absl::InvalidArgumentError(

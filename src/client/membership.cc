@@ -102,8 +102,7 @@ absl::Status Membership::AwaitCommit(std::chrono::milliseconds timeout) {
       if (end_) return end_->ok() ? absl::CancelledError("the consumer has left its group") : *end_;
       const auto left = deadline - Clock::now();
       if (left <= left.zero()) {
-        return refused_.ok() ? absl::UnavailableError("no broker has stored the offsets in time")
-                             : refused_;
+        return refused_.ok() ? absl::UnavailableError("the offset commit timed out") : refused_;
       }
       changed_.WaitFor(mutex_, std::min<Clock::duration>(left, kCommitPause));
     }
@@ -261,11 +260,11 @@ void Membership::DropCommits() {
   if (to_commit_.empty() && committing_.empty()) return;
   to_commit_.clear();
   committing_.clear();
-  refused_ = base::MakeError(
-      absl::StatusCode::kFailedPrecondition,
-      "the connection was lost for longer than the group waits; what was not committed is read "
-      "again by whoever has the partitions next",
-      base::reason::kStaleMember);
+  refused_ =
+      base::MakeError(absl::StatusCode::kFailedPrecondition,
+                      "the connection was down for longer than the session timeout; uncommitted "
+                      "records will be redelivered to the next owner of the partitions",
+                      base::reason::kStaleMember);
 }
 
 // The group has not heard from the member for longer than the session timeout.
@@ -319,7 +318,7 @@ absl::Status Membership::RunStream(const Broker& broker) {
   if (absl::IsUnimplemented(status) && status.message().empty()) {
     return absl::UnimplementedError(
         base::StrCat("the broker at ", broker.address,
-                     " is of a version without consumer groups for this library; update it"));
+                     " is too old to support consumer groups for this library; upgrade it"));
   }
   return status;
 }
@@ -358,7 +357,8 @@ void Membership::Run() {
     const bool give_up = options_.reconnect_timeout_ms >= 0 &&
                          now - alive_at >= std::chrono::milliseconds(options_.reconnect_timeout_ms);
     if (!IsTransientForStream(ended) || give_up) {
-      return End(ended.ok() ? absl::UnavailableError("the broker keeps ending the stream") : ended);
+      return End(ended.ok() ? absl::UnavailableError("the broker keeps closing the stream")
+                            : ended);
     }
     brokers.Failed(broker.address, "", -1, ended);
     if (now - alive_at >= std::chrono::milliseconds(options_.session_ms)) LosePartitions();

@@ -145,7 +145,7 @@ bool PartitionReader::ReadRecord(ConsumedRecord& record) {
     if (!found.ok()) {
       status_ = Damaged(base::StdView(found.status().message()), options_, position_);
     } else if (*found || records_left_ > 0) {
-      status_ = Damaged("a batch does not hold as many records as it says", options_, position_);
+      status_ = Damaged("a batch's record count does not match its contents", options_, position_);
     } else {
       position_ = std::max(position_, end_offset_);  // its last records may be gone
     }

@@ -82,10 +82,10 @@ absl::Status PartitionSender::Produce(const Record& record, size_t encoded_bytes
     } else if (context_.cancelled) {
       return CancelledByCaller();
     } else {
-      return absl::ResourceExhaustedError(
-          base::StrCat("the producer's buffer is full: ", context_.budget.limit_bytes(),
-                       " bytes wait for acknowledgement; produce more slowly or raise buffer_bytes",
-                       WhyWaiting()));
+      return absl::ResourceExhaustedError(base::StrCat(
+          "the producer's buffer is full: ", context_.budget.limit_bytes(),
+          " bytes are awaiting acknowledgement; produce more slowly or raise buffer_bytes",
+          WhyWaiting()));
     }
   }
 }
@@ -417,7 +417,7 @@ void PartitionSender::Fail(BatchPtr batch, const absl::Status& why) {
   absl::Status failure = batch->FailureFrom(why);
   if (context_.options.stop_at_failure && mode_ != Mode::kClosed) {
     const absl::Status behind = absl::AbortedError(
-        base::StrCat("a record before it failed: ", base::StdView(why.message())));
+        base::StrCat("an earlier record failed: ", base::StdView(why.message())));
     over_.Add(std::move(batch), std::move(failure), 0);
     Close(behind, behind);
   } else {
@@ -436,7 +436,7 @@ void PartitionSender::Pause() {
   if (queue_.empty()) return;
   if (failures_ == 0) {
     notice_ = base::StrCat("records for topic '", context_.options.topic, "', partition ",
-                           partition_, ", wait", WhyWaitingLocked());
+                           partition_, ", are delayed", WhyWaitingLocked());
   }
   resume_at_ = Now() + BackOff(failures_++);
   context_.WakeTimerBy(*resume_at_);
@@ -470,7 +470,8 @@ void PartitionSender::FailExpired(SteadyTime now) {
     if (why.ok()) {
       why = absl::DeadlineExceededError(base::StrCat(
           "not acknowledged within ", context_.options.delivery_timeout_ms, " ms; the records ",
-          batch->may_be_stored ? "may be stored or not" : "are not stored", WhyWaitingLocked()));
+          batch->may_be_stored ? "may or may not be stored" : "are not stored",
+          WhyWaitingLocked()));
     }
     Fail(std::move(batch), why);
   }

@@ -49,8 +49,8 @@ absl::Status Check(const ProducerOptions& options) {
   }
   if (!options.idempotent && options.stop_at_failure) {
     return absl::InvalidArgumentError(
-        "stop_at_failure and expected_offset need an idempotent producer: of others, batches "
-        "behind a failed one may be stored");
+        "stop_at_failure and expected_offset require an idempotent producer: otherwise, batches "
+        "after a failed one may be stored");
   }
   return absl::OkStatus();
 }
@@ -96,7 +96,7 @@ class Producer::Impl {
       return base::MakeError(
           absl::StatusCode::kInvalidArgument,
           base::StrCat("the record has ", size, " bytes; topic '", context_->options.topic,
-                       "' takes up to ", max_record_bytes_),
+                       "' accepts at most ", max_record_bytes_),
           base::reason::kRecordTooLarge,
           {{"limit_bytes", base::StrCat(max_record_bytes_)}, {"size_bytes", base::StrCat(size)}});
     }
@@ -124,7 +124,7 @@ class Producer::Impl {
         ++i;
       } else if (!WaitUntil(deadline)) {
         return absl::DeadlineExceededError(
-            base::StrCat("records still wait for acknowledgement after ", timeout_ms, " ms",
+            base::StrCat("records are still awaiting acknowledgement after ", timeout_ms, " ms",
                          senders_[i]->WhyWaiting()));
       }
     }
@@ -247,8 +247,8 @@ absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(std::shared_ptr<Clien
   const bool is_one = options.partitioning == Partitioning::kFixed || topic.partition_count == 1;
   if (options.expected_offset && !is_one) {
     return absl::InvalidArgumentError(
-        base::StrCat("expected_offset is of one partition, and topic '", options.topic, "' has ",
-                     topic.partition_count, ": choose one by Partitioning::kFixed"));
+        base::StrCat("expected_offset applies to one partition, but topic '", options.topic,
+                     "' has ", topic.partition_count, ": choose one with Partitioning::kFixed"));
   }
   std::optional<client::ProducerIdentity> identity;
   if (options.idempotent) {

@@ -67,8 +67,8 @@ class TopicReader::Impl {
   absl::Status Open() {
     if (options_.start.kind == StartAt::Kind::kOffset) {
       return absl::InvalidArgumentError(
-          "a topic is read from the earliest or latest record, or from a time: each partition has "
-          "offsets of its own");
+          "a topic must be read from the earliest record, the latest record or a time, because "
+          "offsets differ between partitions");
     }
     CAIRN_ASSIGN_OR_RETURN(const TopicInfo topic, Admin(client_).DescribeTopic(options_.topic));
     topic_id_ = topic.id;

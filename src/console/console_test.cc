@@ -239,7 +239,7 @@ TEST_F(ConsoleTest, SaysWhatIsWrongWithAQuestionForRecords) {
   EXPECT_EQ(error("topic=a%2Fb", 400)["reason"], "INVALID_TOPIC_NAME");
   EXPECT_EQ(error("topic=%ff", 400)["reason"], "INVALID_TOPIC_NAME");
   const std::map<std::string, std::string> wrong = {
-      {"", "names no topic"},
+      {"", "a topic is required"},
       {"topic=default&offset=newest", "or \"earliest\" or \"latest\""},
       {"topic=default&offset=-1", "a number from 0"},
       {"topic=default&limit=0", "a number from 1 to 500"},
@@ -247,7 +247,7 @@ TEST_F(ConsoleTest, SaysWhatIsWrongWithAQuestionForRecords) {
       {"topic=default&max_bytes=1048577", "a number from 1 to 1048576"},
       {"topic=default&wait_ms=20001", "a number from 0 to 20000"},
       {"topic=default&topic=default", "twice"},
-      {"topic=default&follow=1", "\"follow\"; there is topic, partition"},
+      {"topic=default&follow=1", "\"follow\"; expected topic, partition"},
       {"topic=%d", "two hexadecimal digits"},
   };
   for (const auto& [query, says] : wrong) {
@@ -324,7 +324,7 @@ TEST_F(ConsoleTest, RefusesBrowsersThatMeanAnotherHost) {
                            "[::1]", "node-1:8400"}) {
     EXPECT_EQ(as(host, "/status.json").status, 200) << host;
   }
-  EXPECT_THAT(as("a\"b.example", "/status.json").body, HasSubstr("open it by its IP address"));
+  EXPECT_THAT(as("a\"b.example", "/status.json").body, HasSubstr("use its IP address"));
 }
 
 // A foreign page's form or script can send this without a preflight request.
@@ -420,7 +420,8 @@ TEST_F(SecureConsoleTest, ShowsEachCallerWhatItsRpcsWould) {
       const HttpAnswer answer = As(subject, page.target);
       EXPECT_EQ(answer.status, status) << subject << " " << page.target << "\n" << answer.body;
       if (status == 401) {
-        EXPECT_THAT(answer.body, HasSubstr("no identity: show a certificate with a common name"));
+        EXPECT_THAT(answer.body,
+                    HasSubstr("no identity: present a certificate with a common name"));
       }
       if (status != 403) continue;
       EXPECT_EQ(answer.Parsed()["error"], subject + page.refusal);

@@ -38,7 +38,7 @@ absl::StatusOr<std::string> GroupsEndpoint::Admit(const http::Request& request) 
                          http::Query::Parse(request.query, kGroupsParameters));
   const std::string* group = query.Find("group");
   if (group == nullptr || group->empty()) {
-    return absl::InvalidArgumentError("which group? ?group=NAME is expected");
+    return absl::InvalidArgumentError("a group is required: ?group=NAME");
   }
   const std::string object = base::StrCat("group:", *group);
   CAIRN_RETURN_IF_ERROR(
@@ -56,7 +56,7 @@ absl::StatusOr<NodeId> GroupsEndpoint::CoordinatorOf(const std::string& group) c
   }
   const NodeId leader = dependencies_.node->LeaderOf(topic->group(partition));
   if (leader.value() != 0) return leader;
-  return base::MakeError(absl::StatusCode::kUnavailable, "no node coordinates this group now",
+  return base::MakeError(absl::StatusCode::kUnavailable, "this group currently has no coordinator",
                          base::reason::kNotLeader);
 }
 
@@ -68,7 +68,8 @@ void GroupsEndpoint::Ask(const std::string& group, const http::Request& request,
                  respond = std::move(respond)](absl::StatusOr<std::string> json) mutable {
     // An older node answers with its diagnostics, which this caller may not see.
     if (json.ok() && !monitoring::IsGroupReport(*json)) {
-      json = absl::UnimplementedError("the node that coordinates this group is too old to say");
+      json = absl::UnimplementedError(
+          "the group's coordinator runs a version that does not support this request");
     }
     if (!json.ok()) return respond(JsonError(json.status()));
     const monitoring::HttpGuard& guard = self->dependencies_.guard;

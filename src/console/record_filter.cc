@@ -44,10 +44,10 @@ RecordFilter::~RecordFilter() = default;
 absl::StatusOr<RecordFilter> RecordFilter::Make(std::string_view text, std::string_view field) {
   for (const std::string_view one : {text, field}) {
     if (one.size() > kMaxFilterBytes) {
-      return absl::InvalidArgumentError(base::StrCat("what is looked for may have ",
-                                                     kMaxFilterBytes, " bytes, not ", one.size()));
+      return absl::InvalidArgumentError(base::StrCat(
+          "the search text is limited to ", kMaxFilterBytes, " bytes, but has ", one.size()));
     }
-    if (!base::IsUtf8(one)) return absl::InvalidArgumentError("what is looked for is no UTF-8");
+    if (!base::IsUtf8(one)) return absl::InvalidArgumentError("the search text is not valid UTF-8");
   }
   RecordFilter filter;
   filter.field_ = field;

@@ -53,7 +53,7 @@ class SearchWorker final : public env::Workers {
         if (result_) return *std::move(result_);
         gone_ = !job_;
         if (gone_)
-          return absl::DeadlineExceededError("its records did not come in time; search again");
+          return absl::DeadlineExceededError("reading its records timed out; search again");
         job = std::exchange(job_, nullptr);
       }
       job();

@@ -69,7 +69,7 @@ http::RouteTable::Abandon RecordsEndpoint::Ask(const http::Request& request,
   executor.Post([self = shared_from_this(), poll] { self->Begin(poll); });
   return [self = shared_from_this(), poll] {
     self->dependencies_.executor->Post(
-        [self, poll] { self->Release(poll, absl::CancelledError("the client went away")); });
+        [self, poll] { self->Release(poll, absl::CancelledError("the client disconnected")); });
   };
 }
 

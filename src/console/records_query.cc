@@ -40,7 +40,7 @@ absl::StatusOr<RecordsQuery> RecordsQuery::Parse(std::string_view text) {
   const std::string* topic = query.Find("topic");
   if (topic == nullptr) {
     return absl::InvalidArgumentError(
-        "the query names no topic: /records.json?topic=NAME&partition=0&offset=earliest");
+        "a topic is required: /records.json?topic=NAME&partition=0&offset=earliest");
   }
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(*topic));
   result.topic = *topic;

@@ -40,7 +40,7 @@ http::RouteTable::Abandon SearchEndpoint::Ask(const http::Request& request,
   if (admitted.ok() && admitted_ >= kMaxSearches) {
     admitted = base::MakeError(
         absl::StatusCode::kResourceExhausted,
-        base::StrCat(kMaxSearches, " searches are waiting already; try again in a moment"),
+        base::StrCat(kMaxSearches, " searches are already waiting; try again in a moment"),
         base::reason::kOverloaded);
   }
   if (!admitted.ok()) {
@@ -78,9 +78,9 @@ http::Response SearchEndpoint::Run(const Search& search) const {
   const auto topic = dependencies_.broker->DescribeTopic(query.topic);
   if (!topic.ok()) return refuse(topic.status());
   if (!query.partition && query.at.empty() && topic->partition_count > kMaxSearchedPartitions) {
-    return refuse(absl::InvalidArgumentError(base::StrCat("the topic has ", topic->partition_count,
-                                                          " partitions, and a search reads up to ",
-                                                          kMaxSearchedPartitions, "; name one")));
+    return refuse(absl::InvalidArgumentError(base::StrCat(
+        "the topic has ", topic->partition_count, " partitions, but a search reads at most ",
+        kMaxSearchedPartitions, "; select one")));
   }
   const decoding::RecordDecoder decoder(dependencies_.record_schemas, query.topic);
   RecordSearch found(query, decoder, *dependencies_.clock,

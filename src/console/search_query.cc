@@ -56,8 +56,7 @@ absl::StatusOr<SearchQuery> SearchQuery::Parse(std::string_view text) {
                      .at = {},
                      .filter = std::move(filter)};
   if (result.topic.empty()) {
-    return absl::InvalidArgumentError(
-        "the query names no topic: /search.json?topic=NAME&text=WHAT");
+    return absl::InvalidArgumentError("a topic is required: /search.json?topic=NAME&text=TEXT");
   }
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(result.topic));
   CAIRN_ASSIGN_OR_RETURN(const int64_t partition,

@@ -90,12 +90,12 @@ TEST_F(SearchTest, GoesOnWhereTheLastAnswerEnded) {
 
 TEST_F(SearchTest, SaysWhatIsWrongWithAQuestion) {
   const std::pair<const char*, const char*> wrong[] = {
-      {"text=x", "names no topic"},
+      {"text=x", "a topic is required"},
       {"topic=nope", "nope"},
       {"topic=default&partition=1", "partition"},
       {"topic=default&at=0-1", "an earlier answer"},
       {"topic=default&limit=0", "from 1 to 500"},
-      {"topic=default&regex=1", "\"regex\"; there is topic, partition"},
+      {"topic=default&regex=1", "\"regex\"; expected topic, partition"},
   };
   for (const auto& [query, says] : wrong) {
     EXPECT_THAT(Search(query)["error"].get<std::string>(), HasSubstr(says)) << query;

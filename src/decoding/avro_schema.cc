@@ -40,7 +40,7 @@ class SchemaParser {
   absl::StatusOr<const AvroType*> Parse(const Json& schema, const std::string& space,
                                         size_t depth) {
     if (depth > kMaxSchemaDepth) {
-      return absl::InvalidArgumentError("its types are nested too deep");
+      return absl::InvalidArgumentError("its types are nested too deeply");
     }
     if (schema.is_string()) return Named(schema.get<std::string>(), space);
     AvroType& type = types_.emplace_back();
@@ -50,7 +50,8 @@ class SchemaParser {
       return &type;
     }
     if (!schema.is_object() || !schema.contains("type")) {
-      return absl::InvalidArgumentError(base::StrCat("this is no type: ", base::DumpJson(schema)));
+      return absl::InvalidArgumentError(
+          base::StrCat("this is not a type: ", base::DumpJson(schema)));
     }
     const Json& what = schema["type"];
     if (!what.is_string()) return Parse(what, space, depth + 1);
@@ -72,7 +73,8 @@ class SchemaParser {
     if (TextOf(schema, "logicalType") == "decimal") {
       const Json scale = schema.value("scale", Json(0));
       if (!scale.is_number_unsigned() || scale > kMaxScale) {
-        return absl::InvalidArgumentError("the scale of a decimal number is no number up to 38");
+        return absl::InvalidArgumentError(
+            "the scale of a decimal must be a number no greater than 38");
       }
       type.scale = scale.get<int>();
     }
@@ -157,7 +159,7 @@ absl::Status WriteBytes(std::string_view bytes, int scale, JsonText& out) {
 
 absl::StatusOr<std::string_view> TakeSized(ByteReader& bytes) {
   CAIRN_ASSIGN_OR_RETURN(const int64_t size, bytes.ZigZag());
-  if (size < 0) return absl::InvalidArgumentError("a length in it is negative");
+  if (size < 0) return absl::InvalidArgumentError("it contains a negative length");
   return bytes.Take(static_cast<uint64_t>(size));
 }
 
@@ -180,7 +182,7 @@ absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
 
 absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view text) {
   const Json parsed = base::ParseJson(text);
-  if (parsed.is_discarded()) return absl::InvalidArgumentError("it is no JSON");
+  if (parsed.is_discarded()) return absl::InvalidArgumentError("it is not valid JSON");
   AvroSchema schema;
   CAIRN_ASSIGN_OR_RETURN(schema.root_, SchemaParser(schema.types_).Parse(parsed, "", 0));
   return schema;
@@ -192,7 +194,8 @@ absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText&
       return out.Null();
     case Kind::kBoolean: {
       CAIRN_ASSIGN_OR_RETURN(const uint64_t value, bytes.BigEndian(1));
-      if (value > 1) return absl::InvalidArgumentError("a boolean in it is neither 0 nor 1");
+      if (value > 1)
+        return absl::InvalidArgumentError("it contains a boolean that is neither 0 nor 1");
       return out.Bool(value == 1);
     }
     case Kind::kInt:

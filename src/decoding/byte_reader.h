@@ -47,7 +47,7 @@ class ByteReader {
       number |= static_cast<uint64_t>(byte & 0x7f) << shift;
       if (byte < 0x80) return number;
     }
-    return absl::InvalidArgumentError("a number in it is too long, or ends too early");
+    return absl::InvalidArgumentError("it contains a number that is too long or truncated");
   }
 
   // The same, with the sign in the lowest bit.

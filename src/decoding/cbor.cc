@@ -41,7 +41,7 @@ absl::StatusOr<CborHead> ReadCborHead(ByteReader& bytes) {
   } else if (head.info == 31 && head.major >= kCborBytes && head.major <= kCborMap) {
     head.argument = std::nullopt;
   } else if (head.info > 27) {
-    return absl::InvalidArgumentError("it is no CBOR");
+    return absl::InvalidArgumentError("it is not valid CBOR");
   }
   return head;
 }
@@ -93,7 +93,7 @@ absl::StatusOr<std::string> ReadCborString(const CborHead& head, ByteReader& byt
   while (!bytes.empty() && bytes.Peek() != kBreak) {
     CAIRN_ASSIGN_OR_RETURN(const CborHead piece, ReadCborHead(bytes));
     if (piece.major != head.major || !piece.argument) {
-      return absl::InvalidArgumentError("it is no CBOR");
+      return absl::InvalidArgumentError("it is not valid CBOR");
     }
     CAIRN_ASSIGN_OR_RETURN(const std::string_view part, bytes.Take(*piece.argument));
     text += part;
@@ -106,7 +106,7 @@ absl::Status WriteCborKey(ByteReader& bytes, JsonText& out) {
   JsonText key;
   const auto major = static_cast<CborMajor>(bytes.empty() ? 0 : bytes.Peek() >> 5);
   if (major == kCborArray || major == kCborMap || major == kCborTag) {
-    return absl::InvalidArgumentError("a key in it is neither a text nor a number");
+    return absl::InvalidArgumentError("it contains a key that is neither a string nor a number");
   }
   CAIRN_RETURN_IF_ERROR(DecodeCbor(bytes, key));
   return out.KeyOf(key);

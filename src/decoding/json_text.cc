@@ -35,7 +35,7 @@ void JsonText::Separate() {
 absl::Status JsonText::CheckSize(size_t more) const {
   if (text_.size() + more <= kMaxDecodedBytes) return absl::OkStatus();
   return absl::OutOfRangeError(
-      base::StrCat("as JSON it has more than ", kMaxDecodedBytes >> 20, " MiB"));
+      base::StrCat("its JSON form exceeds ", kMaxDecodedBytes >> 20, " MiB"));
 }
 
 absl::Status JsonText::Begin(char bracket) {
@@ -79,7 +79,7 @@ absl::Status JsonText::Text(std::string_view value) {
   Separate();
   if (base::AppendJsonText(value, text_)) return absl::OkStatus();
   text_.resize(before);
-  return absl::InvalidArgumentError("a text in it is no UTF-8");
+  return absl::InvalidArgumentError("it contains a string that is not valid UTF-8");
 }
 
 absl::Status JsonText::Bytes(std::string_view value) {

@@ -57,7 +57,7 @@ absl::StatusOr<PackItem> ReadPackItem(ByteReader& bytes) {
   if (first < 0xa0) return PackItem{PackKind::kArray, first & 15};
   if (first < 0xc0) return PackItem{PackKind::kText, first & 31};
   if (first >= 0xe0) return PackItem{PackKind::kSigned, first | ~uint64_t{0xff}};
-  if (first == kNeverUsed) return absl::InvalidArgumentError("it is no MessagePack");
+  if (first == kNeverUsed) return absl::InvalidArgumentError("it is not valid MessagePack");
   const PackFormat& format = kPackFormats[first - 0xc0];
   PackItem item{format.kind, format.argument};
   if (format.argument_bytes == 0) return item;
@@ -114,7 +114,7 @@ absl::Status WritePackScalar(const PackItem& item, ByteReader& bytes, JsonText& 
       return item.kind == PackKind::kText ? out.Text(text) : out.Bytes(text);
     }
     default:
-      return absl::InvalidArgumentError("a key in it is neither a text nor a number");
+      return absl::InvalidArgumentError("it contains a key that is neither a string nor a number");
   }
 }
 

@@ -40,7 +40,7 @@ absl::StatusOr<ProtobufSchema> ProtobufSchema::Parse(const std::string& descript
   pb::FileDescriptorSet files;
   if (!files.ParseFromString(descriptors) || files.file().empty()) {
     return absl::InvalidArgumentError(
-        "it is no descriptor file, which protoc --descriptor_set_out writes");
+        "it is not a descriptor set as written by protoc --descriptor_set_out");
   }
   ProtobufSchema schema;
   schema.pool_ = std::make_unique<pb::DescriptorPool>();
@@ -49,7 +49,7 @@ absl::StatusOr<ProtobufSchema> ProtobufSchema::Parse(const std::string& descript
     schema.file_ = schema.pool_->BuildFileCollectingErrors(file, &error);
     if (schema.file_ == nullptr) {
       return absl::InvalidArgumentError(
-          base::StrCat(error.text, " (was it made with --include_imports?)"));
+          base::StrCat(error.text, " (was it generated with --include_imports?)"));
     }
   }
   if (!message.empty()) {
@@ -82,11 +82,11 @@ DecodedRecord ProtobufSchema::Decode(std::string_view bytes,
   const pb::Descriptor* type = Find(path);
   if (type == nullptr) return {.json = "", .note = "the descriptor file lacks its message"};
   if (bytes.size() > kMaxMessageBytes) {
-    return {.json = "", .note = base::StrCat("it has more than ", kMaxMessageBytes >> 20, " MiB")};
+    return {.json = "", .note = base::StrCat("it is larger than ", kMaxMessageBytes >> 20, " MiB")};
   }
   const std::unique_ptr<pb::Message> message(messages_->GetPrototype(type)->New());
   if (!message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return {.json = "", .note = base::StrCat("it is no message ", type->full_name())};
+    return {.json = "", .note = base::StrCat("it is not a valid ", type->full_name(), " message")};
   }
   DecodedRecord result;
   const size_t all_bytes = message->ByteSizeLong();
@@ -104,7 +104,7 @@ DecodedRecord ProtobufSchema::Decode(std::string_view bytes,
   if (!written.ok()) return {.json = "", .note = written.ToString()};
   if (result.json.size() > kMaxDecodedBytes) {
     return {.json = "",
-            .note = base::StrCat("as JSON it has more than ", kMaxDecodedBytes >> 20, " MiB")};
+            .note = base::StrCat("its JSON form exceeds ", kMaxDecodedBytes >> 20, " MiB")};
   }
   result.json = base::WithoutSteering(result.json);
   return result;

@@ -42,7 +42,7 @@ absl::StatusOr<std::vector<int64_t>> ReadMessagePath(ByteReader& bytes) {
   CAIRN_ASSIGN_OR_RETURN(const int64_t count, bytes.ZigZag());
   if (count == 0) return std::vector<int64_t>{0};
   if (count < 0 || static_cast<uint64_t>(count) > kMaxMessagePath) {
-    return absl::InvalidArgumentError("it does not say which message it is");
+    return absl::InvalidArgumentError("it does not identify its message type");
   }
   std::vector<int64_t> path;
   for (int64_t i = 0; i < count; ++i) {
@@ -79,7 +79,7 @@ class RecordFormat {
     if (kind_ == kProtobuf) return DecodeMessage(bytes, behind_id);
     if (kind_ == kJson) {
       if (nlohmann::json::accept(bytes)) return {.json = std::string(bytes), .note = ""};
-      return {.json = "", .note = "it is no JSON"};
+      return {.json = "", .note = "it is not valid JSON"};
     }
     ByteReader reader(bytes);
     JsonText json;
@@ -87,8 +87,8 @@ class RecordFormat {
                           : kind_ == kCbor ? DecodeCbor(reader, json)
                                            : DecodeMessagePack(reader, json);
     if (status.ok() && !reader.empty()) {
-      status = absl::InvalidArgumentError(
-          base::StrCat("it goes on for ", reader.size(), " bytes after its end"));
+      status =
+          absl::InvalidArgumentError(base::StrCat("it has ", reader.size(), " trailing bytes"));
     }
     if (!status.ok()) return Refused(status);
     return {.json = std::move(json).Take(), .note = ""};
@@ -158,9 +158,9 @@ DecodedRecord RecordDecoder::Decode(const RecordFormat* format, std::string_view
   if (id) {
     DecodedRecord behind_id = format->Decode(bytes.substr(kIdBytes), true);
     if (!behind_id.json.empty()) {
-      behind_id.note =
-          base::StrCat("written with schema ", *id, " of a registry, and read with the topic's",
-                       behind_id.note.empty() ? "" : "; ", behind_id.note);
+      behind_id.note = base::StrCat("written with registry schema ", *id,
+                                    ", and decoded with the topic's schema",
+                                    behind_id.note.empty() ? "" : "; ", behind_id.note);
       return behind_id;
     }
   }

@@ -78,13 +78,13 @@ TEST_F(RecordDecoderTest, SaysWhyARecordDoesNotFit) {
     return read.note;
   };
   EXPECT_EQ(why(kOrderBytes.substr(0, 9)), "it ends too early");
-  EXPECT_EQ(why(kOrderBytes + "x"), "it goes on for 1 bytes after its end");
+  EXPECT_EQ(why(kOrderBytes + "x"), "it has 1 trailing bytes");
   EXPECT_EQ(why("\x22\x06"), "the schema has no branch 3");
   EXPECT_EQ(why("{\"id\":17}"), "the schema has no branch 17");
   Put("orders.avsc", R"({"type":"record","name":"R","fields":[{"name":"f","type":"Missing"}]})");
   EXPECT_THAT(why("x"), HasSubstr("orders.avsc: it does not define the type \"Missing\""));
   Put("orders.avsc", "no schema");
-  EXPECT_THAT(why("x"), HasSubstr("it is no JSON"));
+  EXPECT_THAT(why("x"), HasSubstr("it is not valid JSON"));
 }
 
 TEST_F(RecordDecoderTest, ARecordCannotBeDeeperOrLargerThanItsLimits) {
@@ -92,8 +92,7 @@ TEST_F(RecordDecoderTest, ARecordCannotBeDeeperOrLargerThanItsLimits) {
       R"({"type":"record","name":"L","fields":[{"name":"next","type":["null","L"]}]})");
   EXPECT_EQ(Value(std::string(1 << 20, '\x02')).note, "it is more than 64 levels deep");
   Put("orders.avsc", R"({"type":"array","items":"null"})");
-  EXPECT_EQ(Value("\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01").note,
-            "as JSON it has more than 4 MiB")
+  EXPECT_EQ(Value("\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01").note, "its JSON form exceeds 4 MiB")
       << "an endless list of nothing";
 }
 
@@ -102,7 +101,7 @@ TEST_F(RecordDecoderTest, FollowsTheNumbersOfARegistry) {
   const std::string numbered = "\x00\x00\x00\x00\x11"s + kOrderBytes;
   EXPECT_EQ(Value(numbered).json, kOrderJson);
   EXPECT_EQ(Value(numbered).note,
-            "written with schema 17 of a registry, and read with the topic's");
+            "written with registry schema 17, and decoded with the topic's schema");
   Put("ids/17.avsc",
       R"({"type":"record","name":"Old","fields":[{"name":"name","type":"string"}]})");
   EXPECT_EQ(Value("\x00\x00\x00\x00\x11\x06"
@@ -133,7 +132,7 @@ TEST_F(RecordDecoderTest, ReadsSelfDescribedRecordsWhereAFileSaysSo) {
   EXPECT_EQ(Value(cbor).json, "");
   Put("orders.cbor", "");
   EXPECT_EQ(Value(cbor).json, R"({"a":1})");
-  EXPECT_EQ(Value(cbor + cbor).note, "it goes on for 4 bytes after its end");
+  EXPECT_EQ(Value(cbor + cbor).note, "it has 4 trailing bytes");
   Put("metrics.msgpack", "");
   EXPECT_EQ(Value("\x81\xa1"
                   "a\x01",
@@ -165,14 +164,14 @@ TEST_F(RecordDecoderTest, ReadsProtobufByADescriptorFile) {
   EXPECT_EQ(Value(bytes + "\xfa\x7f\x01z").note,
             "4 of its 9 bytes are fields that log.v1.Record does not have");
   EXPECT_EQ(Value("\xfa\x7f\x01z").note, "it has no field of log.v1.Record");
-  EXPECT_EQ(Value("\xff\xff").note, "it is no message log.v1.Record");
+  EXPECT_EQ(Value("\xff\xff").note, "it is not a valid log.v1.Record message");
   const int index = logapi::v1::Record::descriptor()->index();
   const std::string path = "\x02"s + static_cast<char>(index * 2);
   EXPECT_EQ(Value("\x00\x00\x00\x00\x11"s + path + bytes).json, Value(bytes).json);
   Put("orders.message", "log.v1.Nothing");
   EXPECT_THAT(Value(bytes).note, HasSubstr("it has no message \"log.v1.Nothing\""));
   Put("orders.desc", "no descriptor");
-  EXPECT_THAT(Value(bytes).note, HasSubstr("it is no descriptor file"));
+  EXPECT_THAT(Value(bytes).note, HasSubstr("it is not a descriptor set"));
 }
 
 }  // namespace

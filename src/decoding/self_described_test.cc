@@ -79,11 +79,12 @@ TEST(SelfDescribedTest, RefusesWhatIsBrokenOrTooDeep) {
   }
   EXPECT_EQ(Read(DecodeCbor, "9f01"), "it ends too early");
   EXPECT_EQ(Read(DecodeCbor, "5affffffff00"), "it ends too early");
-  EXPECT_EQ(Read(DecodeCbor, "1c"), "it is no CBOR");
-  EXPECT_EQ(Read(DecodeCbor, "61ff"), "a text in it is no UTF-8");
-  EXPECT_EQ(Read(DecodeCbor, "a18000"), "a key in it is neither a text nor a number");
-  EXPECT_EQ(Read(DecodeMessagePack, "c1"), "it is no MessagePack");
-  EXPECT_EQ(Read(DecodeMessagePack, "819000"), "a key in it is neither a text nor a number");
+  EXPECT_EQ(Read(DecodeCbor, "1c"), "it is not valid CBOR");
+  EXPECT_EQ(Read(DecodeCbor, "61ff"), "it contains a string that is not valid UTF-8");
+  EXPECT_EQ(Read(DecodeCbor, "a18000"), "it contains a key that is neither a string nor a number");
+  EXPECT_EQ(Read(DecodeMessagePack, "c1"), "it is not valid MessagePack");
+  EXPECT_EQ(Read(DecodeMessagePack, "819000"),
+            "it contains a key that is neither a string nor a number");
   EXPECT_EQ(Read(DecodeMessagePack, "ddffffffff"), "it ends too early");
   const std::string lists(100'000, '\x81');
   ByteReader cbor(lists);

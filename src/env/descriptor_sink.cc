@@ -33,7 +33,7 @@ class DescriptorSink final : public LineSink {
   absl::Status WriteSome(const std::string& lines, size_t& written) const {
     pollfd waiting{.fd = descriptor_, .events = POLLOUT, .revents = 0};
     const int ready = poll(&waiting, 1, kDescriptorPatienceMs);
-    if (ready == 0) return absl::UnavailableError("nobody reads the log");
+    if (ready == 0) return absl::UnavailableError("the log's reader has closed it");
     if (ready > 0) {
       const size_t size = std::min<size_t>(lines.size() - written, PIPE_BUF);
       const ssize_t count = write(descriptor_, lines.data() + written, size);

@@ -43,7 +43,7 @@ void DirectoryStore::Run(Work work, Callback done) {
         [callback, result = std::move(result)]() mutable { (*callback)(std::move(result)); });
   };
   if (workers_.Submit([work = std::move(work), answer]() mutable { answer(work()); })) return;
-  answer(absl::UnavailableError("too many requests wait for the directory"));
+  answer(absl::UnavailableError("too many requests are waiting for the directory"));
 }
 
 std::string DirectoryStore::PathOf(const std::string& name) const {
@@ -111,8 +111,8 @@ absl::StatusOr<std::string> DirectoryStore::Read(const std::string& name, const 
   std::string content(std::min(range.size_bytes, size - range.first), '\0');
   CAIRN_ASSIGN_OR_RETURN(const size_t read, file->ReadAt(range.first, std::span<char>(content)));
   if (read != content.size()) {
-    return absl::DataLossError(base::StrCat("read ", PathOf(name), ": ", read, " of ",
-                                            content.size(), " bytes were there"));
+    return absl::DataLossError(
+        base::StrCat("read ", PathOf(name), ": got ", read, " of ", content.size(), " bytes"));
   }
   return content;
 }

@@ -79,7 +79,7 @@ class LmdbStore final : public KeyValueStore {
       absl::FunctionRef<void(std::string_view, std::string_view)> visit) const override {
     CAIRN_RETURN_IF_ERROR(BeOpen());
     std::shared_lock<std::shared_mutex> open(opening_);
-    if (environment_ == nullptr) return absl::UnavailableError(path_ + " is being opened anew");
+    if (environment_ == nullptr) return absl::UnavailableError(path_ + " is being reopened");
     CAIRN_ASSIGN_OR_RETURN(Transaction transaction, Begin(MDB_RDONLY));
     MDB_cursor* opened = nullptr;
     if (int error = mdb_cursor_open(transaction.get(), table_, &opened); error != 0) {

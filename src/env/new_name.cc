@@ -36,8 +36,8 @@ absl::Status GiveNewName(const std::string& from, const std::string& to, LinkCal
   }
   return absl::FailedPreconditionError(base::StrCat(
       "create ", to,
-      ": this file system knows neither hard links nor a rename that replaces nothing, so two "
-      "writers could overwrite each other; choose a directory on another one"));
+      ": this file system supports neither hard links nor non-replacing renames, so two writers "
+      "could overwrite each other; choose a directory on another file system"));
 }
 
 }  // namespace cairn::env

@@ -20,16 +20,17 @@ absl::Status ValidateObjectName(std::string_view name) {
     return absl::InvalidArgumentError(base::StrCat("an object's name ", why));
   };
   if (name.size() > kMaxObjectNameBytes) {
-    return refuse(base::StrCat("has up to ", kMaxObjectNameBytes, " bytes, not ", name.size()));
+    return refuse(
+        base::StrCat("is limited to ", kMaxObjectNameBytes, " bytes, but has ", name.size()));
   }
   for (size_t begin = 0; begin <= name.size();) {
     const size_t end = std::min(name.find('/', begin), name.size());
     const std::string_view part = name.substr(begin, end - begin);
     if (part.empty() || part == "." || part == "..") {
-      return refuse("has no part that is empty, '.' or '..'");
+      return refuse("must not have a component that is empty, '.' or '..'");
     }
     if (!std::ranges::all_of(part, IsUnreserved)) {
-      return refuse("has letters, digits, '-', '.', '_' and '~' between its slashes");
+      return refuse("may contain only letters, digits, '-', '.', '_' and '~' between slashes");
     }
     begin = end + 1;
   }

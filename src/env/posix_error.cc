@@ -38,15 +38,15 @@ absl::StatusCode CodeOf(int error) {
 absl::Status OutOfDescriptors(int error, std::string_view operation, std::string_view path) {
   rlimit limit{};
   std::map<std::string, std::string> metadata;
-  std::string of = "the machine";
+  std::string of = "the system";
   if (error == EMFILE && ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    of = base::StrCat("the process, which may have ", limit.rlim_cur,
-                      " (ulimit -n, or LimitNOFILE= of systemd)");
+    of = base::StrCat("the process, whose limit is ", limit.rlim_cur,
+                      " (ulimit -n, or LimitNOFILE= in systemd)");
     metadata["limit"] = base::StrCat(limit.rlim_cur);
   }
   return base::MakeError(
       absl::StatusCode::kUnavailable,
-      base::StrCat(operation, " ", path, ": no file descriptor is left of those of ", of),
+      base::StrCat(operation, " ", path, ": no file descriptors are left for ", of),
       base::reason::kOutOfDescriptors, std::move(metadata));
 }
 

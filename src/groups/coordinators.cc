@@ -52,7 +52,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
     const auto view = dependencies.node.metadata();
     const cluster::Topic* topic = view->metadata.FindTopic(broker::kGroupsTopic);
     if (topic == nullptr || static_cast<size_t>(partition) >= topic->partitions.size()) {
-      return absl::NotFoundError("there is no topic of groups");
+      return absl::NotFoundError("the consumer group topic does not exist");
     }
     return dependencies.node.LeadershipOf(topic->group(static_cast<size_t>(partition)));
   }

@@ -87,7 +87,7 @@ void GroupClient::List(ListDone done) {
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const NodeId leader = node_.LeaderOf(topic->group(i));
     if (leader.value() == 0) {
-      return done(TryAgain("some consumer groups have no coordinator now; try again"));
+      return done(TryAgain("some consumer groups currently have no coordinator; try again"));
     }
     leaders[leader] = true;
   }
@@ -120,7 +120,7 @@ void GroupClient::FindOffsets(const std::vector<FindOffsetsCall::Place>& places,
                               : node_.LeaderOf(topic->group(partition));
     if (leader.value() == 0) {
       return done(TryAgain(base::StrCat(places[i].topic, "/", places[i].partition,
-                                        " has no leader now; try again")));
+                                        " currently has no leader; try again")));
     }
     Part& part = parts[leader];
     part.call.timestamp_ms = timestamp_ms;
@@ -134,13 +134,13 @@ void GroupClient::FindOffsets(const std::vector<FindOffsetsCall::Place>& places,
       gathering->Add([&](Found& all) {
         if (!answer.ok()) return answer.status();
         if (answer->found.size() != part.at.size())
-          return absl::InternalError("a node found fewer offsets than it was asked for");
+          return absl::InternalError("a node returned fewer offsets than requested");
         for (size_t i = 0; i < part.at.size(); ++i) {
           const FoundOffset& found = answer->found[i];
           const FindOffsetsCall::Place& place = part.call.places[i];
           if (found.error != ErrorCode::kNone) {
             return TryAgain(base::StrCat("the leader of ", place.topic, "/", place.partition,
-                                         " cannot say where its log ends now; try again"));
+                                         " cannot report its end offset yet; try again"));
           }
           all[part.at[i]] = found;
         }

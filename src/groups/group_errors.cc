@@ -40,31 +40,30 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
     case ErrorCode::kUnknownMember:
     case ErrorCode::kIllegalGeneration:
     case ErrorCode::kRebalanceInProgress:
-      return base::MakeError(
-          StatusCode::kFailedPrecondition,
-          base::StrCat("the partitions of ", name,
-                       " are shared anew; what was not committed is read again by whoever has "
-                       "them next"),
-          base::reason::kStaleMember);
+      return base::MakeError(StatusCode::kFailedPrecondition,
+                             base::StrCat(name,
+                                          " is rebalancing; uncommitted records will be "
+                                          "redelivered to the next owner of the partitions"),
+                             base::reason::kStaleMember);
     case ErrorCode::kFencedInstance:
       return base::MakeError(
           StatusCode::kFailedPrecondition,
           base::StrCat("another client has joined ", name,
-                       " as the same instance; give each client an instance of its own"),
+                       " with the same instance ID; give each client a unique one"),
           base::reason::kStaleMember);
     case ErrorCode::kInconsistentProtocol:
       return absl::FailedPreconditionError(
           base::StrCat("the members of ", name,
-                       " share partitions in a way that this one does not know; let them use the "
-                       "assignor 'range' or 'roundrobin'"));
+                       " use an assignor that this client does not support; configure them to use "
+                       "'range' or 'roundrobin'"));
     case ErrorCode::kGroupFull:
       return absl::ResourceExhaustedError(base::StrCat(
-          name, " has as many members, or subscriptions, as a group may; use another group"));
+          name, " has reached the limit on members or subscriptions; use another group"));
     case ErrorCode::kTooManyOffsets:
-      return absl::ResourceExhaustedError(base::StrCat("there is no room for more offsets of ",
-                                                       name, "; delete groups that nobody uses"));
+      return absl::ResourceExhaustedError(
+          base::StrCat("there is no space for more offsets of ", name, "; delete unused groups"));
     default:
-      return absl::InternalError(base::StrCat("the coordinator of ", name, " answers with code ",
+      return absl::InternalError(base::StrCat("the coordinator of ", name, " returned error code ",
                                               static_cast<int>(error)));
   }
 }
@@ -73,15 +72,15 @@ absl::Status Unanswered(std::string_view node, const absl::Status& why) {
   if (absl::IsUnimplemented(why)) {
     return absl::UnimplementedError(
         base::StrCat(node,
-                     " runs an older version of cairn, which does not share consumer groups with "
-                     "gRPC clients; update it"));
+                     " runs an older version of cairn that does not support consumer groups for "
+                     "gRPC clients; upgrade it"));
   }
   const bool silent =
       absl::IsUnavailable(why) || absl::IsDeadlineExceeded(why) || absl::IsCancelled(why);
   if (!silent || base::GetErrorInfo(why)) return why;
   return base::MakeError(absl::StatusCode::kUnavailable,
                          base::StrCat(node, " does not answer: ", base::StdView(why.message()),
-                                      "; try again, another node takes its place"),
+                                      "; try again after another node takes over"),
                          base::reason::kNotLeader);
 }
 

@@ -20,7 +20,7 @@ absl::StatusOr<AnyRecord> Read(std::string_view bytes) {
   reader.ReadStruct(record);
   if (!reader.status().ok()) {
     return absl::DataLossError(
-        base::StrCat("a record of groups: ", base::StdView(reader.status().message())));
+        base::StrCat("consumer group record: ", base::StdView(reader.status().message())));
   }
   return record;
 }
@@ -37,7 +37,7 @@ std::string Encode(const AnyRecord& record) {
 }
 
 absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {
-  if (bytes.empty()) return absl::DataLossError("an empty record of groups");
+  if (bytes.empty()) return absl::DataLossError("empty consumer group record");
   const auto kind = static_cast<uint8_t>(bytes[0]);
   bytes.remove_prefix(1);
   switch (static_cast<RecordKind>(kind)) {
@@ -55,8 +55,8 @@ absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {
       return Read<ConsumerGoneRecord>(bytes);
   }
   return absl::UnimplementedError(
-      base::StrCat("a record of kind ", kind,
-                   " among those of groups: another version wrote it, or somebody else"));
+      base::StrCat("consumer group record of unknown kind ", kind,
+                   ": written by another version or another application"));
 }
 
 }  // namespace cairn::groups

@@ -7,10 +7,10 @@ namespace cairn::groups {
 
 absl::Status CheckMayCreate(std::string_view topic) {
   if (topic != broker::kGroupsTopic) return absl::OkStatus();
-  return base::MakeError(
-      absl::StatusCode::kInvalidArgument,
-      base::StrCat("consumer groups live in the topic ", topic, "; only the servers write there"),
-      base::reason::kInvalidTopicName);
+  return base::MakeError(absl::StatusCode::kInvalidArgument,
+                         base::StrCat("the topic ", topic,
+                                      " stores consumer groups; only the servers can write to it"),
+                         base::reason::kInvalidTopicName);
 }
 
 absl::Status CheckMayWrite(const broker::Broker& broker, std::string_view topic) {

@@ -181,7 +181,7 @@ void MemberSession::TakeSynced(const absl::StatusOr<SyncAnswer>& answer) {
   if (!assigned.ok()) {
     return Fail(absl::FailedPreconditionError(
         base::StrCat("the leader of group ", options_.group,
-                     " gives out partitions in a form that is not a consumer's: ",
+                     " sent an assignment that is not in the consumer protocol format: ",
                      base::StdView(assigned.status().message()))));
   }
   ReadOffsets(*assigned);
@@ -274,7 +274,8 @@ void MemberSession::Revoked() {
   dependencies_.executor.Post([self = shared_from_this()] {
     if (self->state_ == State::kEnded) return;
     if (self->state_ != State::kRevoking) {
-      return self->Fail(absl::InvalidArgumentError("'revoked' answers 'revoke' alone"));
+      return self->Fail(
+          absl::InvalidArgumentError("'revoked' is valid only in response to 'revoke'"));
     }
     self->owns_ = false;
     self->Join();

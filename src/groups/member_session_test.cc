@@ -267,11 +267,11 @@ TEST_F(MemberSessionTest, ACoordinatorThatIsAwayIsWaitedFor) {
 }
 
 TEST_F(MemberSessionTest, ACoordinatorThatIsTooOldEndsIt) {
-  route_.refusal = absl::UnimplementedError("node 2 (b) is older; update it");
+  route_.refusal = absl::UnimplementedError("node 2 (b) is older; upgrade it");
   const Client one = Begin();
   Pass(1);
   ASSERT_TRUE(one.heard->ended.has_value());
-  EXPECT_THAT(std::string(one.heard->ended->message()), HasSubstr("update it"));
+  EXPECT_THAT(std::string(one.heard->ended->message()), HasSubstr("upgrade it"));
   EXPECT_EQ(route_.calls[CallKind::kJoin], 1);
 }
 

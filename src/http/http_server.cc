@@ -72,8 +72,8 @@ bool IsGrpc(const beast_http::request<beast_http::string_body>& message) {
 constexpr std::string_view kChallenge = "Basic realm=\"cairn\", charset=\"UTF-8\"";
 
 constexpr std::string_view kGrpcNeedsHttp2 =
-    "gRPC needs HTTP/2, and this connection speaks HTTP/1.1. Over HTTP/1.1, calls are made with "
-    "content-type application/json or application/grpc-web.\n";
+    "gRPC requires HTTP/2, but this connection uses HTTP/1.1. Over HTTP/1.1, use content-type "
+    "application/json or application/grpc-web.\n";
 
 }  // namespace
 
@@ -217,8 +217,8 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
         parser_->chunked() ? limits.body_bytes : parser_->content_length().value_or(0);
     if (size > limits.free_body_bytes) {
       if (shared_->body_bytes + size > limits.all_body_bytes) {
-        Refuse(503, base::StrCat("too many large requests at a time: their limit is ",
-                                 limits.all_body_bytes, " bytes; try again"));
+        Refuse(503, base::StrCat("too many concurrent large requests: the limit is ",
+                                 limits.all_body_bytes, " bytes in total; try again"));
         return false;
       }
       shared_->body_bytes += size;

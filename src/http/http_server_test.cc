@@ -282,7 +282,8 @@ TEST_F(HttpServerTest, LargeBodiesShareABudget) {
   EXPECT_THAT(small.ReceiveUntil("abcd"), StartsWith("HTTP/1.1 200 "));
   RawClient second(address_);
   second.Send(head + "a");
-  EXPECT_THAT(second.ReceiveUntil("150000 bytes; try again\n"), StartsWith("HTTP/1.1 503 "));
+  EXPECT_THAT(second.ReceiveUntil("150000 bytes in total; try again\n"),
+              StartsWith("HTTP/1.1 503 "));
   first.Send(std::string(99'998, 'a') + "z");
   EXPECT_THAT(first.ReceiveUntil("az"), StartsWith("HTTP/1.1 200 "));
   RawClient third(address_);

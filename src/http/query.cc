@@ -41,8 +41,9 @@ absl::StatusOr<std::string> Decode(std::string_view text) {
       const int low = i + 2 < text.size() ? HexDigit(text[i + 2]) : -1;
       if (high < 0 || low < 0) {
         return absl::InvalidArgumentError(
-            base::StrCat("in the query, ", Shown(text.substr(i, 3)),
-                         " is no byte: '%' takes two hexadecimal digits, and \"%25\" is a '%'"));
+            base::StrCat(Shown(text.substr(i, 3)),
+                         " in the query is not a valid escape: '%' must be followed by two "
+                         "hexadecimal digits; write \"%25\" for a literal '%'"));
       }
       out += static_cast<char>(high * 16 + low);
       i += 2;
@@ -66,12 +67,12 @@ absl::StatusOr<Query> Query::Parse(std::string_view query,
                            Decode(part.substr(std::min(part.size(), equals + 1))));
     if (std::find(known.begin(), known.end(), name) == known.end()) {
       return absl::InvalidArgumentError(base::StrCat(
-          "the query has ", Shown(name), "; there is ",
+          "unknown query parameter ", Shown(name), "; expected ",
           absl::StrJoin(known, ", ",
                         [](std::string* out, std::string_view word) { out->append(word); })));
     }
     if (!result.parameters_.emplace(name, std::move(value)).second) {
-      return absl::InvalidArgumentError(base::StrCat("the query has ", Shown(name), " twice"));
+      return absl::InvalidArgumentError(base::StrCat("duplicate query parameter ", Shown(name)));
     }
   }
   return result;
@@ -91,7 +92,7 @@ absl::StatusOr<int64_t> Query::Number(std::string_view name, int64_t otherwise, 
   const auto [stopped, error] = std::from_chars(text->data(), end, number);
   if (error != std::errc() || stopped != end || text->empty() || number < least || number > most) {
     return absl::InvalidArgumentError(
-        base::StrCat(name, " is ", Shown(*text), "; it takes a number from ", least, " to ", most));
+        base::StrCat(name, " is ", Shown(*text), "; expected a number from ", least, " to ", most));
   }
   return number;
 }

@@ -28,12 +28,13 @@ TEST(QueryTest, DecodesNamesAndValues) {
 }
 
 TEST(QueryTest, RefusesWhatIsMalformedUnknownOrThereTwice) {
-  EXPECT_THAT(ErrorOf("topic=%4"), HasSubstr("\"%4\" is no byte"));
+  EXPECT_THAT(ErrorOf("topic=%4"), HasSubstr("\"%4\" in the query is not a valid escape"));
   EXPECT_THAT(ErrorOf("topic=%"), HasSubstr("two hexadecimal digits"));
   EXPECT_THAT(ErrorOf("topic=%zz&offset=1"), HasSubstr("\"%zz\""));
-  EXPECT_EQ(ErrorOf("offset=1&offset=2"), "the query has \"offset\" twice");
-  EXPECT_EQ(ErrorOf("off%00set=1"), "the query has \"off\\x00set\"; there is topic, offset");
-  EXPECT_EQ(ErrorOf("=1"), "the query has \"\"; there is topic, offset");
+  EXPECT_EQ(ErrorOf("offset=1&offset=2"), "duplicate query parameter \"offset\"");
+  EXPECT_EQ(ErrorOf("off%00set=1"),
+            "unknown query parameter \"off\\x00set\"; expected topic, offset");
+  EXPECT_EQ(ErrorOf("=1"), "unknown query parameter \"\"; expected topic, offset");
   EXPECT_LT(ErrorOf(std::string(10'000, 'x')).size(), 200u);
 }
 

@@ -41,7 +41,7 @@ void RouteTable::AddOthers(std::function<bool(const Request&)> serves, SlowHandl
 
 RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
   if (std::find(kMethods.begin(), kMethods.end(), request.method) == kMethods.end()) {
-    return {.response = {.status = 501, .body = "HTTP has no such method.\n"}};
+    return {.response = {.status = 501, .body = "Unknown HTTP method.\n"}};
   }
   if (request.method == "OPTIONS" && request.path == "*") {
     return {.response = {.body = "", .headers = {{"Allow", "GET, HEAD, POST, OPTIONS"}}}};
@@ -51,7 +51,7 @@ RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
     return {.response = {}, .slow = &others_};
   }
   if (route == routes_.end()) {
-    std::string known = "Not found. There is:\n";
+    std::string known = "Not found. Available paths:\n";
     for (const auto& [path, methods] : routes_) known += path + "\n";
     return {.response = {.status = 404, .body = std::move(known)}};
   }

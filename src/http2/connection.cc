@@ -387,15 +387,15 @@ void Connection::CloseWhenDone() {
 void Connection::Look(int64_t now) {
   if (socket_ == nullptr) return;
   if (writing_ && now - write_began_ns_ > kWriteTimeoutNs) {
-    return Refuse("the client does not read");
+    return Refuse("the client is not reading");
   }
   for (Stream* stream : std::vector<Stream*>(streams_)) stream->Look(now);
-  if (!greeted_ && now - started_ns_ > kGreetingNs) return Refuse("no settings in time");
+  if (!greeted_ && now - started_ns_ > kGreetingNs) return Refuse("timed out waiting for settings");
   if (std::exchange(pings_, 0) > kMaxPings) return Refuse("too many pings");
   if (streams_.empty() && now - busy_ns_ > kMaxIdleNs) return Drain();
   if (now - read_ns_ < kKeepaliveNs) return;
   if (pinged_ && now - read_ns_ > kKeepaliveNs + kKeepaliveTimeoutNs) {
-    return Refuse("the client gives no sign of life");
+    return Refuse("the client is unresponsive");
   }
   if (std::exchange(pinged_, true)) return;
   nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);

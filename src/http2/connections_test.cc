@@ -315,7 +315,7 @@ TEST_F(ConnectionsTest, WhoIsSilentIsClosed) {
   client_host_->Connect("server:1", [&](auto connection) { silent = *std::move(connection); });
   Run(20 * kSecond);
   EXPECT_TRUE(idle->is_open()) << "it has said that it is there";
-  EXPECT_EQ(refused_, "no settings in time");
+  EXPECT_EQ(refused_, "timed out waiting for settings");
 }
 
 TEST_F(ConnectionsTest, AVanishedClientDoesNotHoldItsCalls) {

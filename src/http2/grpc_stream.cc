@@ -33,12 +33,13 @@ void GrpcStream::Open(const RequestHead& head) {
     return Abort(absl::UnimplementedError(base::StrCat("there is no method ", head.path)));
   }
   if (!encoding_) {
-    return Abort(absl::UnimplementedError(base::StrCat(
-        "messages compressed by ", head.encoding, " are not known; ", kAcceptedEncodings, " are")));
+    return Abort(absl::UnimplementedError(
+        base::StrCat("message encoding ", head.encoding,
+                     " is not supported; supported encodings: ", kAcceptedEncodings)));
   }
   if (head.size_bytes > kMaxHeaderBytes) {
     return Abort(absl::ResourceExhaustedError(
-        base::StrCat("the call's metadata have more than ", kMaxHeaderBytes, " bytes")));
+        base::StrCat("the call's metadata exceeds ", kMaxHeaderBytes, " bytes")));
   }
   const auto shown = header("authorization");
   if (!context_.log_in || !shown) return Start();
@@ -117,7 +118,7 @@ void GrpcStream::OnData(std::string_view bytes) {
   if (answered_ || untaken().size() <= kFreeMessageBytes || backlog_.size_bytes() > 0) return;
   backlog_ = connection()->TakeMemory(*this, kStreamWindowBytes);
   if (backlog_.size_bytes() == 0) {
-    Abort(absl::ResourceExhaustedError("the server has more requests than it has memory for"));
+    Abort(absl::ResourceExhaustedError("the server has no memory left for more requests"));
   }
 }
 
@@ -125,7 +126,7 @@ void GrpcStream::OnDataEnd() {
   data_ended_ = true;
   if (starting_) {
     starting_ = false;
-    return Abort(absl::InternalError("the call ended without a whole request"));
+    return Abort(absl::InternalError("the call ended without a complete request"));
   }
   Deliver();
 }
@@ -136,12 +137,12 @@ size_t GrpcStream::MessageIn(std::string_view bytes) {
   for (size_t i = 1; i < kPrefixBytes; ++i) size = size << 8 | static_cast<uint8_t>(bytes[i]);
   const auto flags = static_cast<uint8_t>(bytes[0]);
   if (flags > kCompressed) {
-    Abort(absl::InternalError("a message begins with a byte that gRPC does not know"));
+    Abort(absl::InternalError("a message has an invalid gRPC compression flag"));
     return 0;
   }
   if (size > context_.max_message_bytes) {
-    Abort(absl::ResourceExhaustedError(base::StrCat("a request of ", size, " bytes; up to ",
-                                                    context_.max_message_bytes, " are taken")));
+    Abort(absl::ResourceExhaustedError(
+        base::StrCat("a request of ", size, " bytes; the limit is ", context_.max_message_bytes)));
     return 0;
   }
   if (bytes.size() >= kPrefixBytes + size) return kPrefixBytes + size;
@@ -167,7 +168,7 @@ void GrpcStream::OnMemory(base::RequestBudget::Share share) {
 void GrpcStream::Look(int64_t now_ns) {
   if (memory_.size_bytes() == 0 || now_ns - memory_ns_ < kMessageNs) return;
   memory_.Release();
-  Abort(absl::DeadlineExceededError("a request does not come to its end"));
+  Abort(absl::DeadlineExceededError("timed out waiting for the rest of a request"));
 }
 
 void GrpcStream::DropInput(size_t size_bytes) {
@@ -303,7 +304,9 @@ void GrpcStream::Abort(const absl::Status& status) {
   if (events_ != nullptr) TellCancelled();
 }
 
-void GrpcStream::OnDeadline() { Abort(absl::DeadlineExceededError("the call's time is over")); }
+void GrpcStream::OnDeadline() {
+  Abort(absl::DeadlineExceededError("the call's deadline was exceeded"));
+}
 
 void GrpcStream::OnClosed() {
   if (events_ != nullptr && !finished_) TellCancelled();

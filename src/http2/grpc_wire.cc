@@ -100,10 +100,10 @@ absl::StatusOr<std::string> Decompress(std::string_view bytes, Encoding encoding
     out.erase(out.size() - stream.avail_out);
     if (out.size() > max_bytes) {
       return absl::ResourceExhaustedError(
-          base::StrCat("a message has more than ", max_bytes, " bytes when it is decompressed"));
+          base::StrCat("a message exceeds ", max_bytes, " bytes when decompressed"));
     }
     if (result != Z_OK && result != Z_STREAM_END) {
-      return absl::InternalError("a message is not compressed as its headers say");
+      return absl::InternalError("a message's compression does not match its headers");
     }
     if (result == Z_OK && stream.avail_in == 0 && stream.avail_out > 0) {
       return absl::InternalError("a compressed message ends too early");

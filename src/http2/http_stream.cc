@@ -57,7 +57,7 @@ void HttpStream::OnData(std::string_view bytes) {
   if (request_.body.size() + bytes.size() > kFreeMessageBytes && memory_.size_bytes() == 0) {
     memory_ = connection()->TakeMemory(*this, kMaxBodyBytes);
     if (memory_.size_bytes() == 0) {
-      return Refuse(503, "too many large requests at a time: no memory is left; try again");
+      return Refuse(503, "too many concurrent large requests: no memory is left; try again");
     }
   }
   request_.body.append(bytes);

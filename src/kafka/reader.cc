@@ -12,7 +12,7 @@ namespace cairn::kafka {
 std::string_view Reader::TakeTag(int64_t& number) {
   const int64_t last = std::exchange(number, ReadVarint("tags"));
   const std::string_view bytes = Take(ReadVarint("tags"), "a tag");
-  if (number <= last) Fail(base::StrCat("tag ", number, " behind tag ", last));
+  if (number <= last) Fail(base::StrCat("tag ", number, " after tag ", last));
   return bytes;
 }
 

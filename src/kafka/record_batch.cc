@@ -46,7 +46,7 @@ std::optional<Refusal> CheckAttributes(uint16_t attributes) {
                    base::StrCat("unknown compression ", attributes & kCodecBits)};
   }
   if ((attributes & kLogAppendTime) != 0) {
-    return Refusal{ErrorCode::kInvalidTimestamp, "only the broker can set the time of appending"};
+    return Refusal{ErrorCode::kInvalidTimestamp, "only the broker can set the log append time"};
   }
   if ((attributes & kTransactional) != 0) {
     return Refusal{ErrorCode::kTransactionNotPermitted, "transactions are not supported"};
@@ -63,7 +63,7 @@ std::optional<Refusal> CheckAttributes(uint16_t attributes) {
 std::optional<Refusal> DecodeBatch(std::string_view bytes, log::Batch& batch) {
   if (bytes.size() <= kMagicAt) {
     return Refusal{ErrorCode::kInvalidRecord,
-                   base::StrCat("a batch of ", bytes.size(), " bytes has no whole header")};
+                   base::StrCat("a batch of ", bytes.size(), " bytes has an incomplete header")};
   }
   // Older formats have other headers, but this byte at the same place.
   if (const auto magic = Load<int8_t>(bytes, kMagicAt); magic != kMagic) {
@@ -72,14 +72,14 @@ std::optional<Refusal> DecodeBatch(std::string_view bytes, log::Batch& batch) {
   }
   if (bytes.size() < kBatchHeaderBytes) {
     return Refusal{ErrorCode::kInvalidRecord,
-                   base::StrCat("a batch of ", bytes.size(), " bytes has no whole header")};
+                   base::StrCat("a batch of ", bytes.size(), " bytes has an incomplete header")};
   }
   const auto length = Load<int32_t>(bytes, kLengthAt);
   if (const auto expected = static_cast<int64_t>(bytes.size() - kLeaderEpochAt);
       length != expected) {
     return Refusal{ErrorCode::kInvalidRecord,
-                   base::StrCat("the batch says that ", length, " bytes follow its length, and ",
-                                expected, " do; send one batch for a partition")};
+                   base::StrCat("the batch declares a length of ", length, " bytes, but ", expected,
+                                " follow; send one batch per partition")};
   }
   const std::string_view records = bytes.substr(kBatchHeaderBytes);
   const uint32_t records_crc = base::Crc32c(records);

@@ -11,9 +11,8 @@ namespace {
 
 constexpr int16_t kError = static_cast<int16_t>(kafka::ErrorCode::kSecurityDisabled);
 constexpr std::string_view kWhy =
-    "rights are a policy here: see `cairn acl --help`; `cairn acl from-kafka` translates the "
-    "output "
-    "of kafka-acls --list";
+    "cairn uses a policy instead of Kafka ACLs: see `cairn acl --help`; `cairn acl from-kafka` "
+    "converts the output of kafka-acls --list";
 
 void Note(const CallPtr& call) {
   call->NoteRefused("*", {kafka::ErrorCode::kSecurityDisabled, std::string(kWhy)});

@@ -30,7 +30,7 @@ constexpr size_t kMaxAltered = 1000;
 
 Refusal UnknownKind(int8_t kind) {
   return {ErrorCode::kInvalidRequest,
-          base::StrCat("resources of kind ", int{kind}, " have no settings here")};
+          base::StrCat("resources of type ", int{kind}, " have no settings in cairn")};
 }
 
 // ---- describe ----
@@ -106,8 +106,9 @@ class ConfigsAnswer {
     const std::string self =
         base::StrCat(services_.gateway == nullptr ? services_.node.id().value() : Gateway::kNodeId);
     if (resource.name != self) {
-      return Refusal{ErrorCode::kInvalidRequest,
-                     base::StrCat("this is node ", self, "; ask node ", resource.name, " itself")};
+      return Refusal{
+          ErrorCode::kInvalidRequest,
+          base::StrCat("this is node ", self, "; send the request to node ", resource.name)};
     }
     const broker::BrokerOptions& options = services_.node.broker_options();
     const auto view = services_.node.metadata();
@@ -215,7 +216,7 @@ class Alteration : public std::enable_shared_from_this<Alteration<Response>> {
       const Wanted& one = wanted_[i];
       std::optional<Refusal> refusal;
       if (i >= kMaxAltered) {
-        refusal = {ErrorCode::kRequestTimedOut, "too many resources at a time"};
+        refusal = {ErrorCode::kRequestTimedOut, "too many resources in one request"};
       } else if (!seen.insert({one.kind, one.name}).second) {
         refusal = {ErrorCode::kInvalidRequest, "the resource is named twice"};
       } else {
@@ -252,8 +253,9 @@ class Alteration : public std::enable_shared_from_this<Alteration<Response>> {
     const bool only_deletes = std::ranges::all_of(
         one.edits, [](const Edit& edit) { return edit.operation == ConfigOperation::kDelete; });
     if (only_deletes) return std::nullopt;
-    return Refusal{ErrorCode::kInvalidRequest,
-                   "settings of nodes are flags of `cairn server`, and cannot be changed here"};
+    return Refusal{
+        ErrorCode::kInvalidRequest,
+        "node settings are flags of `cairn server` and cannot be changed through the Kafka API"};
   }
 
   std::optional<Refusal> AlterTopic(size_t place) {

@@ -60,30 +60,29 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
   const auto wrong = [](std::string why) {
     return kafka::Refusal{ErrorCode::kInvalidRequest, std::move(why)};
   };
-  if (request.group.empty()) return wrong("a group has a name");
+  if (request.group.empty()) return wrong("a group ID is required");
   if (!MayGroup(call, security::Action::kConsume, request.group)) {
     return {ErrorCode::kGroupNotPermitted, ""};
   }
   const bool joins = request.member_epoch == groups::kJoins;
   if (request.member.empty() && (!joins || call.header().version > 0)) {
-    return wrong("a member has an id");
+    return wrong("a member ID is required");
   }
-  if (request.member_epoch < groups::kComesBack) return wrong("there is no such epoch");
+  if (request.member_epoch < groups::kComesBack) return wrong("invalid member epoch");
   if (request.member_epoch == groups::kComesBack && request.instance.value_or("").empty()) {
-    return wrong("only a static member comes back");
+    return wrong("only a static member can leave temporarily");
   }
   if (joins && (request.rebalance_ms < 0 || !(request.topic_names || request.topic_regex))) {
-    return wrong(
-        "a member that joins says what it subscribes to, and how long it may take to give up "
-        "partitions");
+    return wrong("a joining member must specify its subscription and rebalance timeout");
   }
   if (joins && request.owned && !request.owned->empty()) {
-    return wrong("a member that joins has no partitions yet");
+    return wrong("a joining member must not own any partitions");
   }
   if (request.assignor && *request.assignor != groups::kUniform &&
       *request.assignor != groups::kByRange) {
-    return {ErrorCode::kUnsupportedAssignor,
-            base::StrCat("there are ", groups::kUniform, " and ", groups::kByRange)};
+    return {
+        ErrorCode::kUnsupportedAssignor,
+        base::StrCat("the supported assignors are ", groups::kUniform, " and ", groups::kByRange)};
   }
   size_t bytes = 0;
   for (const std::string_view topic :
@@ -93,7 +92,7 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
       return {ErrorCode::kTopicNotPermitted, std::string(topic)};
     }
   }
-  if (bytes > kMaxMemberMetadataBytes) return wrong("so many topics are too long for one member");
+  if (bytes > kMaxMemberMetadataBytes) return wrong("the subscription is too large for one member");
   const std::string regex(request.topic_regex.value_or(""));
   if (regex.size() > groups::kMaxNameBytes) return wrong("the regular expression is too long");
   if (const RE2 parsed(regex, Quietly()); !parsed.ok()) {

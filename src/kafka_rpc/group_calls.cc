@@ -109,11 +109,10 @@ MemberRef RefOf(const Request& request) {
 // Clients show few words for these, or none: the node's log has them.
 void NoteRefused(const Call& call, std::string_view group, ErrorCode error) {
   if (error == ErrorCode::kGroupFull) {
-    call.NoteRefused(group, {error,
-                             "the group has as many members, or as much metadata of members, as a "
-                             "group may have"});
+    call.NoteRefused(group,
+                     {error, "the group has reached the limit on members or member metadata"});
   } else if (error == ErrorCode::kInvalidRequest) {
-    call.NoteRefused(group, {error, base::StrCat("the metadata of a member has at most ",
+    call.NoteRefused(group, {error, base::StrCat("member metadata is limited to ",
                                                  kMaxMemberMetadataBytes, " bytes")});
   }
 }

@@ -187,8 +187,9 @@ TEST_F(GroupCallsTest, TheLogSaysThatTheMetadataOfAMemberIsTooLarge) {
   join.protocols = {{.name = "range", .metadata = {large}}};
   EXPECT_EQ((*client.Call<kafka::JoinGroupResponse>(join, 9))->error,
             Code(ErrorCode::kInvalidRequest));
-  EXPECT_THAT(observer_.refused(), testing::ElementsAre(testing::HasSubstr(
-                                       "readers: the metadata of a member has at most 1048576")));
+  EXPECT_THAT(
+      observer_.refused(),
+      testing::ElementsAre(testing::HasSubstr("readers: member metadata is limited to 1048576")));
 }
 
 TEST_F(GroupCallsTest, OnlyTheServersWriteWhereGroupsLive) {

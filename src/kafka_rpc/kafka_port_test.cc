@@ -70,7 +70,8 @@ TEST_F(KafkaPortTest, CountsAndLogsWhatItRefuses) {
   EXPECT_FALSE(client.Receive().empty());
   EXPECT_EQ(Metrics()["cairn_kafka_refused_total{api=\"CreateTopics\",code=\"40\"}"], 1);
   logger_->Flush();
-  EXPECT_THAT(log_.str(), testing::HasSubstr("retention.ms is a whole number, not \\\"a week"));
+  EXPECT_THAT(log_.str(),
+              testing::HasSubstr("retention.ms must be a whole number, not \\\"a week"));
 }
 
 TEST_F(KafkaPortTest, IsClosedToThemWhenTheOperatorWantsIt) {

@@ -43,7 +43,7 @@ absl::Status TellFirstRecord(const broker::FetchResult& fetched,
   log::RecordView record;
   do {
     CAIRN_ASSIGN_OR_RETURN(const bool more, reader.Next(record));
-    if (!more) return absl::DataLossError("a batch has fewer records than it says");
+    if (!more) return absl::DataLossError("a batch has fewer records than its header declares");
   } while (entry.header.base_offset + reader.offset_delta() < found);
   out.offset = static_cast<int64_t>((entry.header.base_offset + reader.offset_delta()).value());
   out.timestamp = record.timestamp_ms;
@@ -233,7 +233,8 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
 };
 
 void ListOnWorker(const Services& services, const CallPtr& call, env::Workers::Job job) {
-  if (!services.workers.Submit(std::move(job))) call->Refuse("too many requests wait for the disk");
+  if (!services.workers.Submit(std::move(job)))
+    call->Refuse("too many requests are waiting for the disk");
 }
 
 }  // namespace

@@ -61,7 +61,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::DescribeLogDir
     }
     call->Answer(response);
   });
-  if (!queued) call->Refuse("too many requests wait for the disk");
+  if (!queued) call->Refuse("too many requests are waiting for the disk");
 }
 
 }  // namespace cairn::kafka_rpc

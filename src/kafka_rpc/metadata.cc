@@ -181,7 +181,7 @@ void Tell(const Services& services, const CallPtr& call, const MetadataRequest& 
   answer.Fill(request, created);
   // Clients take an answer without nodes for a cluster that has none, and never ask again.
   if (answer.response().nodes.empty()) {
-    return call->Refuse("Metadata was asked for before this node knows its cluster");
+    return call->Refuse("Metadata was requested before this node joined its cluster");
   }
   call->Answer(answer.response());
 }

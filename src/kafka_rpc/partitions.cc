@@ -37,16 +37,17 @@ std::optional<Refusal> Check(const Services& services, const Call& call,
     return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
   }
   if (asked.count <= topic->partition_count || asked.count > broker::kMaxPartitionsPerTopic) {
-    return Refusal{ErrorCode::kInvalidPartitions,
-                   base::StrCat("the topic has ", topic->partition_count,
-                                " partitions; it can have more, up to ",
-                                broker::kMaxPartitionsPerTopic, ", but not ", asked.count)};
+    return Refusal{
+        ErrorCode::kInvalidPartitions,
+        base::StrCat("the topic has ", topic->partition_count,
+                     " partitions; the count can only be increased, up to ",
+                     broker::kMaxPartitionsPerTopic, ", so ", asked.count, " is not valid")};
   }
   if (!asked.assignments) return std::nullopt;
   const auto added = static_cast<size_t>(asked.count - topic->partition_count);
   if (asked.assignments->size() != added) {
     return Refusal{ErrorCode::kInvalidReplicaAssignment,
-                   base::StrCat("there are ", added, " new partitions, and replicas of ",
+                   base::StrCat("there are ", added, " new partitions, but assignments for ",
                                 asked.assignments->size())};
   }
   const auto view = services.node.metadata();
@@ -72,7 +73,7 @@ class PartitionCreation : public std::enable_shared_from_this<PartitionCreation>
       std::vector<std::vector<NodeId>> assigned;
       auto refusal = i < kMaxGrownTopics
                          ? Check(services_, *call_, request_.topics[i], assigned)
-                         : Refusal{ErrorCode::kRequestTimedOut, "too many topics at a time"};
+                         : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
       if (refusal) {
         Refuse(i, *std::move(refusal));
       } else if (!request_.validate_only) {

@@ -107,7 +107,7 @@ class PassedOn : public std::enable_shared_from_this<PassedOn> {
     if (route_.nodes.size() == 1) return call_->AnswerFrame(std::move(frames_.front()));
     const bool complete = frames_.size() == route_.nodes.size();
     if (const absl::Status merged = route_.merge(*call_, frames_, complete); !merged.ok()) {
-      call_->Refuse(base::StrCat("the answer of another node: ", base::StdView(merged.message())));
+      call_->Refuse(base::StrCat("response from another node: ", base::StdView(merged.message())));
     }
   }
 

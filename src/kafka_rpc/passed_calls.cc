@@ -21,7 +21,7 @@ class PassedCall final : public CallOwner {
         done_(std::move(done)),
         login_(nullptr, std::move(address)),
         fetch_waits_(std::make_shared<FetchWaits>(loop)) {}
-  ~PassedCall() override { Finish(absl::UnavailableError("this node stops")); }
+  ~PassedCall() override { Finish(absl::UnavailableError("this node is stopping")); }
   PassedCall(const PassedCall&) = delete;
   PassedCall& operator=(const PassedCall&) = delete;
 
@@ -80,7 +80,7 @@ void AnswerPassed(const Services& services, env::EventLoop& loop, std::string pa
     }
     if (!IsPassedOn(call->header().key)) {
       return call->Refuse(
-          base::StrCat("requests of API ", call->header().key, " are not passed on between nodes"));
+          base::StrCat("requests of API ", call->header().key, " are not forwarded between nodes"));
     }
     Dispatch(services, call);
   });

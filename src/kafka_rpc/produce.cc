@@ -273,7 +273,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest
   }
   // One acknowledgement is as good as all: the leader waits for a majority.
   if (acks < -1 || acks > 1) {
-    return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks are 0, 1 or all");
+    return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
   }
   production->ExpireInTime();
   if (!takes_long) return production->Run();
@@ -285,7 +285,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest
   });
   if (!queued) {
     call->AllowNext();
-    production->RefuseAll(ErrorCode::kRequestTimedOut, "the node has too much to do; try again");
+    production->RefuseAll(ErrorCode::kRequestTimedOut, "the node is overloaded; try again");
   }
 }
 

@@ -134,7 +134,7 @@ std::optional<Refusal> CheckNumber(const KeptConfig& config, std::string_view te
     good = ParseWhole(text, whole);
     number = static_cast<double>(whole);
   }
-  if (!good) return Invalid(base::StrCat(config.name, " is a number, not \"", text, "\""));
+  if (!good) return Invalid(base::StrCat(config.name, " must be a number, not \"", text, "\""));
   if (number >= config.low && number <= config.high) return std::nullopt;
   return Invalid(
       std::isfinite(config.high)
@@ -156,7 +156,7 @@ std::optional<Refusal> CheckKept(const KeptConfig& config, std::string_view text
       if (IsTrue(text) || absl::EqualsIgnoreCase(base::AbslView(text), "false")) {
         return std::nullopt;
       }
-      return Invalid(base::StrCat(config.name, " is true or false, not \"", text, "\""));
+      return Invalid(base::StrCat(config.name, " must be true or false, not \"", text, "\""));
     case ConfigType::kText:
     case ConfigType::kList:
       break;
@@ -212,11 +212,11 @@ std::optional<Refusal> TopicConfigChange::Set(std::string_view name, std::string
       const auto policy = ParseCleanupPolicy(value);
       if (!policy) {
         return Invalid(
-            base::StrCat(name, " is delete, compact, or compact,delete, not \"", value, "\""));
+            base::StrCat(name, " must be delete, compact, or compact,delete, not \"", value, "\""));
       }
       number = *policy;
     } else if (!ParseWhole(value, number)) {
-      return Invalid(base::StrCat(name, " is a whole number, not \"", value, "\""));
+      return Invalid(base::StrCat(name, " must be a whole number, not \"", value, "\""));
     }
     if (setting->keeps_all && number == setting->kafka_all) number = -1;
     change_.*setting->change = number;
@@ -235,13 +235,13 @@ std::optional<Refusal> TopicConfigChange::Set(std::string_view name, std::string
     int64_t wanted = 0;
     ParseWhole(value, wanted);
     if (wanted > MajorityOf(replicas)) {
-      return Invalid(base::StrCat(name, " is ", value, ", but a record of ", replicas,
-                                  " replicas is acknowledged when ", MajorityOf(replicas),
-                                  ", a majority, have it"));
+      return Invalid(base::StrCat(name, " is ", value, ", but with ", replicas,
+                                  " replicas a record is acknowledged once a majority of ",
+                                  MajorityOf(replicas), " has it"));
     }
   }
   if (name == kRemoteStorage && IsTrue(value) && !context_.has_archive) {
-    return Invalid(base::StrCat(name, " needs nodes with an archive (--archive-url)"));
+    return Invalid(base::StrCat(name, " requires nodes with tiered storage (--archive-url)"));
   }
   change_.kept[std::string(name)] = std::string(value);
   return std::nullopt;
@@ -278,7 +278,7 @@ std::optional<Refusal> TopicConfigChange::EditList(std::string_view name, std::s
     const auto found = now_.kept.find(std::string(name));
     if (found != now_.kept.end()) before = found->second;
   } else {
-    return Invalid(base::StrCat(name, " is no list, so nothing can be added or taken out"));
+    return Invalid(base::StrCat(name, " is not a list, so it does not support append or subtract"));
   }
   std::vector<std::string_view> items = ItemsOf(before);
   for (const std::string_view item : ItemsOf(values)) {
@@ -301,7 +301,7 @@ std::optional<Refusal> TopicConfigChange::Check(const broker::TopicSettings& res
   }
   const auto remote = result.kept.find(std::string(kRemoteStorage));
   if (broker::IsCompacted(result) && remote != result.kept.end() && IsTrue(remote->second)) {
-    return Invalid("a compacted topic stays on the nodes' disks: leave out remote.storage.enable");
+    return Invalid("a compacted topic must stay on local disk: omit remote.storage.enable");
   }
   return std::nullopt;
 }

@@ -42,12 +42,13 @@ TEST(TopicConfigsTest, TakesTheSettingsThatProgramsGiveTheirTopics) {
 }
 
 TEST(TopicConfigsTest, RefusesWhatItCannotDoByName) {
-  EXPECT_THAT(WhyNot("cleanup.policy", "shred"), HasSubstr("cleanup.policy is delete, compact"));
+  EXPECT_THAT(WhyNot("cleanup.policy", "shred"),
+              HasSubstr("cleanup.policy must be delete, compact"));
   EXPECT_THAT(WhyNot("message.timestamp.type", "LogAppendTime"), HasSubstr("CreateTime"));
   EXPECT_THAT(WhyNot("min.insync.replicas", "3"), HasSubstr("a majority"));
   EXPECT_THAT(WhyNot("min.insync.replicas", "2", 1), HasSubstr("a majority"));
   EXPECT_THAT(WhyNot("remote.storage.enable", "TRUE"), HasSubstr("--archive-url"));
-  EXPECT_THAT(WhyNot("retention.ms", "a week"), HasSubstr("retention.ms is a whole number"));
+  EXPECT_THAT(WhyNot("retention.ms", "a week"), HasSubstr("retention.ms must be a whole number"));
   EXPECT_THAT(WhyNot("min.cleanable.dirty.ratio", "2"), HasSubstr("expected 0 to 1"));
   EXPECT_THAT(WhyNot("preallocate", "yes"), HasSubstr("true or false"));
   EXPECT_THAT(WhyNot("retention.days", "7"), HasSubstr("unknown setting retention.days"));
@@ -83,7 +84,7 @@ TEST(TopicConfigsTest, AddsToListsAndTakesOut) {
   EXPECT_EQ(change.change().cleanup_policy, kCleanupDelete | kCleanupCompact);
   EXPECT_TRUE(change.Subtract("cleanup.policy", "delete").has_value())
       << "the topic has only delete, and needs one";
-  EXPECT_THAT(change.Append("retention.ms", "5")->why, HasSubstr("no list"));
+  EXPECT_THAT(change.Append("retention.ms", "5")->why, HasSubstr("not a list"));
 }
 
 TEST(TopicConfigsTest, ResetsWhatIsNotNamed) {

@@ -44,7 +44,7 @@ std::optional<Refusal> ReadAssignments(const cluster::Metadata& metadata,
     if (one.partition < 0 || static_cast<size_t>(one.partition) >= count ||
         !plan.assigned[static_cast<size_t>(one.partition)].empty()) {
       return Refusal{ErrorCode::kInvalidReplicaAssignment,
-                     "the assignment has to name each partition from 0 on once"};
+                     "the assignment must list each partition exactly once, starting from 0"};
     }
     if (auto refusal = ReadReplicas(metadata, one.nodes, topic.assignments[0].nodes.size(),
                                     plan.assigned[static_cast<size_t>(one.partition)])) {
@@ -61,7 +61,7 @@ std::optional<Refusal> ReadCounts(const cluster::Metadata& metadata,
   if (topic.partition_count == 0 || topic.partition_count < -1 ||
       topic.partition_count > broker::kMaxPartitionsPerTopic) {
     return Refusal{ErrorCode::kInvalidPartitions,
-                   base::StrCat("a topic has 1 to ", broker::kMaxPartitionsPerTopic,
+                   base::StrCat("a topic must have 1 to ", broker::kMaxPartitionsPerTopic,
                                 " partitions, not ", topic.partition_count)};
   }
   const auto nodes = static_cast<int64_t>(metadata.node_count(cluster::NodeState::kActive));
@@ -69,10 +69,8 @@ std::optional<Refusal> ReadCounts(const cluster::Metadata& metadata,
       topic.replication_factor > nodes ||
       topic.replication_factor > cluster::kMaxReplicationFactor) {
     return Refusal{ErrorCode::kInvalidReplicationFactor,
-                   base::StrCat(topic.replication_factor,
-                                " replicas of each partition are not "
-                                "possible with ",
-                                nodes, " nodes")};
+                   base::StrCat("replication factor ", topic.replication_factor,
+                                " is not possible with ", nodes, " nodes")};
   }
   plan.partitions = std::max(topic.partition_count, 0);
   plan.replicas = std::max<int32_t>(topic.replication_factor, 0);
@@ -126,7 +124,7 @@ class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
       Plan plan;
       auto refusal = i < kMaxTopics
                          ? MakePlan(services_, *call_, request_.topics[i], plan)
-                         : Refusal{ErrorCode::kRequestTimedOut, "too many topics at a time"};
+                         : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
       if (refusal) {
         Refuse(response_.topics[i], *std::move(refusal));
       } else if (!request_.validate_only) {

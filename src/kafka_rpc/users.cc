@@ -92,9 +92,9 @@ class UserChange : public std::enable_shared_from_this<UserChange> {
     if (name.empty()) {
       plan.refusal = {ErrorCode::kUnacceptableCredential, "the user has no name"};
     } else if (!hash) {
-      plan.refusal = {ErrorCode::kUnsupportedMechanism, "the mechanism is not known"};
+      plan.refusal = {ErrorCode::kUnsupportedMechanism, "unknown mechanism"};
     } else if (plan.deleted.contains(*hash) || plan.set.passwords.contains(*hash)) {
-      plan.refusal = {ErrorCode::kDuplicateResource, "a mechanism of the user comes twice"};
+      plan.refusal = {ErrorCode::kDuplicateResource, "a mechanism is listed twice for the user"};
     } else {
       return hash;
     }
@@ -116,7 +116,7 @@ class UserChange : public std::enable_shared_from_this<UserChange> {
     absl::Status may = security::ValidateUserName(upsertion.name);
     if (may.ok()) may = security::ValidateRecord(*hash, record);
     if (may.ok() && upsertion.salted_password.view.size() != security::SizeOf(*hash)) {
-      may = absl::InvalidArgumentError("the salted password has a wrong length");
+      may = absl::InvalidArgumentError("the salted password has the wrong length");
     }
     if (!may.ok()) {
       plan.refusal = {ErrorCode::kUnacceptableCredential,
@@ -182,7 +182,7 @@ void Handle(const Services& services, const CallPtr& call,
     if (times > 1) {
       response.results.push_back({.user = name,
                                   .error = Code(ErrorCode::kDuplicateResource),
-                                  .error_text = "the user is asked for twice"});
+                                  .error_text = "the user is listed twice"});
     } else if (found == users.end()) {
       response.results.push_back({.user = name,
                                   .error = Code(ErrorCode::kUnknownUser),

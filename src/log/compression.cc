@@ -96,7 +96,7 @@ absl::StatusOr<std::string> DecompressLz4(std::string_view data, uint64_t limit_
                            return NotOfCodec(Codec::kLz4, LZ4F_getErrorName(hint));
                          rest.remove_prefix(taken);
                          if (hint != 0 && produced == 0 && taken == 0) {
-                           return NotOfCodec(Codec::kLz4, "the frame is cut short");
+                           return NotOfCodec(Codec::kLz4, "the frame is truncated");
                          }
                          return hint == 0 && rest.empty();
                        });
@@ -118,7 +118,7 @@ absl::StatusOr<std::string> DecompressZstd(std::string_view data, uint64_t limit
                          if (ZSTD_isError(hint))
                            return NotOfCodec(Codec::kZstd, ZSTD_getErrorName(hint));
                          if (hint != 0 && produced == 0 && input.pos == before) {
-                           return NotOfCodec(Codec::kZstd, "the frame is cut short");
+                           return NotOfCodec(Codec::kZstd, "the frame is truncated");
                          }
                          return hint == 0 && input.pos == input.size;
                        });

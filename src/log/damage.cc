@@ -33,12 +33,11 @@ absl::Status DamageError(const Damage& damage) {
 absl::Status DamagedWithoutLeader(const Damage& damage) {
   return base::MakeError(
       absl::StatusCode::kUnavailable,
-      base::StrCat(
-          "the partition has no leader, and the log of its replica here is damaged, so that "
-          "it does not vote: ",
-          Describe(damage),
-          ". Nothing was cut. Bring back healthy replicas, so that a majority can lead and "
-          "this one is repaired from them"),
+      base::StrCat("the partition has no leader, and the local replica cannot vote because its log "
+                   "is damaged: ",
+                   Describe(damage),
+                   ". Nothing was truncated. Bring healthy replicas back online, so that they can "
+                   "elect a leader and repair this one"),
       base::reason::kDamagedLog, FieldsOf(damage));
 }
 

@@ -71,7 +71,7 @@ absl::StatusOr<std::string> DecompressGzip(std::string_view data, uint64_t limit
       if (stream.avail_in == 0) break;
       inflateReset(&stream);  // the next member
     } else if (result == Z_BUF_ERROR && stream.avail_in == 0) {
-      return NotCompressedBy("gzip", "it is cut short");
+      return NotCompressedBy("gzip", "it is truncated");
     } else if (result != Z_OK && result != Z_BUF_ERROR) {
       return NotCompressedBy("gzip", stream.msg == nullptr ? "unknown error" : stream.msg);
     }

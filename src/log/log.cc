@@ -261,7 +261,7 @@ absl::Status Log::RemoveVictims() {
 absl::Status Log::TruncateSuffix(Index from) {
   if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
   if (from < first_index()) {
-    return absl::OutOfRangeError(base::StrCat("cannot cut at index ", from.value(),
+    return absl::OutOfRangeError(base::StrCat("cannot truncate at index ", from.value(),
                                               ": the log begins at ", first_index().value()));
   }
   if (from >= active_->end_index()) return absl::OkStatus();

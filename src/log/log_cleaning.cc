@@ -65,10 +65,10 @@ absl::StatusOr<LogCleaning::Progress> LogCleaning::Step() {
 
 absl::Status LogCleaning::CheckClean(const Log& log) const {
   if (&log != log_.get() || log.generation() != generation_) {
-    return absl::AbortedError("the log was opened again or replaced while it was cleaned");
+    return absl::AbortedError("the log was reopened or replaced during compaction");
   }
   if (log.damaged() || log.repairs() != repairs_) {
-    return absl::AbortedError("the log was damaged while it was cleaned");
+    return absl::AbortedError("the log was damaged during compaction");
   }
   return absl::OkStatus();
 }
@@ -89,8 +89,8 @@ absl::Status LogCleaning::ReadKeys() {
       end_ = next_offset_ = batch.header.base_offset;
       if (end_ <= plan_.clean) {
         return absl::ResourceExhaustedError(
-            base::StrCat("the keys of the batch at offset ", end_.value(), " take more than the ",
-                         plan_.key_bytes, " bytes of memory that compaction may use"));
+            base::StrCat("the keys of the batch at offset ", end_.value(), " need more than the ",
+                         plan_.key_bytes, " bytes of memory available to compaction"));
       }
       break;
     }

@@ -96,8 +96,8 @@ absl::Status Log::RemoveReplaced(std::vector<Offset>& bases, RecoveryReport& rep
     kept.push_back(base);
     if (ours) cleaned_end = std::max(cleaned_end, header->cleaned_end);
   }
-  CAIRN_RETURN_IF_ERROR(RemoveLeftovers(bases, std::move(of_this_life),
-                                        "it is from before the log was reset", report));
+  CAIRN_RETURN_IF_ERROR(
+      RemoveLeftovers(bases, std::move(of_this_life), "it predates a reset of the log", report));
   return RemoveLeftovers(bases, std::move(kept), "a cleaned file has its entries", report);
 }
 
@@ -112,7 +112,7 @@ absl::Status Log::RemoveBeforeStart(std::vector<Offset>& bases, RecoveryReport& 
     if (DecodeStoreHeader(block).ok()) first = i;
   }
   return RemoveLeftovers(bases, {bases.begin() + static_cast<std::ptrdiff_t>(first), bases.end()},
-                         "the log starts behind it", report);
+                         "the log starts after it", report);
 }
 
 // Whether the segment at `base`, which is not the first, is what a roll has left that failed:
@@ -171,7 +171,7 @@ absl::Status Log::RemoveTornRolls(std::vector<Offset>& bases, RecoveryReport& re
     }
     if (!torn) kept.push_back(bases[i]);
   }
-  return RemoveLeftovers(bases, std::move(kept), "a roll that failed", report);
+  return RemoveLeftovers(bases, std::move(kept), "a failed segment roll", report);
 }
 
 // Opens the segments from the last to the first, because each one's end is where the next begins.
@@ -206,7 +206,7 @@ absl::Status Log::OpenSegments(RecoveryReport& report) {
       bases.push_back(*base);
     } else if (!IsKnownName(entry.name)) {
       report.notes.push_back(
-          base::StrCat(directory, "/", entry.name, " is not one of cairn's files; left alone"));
+          base::StrCat(directory, "/", entry.name, " is not one of cairn's files; ignored"));
     }
   }
   std::sort(bases.begin(), bases.end());

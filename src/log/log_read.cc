@@ -19,7 +19,7 @@ absl::Status BeforeStart(std::string_view what, uint64_t asked, uint64_t start) 
 
 absl::Status CutMeanwhile(Index index) {
   return absl::AbortedError(
-      base::StrCat("the end of the log was cut while index ", index.value(), " was read"));
+      base::StrCat("the log was truncated while index ", index.value(), " was being read"));
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
   const auto found = std::find_if(list.begin(), list.end(), is_damaged);
   if (found == list.end()) {
     return absl::UnimplementedError(
-        base::StrCat("no segment can be made in the place of what is lost: ", Describe(known[0])));
+        base::StrCat("cannot create a segment to replace the lost data: ", Describe(known[0])));
   }
   const std::shared_ptr<Segment> segment = *found;
   // Roll, so that the log goes on behind the damaged segment. Not for a segment without records,
@@ -105,7 +105,7 @@ absl::Status Log::AdoptRepair(const SegmentRepair& repair) {
   if (found == list.end() || target.segment->end_index() != target.end_index ||
       target.segment->end_offset() != target.end_offset ||
       (target.segment == active_) != target.is_last) {
-    return absl::AbortedError("the log changed while it was repaired");
+    return absl::AbortedError("the log changed during repair");
   }
   const auto at = static_cast<size_t>(found - list.begin());
   const std::string path = target.segment->path();
@@ -177,7 +177,7 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
       list.end() - first > count &&  // the last segment is written to
       std::equal(cleaned.sources.begin(), cleaned.sources.end(), first) &&
       std::none_of(first, first + count, [](const auto& segment) { return segment->damaged(); });
-  if (!unchanged) return absl::AbortedError("the log changed while it was cleaned");
+  if (!unchanged) return absl::AbortedError("the log changed during compaction");
   auto segment = MoveInCleaned(cleaned, **(first + count));
   // After an error, the segments in memory may not match the disk.
   CAIRN_RETURN_IF_ERROR(FailUnlessOk(segment.status()));

@@ -70,7 +70,8 @@ absl::StatusOr<LogStart> ReadLogStart(env::FileSystem& fs, const std::string& di
   for (const std::string& line : lines) {
     if (ParseLine(line, start)) return start;
   }
-  return absl::DataLossError(base::StrCat(path, " is damaged: no line of it fits its CRC32C"));
+  return absl::DataLossError(
+      base::StrCat(path, " is damaged: none of its lines matches its CRC32C"));
 }
 
 }  // namespace cairn::log

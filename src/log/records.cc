@@ -142,8 +142,7 @@ absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch
   }
   if (limits.needs_keys && !record.key) {
     return Refuse(base::StrCat("record ", index,
-                               " of the batch has no key, and the topic is compacted: it keeps the "
-                               "last record of each key"),
+                               " of the batch has no key, which a compacted topic requires"),
                   base::reason::kRecordWithoutKey);
   }
   int64_t timestamp = 0;
@@ -163,16 +162,16 @@ absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch
   std::string_view headers = record.headers;
   HeaderView header;
   for (int64_t i = 0; i < record.header_count; ++i) {
-    if (!TakeHeader(headers, header)) return malformed("a header is cut short");
+    if (!TakeHeader(headers, header)) return malformed("a header is truncated");
   }
-  if (!headers.empty()) return malformed("bytes are left over behind the headers");
+  if (!headers.empty()) return malformed("trailing bytes after the headers");
   return absl::OkStatus();
 }
 
 absl::Status ValidateRemoved(const Batch& batch, const BatchLimits& limits) {
   if (batch.removed == 0) return absl::OkStatus();
   if (!limits.may_lack_records) {
-    return Refuse("the batch lacks records, which only compacted topics take",
+    return Refuse("the batch has offset gaps, which only compacted topics accept",
                   base::reason::kMalformedBatch);
   }
   if (batch.removed > batch.record_count) {
@@ -290,7 +289,7 @@ absl::StatusOr<bool> RecordsReader::Next(RecordView& record) {
   record.headers.clear();
   for (int64_t i = 0; i < raw.header_count; ++i) {
     HeaderView header;
-    if (!TakeHeader(raw.headers, header)) return Malformed("a header cut short");
+    if (!TakeHeader(raw.headers, header)) return Malformed("a truncated header");
     record.headers.push_back(header);
   }
   NoteRead(before, raw.offset_delta);
@@ -344,7 +343,7 @@ absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
     next = static_cast<uint32_t>(record.offset_delta) + 1;
   }
   if (!records.empty()) {
-    return Refuse(base::StrCat(records.size(), " bytes are left over behind the last record"),
+    return Refuse(base::StrCat(records.size(), " trailing bytes after the last record"),
                   base::reason::kMalformedBatch);
   }
   // The record with the largest timestamp may be among the removed ones.

@@ -131,7 +131,7 @@ class Walk {
 
   absl::StatusOr<EntryHeader> HeaderHere() const {
     const std::string_view bytes = Here();
-    if (bytes.size() < kEntryHeaderBytes) return absl::DataLossError("entry header is cut short");
+    if (bytes.size() < kEntryHeaderBytes) return absl::DataLossError("entry header is truncated");
     return DecodeEntryHeader(bytes, segment_.header().SeedAt(position_));
   }
 

@@ -108,7 +108,7 @@ absl::Status Segment::OpenIndex(env::FileSystem& fs, const std::string& index_pa
       // What was half made, or was there before, must not be taken for the store's one day.
       const absl::Status removed = fs.RemoveFile(index_path);
       if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
-      report.notes.push_back(base::StrCat("no index until the next opening: ",
+      report.notes.push_back(base::StrCat("no index until the segment is reopened: ",
                                           base::StdView(index.status().message())));
       index = SparseIndex::None(fs, header_);
     }

@@ -163,7 +163,7 @@ absl::Status SegmentRepair::Take(std::span<const Entry> entries, Term term_befor
     if (status.ok() && base::Crc32c(entry.body()) != entry.header.body_crc) {
       status = absl::DataLossError(base::StrCat("the body of the entry at index ",
                                                 entry.header.index.value(),
-                                                " does not fit its checksum"));
+                                                " does not match its checksum"));
     }
     if (!status.ok()) break;
     ++wanted;
@@ -172,8 +172,8 @@ absl::Status SegmentRepair::Take(std::span<const Entry> entries, Term term_befor
     last_term_ = entry.header.term;
   }
   if (status.ok() && wanted == 0) {
-    status =
-        absl::FailedPreconditionError(base::StrCat("no entry at index ", index.value(), " came"));
+    status = absl::FailedPreconditionError(
+        base::StrCat("no entry was received for index ", index.value()));
   }
   next_index_ = index;
   next_offset_ = offset;

@@ -26,7 +26,7 @@ absl::Status AppendBlock(std::string_view block, uint64_t limit_bytes, std::stri
   size_t size = 0;
   if (!snappy::GetUncompressedLength(block.data(), block.size(), &size) ||
       size > block.size() * kMaxRatio) {
-    return NotCompressedBy("snappy", "a block cannot be as long as it says");
+    return NotCompressedBy("snappy", "a block has an impossible length");
   }
   if (size > limit_bytes - out.size()) return OverLimit(limit_bytes);
   const size_t before = out.size();
@@ -51,13 +51,13 @@ absl::StatusOr<std::string> DecompressSnappy(std::string_view data, uint64_t lim
     CAIRN_RETURN_IF_ERROR(AppendBlock(data, limit_bytes, out));
     return out;
   }
-  if (data.size() < kJavaHeaderBytes) return NotCompressedBy("snappy", "it is cut short");
+  if (data.size() < kJavaHeaderBytes) return NotCompressedBy("snappy", "it is truncated");
   data.remove_prefix(kJavaHeaderBytes);
   while (!data.empty()) {
-    if (data.size() < kSizeBytes) return NotCompressedBy("snappy", "it is cut short");
+    if (data.size() < kSizeBytes) return NotCompressedBy("snappy", "it is truncated");
     const uint32_t size = LoadSize(data);
     data.remove_prefix(kSizeBytes);
-    if (size > data.size()) return NotCompressedBy("snappy", "it is cut short");
+    if (size > data.size()) return NotCompressedBy("snappy", "it is truncated");
     CAIRN_RETURN_IF_ERROR(AppendBlock(data.substr(0, size), limit_bytes, out));
     data.remove_prefix(size);
   }

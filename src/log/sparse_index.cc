@@ -198,7 +198,7 @@ absl::Status SparseIndex::Load() {
   std::array<char, kPageBytes> page;
   CAIRN_ASSIGN_OR_RETURN(const size_t got, file_->ReadAt(0, page));
   if (got < page.size()) {
-    return absl::DataLossError(base::StrCat(path_, " is cut short: ", size, " bytes"));
+    return absl::DataLossError(base::StrCat(path_, " is truncated: ", size, " bytes"));
   }
   char identity[kIdentityBytes];
   EncodeIdentity(store_, identity);

@@ -33,7 +33,7 @@ absl::StatusOr<StoreHeader> DecodeCopy(std::string_view copy) {
   const auto version = LoadLittleEndian<uint16_t>(from + 8);
   if (version < kWholeStoreFormat || version > kStoreFormatVersion) {
     return absl::UnimplementedError(base::StrCat("store format version ", version,
-                                                 "; this program knows version ",
+                                                 "; this version of cairn supports version ",
                                                  kStoreFormatVersion, ". Use a newer cairn"));
   }
   StoreHeader header;
@@ -83,7 +83,7 @@ std::string EncodeStoreHeader(const StoreHeader& header) {
 
 absl::StatusOr<StoreHeader> DecodeStoreHeader(std::string_view block) {
   if (block.size() < kStoreHeaderBytes) {
-    return absl::DataLossError(base::StrCat("store header is cut short: ", block.size(), " of ",
+    return absl::DataLossError(base::StrCat("store header is truncated: ", block.size(), " of ",
                                             kStoreHeaderBytes, " bytes"));
   }
   auto first = DecodeCopy(block.substr(0, kCopyBytes));

@@ -69,7 +69,7 @@ absl::StatusOr<StoreScanner::Step> StoreScanner::Next() {
     CAIRN_ASSIGN_OR_RETURN(bytes, View(position_, kEntryHeaderBytes));
   }
   if (bytes.size() < kEntryHeaderBytes) {
-    step.damage = absl::DataLossError(base::StrCat("entry header is cut short: ", bytes.size(),
+    step.damage = absl::DataLossError(base::StrCat("entry header is truncated: ", bytes.size(),
                                                    " of ", kEntryHeaderBytes, " bytes"));
   } else {
     auto header = DecodeEntryHeader(bytes, store_.SeedAt(position_));
@@ -87,7 +87,7 @@ absl::StatusOr<StoreScanner::Step> StoreScanner::Next() {
     step.next_position = position_ + bytes.size();
     if (bytes.size() < size) {
       step.damage = absl::DataLossError(base::StrCat(
-          "entry body is cut short: ", bytes.size() - std::min(bytes.size(), kEntryHeaderBytes),
+          "entry body is truncated: ", bytes.size() - std::min(bytes.size(), kEntryHeaderBytes),
           " of ", step.header.body_bytes, " bytes"));
     } else if (const uint32_t found = base::Crc32c(bytes.substr(kEntryHeaderBytes));
                found != step.header.body_crc) {

@@ -105,16 +105,16 @@ GroupJson DetailsJson(const groups::GroupDetails& details, const cluster::Node& 
 }
 
 absl::Status MalformedQuestion() {
-  return absl::InvalidArgumentError("a question about a consumer group without its name");
+  return absl::InvalidArgumentError("a consumer group request has no group name");
 }
 
 }  // namespace
 
 absl::StatusOr<cluster::Inquiry> InquiryAboutGroup(std::string_view group) {
   if (group.size() > kBytesPerName * cluster::kMaxInquiryNames) {
-    return absl::InvalidArgumentError(
-        base::StrCat("the name of a group has ", group.size(), " bytes; up to ",
-                     kBytesPerName * cluster::kMaxInquiryNames, " can be asked for"));
+    return absl::InvalidArgumentError(base::StrCat("the group name has ", group.size(),
+                                                   " bytes; the limit is ",
+                                                   kBytesPerName * cluster::kMaxInquiryNames));
   }
   cluster::Inquiry inquiry{.what = cluster::Inquiry::What::kDiagnostics};
   for (size_t at = 0; at < group.size(); at += kBytesPerName) {
@@ -161,10 +161,10 @@ void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
       coordinators, group,
       [&node, group, done = std::move(done)](const groups::GroupDetails& details) mutable {
         if (details.error != groups::ErrorCode::kNone) {
-          return done(base::MakeError(
-              absl::StatusCode::kUnavailable,
-              base::StrCat("node ", node.id().value(), " does not coordinate this group now"),
-              base::reason::kNotLeader));
+          return done(base::MakeError(absl::StatusCode::kUnavailable,
+                                      base::StrCat("node ", node.id().value(),
+                                                   " is not the current coordinator of this group"),
+                                      base::reason::kNotLeader));
         }
         if (details.description.state == "Dead") {
           return done(absl::NotFoundError("there is no such consumer group"));

@@ -27,10 +27,10 @@ absl::Status HttpGuard::CheckPassword(const http::Request& request) const {
 absl::Status HttpGuard::CheckIdentity(const http::Request& request) const {
   CAIRN_RETURN_IF_ERROR(CheckPassword(request));
   if (!request.subject.empty() || (!shown_a_name_ && !enforced())) return absl::OkStatus();
-  return security::IdentityError(
-      users_ == nullptr ? "no identity: show a certificate with a common name"
-                        : "no identity: log in with a name and a password, or show a certificate "
-                          "with a common name");
+  return security::IdentityError(users_ == nullptr
+                                     ? "no identity: present a certificate with a common name"
+                                     : "no identity: log in with a name and a password, or present "
+                                       "a certificate with a common name");
 }
 
 }  // namespace cairn::monitoring

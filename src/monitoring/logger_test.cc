@@ -144,7 +144,7 @@ TEST(LogLevelsTest, NamesWhatThereIsForWhatThereIsNot) {
   EXPECT_EQ(refused("info,rcp=debug"),
             "\"rcp\" is not a module: server, rpc, cluster, gossip, security or log");
   EXPECT_EQ(refused("rpc="), "\"\" is not a level: debug, info, warn or error");
-  EXPECT_THAT(refused("info,warn"), HasSubstr("\"warn\" is a second level"));
+  EXPECT_THAT(refused("info,warn"), HasSubstr("\"warn\" is a second default level"));
   EXPECT_THAT(refused(""), HasSubstr("is not a level"));
 }
 

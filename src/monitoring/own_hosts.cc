@@ -35,7 +35,7 @@ absl::Status OwnHosts::Check(std::string_view host) const {
   if (security::casbin::ParseIp(name) || names_.contains(name)) return absl::OkStatus();
   return absl::PermissionDeniedError(base::StrCat(
       "\"", absl::CHexEscape(base::AbslView(std::string_view(name).substr(0, kShownBytes))),
-      "\" is no name of this node: open it by its IP address, localhost or the host of "
+      "\" is not a name of this node: use its IP address, localhost or the host in "
       "--advertise-addr"));
 }
 

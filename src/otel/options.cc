@@ -49,7 +49,7 @@ absl::StatusOr<double> ParseRatio(std::string_view text) {
   double ratio = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ratio);
   if (error != std::errc() || end != text.data() + text.size() || !(ratio >= 0 && ratio <= 1)) {
-    return absl::InvalidArgumentError(base::StrCat("\"", text, "\" is no number from 0 to 1"));
+    return absl::InvalidArgumentError(base::StrCat("\"", text, "\" is not a number from 0 to 1"));
   }
   return ratio;
 }
@@ -114,7 +114,7 @@ class Reader {
         value <= most) {
       return value;
     }
-    Warn(name, base::StrCat("\"", text, "\" is no whole number from ", least, " to ", most));
+    Warn(name, base::StrCat("\"", text, "\" is not a whole number from ", least, " to ", most));
     return fallback;
   }
 
@@ -149,11 +149,11 @@ Sampling SamplingOf(Reader& reader) {
     return sampling;
   }
   if (root != "traceidratio") {
-    reader.Warn("OTEL_TRACES_SAMPLER",
-                base::StrCat("\"", name,
-                             "\" is none of always_on, always_off, traceidratio, "
-                             "parentbased_always_on, parentbased_always_off, "
-                             "parentbased_traceidratio"));
+    reader.Warn(
+        "OTEL_TRACES_SAMPLER",
+        base::StrCat("\"", name,
+                     "\" is not one of always_on, always_off, traceidratio, parentbased_always_on, "
+                     "parentbased_always_off, parentbased_traceidratio"));
     return {};
   }
   const std::string argument = reader.Text("OTEL_TRACES_SAMPLER_ARG");
@@ -257,7 +257,7 @@ std::map<std::string, std::string> AttributesOf(Reader& reader) {
                            ? std::nullopt
                            : PercentDecoded(Trimmed(one.substr(equals + 1)));
     if (!value || Trimmed(one.substr(0, equals)).empty()) {
-      reader.Warn(name, base::StrCat("\"", Trimmed(one), "\" is no pair key=value"));
+      reader.Warn(name, base::StrCat("\"", Trimmed(one), "\" is not a key=value pair"));
       return {};
     }
     attributes[std::string(Trimmed(one.substr(0, equals)))] = *value;
@@ -296,7 +296,7 @@ absl::StatusOr<Sampling> ParseSampling(std::string_view text) {
   }
   return absl::InvalidArgumentError(
       base::StrCat("\"", text,
-                   "\" is none of always, never, ratio:R with R from 0 to 1, parent:always, "
+                   "\" is not one of always, never, ratio:R with R from 0 to 1, parent:always, "
                    "parent:never, parent:ratio:R"));
 }
 
@@ -318,8 +318,8 @@ absl::Status CheckEndpoint(std::string_view url) {
   if (rest.size() == url.size() || authority.empty() || authority.front() == ':' || !clean) {
     return absl::InvalidArgumentError(
         base::StrCat("\"", base::ShownUrl(url),
-                     "\" is no address of a collector; expected http://HOST:PORT or https://"
-                     "HOST:PORT, as in http://127.0.0.1:4318"));
+                     "\" is not a collector address; expected http://HOST:PORT or "
+                     "https://HOST:PORT, such as http://127.0.0.1:4318"));
   }
   return absl::OkStatus();
 }

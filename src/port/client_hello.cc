@@ -93,7 +93,7 @@ ClientHello ReadHello(std::string_view body) {
   const std::string_view compression_methods = reader.Vector(1);
   if (reader.failed()) return MalformedHello("a field goes beyond the hello");
   if (cipher_suites.empty() || cipher_suites.size() % 2 != 0) {
-    return MalformedHello("the list of cipher suites has no sense");
+    return MalformedHello("invalid cipher suite list");
   }
   if (compression_methods.empty()) return MalformedHello("no compression method");
 

@@ -172,10 +172,8 @@ TEST(ClientHelloTest, RefusesFieldsThatCannotBe) {
   EXPECT_EQ(WhyMalformed({.version = "\x02\x03"}), "not a version of TLS");
   EXPECT_EQ(WhyMalformed({.session_id = std::string(33, 's')}), "the session id is too long");
   EXPECT_EQ(WhyMalformed({.session_id = std::string(255, 's')}), "the session id is too long");
-  EXPECT_EQ(WhyMalformed({.cipher_suites = "", .behind = "xx"}),
-            "the list of cipher suites has no sense");
-  EXPECT_EQ(WhyMalformed({.cipher_suites = "\x13\x01\x13"}),
-            "the list of cipher suites has no sense");
+  EXPECT_EQ(WhyMalformed({.cipher_suites = "", .behind = "xx"}), "invalid cipher suite list");
+  EXPECT_EQ(WhyMalformed({.cipher_suites = "\x13\x01\x13"}), "invalid cipher suite list");
   EXPECT_EQ(WhyMalformed({.compression_methods = "", .behind = "x"}), "no compression method");
   EXPECT_EQ(WhyMalformed({.behind = "x"}), "the extensions are not as long as they say");
   EXPECT_EQ(WhyMalformed({.extensions = "", .behind = "x"}),

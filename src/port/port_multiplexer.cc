@@ -201,7 +201,7 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
     if (hello.protocols.empty()) {
       return HandOver(handlers_.kafka ? Protocol::kKafka : Protocol::kHttp, Take(found));
     }
-    Refuse(Take(found), count_.unknown_protocol, "no protocol of ours in the TLS hello");
+    Refuse(Take(found), count_.unknown_protocol, "no supported protocol in the TLS hello");
   }
 
   void HandOver(Protocol protocol, Pending pending) {
@@ -247,8 +247,8 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   }
   static std::string_view AdviceFor(ConnectionCensus::Verdict verdict) {
     return verdict == ConnectionCensus::Verdict::kTooMany
-               ? "; close some, or raise --max-connections of the server"
-               : "; share them, or raise --max-connections-per-address of the server";
+               ? "; close some, or raise the server's --max-connections"
+               : "; reuse connections, or raise the server's --max-connections-per-address";
   }
 
   // Whether there is somebody to tell a connection that there is no room, and a place until then.
@@ -272,7 +272,7 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   void TellOfTls(Protocol protocol, Pending pending) {
     Tell(protocol, std::move(pending), count_.plaintext_refused, "TLS is required",
          {.kind = Refusal::Kind::kNeedsTls,
-          .why = "this port takes TLS only: use https, or give the client certificates"});
+          .why = "this port requires TLS: use https, or configure the client for TLS"});
   }
 
   // A refused client keeps its place until it was told why, so refusals are bounded, too.

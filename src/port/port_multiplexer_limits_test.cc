@@ -86,7 +86,7 @@ TEST_F(PortMultiplexerLimitsTest, TellsAClientBeyondAllWhyAndPeersNothing) {
     RawClient client(address_);
     client.Send("HEAD");
     EXPECT_EQ(client.ReceiveAll(),
-              "HEADtoo many connections; close some, or raise --max-connections of the server");
+              "HEADtoo many connections; close some, or raise the server's --max-connections");
   }
   EXPECT_EQ(Open("\x01"), "");
   EXPECT_EQ(multiplexer_->counters().refused_at_limit, kMaxGuests + 2);

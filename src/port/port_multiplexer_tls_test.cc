@@ -71,7 +71,7 @@ TEST_F(PortMultiplexerTlsTest, ClosesAHelloThatOffersNothingOfOurs) {
   StartTls();
   EXPECT_EQ(Ask(HandMadeHello({"postgresql"})), "");
   EXPECT_EQ(multiplexer_->counters().unknown_protocol, 1u);
-  EXPECT_EQ(Rejected("no protocol of ours in the TLS hello"), 1);
+  EXPECT_EQ(Rejected("no supported protocol in the TLS hello"), 1);
 }
 
 TEST_F(PortMultiplexerTlsTest, AHelloWithoutAlpnIsHttpsWhereKafkaIsNotServed) {

@@ -17,8 +17,8 @@ absl::Status CheckPolicy(const CallGuard& guard, const v1::SetAccessPolicyReques
   CAIRN_RETURN_IF_ERROR(candidate.Load(request.model(), "model", request.policy(), "policy"));
   if (guard.WouldPass(candidate, security::Action::kCluster)) return absl::OkStatus();
   return absl::FailedPreconditionError(base::StrCat(
-      "under this policy \"", guard.Subject(),
-      "\" could not set another one: add a rule that lets it do \"cluster\" to \"*\""));
+      "this policy would prevent \"", guard.Subject(),
+      "\" from changing the policy again: add a rule that allows it \"cluster\" on \"*\""));
 }
 
 }  // namespace

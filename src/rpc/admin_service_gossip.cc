@@ -20,7 +20,7 @@ absl::StatusOr<gossip::KeyOperation> FromProto(v1::KeyOperation operation) {
     case v1::KEY_OPERATION_REMOVE:
       return gossip::KeyOperation::kRemove;
     default:
-      return absl::InvalidArgumentError("the request names no operation on keys");
+      return absl::InvalidArgumentError("the request specifies no key operation");
   }
 }
 

@@ -77,10 +77,10 @@ absl::StatusOr<std::string> ClientIdentities::SubjectOf(std::string_view pem) co
   if (pem.empty()) {
     if (logins_ != nullptr) {
       return security::IdentityError(
-          "log in with a name and a password, or show a certificate of a client");
+          "log in with a name and a password, or present a client certificate");
     }
     if (tls_ == nullptr || !tls_->Get()->demands_clients()) return std::string();
-    return security::IdentityError("no certificate was shown");
+    return security::IdentityError("no certificate was presented");
   }
   const CheckedCertificate checked = Check(pem);
   if (!checked->status.ok()) return checked->status;

@@ -90,7 +90,7 @@ class ConnectCall final : public ServerCall {
       if (timeout_ns->has_value()) SetDeadline(**timeout_ns);
     }
     if (workers_.Submit([this] { Start(); })) return;
-    Finish(absl::ResourceExhaustedError("too many calls wait"));
+    Finish(absl::ResourceExhaustedError("too many pending calls"));
   }
 
   void Start() {
@@ -101,17 +101,17 @@ class ConnectCall final : public ServerCall {
       // in.
       const bool asks = request_.method == "OPTIONS";
       return Refuse({.status = asks ? 200 : 405,
-                     .body = asks ? "" : "Calls are made by POST.\n",
+                     .body = asks ? "" : "Calls must use POST.\n",
                      .headers = {{"Allow", "POST, OPTIONS"}}});
     }
     if (!wire_) {
       return Refuse({.status = 415,
-                     .body = "A call's content-type is application/json, application/proto, or one "
-                             "of gRPC's.\n"});
+                     .body = "The content-type must be application/json, application/proto or a "
+                             "gRPC content type.\n"});
     }
     if (descriptor_ == nullptr || descriptor_->client_streaming() ||
         descriptor_->server_streaming()) {
-      return Refuse({.status = 501, .body = "This is a stream: call it by gRPC, over HTTP/2.\n"});
+      return Refuse({.status = 501, .body = "This is a streaming call: use gRPC over HTTP/2.\n"});
     }
     const absl::StatusOr<std::string> message = ReadMessage();
     if (!message.ok()) return Finish(message.status());
@@ -167,7 +167,8 @@ class ConnectCall final : public ServerCall {
   // Work that has begun is still completed after the deadline.
   void SetDeadline(int64_t timeout_ns) {
     const auto tell = [reply = reply_, wire = *wire_] {
-      reply->Give(ConnectFailure(wire, absl::DeadlineExceededError("the call's time is over")));
+      reply->Give(
+          ConnectFailure(wire, absl::DeadlineExceededError("the call's deadline was exceeded")));
     };
     if (timeout_ns <= 0) return tell();
     timer_ = timers_.PostAfter(timeout_ns, tell);
@@ -184,14 +185,14 @@ class ConnectCall final : public ServerCall {
     const auto parsed = google::protobuf::util::JsonStringToMessage(body, message.get());
     if (parsed.ok()) return api::StableBytes(*message);
     return absl::InvalidArgumentError(
-        base::StrCat("the request is no ", descriptor_->input_type()->name(), ": ",
+        base::StrCat("the request is not a valid ", descriptor_->input_type()->name(), ": ",
                      std::string_view(parsed.message().data(), parsed.message().size())));
   }
 
   absl::StatusOr<std::string> ReadWebMessage(std::string body) const {
     if (std::string plain; *wire_ == ConnectWire::kWebText) {
       if (!absl::Base64Unescape(body, &plain)) {
-        return absl::InvalidArgumentError("the request is not in base64");
+        return absl::InvalidArgumentError("the request is not valid base64");
       }
       body = std::move(plain);
     }
@@ -200,7 +201,7 @@ class ConnectCall final : public ServerCall {
     if (body.size() < kPrefixBytes ||
         body.substr(0, kPrefixBytes) !=
             http2::MessagePrefix(body.size() - kPrefixBytes, compressed ? kCompressed : 0)) {
-      return absl::InvalidArgumentError("the request is not one message of gRPC-Web");
+      return absl::InvalidArgumentError("the request is not a single gRPC-Web message");
     }
     body.erase(0, kPrefixBytes);
     return compressed ? Plain(std::move(body), request_.Header("grpc-encoding")) : std::move(body);
@@ -209,9 +210,9 @@ class ConnectCall final : public ServerCall {
   static absl::StatusOr<std::string> Plain(std::string bytes, std::string_view encoding) {
     const auto known = http2::ParseEncoding(encoding);
     if (!known) {
-      return absl::UnimplementedError(base::StrCat("messages compressed by ", encoding,
-                                                   " are not known; ", http2::kAcceptedEncodings,
-                                                   " are"));
+      return absl::UnimplementedError(
+          base::StrCat("message encoding ", encoding,
+                       " is not supported; supported encodings: ", http2::kAcceptedEncodings));
     }
     if (*known == http2::Encoding::kIdentity) return bytes;
     return http2::Decompress(bytes, *known, kMaxRequestBytes);

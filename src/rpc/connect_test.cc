@@ -83,7 +83,7 @@ TEST_F(ConnectTest, CompressedRequestsAreDecompressed) {
 }
 
 TEST_F(ConnectTest, WhatCannotBeCalledSoIsToldHow) {
-  EXPECT_THAT(Ask(Post("ConsumeStream", "application/json", "{}")), HasSubstr("by gRPC"));
+  EXPECT_THAT(Ask(Post("ConsumeStream", "application/json", "{}")), HasSubstr("use gRPC"));
   EXPECT_THAT(Ask(Post("Produce", "text/plain", "{}")), StartsWith("HTTP/1.1 415 "));
   EXPECT_THAT(Ask("GET /log.v1.Log/Produce HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"),
               StartsWith("HTTP/1.1 405 "));

@@ -92,7 +92,7 @@ absl::StatusOr<std::optional<int64_t>> ConnectTimeoutNs(ConnectWire wire,
       std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
   if (!digits || text.size() > kMaxDigits) {
     return absl::InvalidArgumentError(
-        base::StrCat("Connect-Timeout-Ms is a number of up to ", kMaxDigits, " digits"));
+        base::StrCat("Connect-Timeout-Ms must be a number of up to ", kMaxDigits, " digits"));
   }
   int64_t timeout_ms = 0;
   std::from_chars(text.data(), text.data() + text.size(), timeout_ms);

@@ -22,7 +22,7 @@ absl::StatusOr<StartAt> ReadStart(logapi::v1::StartPosition start) {
       return StartAt::kTimestamp;
     default:
       return absl::InvalidArgumentError(
-          base::StrCat("start position ", static_cast<int>(start), " is not known"));
+          base::StrCat("unknown start position ", static_cast<int>(start)));
   }
 }
 
@@ -34,11 +34,11 @@ absl::StatusOr<ConsumeInput> ReadConsumeRequest(const logapi::v1::ConsumeRequest
   if (request.consistency() != logapi::v1::CONSISTENCY_UNSPECIFIED &&
       request.consistency() != logapi::v1::CONSISTENCY_LINEARIZABLE) {
     return absl::InvalidArgumentError(
-        base::StrCat("consistency ", static_cast<int>(request.consistency()), " is not known"));
+        base::StrCat("unknown consistency ", static_cast<int>(request.consistency())));
   }
   if (request.as_batches() && request.max_records() != 0) {
     return absl::InvalidArgumentError(
-        "max_records counts records of a response; with as_batches use max_bytes");
+        "max_records cannot be combined with as_batches; use max_bytes");
   }
   ConsumeInput input;
   input.topic = TopicName(request.topic());

@@ -17,8 +17,9 @@ absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(const broker::B
   if (topic.id == *input.topic_id) return found;
   return base::MakeError(
       absl::StatusCode::kNotFound,
-      base::StrCat("topic '", input.topic,
-                   "' was deleted and created again: offsets of the old topic mean nothing in it"),
+      base::StrCat(
+          "topic '", input.topic,
+          "' was deleted and created again: offsets from the old topic are no longer valid"),
       base::reason::kTopicRecreated, {{"topic_id", topic.id.ToString()}});
 }
 

@@ -213,7 +213,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   }
 
   void FinishEarly(ConsumeWork& work) CAIRN_REQUIRES(mutex_) {
-    if (broken_) return FinishWith(absl::CancelledError("the client went away"), work);
+    if (broken_) return FinishWith(absl::CancelledError("the client disconnected"), work);
     if (!denied_.ok()) return FinishWith(denied_, work);
     FinishWith(base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",
                                base::reason::kShuttingDown),

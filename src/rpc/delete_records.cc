@@ -18,7 +18,7 @@ using v1::DeleteRecordsRequest;
 absl::Status Check(const ServiceContext& context, const DeleteRecordsRequest& request) {
   if (request.before_case() == DeleteRecordsRequest::BEFORE_NOT_SET) {
     return absl::InvalidArgumentError(
-        "say which records: before `offset` or `timestamp_ms`, or all but the `last`");
+        "specify the records to delete with `offset`, `timestamp_ms` or `last`");
   }
   if (request.before_case() == DeleteRecordsRequest::kTimestampMs && request.timestamp_ms() < 0) {
     return absl::InvalidArgumentError(

@@ -87,8 +87,8 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
     if (silent != silent_.end()) row.set_error(silent->second);
     if (said == rows_.end()) {
       if (row.error().empty()) {
-        row.set_error(leader == NodeId() ? "nobody leads the partition now"
-                                         : "its leader has just begun");
+        row.set_error(leader == NodeId() ? "the partition currently has no leader"
+                                         : "its leader was only just elected");
       }
       return;
     }
@@ -143,8 +143,8 @@ void StartRepairArchive(const ServiceContext& context, const v1::RepairArchiveRe
       topic == nullptr ? GroupId() : topic->group(static_cast<size_t>(request.partition()));
   const NodeId leader = topic == nullptr ? NodeId() : context.node.LeaderOf(group);
   if (leader == NodeId()) {
-    return done(base::MakeError(absl::StatusCode::kUnavailable, "nobody leads the partition now",
-                                base::reason::kNotLeader));
+    return done(base::MakeError(absl::StatusCode::kUnavailable,
+                                "the partition currently has no leader", base::reason::kNotLeader));
   }
   context.node.reports().Ask(
       leader,

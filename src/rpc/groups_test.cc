@@ -343,7 +343,7 @@ TEST_F(ClusterGroupsTest, ANodeThatIsTooOldIsNamed) {
   EXPECT_TRUE(absl::IsUnimplemented(refused)) << refused;
   EXPECT_THAT(std::string(refused.message()),
               HasSubstr("node 2 (node-2) runs an older version of cairn"));
-  EXPECT_THAT(std::string(refused.message()), HasSubstr("update it"));
+  EXPECT_THAT(std::string(refused.message()), HasSubstr("upgrade it"));
 }
 
 TEST_F(ClusterGroupsTest, AMemberGoesOnThroughAnotherNodeWhenItsNodeStops) {

@@ -56,13 +56,13 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
   void OnMessage(std::string_view /*message*/) override {}
   void OnNoMessage() override {}
   void OnWritten(bool ok) override {
-    if (!ok) return End(absl::CancelledError("the client went away"));
+    if (!ok) return End(absl::CancelledError("the client disconnected"));
     Change([&]() CAIRN_REQUIRES(mutex_) { writing_ = false; });
   }
   void OnCancel() override {
     Change([&]() CAIRN_REQUIRES(mutex_) {
       writing_ = false;
-      end_ = absl::CancelledError("the client went away");
+      end_ = absl::CancelledError("the client disconnected");
     });
   }
   void OnDone() override {
@@ -148,7 +148,7 @@ void HealthService::StartWatch(ServerCall& call, std::string_view bytes) {
     ended = ended_;
   }
   if (!parsed.ok()) return watch->End(parsed);
-  if (ended) return watch->End(absl::CancelledError("the server stops"));
+  if (ended) return watch->End(absl::CancelledError("the server is stopping"));
   watch->Tell(status);
 }
 
@@ -173,7 +173,7 @@ void HealthService::EndWatches() {
     ended_ = true;
     watches = watches_;
   }
-  for (const auto& watch : watches) watch->End(absl::CancelledError("the server stops"));
+  for (const auto& watch : watches) watch->End(absl::CancelledError("the server is stopping"));
 }
 
 }  // namespace cairn::rpc

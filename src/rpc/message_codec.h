@@ -26,7 +26,7 @@ inline Message ToMessage(const google::protobuf::MessageLite& from) {
 // Errors: INTERNAL, as gRPC's own servers say.
 inline absl::Status ParseMessage(std::string_view bytes, google::protobuf::MessageLite& to) {
   if (to.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return absl::OkStatus();
-  return absl::InternalError(base::StrCat("the request is no ", to.GetTypeName()));
+  return absl::InternalError(base::StrCat("the request is not a valid ", to.GetTypeName()));
 }
 
 }  // namespace cairn::rpc

@@ -31,8 +31,8 @@ absl::StatusOr<log::Codec> ReadCodec(logapi::v1::Codec codec) {
     case logapi::v1::CODEC_ZSTD:
       return log::Codec::kZstd;
     default:
-      return Malformed(base::StrCat("codec ", static_cast<int>(codec),
-                                    " is not known; use 0 (none), 3 (lz4) or 4 (zstd)"));
+      return Malformed(base::StrCat("unknown codec ", static_cast<int>(codec),
+                                    "; use 0 (none), 3 (lz4) or 4 (zstd)"));
   }
 }
 
@@ -81,7 +81,7 @@ log::Batch BuildBatch(const ProduceRequest& request, int64_t now_ms) {
 absl::StatusOr<log::Batch> TakeReadyBatch(ProduceRequest& request) {
   if (request.codec() != logapi::v1::CODEC_UNSPECIFIED) {
     return Malformed(
-        "`codec` compresses `record` or `records`; a `batch` says its own codec in batch.codec");
+        "`codec` applies to `record` and `records`; a `batch` specifies its codec in batch.codec");
   }
   logapi::v1::RecordBatch& from = *request.mutable_batch();
   if (from.records_crc() != 0) {

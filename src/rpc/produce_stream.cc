@@ -233,7 +233,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     ProduceWork work;
     if (finished_) return work;
     if (!writing_) {
-      if (broken_) return FinishWith(absl::CancelledError("the client went away"));
+      if (broken_) return FinishWith(absl::CancelledError("the client disconnected"));
       if (slots_.empty() && draining_) {
         return FinishWith(base::MakeError(absl::StatusCode::kUnavailable,
                                           "the broker is shutting down",

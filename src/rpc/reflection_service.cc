@@ -107,7 +107,7 @@ void AnswerQuestion(const Request& request, Response& response) {
     case Request::kFileContainingExtension:
       return refuse(absl::StatusCode::kNotFound, "the API has no extensions");
     default:
-      return refuse(absl::StatusCode::kInvalidArgument, "the request asks nothing");
+      return refuse(absl::StatusCode::kInvalidArgument, "the request is empty");
   }
 }
 
@@ -122,7 +122,7 @@ class ReflectionCall final : public StreamCall<Request, Response> {
       if (!may.ok()) return this->Finish(may);
       this->StartRead(&request_);
     });
-    if (!queued) this->Finish(absl::ResourceExhaustedError("too many calls wait"));
+    if (!queued) this->Finish(absl::ResourceExhaustedError("too many pending calls"));
   }
 
   void OnReadDone(bool ok) override {
@@ -134,7 +134,7 @@ class ReflectionCall final : public StreamCall<Request, Response> {
     this->StartWrite(response);
   }
   void OnWritten(bool ok) override {
-    if (!ok) return this->Finish(absl::CancelledError("the client went away"));
+    if (!ok) return this->Finish(absl::CancelledError("the client disconnected"));
     this->StartRead(&request_);
   }
   void OnCancel() override {}  // the operation that is pending fails

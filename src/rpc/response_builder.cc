@@ -115,10 +115,9 @@ absl::Status ResponseBuilder::CheckSparse(const log::EntryHeader& header) const 
   const Offset missing = header.base_offset > position_ ? position_ : header.base_offset;
   return base::MakeError(
       absl::StatusCode::kFailedPrecondition,
-      base::StrCat(
-          "compaction has removed records at offset ", missing.value(),
-          ", and this client reads whole batches only; use cairn's library from 0.3 on, or "
-          "read records instead of batches"),
+      base::StrCat("compaction has removed records at offset ", missing.value(),
+                   ", and this client reads only complete batches; use version 0.3 or later of the "
+                   "client library, or read records instead of batches"),
       base::reason::kSparseLog, {{"offset", base::StrCat(missing.value())}});
 }
 

@@ -33,7 +33,7 @@ void StartRestoreTopic(const ServiceContext& context, const v1::CreateTopicReque
   const auto id = base::Uuid::Parse(request.past().id());
   const std::string& folder = request.past().restored_from();
   if (!id.ok() || !archive::IsTopicFolder(folder)) {
-    return done(absl::InvalidArgumentError("the topic's past is no topic of an archive"));
+    return done(absl::InvalidArgumentError("the restore source is not an archived topic"));
   }
   past.id = *id;
   past.restored_from = folder;

@@ -52,7 +52,7 @@ std::string Printable(std::string_view text) {
 
 absl::StatusOr<ListAnswer> ParseList(std::string_view xml) {
   if (xml.find("<ListBucketResult") == std::string_view::npos) {
-    return absl::InternalError("the store answers a list with something else");
+    return absl::InternalError("the store returned an invalid listing");
   }
   ListAnswer answer;
   std::string_view rest = xml;

@@ -33,7 +33,8 @@ absl::Status Unfit(std::string_view why) {
 
 absl::StatusOr<Credentials> ParseCredentials(std::string_view file, std::string_view profile) {
   if (file.starts_with("\xEF\xBB\xBF")) file.remove_prefix(3);
-  if (file.find('\0') != std::string_view::npos) return Unfit("is not UTF-8 text; save it as that");
+  if (file.find('\0') != std::string_view::npos)
+    return Unfit("is not UTF-8 text; save it as UTF-8");
   Credentials found;
   const std::array<std::pair<std::string_view, std::string*>, 3> fields = {{
       {"aws_access_key_id", &found.access_key},

@@ -128,7 +128,7 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Perform(const HttpRequest& request,
   for (const std::string& part : {credentials.access_key, credentials.session_token}) {
     if (!std::ranges::all_of(part, [](char letter) { return letter > ' ' && letter <= '~'; })) {
       return absl::InvalidArgumentError(
-          "the access key or the session token has a space or a letter that no key has");
+          "the access key or the session token contains a space or another invalid character");
     }
   }
   Handle& handle = *handle_;
@@ -194,7 +194,7 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Perform(const HttpRequest& request,
   const CURLcode code = curl_easy_perform(handle.curl);
   if (download.too_long) {
     return absl::ResourceExhaustedError(
-        base::StrCat("the answer has more than ", request.max_answer_bytes, " bytes"));
+        base::StrCat("the response exceeds ", request.max_answer_bytes, " bytes"));
   }
   if (code != CURLE_OK) {
     const std::string text = why[0] != '\0' ? why.data() : curl_easy_strerror(code);

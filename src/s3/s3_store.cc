@@ -99,7 +99,7 @@ void S3Store::Run(env::WorkerPool& workers, Work work, Callback done) {
         [callback, result = std::move(result)]() mutable { (*callback)(std::move(result)); });
   };
   if (workers.Submit([work = std::move(work), answer]() mutable { answer(work()); })) return;
-  answer(absl::UnavailableError("too many requests wait for the store"));
+  answer(absl::UnavailableError("too many requests are waiting for the store"));
 }
 
 std::string S3Store::KeyOf(const std::string& name) const {
@@ -192,14 +192,13 @@ absl::StatusOr<std::vector<ObjectInfo>> S3Store::ListAll(const std::string& pref
     empty_pages = list.objects.empty() ? empty_pages + 1 : 0;
     if (more && list.objects.empty() &&
         (list.next_token.empty() || empty_pages >= kMaxEmptyPages)) {
-      return absl::InternalError(base::StrCat(Named("LIST", prefix),
-                                              ": the store says that there are more names, and "
-                                              "does not list them"));
+      return absl::InternalError(base::StrCat(
+          Named("LIST", prefix), ": the store reports more objects but does not list them"));
     }
     for (ObjectInfo& object : list.objects) {
       if (!object.name.starts_with(own)) {
-        return absl::InternalError(
-            base::StrCat(Named("LIST", prefix), ": the store lists what was not asked for"));
+        return absl::InternalError(base::StrCat(
+            Named("LIST", prefix), ": the store listed objects that were not requested"));
       }
       behind = "&start-after=" + EscapeForUrl(object.name, false);
       // SeaweedFS lists that name, too, when the bucket keeps versions.

@@ -50,8 +50,8 @@ absl::Status Access::Load(std::string_view model, const std::string& model_file,
   const size_t values = enforcer->model().names().requests.front().names.size();
   if (values != kRequestValues) {
     return absl::InvalidArgumentError(
-        base::StrCat(model_file, ": a request has ", values,
-                     " values in it, but cairn asks with three: subject, object, action"));
+        base::StrCat(model_file, ": the request definition has ", values,
+                     " values, but cairn requires three: subject, object, action"));
   }
   auto texts = std::make_shared<const std::set<std::string, std::less<>>>(TextsOf(policy));
   const base::MutexLock lock(mutex_);
@@ -105,7 +105,7 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
   const bool audited = auditor_.wants != nullptr;
   Verdict verdict;
   if (caller.subject.empty()) {
-    verdict.rule = "denied: no certificate with a common name was shown";
+    verdict.rule = "denied: no certificate with a common name was presented";
   } else {
     const auto enforcer = Current();
     verdict = Decide(*enforcer, caller, action, object, false);
@@ -124,7 +124,7 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
   }
   if (verdict.allowed) return absl::OkStatus();
   if (caller.subject.empty()) {
-    return IdentityError("no identity: show a certificate with a common name");
+    return IdentityError("no identity: present a certificate with a common name");
   }
   return base::MakeError(
       absl::StatusCode::kPermissionDenied,

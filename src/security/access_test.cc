@@ -158,8 +158,8 @@ TEST_F(AccessTest, AModelOfOtherRequestsIsRefused) {
       "[policy_effect]\ne = some(where (p.eft == allow))\n[matchers]\nm = r.sub == p.sub\n",
       "model.conf", "", "policy.csv");
   EXPECT_EQ(refused.message(),
-            "model.conf: a request has 4 values in it, but cairn asks with three: subject, object, "
-            "action");
+            "model.conf: the request definition has 4 values, but cairn requires three: subject, "
+            "object, action");
   EXPECT_FALSE(access_.enforced());
 }
 
@@ -189,7 +189,7 @@ TEST_F(AccessTest, TellsTheAuditorWhatItAsksFor) {
             "allow");
   EXPECT_EQ(heard_[1], "bob host:1 produce orders: denied: no rule allows it");
   EXPECT_EQ(heard_[2],
-            " host:1 produce orders: denied: no certificate with a common name was shown");
+            " host:1 produce orders: denied: no certificate with a common name was presented");
   wants_all_ = false;
   EXPECT_TRUE(access_.Check(Named("alice"), Action::kProduce, Topic("orders")).ok());
   EXPECT_EQ(heard_.size(), 3u);

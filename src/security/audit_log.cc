@@ -53,7 +53,7 @@ absl::StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(env::FileSystem& fs,
                                                          OnError on_error) {
   if (options.path.empty()) return absl::InvalidArgumentError("an audit log needs a path");
   if (options.max_queued == 0) {
-    return absl::InvalidArgumentError("an audit log with a queue of 0 records writes none");
+    return absl::InvalidArgumentError("the audit log queue must hold at least one record");
   }
   std::unique_ptr<env::LineSink> sink = env::NewFileSink(fs, std::move(options.path));
   CAIRN_RETURN_IF_ERROR(sink->Open());

@@ -39,20 +39,20 @@ absl::StatusOr<std::string> ValueText(const YAML::Node& value, std::string_view 
     std::string joined;
     for (const YAML::Node& element : value) {
       if (!element.IsScalar())
-        return At(file, element.Mark(), base::StrCat(key, " takes a list of texts"));
+        return At(file, element.Mark(), base::StrCat(key, " requires a list of strings"));
       if (!joined.empty()) joined += ',';
       joined += element.Scalar();
     }
     return joined;
   }
-  return At(file, value.Mark(), base::StrCat(key, " takes a value, not a mapping"));
+  return At(file, value.Mark(), base::StrCat(key, " requires a value, not a mapping"));
 }
 
 absl::Status ApplyDocument(ServerConfig& config, const YAML::Node& document,
                            std::string_view file) {
   if (document.IsNull()) return absl::OkStatus();  // an empty file
   if (!document.IsMap())
-    return At(file, document.Mark(), "the file must be a list of lines \"key: value\"");
+    return At(file, document.Mark(), "the file must consist of \"key: value\" lines");
   std::set<std::string_view> seen;
   for (const auto& entry : document) {
     const YAML::Mark mark = entry.first.Mark();

@@ -116,7 +116,8 @@ absl::Status SetKey(ServerConfig& config, std::string_view text) {
   if (!text.empty()) {
     if (const auto key = gossip::ParseKey(text); !key.ok()) {
       return absl::InvalidArgumentError(
-          "expected a key of 16, 24 or 32 bytes in base64, as `cairn cluster keygen` makes one");
+          "expected a base64-encoded key of 16, 24 or 32 bytes; generate one with `cairn cluster "
+          "keygen`");
     }
   }
   config.encrypt = text;
@@ -147,7 +148,7 @@ absl::Status SetWord(Enum& value, const std::array<std::string_view, kCount>& wo
   const auto found = std::find(words.begin(), words.end(), text);
   if (found == words.end()) {
     return absl::InvalidArgumentError(
-        base::StrCat("\"", text, "\" is none of ",
+        base::StrCat("\"", text, "\" is not one of ",
                      absl::StrJoin(words, ", ", [](auto* to, auto word) { to->append(word); })));
   }
   value = static_cast<Enum>(found - words.begin());

@@ -30,7 +30,7 @@ int NextDescriptor(int limit) {
 absl::Status Short(std::string_view what, int limit) {
   return base::MakeError(
       absl::StatusCode::kUnavailable,
-      base::StrCat(what, "; raise the limit (ulimit -n, or LimitNOFILE= of systemd)"),
+      base::StrCat(what, "; raise the limit (ulimit -n, or LimitNOFILE= in systemd)"),
       base::reason::kOutOfDescriptors, {{"limit", base::StrCat(limit)}});
 }
 
@@ -45,9 +45,9 @@ size_t Descriptors::max_files() const {
 absl::Status Descriptors::Check() const {
   const int next = NextDescriptor(limit_);
   if (next < max_connection()) return absl::OkStatus();
-  return Short(base::StrCat(next, " file descriptors are in use, of ", limit_,
-                            " that the process may have: new clients are refused"),
-               limit_);
+  return Short(
+      base::StrCat(next, " of ", limit_, " file descriptors are in use: new clients are refused"),
+      limit_);
 }
 
 absl::Status Descriptors::CheckLimit() const { return CheckRoom(kIdle); }
@@ -57,8 +57,8 @@ absl::Status Descriptors::CheckStart() const { return CheckRoom(NextDescriptor(l
 absl::Status Descriptors::CheckRoom(int open) const {
   const int needed = open + kMinConnections + static_cast<int>(kMinFiles);
   if (needed <= max_connection()) return absl::OkStatus();
-  return Short(base::StrCat("the process may have ", limit_,
-                            " file descriptors, and the server needs ", needed + needed / 3 + 1),
+  return Short(base::StrCat("the process is limited to ", limit_,
+                            " file descriptors, but the server needs ", needed + needed / 3 + 1),
                limit_);
 }
 

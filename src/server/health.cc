@@ -30,9 +30,10 @@ std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
       {.name = "descriptors", .status = descriptors.Check()},
       // One damaged topic must not make the node unready for the clients of other topics.
       {.name = "logs",
-       .status = none_serves ? absl::UnavailableError(
-                                   "no partition serves: the disk failed or every log is damaged")
-                             : std::move(health.logs),
+       .status = none_serves
+                     ? absl::UnavailableError(
+                           "no partition is available: the disk failed or every log is damaged")
+                     : std::move(health.logs),
        .tolerated = !none_serves},
   };
 }

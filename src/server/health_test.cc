@@ -72,7 +72,7 @@ TEST_F(HealthTest, OneDamagedTopicIsToldAndDoesNotTakeTheNodeAway) {
 TEST_F(HealthTest, ANodeWhoseEveryLogIsDamagedServesAdminsOnly) {
   Damage("default");
   EXPECT_THAT(Ready(), StartsWith("HTTP/1.1 503 "));
-  EXPECT_THAT(Ready(), HasSubstr("[-]logs failed: no partition serves"));
+  EXPECT_THAT(Ready(), HasSubstr("[-]logs failed: no partition is available"));
   EXPECT_EQ(Of(""), kNotServing);
   EXPECT_EQ(Of(kLog), kNotServing);
   EXPECT_EQ(Of(kAdmin), kServing);

@@ -21,7 +21,7 @@ void AddPassedKafkaCalls(cluster::PeerMethods& methods,
                 kafka_rpc::KafkaServer* const server = here;
                 if (server == nullptr) {
                   return request.responder.Respond(
-                      absl::UnavailableError("this node does not serve Kafka's clients now"));
+                      absl::UnavailableError("this node is not currently serving Kafka clients"));
                 }
                 server->AnswerPassed(std::move(request.payload),
                                      [responder = std::move(request.responder)](

@@ -76,8 +76,8 @@ void LeaveCluster(cluster::Node& node, monitoring::Logger& logger) {
              "stopping before the node has left",
              {{"replicas", node.metadata()->metadata.ReplicasOn(node.id())},
               {"hint",
-               "`cairn cluster why` on another node says what is left to do; `cairn "
-               "cluster resume` takes it back"}});
+               "run `cairn cluster why` on another node to see what is pending, or `cairn cluster "
+               "resume` to cancel the drain"}});
 }
 
 }  // namespace cairn::server

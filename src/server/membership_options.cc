@@ -55,7 +55,7 @@ absl::StatusOr<std::string> AdvertisedIp(const ServerConfig& config,
   if (!found.ok()) {
     return absl::Status(found.status().code(),
                         base::StrCat(base::StdView(found.status().message()),
-                                     "; give the address of this node with --advertise-addr"));
+                                     "; specify this node's address with --advertise-addr"));
   }
   // Prefer an address of the bound family.
   for (const std::string& address : *found) {

@@ -34,10 +34,10 @@ absl::StatusOr<std::optional<cluster::AccessPolicy>> ReadPolicyCopy(env::FileSys
   CAIRN_RETURN_IF_ERROR(text.status());
   const OrderedJson json = base::ParseOrderedJson(*text);
   if (!IsCopy(json)) {
-    return absl::DataLossError(base::StrCat(
-        path,
-        ": no JSON object with version, model and policy; remove the file to start with the "
-        "policy of --acl-policy-file until the cluster is heard"));
+    return absl::DataLossError(
+        base::StrCat(path,
+                     ": not a JSON object with version, model and policy; delete the file to use "
+                     "--acl-policy-file until the node receives the cluster's policy"));
   }
   return cluster::AccessPolicy{
       .version = json["version"], .model = json["model"], .policy = json["policy"]};

@@ -12,10 +12,9 @@ void AddWarnings(std::string_view of, const security::TlsContext* context, int64
   if (context == nullptr) return;
   const std::string_view whom = of == "peer" ? "nodes" : "clients";
   for (const security::RevocationList& list : context->revocation_lists()) {
-    const std::string of_whom = base::StrCat("revocation list of the authority \"", list.authority,
-                                             "\", which is for ", whom, ",");
-    constexpr std::string_view kLockedOut =
-        ": no certificate that this authority has signed is accepted";
+    const std::string of_whom =
+        base::StrCat("revocation list of the CA \"", list.authority, "\", used for ", whom, ",");
+    constexpr std::string_view kLockedOut = ": all certificates signed by this CA are rejected";
     const int64_t left_ms = list.valid_to_s * 1000 - now_ms;
     if (list.missing()) {
       warnings.push_back({.of = of,

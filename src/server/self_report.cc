@@ -98,7 +98,7 @@ void SelfReport::Answer(cluster::Inquiry inquiry, cluster::InquiryDone done) {
   }
   if (others == kMaxWaiting) {
     return done(base::MakeError(absl::StatusCode::kResourceExhausted,
-                                base::StrCat("more than ", kMaxWaiting, " questions are waiting"),
+                                base::StrCat("more than ", kMaxWaiting, " requests are waiting"),
                                 base::reason::kOverloaded));
   }
   // If others wait, AnswerWaiting is already posted.

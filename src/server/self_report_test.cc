@@ -73,8 +73,8 @@ void SelfReportTest::ExpectMetricsOfAnyNode() {
 }
 
 void SelfReportTest::ExpectErrorsThatSayWhatIsWrong() {
-  EXPECT_THAT(Get(0, "?node=9"), AllOf(StartsWith("HTTP/1.1 404 "), HasSubstr("no node 9; there "
-                                                                              "are: 1, 2, 3\n")));
+  EXPECT_THAT(Get(0, "?node=9"),
+              AllOf(StartsWith("HTTP/1.1 404 "), HasSubstr("no node 9; known nodes: 1, 2, 3\n")));
   for (const char* bad : {"?node=x", "?node=0", "?node=-1", "?node=99999999999", "?node=", "?nod=1",
                           "?node=1&node=2", "?names=", "?names=a%20b", "?x"}) {
     EXPECT_THAT(Get(0, bad), StartsWith("HTTP/1.1 400 ")) << bad;

@@ -32,15 +32,14 @@ std::string FlagName(std::string_view key) {
 absl::Status ValidatePair(const security::TlsFiles& files, std::string_view flag) {
   if (files.certificate.empty() != files.key.empty()) {
     return absl::InvalidArgumentError(
-        base::StrCat(flag, "cert-file and ", flag, "key-file are given together, or neither"));
+        base::StrCat(flag, "cert-file and ", flag, "key-file must be specified together"));
   }
   if (files.certificate.empty() && !files.authorities.empty()) {
     return absl::InvalidArgumentError(
         base::StrCat(flag, "ca-file is given without ", flag, "cert-file"));
   }
   if (files.authorities.empty() && !files.revocations.empty()) {
-    return absl::InvalidArgumentError(
-        base::StrCat(flag, "crl-file is given without ", flag, "ca-file, whose list it is"));
+    return absl::InvalidArgumentError(base::StrCat(flag, "crl-file requires ", flag, "ca-file"));
   }
   return absl::OkStatus();
 }
@@ -54,38 +53,36 @@ absl::Status ValidateSecurity(const ServerConfig& config) {
   CAIRN_RETURN_IF_ERROR(ValidatePair(config.peer_tls, "--peer-tls-"));
   if (!config.peer_tls.certificate.empty() && config.peer_tls.authorities.empty()) {
     return absl::InvalidArgumentError(
-        "--peer-tls-ca-file is missing: nodes have to know each other's authority");
+        "--peer-tls-ca-file is missing: nodes need it to verify each other's certificates");
   }
   if (!config.peer_names.empty() && config.peer_tls.certificate.empty()) {
-    return absl::InvalidArgumentError("--peer-names is about certificates: give --peer-tls-*-file");
+    return absl::InvalidArgumentError(
+        "--peer-names applies to certificates and requires --peer-tls-*-file");
   }
   if (!config.admin_password_file.empty() && !config.passwords) {
     return absl::InvalidArgumentError("--admin-password-file needs --passwords");
   }
   if (config.acl_model_file.empty() != config.acl_policy_file.empty()) {
     return absl::InvalidArgumentError(
-        "--acl-model-file and --acl-policy-file are given together, or neither");
+        "--acl-model-file and --acl-policy-file must be specified together");
   }
   if (!config.acl_model_file.empty() && !NamesClients(config)) {
     return absl::InvalidArgumentError(
-        "--acl-policy-file needs --server-tls-ca-file or --passwords: without certificates and "
-        "passwords nobody could be told apart, and nobody would be allowed anything");
+        "--acl-policy-file needs --server-tls-ca-file or --passwords: without authentication, "
+        "every request would be denied");
   }
   if (config.health_without_certificate && config.server_tls.authorities.empty()) {
     return absl::InvalidArgumentError(
-        "--health-without-certificate says nothing without --server-tls-ca-file: nobody is asked "
-        "for "
-        "a certificate");
+        "--health-without-certificate has no effect without --server-tls-ca-file");
   }
   if (config.acl_from_cluster && config.acl_model_file.empty()) {
     return absl::InvalidArgumentError(
-        "--acl-from-cluster needs --acl-model-file and --acl-policy-file, too: they hold until the "
+        "--acl-from-cluster needs --acl-model-file and --acl-policy-file, which apply until the "
         "cluster has a policy");
   }
   if (!config.audit.path.empty() && config.acl_model_file.empty() && !config.passwords) {
     return absl::InvalidArgumentError(
-        "--audit-log has nothing to tell without --acl-model-file and --acl-policy-file, or "
-        "--passwords");
+        "--audit-log requires --acl-model-file and --acl-policy-file, or --passwords");
   }
   return absl::OkStatus();
 }
@@ -111,7 +108,7 @@ absl::Status SetFromVariable(ServerConfig& config, const ConfigKey& key, std::st
   if (set.ok() || !text.starts_with("tcp://")) return set;
   return absl::InvalidArgumentError(
       base::StrCat(base::StdView(set.message()),
-                   "; Kubernetes sets this variable for a service of that name: give ",
+                   "; Kubernetes sets this variable for a service of that name: specify ",
                    FlagName(key.name), ", or set enableServiceLinks: false for the pod"));
 }
 
@@ -120,9 +117,10 @@ absl::Status CheckExposed(const ServerConfig& config, std::string_view flag,
                           std::string_view address, const std::string& host) {
   const std::string_view missing = MissingSecurity(config);
   if (config.insecure || env::IsLoopback(host) || missing.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(base::StrCat(
-      flag, address, " is reachable from other machines, and ", missing,
-      " are missing: give them, bind to 127.0.0.1, or add --insecure if the network is trusted"));
+  return absl::FailedPreconditionError(
+      base::StrCat(flag, address, " is reachable from other machines, and ", missing,
+                   " are missing: specify them, bind to 127.0.0.1, or add --insecure if the "
+                   "network is trusted"));
 }
 
 absl::Status ValidateGateway(const ServerConfig& config) {
@@ -134,7 +132,7 @@ absl::Status ValidateGateway(const ServerConfig& config) {
         "--kafka-gateway-advertise-addr needs --kafka-gateway-addr, the address to listen on");
   }
   if (config.no_kafka) {
-    return absl::InvalidArgumentError("--kafka-gateway-addr and --no-kafka exclude each other");
+    return absl::InvalidArgumentError("--kafka-gateway-addr and --no-kafka are mutually exclusive");
   }
   const auto bind = env::ParseHostPort(address);
   if (!bind.ok()) {
@@ -165,7 +163,7 @@ absl::Status ConfigKey::Set(ServerConfig& config, std::string_view text) const {
   const char* home = std::getenv("HOME");
   if (home == nullptr || *home == '\0') {
     return absl::InvalidArgumentError(
-        base::StrCat("\"", text, "\" begins with the home directory, and HOME is not set"));
+        base::StrCat("\"", text, "\" refers to the home directory, but HOME is not set"));
   }
   return set(config, base::StrCat(home, text.substr(1)));
 }
@@ -205,9 +203,9 @@ absl::Status ValidateConfig(const ServerConfig& config) {
   CAIRN_RETURN_IF_ERROR(CheckExposed(config, "--bind-addr ", config.bind_addr, bind->host));
   CAIRN_RETURN_IF_ERROR(ValidateGateway(config));
   if (bind->port != 0 && bind->port == config.rpc_port) {
-    return absl::InvalidArgumentError(
-        base::StrCat("--bind-addr and --rpc-port name the same port, ", config.rpc_port,
-                     "; gossip and RPC need one each"));
+    return absl::InvalidArgumentError(base::StrCat("--bind-addr and --rpc-port use the same port, ",
+                                                   config.rpc_port,
+                                                   "; gossip and RPC need separate ports"));
   }
   if (!config.record_schemas.empty()) {
     const auto listed = env::NewPosixFileSystem()->List(config.record_schemas);
@@ -232,11 +230,11 @@ absl::Status ValidateConfig(const ServerConfig& config) {
     return absl::InvalidArgumentError(
         base::StrCat("--election-timeout-ms ", config.election_timeout_ms,
                      " is less than three times --heartbeat-ms, ", config.heartbeat_ms,
-                     ": one late heartbeat would cost the leadership"));
+                     ": a single late heartbeat would trigger an election"));
   }
   if (absl::Status topics = broker::ValidateTopicSettings(config.default_settings); !topics.ok()) {
     return absl::InvalidArgumentError(
-        base::StrCat("defaults for topics: ", base::StdView(topics.message())));
+        base::StrCat("topic defaults: ", base::StdView(topics.message())));
   }
   return absl::OkStatus();
 }

@@ -184,7 +184,7 @@ TEST(ServerConfigTest, NamesLineAndKeyOfAWrongValue) {
   } cases[] = {
       {"a: b: c\n", "f:1: "},
       {"- data_dir\n", "key: value"},
-      {"data_dir: {x: y}\n", "f:1: data_dir takes a value"},
+      {"data_dir: {x: y}\n", "f:1: data_dir requires a value"},
       {"rpc_port: 70000\n", "f:1: rpc_port: \"70000\" is not a whole number from 0 to 65535"},
       {"rpc_port: 1\nrpc-port: 2\n", "f:2: rpc_port is set twice"},
       {"insecure: maybe\n", "f:1: insecure: \"maybe\" is neither true nor false"},

@@ -159,8 +159,8 @@ absl::StatusOr<std::shared_ptr<cluster::GossipMembership>> Server::Impl::StartMe
   if (absl::IsAlreadyExists(membership.status())) {
     return absl::Status(membership.status().code(),
                         base::StrCat(base::StdView(membership.status().message()),
-                                     "; gossip needs an address of its own: choose another "
-                                     "--bind-addr (port 0 takes a free one)"));
+                                     "; gossip needs its own address: choose another --bind-addr "
+                                     "(port 0 selects a free port)"));
   }
   return membership;
 }

@@ -26,7 +26,7 @@ TEST_F(StopEndpointTest, OneNodeMayBeStoppedAndThenNoOther) {
   StopNode(2);
   EXPECT_TRUE(Await([this] { return MayStop(1).starts_with("HTTP/1.1 503 "); })) << MayStop(1);
   EXPECT_TRUE(Await([this] {
-    return MayStop(1).find("too few of the other replicas keep up") != std::string::npos;
+    return MayStop(1).find("too few of the other replicas are in sync") != std::string::npos;
   })) << MayStop(1);
 }
 

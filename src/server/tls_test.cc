@@ -146,14 +146,14 @@ TEST_F(TlsTest, ClearTextIsNotServedButTold) {
   env::RawClient http(server_->address());
   http.Send("GET /livez HTTP/1.1\r\n\r\n");
   EXPECT_THAT(http.ReceiveAll(),
-              testing::AllOf(StartsWith("HTTP/1.1 400 "), HasSubstr("takes TLS only")));
+              testing::AllOf(StartsWith("HTTP/1.1 400 "), HasSubstr("requires TLS")));
   env::RawClient kafka(server_->address());
   kafka.Send(std::string("\0\0\0\x0a\0\x12\0\x03", 8));
   EXPECT_EQ(kafka.ReceiveAll(), "");
   const absl::Status refused =
       ProduceOver(grpc::CreateChannel(server_->address(), grpc::InsecureChannelCredentials()));
   EXPECT_EQ(refused.code(), absl::StatusCode::kUnavailable);
-  EXPECT_THAT(refused.message(), HasSubstr("takes TLS only"));
+  EXPECT_THAT(refused.message(), HasSubstr("requires TLS"));
 }
 
 TEST_F(TlsTest, AHelloWithoutOurProtocolsIsNotServed) {
@@ -244,8 +244,8 @@ class OldListTest : public RevocationTest {
 };
 
 TEST_F(OldListTest, WhoIsLockedOutHearsWhichListIsMissing) {
-  constexpr char kExpired[] = "the revocation list of the authority \"test\" has expired";
-  constexpr char kMissing[] = "there is no revocation list of the authority \"other\"";
+  constexpr char kExpired[] = "the revocation list of the CA \"test\" has expired";
+  constexpr char kMissing[] = "there is no revocation list for its CA \"other\"";
   const security::TlsFiles alice = Issue(ClientRequest("alice"));
   EXPECT_THAT(ProduceOver(ChannelOf(alice)).message(), HasSubstr(kExpired));
   const security::TlsFiles others = Issue(ClientRequest("alice"), other_authority_);
@@ -253,8 +253,9 @@ TEST_F(OldListTest, WhoIsLockedOutHearsWhichListIsMissing) {
   // For HTTP and nodes, the log names the reason: their handshakes cannot carry it.
   EXPECT_FALSE(HttpLetsIn(alice));
   EXPECT_FALSE(PeersLetIn(Issue(NodeRequest("node-2"), other_authority_)));
-  EXPECT_TRUE(Await([&] { return Logged().find("has expired; a new") != std::string::npos; }));
-  EXPECT_TRUE(Await([&] { return Logged().find("that signed it") != std::string::npos; }));
+  EXPECT_TRUE(Await([&] { return Logged().find("has expired; renew") != std::string::npos; }));
+  EXPECT_TRUE(
+      Await([&] { return Logged().find("no revocation list for its CA") != std::string::npos; }));
 }
 
 class RevocationProbeTest : public RevocationTest {
@@ -277,7 +278,7 @@ TEST_F(RevocationProbeTest, AListIsWarnedOfFourteenDaysBeforeItsEnd) {
   UseListFor(14);
   EXPECT_TRUE(Await([&] { return Ready().find("[!]revocations") != std::string::npos; }));
   EXPECT_THAT(Ready(), StartsWith("HTTP/1.1 200 OK"));
-  EXPECT_THAT(Ready(), HasSubstr("the authority \"test\", which is for nodes, expires in 13 days"));
+  EXPECT_THAT(Ready(), HasSubstr("the CA \"test\", used for nodes, expires in 13 days"));
   EXPECT_THAT(Logged(), HasSubstr("a revocation list is needed"));
 }
 

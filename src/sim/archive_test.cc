@@ -51,7 +51,7 @@ TEST(ArchiveTest, AStoreThatCreatesNamesTwiceGetsNoRecords) {
   ASSERT_EQ(cluster.Unsettled(true), "");
   world.fabric.RunFor(10 * kSecond);
   EXPECT_THAT(cluster.machine(0).archive()->status().usable.message(),
-              testing::HasSubstr("turn versions off"));
+              testing::HasSubstr("disable bucket versioning"));
   for (const auto& [name, content] : world.store.Objects()) {
     EXPECT_EQ(name.find("/topics/"), std::string::npos) << name;
   }

@@ -211,7 +211,7 @@ TEST_F(LoneCompactionTest, APassBesideRetentionLeavesTheReplicaOpen) {
 }
 
 TEST_F(LoneCompactionTest, ADiskWithoutRoomForItIsToldToOperators) {
-  const std::string words = "too little room to compact";
+  const std::string words = "too little space for compaction";
   broker::TopicSettingsChange settings = TableSettings();
   settings.segment_bytes = 256 << 20;
   settings.segment_ms = 500;

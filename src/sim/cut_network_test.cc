@@ -113,7 +113,7 @@ TEST_F(CutNetworkTest, WhyNamesNodesThatDoNotReachEachOther) {
   for (const bool both : {true, false}) {
     world_.network.Cut(a, b);
     if (both) world_.network.Cut(b, a);
-    EXPECT_TRUE(RunUntil([&] { return Says(controller, "do not reach each other"); }))
+    EXPECT_TRUE(RunUntil([&] { return Says(controller, "cannot reach each other"); }))
         << WhatIsSaidBy(controller);
     world_.network.HealAll();
     EXPECT_TRUE(RunUntil([&] { return WhatIsSaidBy(controller) == "said:\n"; }))

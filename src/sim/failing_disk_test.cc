@@ -52,7 +52,7 @@ class FailingDiskTest : public SimClusterTest {
 TEST_F(FailingDiskTest, ReadOnly) {
   const size_t failing = *Leader();
   cluster_.machine(failing).SetReadOnly(true);
-  ExpectGivesWay(failing, "its disk takes no writes");
+  ExpectGivesWay(failing, "its disk rejects writes");
   cluster_.machine(failing).SetReadOnly(false);
   ExpectComesBack(failing);
 }
@@ -73,9 +73,9 @@ TEST_F(FailingDiskTest, AReplicaThatStaysClosedIsToldToOperators) {
   ASSERT_NO_FATAL_FAILURE(Produce(1));
   ASSERT_TRUE(RunUntil([&] { return ReplicaOn(failing)->replica->closed(); }));
   for (size_t asked = 0; asked < 3; ++asked) {
-    EXPECT_TRUE(RunUntil([&] { return Says(asked, "it has closed partition t/0"); })) << asked;
+    EXPECT_TRUE(RunUntil([&] { return Says(asked, "it closed partition t/0"); })) << asked;
   }
-  EXPECT_TRUE(RunUntil([&] { return Settled() && !Says(0, "it has closed"); }));
+  EXPECT_TRUE(RunUntil([&] { return Settled() && !Says(0, "it closed"); }));
 }
 
 TEST_F(FailingDiskTest, ProducersOfAHangingDiskAreAnswered) {

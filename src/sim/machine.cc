@@ -117,7 +117,7 @@ void Machine::OnEvent(const std::string& event, const cluster::EventFields& fiel
   std::string text = base::StrCat(name(), ": ", event);
   for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
   // A disk also stalls while its machine is paused, and a leader also closes for a peer's loss.
-  const bool excused = text.find("the disk finished nothing") != std::string::npos ||
+  const bool excused = text.find("the disk completed no operation") != std::string::npos ||
                        text.find("has lost entries") != std::string::npos;
   if (event.starts_with("replica closed") && !excused && !disk_hurt_ && !rotten_ && !doomed_) {
     return world_.Find(base::StrCat("on a disk without faults: ", text));

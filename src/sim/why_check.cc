@@ -98,7 +98,7 @@ std::set<std::string> WhyCheck::Cuts() const {
     for (size_t j = i + 1; j < running.size(); ++j) {
       if (world_.network.Connects(running[i]->host(), running[j]->host())) continue;
       found.insert(base::StrCat(running[i]->name(), " and ", running[j]->name(),
-                                " do not reach each other"));
+                                " cannot reach each other"));
     }
   }
   return found;

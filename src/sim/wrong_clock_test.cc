@@ -80,7 +80,7 @@ class LoneClockTest : public WrongClockTest {
 TEST_F(LoneClockTest, IsComparedWithTheLastRun) {
   EXPECT_TRUE(RunUntil([&] { return Trusts(0); }));
   RestartWithClockAt(400 * kDayMs);
-  EXPECT_TRUE(RunUntil([&] { return Says(0, "400 days ahead of what it last said"); }))
+  EXPECT_TRUE(RunUntil([&] { return Says(0, "400 days ahead of its last reported time"); }))
       << WhatIsSaidBy(0);
   EXPECT_TRUE(Says(0, "cairn cluster confirm-clock 1"));
   world_.fabric.RunFor(20 * kSecond);

@@ -72,7 +72,7 @@ class LineReader {
       }
       CAIRN_ASSIGN_OR_RETURN(std::string name, Name("the name of a label, or '}'", false));
       SkipBlanks();
-      if (!Take('=')) return Wanted("'=' behind the name of a label");
+      if (!Take('=')) return Wanted("'=' after the name of a label");
       SkipBlanks();
       CAIRN_ASSIGN_OR_RETURN(std::string value, Quoted());
       sample.labels.emplace_back(std::move(name), std::move(value));
@@ -98,7 +98,7 @@ class LineReader {
       const char escaped = rest_.front();
       rest_.remove_prefix(1);
       if (escaped != 'n' && escaped != '"' && escaped != '\\') {
-        return Wanted("n, a quote or a backslash behind a backslash");
+        return Wanted("n, a quote or a backslash after a backslash");
       }
       value += escaped == 'n' ? '\n' : escaped;
     }
@@ -127,7 +127,7 @@ class LineReader {
     if (!word.empty()) {
       const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), ms);
       if (error != std::errc() || end != word.data() + word.size()) {
-        return Wanted("a time in milliseconds, or nothing, behind the value");
+        return Wanted("an optional time in milliseconds after the value");
       }
     }
     SkipBlanks();

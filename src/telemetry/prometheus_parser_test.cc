@@ -89,7 +89,7 @@ TEST(PrometheusParserTest, SaysWhereTheTextIsWrong) {
   EXPECT_EQ(ErrorOf("a 1\n{} 1\n"), "line 2 of the metrics: expected the name of a metric");
   EXPECT_THAT(ErrorOf("a{b=\"c} 1"), HasSubstr("line 1 of the metrics: expected a quote"));
   EXPECT_THAT(ErrorOf("a{b=\"\\"), HasSubstr("a quote at the end"));
-  EXPECT_THAT(ErrorOf("a{b=\"\\t\"} 1"), HasSubstr("behind a backslash"));
+  EXPECT_THAT(ErrorOf("a{b=\"\\t\"} 1"), HasSubstr("after a backslash"));
   EXPECT_THAT(ErrorOf("a{b=c} 1"), HasSubstr("in quotes"));
   EXPECT_THAT(ErrorOf("a{b} 1"), HasSubstr("'='"));
   EXPECT_THAT(ErrorOf("a{b=\"\" c=\"\"} 1"), HasSubstr("',' or '}'"));

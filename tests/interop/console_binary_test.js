@@ -77,7 +77,7 @@ for (const topic of ["by-protobuf", "by-avro", "by-cbor", "by-msgpack"]) {
     // One that was cut off is shown as bytes, with the reason.
     assert.match(await row(2).innerText(), /\s[0-9a-f]{2} [0-9a-f]{2} /);
     await page.getByRole("button", { name: "Offset 2:" }).click();
-    await page.getByText(/not text: it (ends too early|is no message shop.Order)/).waitFor();
+    await page.getByText(/not text: it (ends too early|is not a valid shop.Order message)/).waitFor();
     await page.shot(topic);
 
     await page.getByLabel("Search all partitions").fill("customer-2");
@@ -100,7 +100,7 @@ test("a schema registry's number before a record is no obstacle", async () => {
     const { stdout } = await run(kCairn, ["consume", topic, "--addr", node.rpc, "--record-schemas", schemas, "--from", "3", "--format", "json"]);
     const record = JSON.parse(stdout);
     assert.equal(JSON.parse(record.value_json).customer.name, "customer-4");
-    assert.match(record.value_note, /schema 7 of a registry/);
+    assert.match(record.value_note, /registry schema 7/);
   }
   assert.deepEqual(page.faults, []);
 });

@@ -112,13 +112,13 @@ test("JSON gets lines and keeps its digits, and what is saved stays text", () =>
 test("each line of what is amiss leads to its section of the runbook", () => {
   const sections = sectionsOf(readFileSync(`${process.env.API}/../docs/ops/runbook.md`, "utf8"));
   const cases = {
-    "node 3 (granite) has not answered for 42 s; 3 partitions have no leader and take no records; start it again": "CairnNodeDown",
-    "partition orders/2 no leader has reported; of its replicas these are silent: 2 3": "CairnPartitionsWithoutLeader",
+    "node 3 (granite) has not answered for 42 s; 3 partitions have no leader and cannot accept writes; restart it": "CairnNodeDown",
+    "partition orders/2 no leader has reported; these replicas are silent: 2 3": "CairnPartitionsWithoutLeader",
     "node 1 (stone) its clock is 3 hours ahead of that of node 2 (slate)": "CairnClockWrong",
-    "node 1 (stone) its disk is full: /data has no room for records": "CairnDiskFull",
-    "node 1 (stone) its disk takes no writes: Read-only file system": "CairnDiskFails",
+    "node 1 (stone) its disk is full: /data has no space for records": "CairnDiskFull",
+    "node 1 (stone) its disk rejects writes: Read-only file system": "CairnDiskFails",
     "node 1 (stone) its archive: AccessDenied": "The archive",
-    "node 1 (stone) is cut off from 2 (slate) for 9 s; let connections through": "When nodes do not reach each other",
+    "node 1 (stone) is cut off from 2 (slate) for 9 s; allow connections between them": "Network partitions",
     "node slate is being drained": "While the cluster changes",
     "no controller the controller does not answer. What is shown is what this node knows": "CairnNoController",
     "words that nobody has written down": "While the cluster changes",

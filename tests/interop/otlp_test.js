@@ -233,7 +233,7 @@ test("one node: who is not sampled, garbage, streams, errors, the command line, 
   const read = only(await whole(consumed, "log.v1.Log/ConsumeStream"), "log.v1.Log/ConsumeStream");
   assert.equal(read.attributes["messaging.operation.type"], "receive");
   assert.ok(read.attributes["messaging.batch.message_count"] >= 2);
-  await assert.rejects(cairn(["produce", kTopic, "--traceparent", "00-nonsense"]), /no traceparent/);
+  await assert.rejects(cairn(["produce", kTopic, "--traceparent", "00-nonsense"]), /not a valid traceparent/);
 
   // The same metrics as a scrape, and the spans counted.
   const names = new Set((await (await fetch(`http://${node.rpc}/metrics`)).text())

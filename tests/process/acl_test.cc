@@ -112,8 +112,9 @@ TEST_F(AclTest, AModelThatAsksForMoreSaysSo) {
   WriteWholeFile(policy_, "p, alice, orders, produce\n");
   const auto done = Check({"alice", "orders", "produce"});
   EXPECT_EQ(done.exit_code, 2);
-  EXPECT_THAT(done.err,
-              HasSubstr(model_ + ": a request has 4 values in it, but cairn asks with three"));
+  EXPECT_THAT(
+      done.err,
+      HasSubstr(model_ + ": the request definition has 4 values, but cairn requires three"));
 }
 
 }  // namespace

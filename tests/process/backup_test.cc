@@ -107,13 +107,13 @@ TEST_F(BackupTest, ARestoredClusterShowsTheSameRecordsAndSettings) {
   EXPECT_THAT(Run(source_, {"backup", place_, "--verify"}), HasSubstr("backed up 21 new records"));
 
   target_.Start();
-  EXPECT_THAT(Restore(), HasSubstr("restored 21 records, 0 of them were there"));
+  EXPECT_THAT(Restore(), HasSubstr("restored 21 records, 0 of them already present"));
   for (const auto& [topic, partitions] : {std::pair{"orders", 3}, {"logs", 1}, {"default", 1}}) {
     EXPECT_EQ(Records(target_, topic, partitions), Records(source_, topic, partitions));
   }
   EXPECT_THAT(Run(target_, {"topic", "describe", "orders"}), HasSubstr("77,777,777 ms"));
   // Again: there is nothing to do.
-  EXPECT_THAT(Restore(), HasSubstr("restored 21 records, 21 of them were there"));
+  EXPECT_THAT(Restore(), HasSubstr("restored 21 records, 21 of them already present"));
   EXPECT_EQ(Records(target_, "orders", 3), Records(source_, "orders", 3));
 }
 
@@ -213,7 +213,8 @@ TEST_F(BackupTest, ATopicWithOtherRecordsIsRefusedAndTheOthersAreRestored) {
   Run(target_, {"produce", "orders"}, "somebody else's\n");
   const auto restored = RunCommand(At(target_, {"restore", "--from", place_, "--copy"}));
   EXPECT_EQ(restored.exit_code, 1);
-  EXPECT_THAT(restored.out, HasSubstr("topic 'orders' exists and has other records at offset 0"));
+  EXPECT_THAT(restored.out,
+              HasSubstr("topic 'orders' exists and has different records at offset 0"));
   EXPECT_THAT(restored.out, HasSubstr("restored 5 records"));
   EXPECT_EQ(Run(target_, {"consume", "orders"}), "somebody else's\n");
   EXPECT_EQ(Records(target_, "logs", 1), Records(source_, "logs", 1));
@@ -244,15 +245,15 @@ TEST_F(BackupTest, SaysWhatIsWrongWithACommand) {
     EXPECT_EQ(done.exit_code, code) << done.out;
     EXPECT_THAT(done.err, HasSubstr(why));
   };
-  fails({"backup", "orders"}, 2, "'orders' is no place for a backup");
+  fails({"backup", "orders"}, 2, "'orders' is not a valid backup location");
   fails({"backup", "ftp://there"}, 2, "s3://BUCKET/PREFIX or file:///DIR");
   fails({"backup", place_, "nobody"}, 1, "nobody");
   EXPECT_FALSE(std::filesystem::exists(place_));
   fails({"backup", "/dev/null/backup"}, 1, "/dev/null");
-  fails({"restore", "--from", place_, "--copy"}, 1, "neither a backup nor an archive");
+  fails({"restore", "--from", place_, "--copy"}, 1, "backup or archive found");
   Run(source_, {"backup", place_});
   fails({"restore", "--from", place_}, 2, "--copy");
-  fails({"restore", "--from", place_, "--copy", "--at", "earliest"}, 2, "is no time");
+  fails({"restore", "--from", place_, "--copy", "--at", "earliest"}, 2, "is not a valid time");
   fails({"restore", "--from", place_, "--copy", "--topic", "nobody"}, 1, "no topic 'nobody'");
   fails({"restore", "--from", place_, "--copy", "--as", "new"}, 2, "--topic");
 }
@@ -302,7 +303,7 @@ TEST_F(BackupTest, AClusterComesBackFromItsArchive) {
   };
   ASSERT_TRUE(Await(is_archived, std::chrono::minutes(2)));
   const auto refused = RunCommand(At(lost, {"backup", place_}));
-  EXPECT_THAT(refused.err, HasSubstr("the nodes of the cluster archive here"));
+  EXPECT_THAT(refused.err, HasSubstr("marks this location as the cluster's archive"));
   lost.Kill();
   std::filesystem::remove_all(lost.data_dir());
 

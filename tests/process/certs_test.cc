@@ -122,10 +122,10 @@ TEST_F(CertsTest, NothingIsOverwritten) {
 
   const FinishedProcess init = Try({"init"});
   EXPECT_EQ(init.exit_code, 1);
-  EXPECT_THAT(init.err, HasSubstr(File("ca-key.pem") + " exists already"));
+  EXPECT_THAT(init.err, HasSubstr(File("ca-key.pem") + " already exists"));
   const FinishedProcess issue = Try({"issue", "alice"});
   EXPECT_EQ(issue.exit_code, 1);
-  EXPECT_THAT(issue.err, HasSubstr(File("alice-key.pem") + " exists already"));
+  EXPECT_THAT(issue.err, HasSubstr(File("alice-key.pem") + " already exists"));
   for (size_t i = 0; i < files.size(); ++i) EXPECT_EQ(ReadWholeFile(File(files[i])), before[i]);
 
   // Half of a pair is enough to refuse, and leaves no other half behind.
@@ -192,8 +192,8 @@ TEST_F(CertsTest, OnlyItsOwnCertificatesAreTakenBack) {
     ASSERT_EQ(RunCommand(Cairn(command)).exit_code, 0);
   }
   EXPECT_THAT(Try({"revoke", "alice", other + "/eve.pem"}).err,
-              HasSubstr(other + "/eve.pem: a certificate of another authority"));
-  EXPECT_THAT(Try({"revoke", "ca"}).err, HasSubstr("the authority itself"));
+              HasSubstr(other + "/eve.pem: a certificate from another CA"));
+  EXPECT_THAT(Try({"revoke", "ca"}).err, HasSubstr("the CA's own certificate"));
   EXPECT_THAT(Try({"revoke", "alice-key"}).err, HasSubstr("no certificate"));
   EXPECT_THAT(Try({"revoke", "nobody"}).err, HasSubstr(File("nobody.pem")));
   EXPECT_FALSE(std::filesystem::exists(File("ca-crl.pem")));

@@ -108,7 +108,7 @@ TEST_F(CfsslTest, WhoShowsNoneIsRefusedInTheLogsOwnFormat) {
   EXPECT_THAT(refused.err, StartsWith("cairn produce: "));
   EXPECT_THAT(refused.err, HasSubstr("--tls-cert-file"));
   EXPECT_TRUE(
-      Await([&] { return server_.log().find("shows no certificate") != std::string::npos; }));
+      Await([&] { return server_.log().find("presented no certificate") != std::string::npos; }));
   std::istringstream lines(server_.log());
   for (std::string line; std::getline(lines, line);) {
     EXPECT_TRUE(nlohmann::json::accept(line)) << line;

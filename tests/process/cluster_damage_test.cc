@@ -98,13 +98,13 @@ TEST_F(ClusterDamageTest, WithTwoOfThreeDamagedNothingIsCutAndWhoAsksIsToldWhy) 
     return info && info->reason == base::reason::kDamagedLog;
   })) << refused;
   EXPECT_EQ(refused.code(), absl::StatusCode::kUnavailable);
-  EXPECT_THAT(std::string(refused.message()), HasSubstr("Bring back healthy replicas"));
+  EXPECT_THAT(std::string(refused.message()), HasSubstr("Bring healthy replicas back online"));
   // The controller's group is whole and says the same.
   std::string why;
   EXPECT_TRUE(Await([&] {
     why = RunCommand(Cairn({"cluster", "why", "--addr", cluster_.node(2).address()})).out;
     return why.find("is damaged") != std::string::npos &&
-           why.find("bring back healthy ones") != std::string::npos;
+           why.find("bring healthy replicas back online") != std::string::npos;
   })) << why;
   for (size_t node = 0; node < 2; ++node) {
     EXPECT_FALSE(HasLogged(node, "damaged log repaired")) << cluster_.node(node).events();

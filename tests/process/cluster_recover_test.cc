@@ -36,7 +36,7 @@ TEST_F(ClusterRecoverTest, OneOfThreeGoesOnAloneAndTheLostAreNeverLetInAgain) {
   ASSERT_EQ(recovered.exit_code, 0) << recovered.err;
   EXPECT_THAT(recovered.out, AllOf(HasSubstr("group 0: members 1 2 3, now 1"),
                                    HasSubstr("partition orders/2: members 1 2 3, now 1"),
-                                   HasSubstr("records that only the lost nodes had are gone")));
+                                   HasSubstr("records stored only on the lost nodes are lost")));
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   ASSERT_TRUE(AwaitAtRest(1)) << Explain();
   EXPECT_EQ(Run({"consume", "default"}).out, "before\n");

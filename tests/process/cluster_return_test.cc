@@ -105,8 +105,8 @@ TEST_F(ReturningNodes, OfTwoCopiesOfADirectoryTheLaterOneEnds) {
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   copy.TryStart({}, {"--node-name", "copy", "--start-join-addrs", nodes_[0]->address()});
   EXPECT_EQ(copy.Wait(), 2) << copy.events();
-  EXPECT_THAT(copy.log(),
-              AllOf(HasSubstr("copies of one data directory"), HasSubstr(nodes_[0]->address())));
+  EXPECT_THAT(copy.log(), AllOf(HasSubstr("copies of the same data directory"),
+                                HasSubstr(nodes_[0]->address())));
   Produce("the original goes on");
 }
 
@@ -136,7 +136,7 @@ TEST_F(ReturningNodes, ANodeWithTheVolumeOfAnotherClusterEndsAndNamesBoth) {
   nodes_[1]->TryStart({}, {"--node-name", "n2", "--start-join-addrs", nodes_[0]->address()});
   EXPECT_EQ(nodes_[1]->Wait(), 2) << nodes_[1]->events();
   EXPECT_THAT(nodes_[1]->log(),
-              AllOf(HasSubstr("is told to join " + nodes_[0]->address()), HasSubstr("but ")));
+              AllOf(HasSubstr("is configured to join " + nodes_[0]->address()), HasSubstr("but ")));
 }
 
 TEST_F(ReturningNodes, ANodeThatWasRemovedEndsByItselfAndDoesNotComeBack) {

@@ -130,7 +130,7 @@ class ClusterSoakTest : public ReturningNodes {
   void MakeAndDeleteTopics() {
     for (int i = 0; i < kExtraTopics; ++i) {
       const std::string name = "extra-" + std::to_string(i);
-      Carry({"topic", "create", name, "--partitions", "3"}, "exists already");
+      Carry({"topic", "create", name, "--partitions", "3"}, "already exists");
     }
     for (int i = 0; i < kExtraTopics; ++i) {
       Carry({"topic", "delete", "extra-" + std::to_string(i)}, "no topic");

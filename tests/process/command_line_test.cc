@@ -58,7 +58,7 @@ TEST_F(CommandLineTest, ShowsTheClusterAndWhatItWaitsFor) {
   EXPECT_THAT(Run({"cluster", "why", "--output", "json"}), HasSubstr(R"({"waits":[)"));
   const auto alone = RunCommand(Cairn({"cluster", "transfer", "t", "0"}), "");
   EXPECT_EQ(alone.exit_code, 1);
-  EXPECT_THAT(alone.err, HasSubstr("no other replica"));
+  EXPECT_THAT(alone.err, HasSubstr("no other reachable replica"));
   const auto in_use = RunCommand(Cairn({"cluster", "remove", "1"}), "");
   EXPECT_EQ(in_use.exit_code, 1);
   EXPECT_THAT(in_use.err, HasSubstr("drain it first"));
@@ -153,7 +153,7 @@ TEST_F(CommandLineTest, StartsWhereItIsTold) {
   EXPECT_EQ(Run({"consume", "t", "--from", "1h"}), "");
   const auto local = RunCommand(Cairn({"consume", "t", "--from", "1999-12-31"}));
   EXPECT_EQ(local.out, "");
-  EXPECT_THAT(local.err, HasSubstr("'1999-12-31' is read as 1999-12-31T00:00:00"));
+  EXPECT_THAT(local.err, HasSubstr("'1999-12-31' is interpreted as 1999-12-31T00:00:00"));
   const auto beyond = RunCommand(Cairn({"consume", "t", "--from", "4"}));
   EXPECT_EQ(beyond.exit_code, 1);
   EXPECT_THAT(beyond.err, HasSubstr("[0, 3)"));

@@ -77,7 +77,7 @@ TEST(DescriptorsTest, WithTooFewItDoesNotStartAndSaysWhatItNeeds) {
   const ScratchDir scratch;
   ServerProcess server(scratch / "data");
   EXPECT_FALSE(server.TryStart({"prlimit", "--nofile=64:64"}));
-  EXPECT_THAT(server.log(), ::testing::HasSubstr("may have 64 file descriptors"));
+  EXPECT_THAT(server.log(), ::testing::HasSubstr("limited to 64 file descriptors"));
 }
 
 TEST(DescriptorsTest, AreNamedWhenTheyRunOut) {
@@ -91,7 +91,7 @@ TEST(DescriptorsTest, AreNamedWhenTheyRunOut) {
     clients.back()->Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   }
   EXPECT_TRUE(Await([&] {
-    return server.log().find("file descriptors are in use, of 400") != std::string::npos;
+    return server.log().find("of 400 file descriptors are in use") != std::string::npos;
   })) << server.log();
   clients.clear();
   EXPECT_TRUE(

@@ -125,7 +125,7 @@ TEST_F(GossipClusterTest, ANodeThatDiesIsShownAsFailedAndStaysInTheCluster) {
   EXPECT_EQ(GossipOf(0, "n3"), "failed");
   EXPECT_THAT(Run(0, {"cluster", "status"}).out, HasSubstr("  gossip failed  version "));
   EXPECT_TRUE(Await([&] {
-    return Run(0, {"cluster", "why"}).out.find("gossip says failed since") != std::string::npos;
+    return Run(0, {"cluster", "why"}).out.find("gossip reports failed for") != std::string::npos;
   }));
   // Back on the same address, without being told where the others are.
   ASSERT_NO_FATAL_FAILURE(StartNode(2));

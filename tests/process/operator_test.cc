@@ -143,10 +143,10 @@ TEST_F(OperatorTest, TopAsJsonGoesOnUntilItIsInterrupted) {
 
 TEST_F(OperatorTest, WrongUsageIsSaid) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> wrong = {
-      {{"top", "--interval", "soon"}, "no time from 100ms to 1h"},
-      {{"top", "--interval", "1ms"}, "no time from 100ms to 1h"},
-      {{"top", "--interval", "2h"}, "no time from 100ms to 1h"},
-      {{"top", "--interval", "nan"}, "no time from 100ms to 1h"},
+      {{"top", "--interval", "soon"}, "not a duration between 100ms and 1h"},
+      {{"top", "--interval", "1ms"}, "not a duration between 100ms and 1h"},
+      {{"top", "--interval", "2h"}, "not a duration between 100ms and 1h"},
+      {{"top", "--interval", "nan"}, "not a duration between 100ms and 1h"},
       {{"top", "--sort", "color"}, "--sort"},
       {{"top", "extra"}, "unexpected argument 'extra'"},
       {{"debug"}, "subcommand"},
@@ -250,7 +250,7 @@ TEST(OperatorClusterTest, ANodeThatIsGoneIsARowAndALineOfTheManifest) {
   EXPECT_THAT(status, HasSubstr("active, does not answer"));
   EXPECT_THAT(status, HasSubstr("UNDER-REPLICATED"));
   EXPECT_THAT(status, HasSubstr("holds 1"));
-  EXPECT_THAT(status, HasSubstr("`cairn cluster why` says what that waits for"));
+  EXPECT_THAT(status, HasSubstr("run `cairn cluster why` to see what is pending"));
 }
 
 }  // namespace

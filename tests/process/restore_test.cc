@@ -84,13 +84,13 @@ TEST_F(RestoreTest, ALostClusterIsThereAgainWithoutACopy) {
   Lose(first_);
 
   Start(second_);
-  EXPECT_THAT(Restore(second_), HasSubstr("restored 6 records, 0 of them were there"));
+  EXPECT_THAT(Restore(second_), HasSubstr("restored 6 records, 0 of them already present"));
   EXPECT_EQ(Records(second_, "orders"), records);
   EXPECT_EQ(Run(second_, {"consume", "default"}), "in the topic that every cluster has\n");
   const std::string described = Run(second_, {"topic", "describe", "orders"});
   EXPECT_THAT(described, HasSubstr("offsets [0, 5)"));
   EXPECT_THAT(described, HasSubstr("77,777,777 ms"));
-  EXPECT_THAT(Restore(second_), HasSubstr("restored 6 records, 6 of them were there"));
+  EXPECT_THAT(Restore(second_), HasSubstr("restored 6 records, 6 of them already present"));
 
   // The producer missed the answer for its last record.
   EXPECT_EQ(ProduceCounted(second_, "orders", 2)["offset"], "4");
@@ -130,7 +130,7 @@ TEST_F(RestoreTest, ATopicComesBackAsItWasBesideThePresentOne) {
   Run(first_, {"archive", "flush"});
   const std::vector<std::string> then = {"--topic", "orders", "--at",
                                          std::to_string(now_ms + 1) + "ms"};
-  EXPECT_THAT(Restore(first_, then), HasSubstr("restored 2 records, 2 of them were there"));
+  EXPECT_THAT(Restore(first_, then), HasSubstr("restored 2 records, 2 of them already present"));
   Restore(first_, {then[0], then[1], then[2], then[3], "--as", "orders-then"});
   EXPECT_EQ(Run(first_, {"consume", "orders-then"}), "good\nalso good\n");
   Run(first_, {"produce", "orders-then"}, "better\n");
@@ -164,7 +164,7 @@ TEST_F(RestoreTest, AnArchiveThatRetentionHasShortenedIsWhole) {
     std::vector<std::string> how = {"--topic",    "orders",    "--as",           name,
                                     "--keep-all", "--cluster", ClusterOf(first_)};
     if (name == std::string("copied")) how.emplace_back("--copy");
-    EXPECT_THAT(Restore(second_, how), HasSubstr("restored 1 record, 0 of them were there"));
+    EXPECT_THAT(Restore(second_, how), HasSubstr("restored 1 record, 0 of them already present"));
     EXPECT_THAT(Records(second_, name), HasSubstr(R"("offset":1,)"));
   }
 }
@@ -181,7 +181,7 @@ TEST_F(RestoreTest, SaysWhenTheServersCannotReadThere) {
   for (const ServerProcess* server : {&second_, &third_}) {
     const auto refused = Try(*server, restore);
     EXPECT_EQ(refused.exit_code, 1);
-    EXPECT_THAT(refused.err, HasSubstr("do not archive to this place"));
+    EXPECT_THAT(refused.err, HasSubstr("does not archive to this location"));
     EXPECT_EQ(Try(*server, {"topic", "describe", "orders"}).exit_code, 1);
   }
 }
@@ -211,7 +211,7 @@ TEST_F(RestoreTest, AnHeirLetsGoOfOldRecords) {
   // The first cluster was not lost after all.
   Start(first_);
   EXPECT_TRUE(Await([&] {
-    return Run(first_, {"archive", "status"}).find("has inherited the archive") !=
+    return Run(first_, {"archive", "status"}).find("has inherited this cluster") !=
            std::string::npos;
   }));
 }

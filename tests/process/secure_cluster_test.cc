@@ -158,7 +158,7 @@ TEST_F(SecureClusterTest, FollowsThePolicyThatTheClusterWasGiven) {
   EXPECT_THAT(broken.err, HasSubstr("policy:2: "));
   const FinishedProcess locks_out = set("p, carol, default, produce\n");
   EXPECT_NE(locks_out.exit_code, 0);
-  EXPECT_THAT(locks_out.err, HasSubstr("\"admin\" could not set another one"));
+  EXPECT_THAT(locks_out.err, HasSubstr("would prevent \"admin\" from changing the policy"));
   EXPECT_NE(Run("alice", {"acl", "set", "--model", File("model.conf"), "--policy", File("new.csv")})
                 .exit_code,
             0);

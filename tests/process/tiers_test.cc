@@ -150,7 +150,7 @@ TEST_F(ArchiveCommandsTest, AFlushArchivesAtOnceWhatIsThere) {
     return Run({"archive", "status", "orders"}).find("archived to offset 2 of 3") !=
            std::string::npos;
   })) << Run({"archive", "status"});
-  EXPECT_THAT(Run({"archive", "flush"}), HasSubstr("archived what was there"));
+  EXPECT_THAT(Run({"archive", "flush"}), HasSubstr("archived all committed records"));
   EXPECT_THAT(Run({"archive", "status", "orders"}), HasSubstr("archived to offset 3 of 3"));
   EXPECT_EQ(Objects().size(), 2u);
 }
@@ -216,11 +216,11 @@ TEST_F(ArchiveCommandsTest, WhereNobodyHasArchivedNothingIsWhole) {
   };
   const auto nowhere = verify("file://" + archive_ + "-mistyped", "orders");
   EXPECT_EQ(nowhere.exit_code, 1);
-  EXPECT_THAT(nowhere.err, HasSubstr("neither an archive nor a backup"));
+  EXPECT_THAT(nowhere.err, HasSubstr("no archive or backup found"));
   Run({"archive", "flush"});
   const auto unknown = verify("file://" + archive_, "odrers");
   EXPECT_EQ(unknown.exit_code, 1);
-  EXPECT_THAT(unknown.err, HasSubstr("knows a topic 'odrers'"));
+  EXPECT_THAT(unknown.err, HasSubstr("has a topic 'odrers'"));
   const auto empty = verify("file://" + archive_, "orders");
   EXPECT_EQ(empty.exit_code, 0) << empty.err;
   EXPECT_THAT(empty.out, HasSubstr("There are no records yet."));

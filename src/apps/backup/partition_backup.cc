@@ -58,10 +58,10 @@ class PartitionCopy {
                            }));
     end_ = last ? last->tail.summary.end : archive::ChainEnd{};
     done_.end_offset = end_.offset.value();
-    if (last && last->tail.summary.chain != chain_) return Conflict("is that of another topic");
+    if (last && last->tail.summary.chain != chain_) return Conflict("belongs to another topic");
     if (range.high_watermark < end_.offset.value()) {
-      return Conflict(base::StrCat("ends at offset ", end_.offset.value(), ", the partition at ",
-                                   range.high_watermark));
+      return Conflict(base::StrCat("ends at offset ", end_.offset.value(),
+                                   ", but the partition ends at ", range.high_watermark));
     }
     return Copy(range);
   }
@@ -69,9 +69,9 @@ class PartitionCopy {
   int32_t partition() const { return chain_.partition.value(); }
 
   absl::Status Conflict(std::string_view why) const {
-    return absl::FailedPreconditionError(base::StrCat("the backup of ", chain_.topic, "/",
-                                                      partition(), " in ", target_.folder, " ", why,
-                                                      "; keep it, and back up to another place"));
+    return absl::FailedPreconditionError(
+        base::StrCat("the backup of ", chain_.topic, "/", partition(), " in ", target_.folder, " ",
+                     why, "; keep it, and back up to a different location"));
   }
 
   absl::Status SkipTo(Offset start) {
@@ -104,7 +104,7 @@ class PartitionCopy {
           *stored && (*stored)->end_offset() == end &&
           ((*stored)->batch.removed > 0 || (*stored)->batch.records_crc == end_.body_crc);
       if (!is_gone && !is_same) {
-        return Conflict(base::StrCat("has other records before offset ", end));
+        return Conflict(base::StrCat("has different records before offset ", end));
       }
       if (is_gone) (*stored)->removed_before = (*stored)->base_offset - end;
       if (is_same) stored = reader.Next();
@@ -158,7 +158,7 @@ class PartitionCopy {
       base.as_of_ms = std::max(base.as_of_ms, stored->batch.max_timestamp_ms);
       CAIRN_RETURN_IF_ERROR(Add(*std::move(stored), *objects, &base));
     }
-    if (!objects) return absl::OutOfRangeError("retention has removed all records meanwhile");
+    if (!objects) return absl::OutOfRangeError("retention removed all records during the backup");
     objects->Finish();
     CAIRN_RETURN_IF_ERROR(PutEnded(*objects, &base));
     const auto listed = env::Await<absl::Status>([&](auto done) {
@@ -227,7 +227,8 @@ class PartitionCopy {
               base::StrCat(info.name, ": ", base::StdView(read.status().message()))};
     }
     if (read->summary == object.summary) return absl::OkStatus();
-    return absl::DataLossError(base::StrCat(info.name, ": is not what was written"));
+    return absl::DataLossError(
+        base::StrCat(info.name, ": the data read back differs from the data written"));
   }
 
   const std::shared_ptr<Client> client_;  // shared with the other partitions

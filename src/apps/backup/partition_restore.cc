@@ -152,7 +152,7 @@ class PartitionWriting {
     }
     if (is_empty || (here_ && IsSame(*here_, stored))) return absl::OkStatus();
     return absl::AlreadyExistsError(
-        base::StrCat("topic '", target_.topic, "' exists and has other records at offset ",
+        base::StrCat("topic '", target_.topic, "' exists and has different records at offset ",
                      stored.base_offset, " of partition ", target_.partition,
                      "; restore it under another name with --as, or delete it"));
   }

@@ -40,7 +40,7 @@ absl::StatusOr<base::Uuid> ChooseCluster(env::ObjectStore& store, const std::str
                                          const base::Uuid& into) {
   CAIRN_ASSIGN_OR_RETURN(auto clusters, ListClusters(store));
   if (clusters.empty()) {
-    return absl::NotFoundError("there is neither a backup nor an archive of a cluster");
+    return absl::NotFoundError("no backup or archive found");
   }
   std::string names;
   for (const base::Uuid& one : clusters) {
@@ -49,7 +49,7 @@ absl::StatusOr<base::Uuid> ChooseCluster(env::ObjectStore& store, const std::str
   }
   if (!wanted.empty()) {
     return absl::NotFoundError(
-        base::StrCat("there is nothing of cluster ", wanted, ", only of ", names));
+        base::StrCat("no data found for cluster ", wanted, "; available clusters: ", names));
   }
   if (clusters.size() > 1) std::erase(clusters, into);
   if (clusters.size() == 1) return clusters.front();
@@ -64,9 +64,9 @@ absl::StatusOr<archive::TopicList> ReadTopicList(env::ObjectStore& store,
                            archive::FindTopicList(store, cluster, std::move(done));
                          }));
   if (stored.number > 0) return std::move(stored.list);
-  return absl::NotFoundError(base::StrCat("there is no list of the topics of cluster ",
-                                          cluster.ToString(),
-                                          ": it is written first, so nothing was stored"));
+  return absl::NotFoundError(
+      base::StrCat("the topic list of cluster ", cluster.ToString(),
+                   " is missing; it is written first, so nothing was stored"));
 }
 
 namespace {
@@ -215,7 +215,7 @@ absl::Status NoBase(const std::string& folder, Offset start,
   if (later.empty() || later.front().end != start) {
     return absl::DataLossError(
         base::StrCat(archive::BaseListName(folder, start),
-                     " is missing: the last records of many keys were only in this base"));
+                     " is missing: it held the only copy of the latest record for many keys"));
   }
   return absl::FailedPreconditionError(base::StrCat(
       folder, " is compacted, and can be restored only as it was at ",

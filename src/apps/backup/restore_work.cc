@@ -38,7 +38,7 @@ absl::StatusOr<std::vector<TopicWork>> Choose(const archive::TopicList& list,
     if (topic == nullptr) {
       return absl::NotFoundError(base::StrCat("there is no topic '", name, "' to restore",
                                               choice.until_ms ? " as of that time" : "",
-                                              "; `--list` shows those there are"));
+                                              "; use `--list` to see the available topics"));
     }
     chosen.push_back({.archived = *topic, .name = choice.as.empty() ? name : choice.as});
   }
@@ -197,7 +197,7 @@ absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> unti
   const auto show = [&] {
     if (!progress.due()) return;
     progress.Show(ProgressBar(static_cast<double>(done) / static_cast<double>(planned.size()),
-                              "looking at partitions"));
+                              "inspecting partitions"));
   };
   WorkOn(planned.size(), kPlansAtATime, plan, show);
   std::map<size_t, absl::Status> refused;

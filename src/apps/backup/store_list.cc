@@ -73,7 +73,7 @@ absl::StatusOr<ListJson> ListStore(env::ObjectStore& store) {
 
 void PrintList(const ListJson& list) {
   if (list["clusters"].empty()) {
-    std::cout << "There is neither a backup nor an archive of a cluster.\n";
+    std::cout << "No backup or archive found.\n";
   }
   for (const ListJson& cluster : list["clusters"]) {
     std::cout << "cluster " << cluster["cluster"].get<std::string>() << '\n';

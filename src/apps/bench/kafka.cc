@@ -19,7 +19,8 @@ namespace {
 constexpr int kPollMs = 100;
 constexpr double kAnswerSeconds = 60;
 constexpr int kWhyBytes = 512;
-constexpr char kAsTheBroker[] = "as the broker has it; cairn's answers mean on disk";
+constexpr char kAsTheBroker[] =
+    "as configured on the broker; cairn always syncs before acknowledging";
 constexpr uint64_t kRecordsToRead = 5'000'000;
 // Every so many records the clock is looked at, and the time of one is taken.
 constexpr uint64_t kSampleEvery = 64;
@@ -99,7 +100,7 @@ class KafkaTopic {
     } else if (const auto* gone = rd_kafka_event_DeleteTopics_result(event.get())) {
       results = rd_kafka_DeleteTopics_result_topics(gone, &count);
     }
-    if (count == 0) return absl::InternalError("the broker says nothing of the topic");
+    if (count == 0) return absl::InternalError("the broker returned no metadata for the topic");
     return KafkaStatus(rd_kafka_topic_result_error(results[0]),
                        rd_kafka_topic_result_name(results[0]));
   }

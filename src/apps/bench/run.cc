@@ -54,7 +54,7 @@ std::optional<Used> UsedSince(const std::optional<ProcessUsage>& before, pid_t p
 }
 
 std::string UsedText(const std::optional<Used>& used) {
-  if (!used) return "not visible from here (name it with --server-pid)";
+  if (!used) return "not visible from here (specify it with --server-pid)";
   char text[64];
   std::snprintf(text, sizeof(text), "%.2f cores, %s resident", used->cores,
                 HumanBytes(static_cast<double>(used->resident_bytes)).c_str());
@@ -137,7 +137,7 @@ absl::Status UsageMeter::Print(const BenchFlags& flags, const BenchResult& resul
             << seconds << ")\n  payload      " << result.record_bytes << " bytes\n  batch        "
             << result.batch << "\n  in flight    " << result.in_flight
             << ", 1 connection\n  fsync        "
-            << (result.durable ? "on: an answer means on disk" : result.fsync) << '\n';
+            << (result.durable ? "on: acknowledged records are on disk" : result.fsync) << '\n';
   if (result.latency != nullptr && result.latency->count() > 0) {
     std::cout << "  latency      " << Quantiles(*result.latency) << " (" << result.latency_of
               << ")\n";

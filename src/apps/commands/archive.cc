@@ -39,13 +39,12 @@ void PrintText(const std::vector<archive::CheckedRequest>& requests) {
     }
   }
   if (archive::IsUsable(requests)) {
-    std::cout << "This store can hold an archive.\n";
+    std::cout << "This store is suitable for an archive.\n";
   } else if (archive::CanHoldBackup(requests)) {
-    std::cout
-        << "This store cannot hold an archive, only backups (`cairn backup`), one at a time: it "
-           "does not keep several writers apart.\n";
+    std::cout << "This store is suitable only for backups (`cairn backup`), one at a time: it does "
+                 "not protect against concurrent writers.\n";
   } else {
-    std::cout << "This store cannot hold an archive.\n";
+    std::cout << "This store is not suitable for an archive.\n";
   }
 }
 
@@ -88,7 +87,7 @@ absl::StatusOr<base::Uuid> Inherit(const InheritFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const ClusterInfo info, Admin(client).DescribeCluster());
   CAIRN_ASSIGN_OR_RETURN(const base::Uuid own, base::Uuid::Parse(info.id));
   if (own == *lost) {
-    return absl::InvalidArgumentError("this is the cluster itself; name the one that is gone");
+    return absl::InvalidArgumentError("this is the current cluster; specify the lost one");
   }
   using Answer = absl::StatusOr<base::Uuid>;
   CAIRN_RETURN_IF_ERROR(env::Await<Answer>([&](auto done) {
@@ -100,7 +99,7 @@ absl::StatusOr<base::Uuid> Inherit(const InheritFlags& flags) {
                          }));
   if (heir == own) return own;
   return absl::FailedPreconditionError(
-      base::StrCat("cluster ", heir.ToString(), " has inherited this archive before"));
+      base::StrCat("cluster ", heir.ToString(), " has already inherited this archive"));
 }
 
 int RunInherit(const Chosen& chosen, const InheritFlags& flags) {

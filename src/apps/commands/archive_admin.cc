@@ -76,7 +76,7 @@ void PrintStatus(const ArchivedPartition& row) {
   } else if (row.end == 0 && row.error.empty()) {
     std::cout << "empty";
   } else {
-    std::cout << "not known how far it is archived";
+    std::cout << "archive progress unknown";
   }
   if (row.log_start > 0) std::cout << "  on disks from " << WithCommas(row.log_start);
   if (row.waiting_bytes > 0) {
@@ -155,7 +155,7 @@ absl::Status FlushArchive(Admin& admin, const ArchiveAdminFlags& flags) {
   if (flags.json()) {
     std::cout << base::DumpJson(ArchiveJson{{"partitions", goals.partitions()}}) << '\n';
   } else {
-    std::cout << "archived what was there: " << goals.partitions()
+    std::cout << "archived all committed records: " << goals.partitions()
               << (goals.partitions() == 1 ? " partition\n" : " partitions\n");
   }
   return absl::OkStatus();
@@ -170,7 +170,7 @@ absl::Status RepairArchive(Admin& admin, const ArchiveAdminFlags& flags) {
               << '\n';
   } else {
     std::cout << "wrote the object at offset " << WithCommas(flags.offset) << " of " << flags.topic
-              << '/' << flags.partition << " anew\n";
+              << '/' << flags.partition << " again\n";
   }
   return absl::OkStatus();
 }

@@ -44,11 +44,11 @@ void PrintVerified(const archive::ChainVerifier& verifier) {
     std::cout << "WRONG  " << Printable(finding) << '\n';
   }
   if (!verifier.findings().empty()) {
-    std::cout << "The archive is damaged.\n";
+    std::cout << "The archive is corrupt.\n";
   } else if (verifier.chains().empty()) {
     std::cout << "There are no records yet.\n";
   } else {
-    std::cout << "The archive is whole.\n";
+    std::cout << "The archive is intact.\n";
   }
 }
 
@@ -78,7 +78,7 @@ absl::Status CheckExpected(env::ObjectStore& store, const std::string& url,
   CAIRN_ASSIGN_OR_RETURN(const std::vector<base::Uuid> clusters, ListClusters(store));
   if (clusters.empty()) {
     return absl::NotFoundError(
-        base::StrCat("there is neither an archive nor a backup in ", url, "; is that the place?"));
+        base::StrCat("no archive or backup found in ", url, "; check the location"));
   }
   if (topic.empty()) return absl::OkStatus();
   for (const base::Uuid& cluster : clusters) {
@@ -87,7 +87,7 @@ absl::Status CheckExpected(env::ObjectStore& store, const std::string& url,
     if (list.ok() && list->Find(topic) != nullptr) return absl::OkStatus();
   }
   return absl::NotFoundError(
-      base::StrCat("no cluster that has stored records in ", url, " knows a topic '", topic, "'"));
+      base::StrCat("no cluster with records in ", url, " has a topic '", topic, "'"));
 }
 
 int Verify(const Chosen& chosen, const VerifyFlags& flags) {
@@ -136,7 +136,7 @@ int Accept(const Chosen& chosen, const VerifyFlags& flags) {
   if (flags.output == OutputFormat::kJson) {
     std::cout << base::DumpJson(VerifyJson{{"partitions", std::move(rows)}}) << '\n';
   } else if (accepted->empty()) {
-    std::cout << "nothing is missing at the beginning\n";
+    std::cout << "no records are missing from the start of the archive\n";
   }
   return kDone;
 }

@@ -97,8 +97,8 @@ absl::StatusOr<bool> Claim(env::ObjectStore& store, const base::Uuid& cluster,
   if (there.ok()) return false;
   if (!absl::IsNotFound(there.status())) return there.status();
   if (flags.existing) {
-    return absl::NotFoundError(base::StrCat("there is no backup of this cluster in ", flags.place,
-                                            "; is its disk mounted?"));
+    return absl::NotFoundError(
+        base::StrCat("no backup of this cluster found in ", flags.place, "; is the disk mounted?"));
   }
   const auto claimed = env::Await<Owner>([&](auto done) {
     archive::ClaimTree(store, cluster, archive::TreeOwner::kBackup, base::Uuid(), std::move(done));
@@ -216,11 +216,11 @@ void PrintText(const std::string& place, const BackupResult& result) {
     bytes += row.done.bytes;
     if (row.done.copied_anew) {
       std::cout << row.topic << '/' << row.chain.partition
-                << "  copied anew: compaction may have dropped deletions since the last backup\n";
+                << "  copied anew: compaction may have removed tombstones since the last backup\n";
     }
     if (row.done.skipped > 0) {
       std::cout << row.topic << '/' << row.chain.partition << "  " << WithCommas(row.done.skipped)
-                << " offsets skipped: retention removed them before\n";
+                << " offsets skipped: already deleted by retention\n";
     }
   }
   for (const std::string& finding : result.findings) {
@@ -229,7 +229,7 @@ void PrintText(const std::string& place, const BackupResult& result) {
   std::cout << "backed up " << WithCommas(records)
             << (records == 1 ? " new record, " : " new records, ")
             << HumanBytes(static_cast<double>(bytes)) << ", to " << Printable(place)
-            << (result.is_new ? ", where no backup of this cluster was\n" : "\n");
+            << (result.is_new ? ", which had no backup of this cluster\n" : "\n");
 }
 
 int BackUp(const Chosen& chosen, const BackupFlags& flags) {

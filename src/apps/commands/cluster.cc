@@ -48,7 +48,7 @@ absl::StatusOr<int32_t> FindNode(Admin& admin, const std::string& text) {
   }
   if (found != nullptr) return found->id;
   return absl::NotFoundError(
-      base::StrCat("the cluster has no node '", text, "'; there are: ", names));
+      base::StrCat("the cluster has no node '", text, "'; known nodes: ", names));
 }
 
 // The node's role in the controller's group.
@@ -131,7 +131,7 @@ void PrintText(const ClusterInfo& cluster) {
   if (short_of_copies > 0) std::cout << ", " << WithCommas(short_of_copies) << " under-replicated";
   std::cout << '\n';
   for (const PartitionStateInfo& partition : cluster.partitions) PrintText(partition);
-  if (short_of_copies > 0) std::cout << "`cairn cluster why` says what that waits for\n";
+  if (short_of_copies > 0) std::cout << "run `cairn cluster why` to see what is pending\n";
 }
 
 absl::Status Status(Admin& admin, const ClusterFlags& flags) {
@@ -276,15 +276,15 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
       *cluster, chosen, "drain",
       "Decommission a node: move its replicas to other nodes, then remove it from the cluster",
       &Admin::DrainNode, "draining",
-      "is being drained; `cairn cluster why` shows what is left to do");
+      "is being drained; run `cairn cluster why` to follow the progress");
   AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain in progress", &Admin::ResumeNode,
-                 "resumed", "takes replicas again");
+                 "resumed", "accepts replicas again");
   AddNodeCommand(*cluster, chosen, "remove", "Permanently remove a node that holds no replicas",
                  &Admin::RemoveNode, "removed", "was removed");
   AddNodeCommand(
       *cluster, chosen, "confirm-clock",
       "Confirm that a node's clock is correct, so that the node resumes time-based retention",
-      &Admin::ConfirmClock, "confirmed", "deletes old records again");
+      &Admin::ConfirmClock, "confirmed", "has resumed time-based retention");
   AddRecoverCommand(*cluster, chosen);
   AddGossipCommands(*cluster, chosen);
 }

@@ -172,7 +172,7 @@ absl::Status Follow(PartitionsReader& reader, const std::vector<PartitionInfo>& 
 absl::Status Consume(const ConsumeFlags& flags) {
   if (flags.topics.size() > 1) {
     return absl::InvalidArgumentError(
-        "several topics are read by a group: name one with --group, or read them one by one");
+        "reading several topics requires --group; specify a group, or read one topic at a time");
   }
   CAIRN_ASSIGN_OR_RETURN(const StartPosition start,
                          ParseStartAt("--from", flags.from, absl::Now(), absl::LocalTimeZone()));
@@ -194,8 +194,8 @@ absl::Status Consume(const ConsumeFlags& flags) {
   }
   if (flags.follow && partitions.size() > kMaxFollowed) {
     return absl::InvalidArgumentError(
-        base::StrCat("the topic has ", partitions.size(), " partitions; up to ", kMaxFollowed,
-                     " can be followed at once, name one with --partition"));
+        base::StrCat("the topic has ", partitions.size(), " partitions, but at most ", kMaxFollowed,
+                     " can be followed at once; select one with --partition"));
   }
   PartitionsReader reader(flags, std::move(wanted), std::move(client), start, partitions);
   if (!flags.follow || partitions.size() == 1) return ReadInTurn(reader, partitions);

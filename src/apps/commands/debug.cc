@@ -69,7 +69,7 @@ void AddDiagnostics(Admin& admin, int32_t node, const std::string& folder, Bundl
   if (!text.ok()) return bundle.Miss(whole, text.status());
   Json json = base::ParseOrderedJson(*text);
   if (!json.is_object()) {
-    return bundle.Miss(whole, absl::InternalError("the node did not answer with an object"));
+    return bundle.Miss(whole, absl::InternalError("the node's response is not a JSON object"));
   }
   if (const auto log = json.find("log"); log != json.end() && log->is_string()) {
     bundle.Add(folder + "/log", log->get<std::string>());
@@ -162,7 +162,7 @@ absl::Status MakeBundle(Admin& admin, const DebugFlags& flags) {
   absl::Status written = Write(bundle, flags, file, now);
   if (absl::IsAlreadyExists(written)) {
     written = absl::AlreadyExistsError(
-        base::StrCat(base::StdView(written.message()), "; --force replaces it"));
+        base::StrCat(base::StdView(written.message()), "; use --force to overwrite it"));
   }
   CAIRN_RETURN_IF_ERROR(written);
   if (flags.client.output == OutputFormat::kJson) {
@@ -177,9 +177,8 @@ absl::Status MakeBundle(Admin& admin, const DebugFlags& flags) {
     std::cout << "  without " << row["file"].get<std::string>() << ": "
               << row["why"].get<std::string>() << '\n';
   }
-  std::cout
-      << "No keys and no records are in it; names of topics, nodes and clients, addresses and "
-         "paths are: look through it before you give it away.\n";
+  std::cout << "The bundle contains no keys or records, but it does contain addresses, paths and "
+               "the names of topics, nodes and clients. Review it before sharing it.\n";
   return absl::OkStatus();
 }
 

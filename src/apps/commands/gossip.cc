@@ -75,7 +75,7 @@ absl::Status Keys(Admin& admin, const GossipFlags& flags, KeyOperation operation
   }
   if (keys.errors == 0 && keys.answers == keys.members) return absl::OkStatus();
   std::string why = std::to_string(keys.members - keys.answers + keys.errors) +
-                    " members did not do it; try again when all answer";
+                    " members failed; try again when all members are reachable";
   for (const auto& [member, message] : keys.messages) why += "; " + member + ": " + message;
   return absl::FailedPreconditionError(why);
 }

@@ -142,7 +142,7 @@ absl::Status ResetGroup(GroupAdmin& admin, const GroupFlags& flags) {
     json.push_back({{"topic", one.topic}, {"partition", one.partition}, {"offset", one.offset}});
     if (!flags.json()) {
       std::cout << one.topic << '/' << one.partition
-                << (flags.dry_run ? " would be read on at " : " is read on at ")
+                << (flags.dry_run ? " would resume at " : " will resume at ")
                 << WithCommas(one.offset) << '\n';
     }
   }

@@ -63,7 +63,7 @@ void Print(const VerifyResult& result, OutputFormat output) {
   }
   for (const Finding& finding : result.findings) PrintFinding("DAMAGED", finding);
   for (const Finding& tail : result.torn_tails) {
-    PrintFinding("never acknowledged, the next start cuts it", tail);
+    PrintFinding("never acknowledged; the next start truncates it", tail);
   }
   std::cout << WithCommas(result.files) << " files, " << WithCommas(result.entries) << " entries, "
             << WithCommas(result.records) << " records, "

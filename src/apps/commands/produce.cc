@@ -170,7 +170,7 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
                                      tally.acknowledged.load(), " records before it are on disk");
   // The place to resume is known only when all records are acknowledged.
   if (tally.acknowledged == records && taken > 0) {
-    counted += base::StrCat("; to go on behind them, add --skip ", taken);
+    counted += base::StrCat("; to resume after them, add --skip ", taken);
   }
   absl::Status told(failure.code(), counted + ")");
   failure.ForEachPayload(

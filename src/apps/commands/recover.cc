@@ -68,19 +68,20 @@ void PrintText(const cluster::RecoveryPlan& plan, bool dry_run) {
     std::cout << "  " << group.name << ": members " << group.before.ToString() << ", now "
               << group.after.ToString()
               << (group.whole ? "; no acknowledged record is missing\n"
-                              : "; records that only the lost nodes had are gone\n");
+                              : "; records stored only on the lost nodes are lost\n");
   }
   for (const std::string& name : plan.gone) {
-    std::cout << "  " << name << ": gone, all its replicas were on lost nodes; delete its topic\n";
+    std::cout << "  " << name
+              << ": lost, because all its replicas were on lost nodes; delete its topic\n";
   }
   for (const std::string& what : plan.damaged) {
-    std::cout << "  " << what << "; left as it is\n";
+    std::cout << "  " << what << "; unchanged\n";
   }
   std::cout << WithCommas(plan.groups.size()) << (plan.groups.size() == 1 ? " group" : " groups")
             << (dry_run ? " would be recovered, " : " recovered, ") << WithCommas(plan.healthy)
             << " need nothing\n";
   if (dry_run || plan.groups.empty()) return;
-  std::cout << "Now do the same on the other nodes that are left, then start them all.\n";
+  std::cout << "Now run the same command on the other surviving nodes, then start them all.\n";
 }
 
 absl::Status Recover(const RecoverFlags& flags) {

@@ -74,7 +74,7 @@ void PrintText(const RestoreWork& work, bool dry_run) {
     if (chain.left_out > 0) {
       std::cout << one.target.topic << '/' << one.target.partition << "  "
                 << WithCommas(chain.left_out)
-                << " records left out: they are before a gap, which a log cannot have\n";
+                << " records skipped: they precede a gap, and a log must be contiguous\n";
     }
   }
   for (const std::string& finding : work.findings) {
@@ -82,7 +82,7 @@ void PrintText(const RestoreWork& work, bool dry_run) {
   }
   std::cout << (dry_run ? "would restore " : "restored ") << WithCommas(records)
             << (records == 1 ? " record" : " records");
-  if (!dry_run) std::cout << ", " << WithCommas(records - written) << " of them were there";
+  if (!dry_run) std::cout << ", " << WithCommas(records - written) << " of them already present";
   std::cout << '\n';
 }
 
@@ -91,10 +91,9 @@ absl::Status ReadTime(RestoreFlags& flags) {
   if (flags.at.empty()) return absl::OkStatus();
   const auto read = ParseStartAt("--at", flags.at, absl::Now(), absl::LocalTimeZone());
   if (!read.ok() || read->at.kind != StartAt::Kind::kTimestamp) {
-    return absl::InvalidArgumentError(
-        base::StrCat("--at '", flags.at,
-                     "' is no time: 2026-11-22T10:00:00Z is one, and 90m, "
-                     "which is so long ago"));
+    return absl::InvalidArgumentError(base::StrCat("--at '", flags.at,
+                                                   "' is not a valid time; use a timestamp such as "
+                                                   "2026-11-22T10:00:00Z, or an age such as 90m"));
   }
   if (!read->note.empty()) std::cerr << "--at " << read->note << '\n';
   flags.choice.until_ms = read->at.value;
@@ -122,8 +121,8 @@ absl::Status CheckIsShared(env::ObjectStore& store, const base::Uuid& into) {
     if (!absl::IsNotFound(shared.status())) return shared.status();
     if (absl::Now() > deadline) {
       return absl::FailedPreconditionError(
-          "the nodes of this cluster do not archive to this place, so they cannot read there: "
-          "start them with it as their --archive-url, or say --copy");
+          "this cluster does not archive to this location, so it cannot read the records in place: "
+          "set it as the nodes' --archive-url, or use --copy");
     }
     absl::SleepFor(absl::Milliseconds(200));
   }
@@ -151,8 +150,8 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
     CAIRN_ASSIGN_OR_RETURN(const bool is_archive, IsArchive(store, work.cluster));
     if (!is_archive) {
       return absl::InvalidArgumentError(
-          "this is a backup: say --copy to write its records to the cluster, or --list to see "
-          "them");
+          "this is a backup: use --copy to copy its records into the cluster, or --list to list "
+          "its contents");
     }
     CAIRN_RETURN_IF_ERROR(CheckIsShared(store, flags.choice.into));
     CAIRN_RETURN_IF_ERROR(ChooseLinked(admin, work));
@@ -166,7 +165,8 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
 int Run(const Chosen& chosen, RestoreFlags& flags) {
   const bool json = flags.client.output == OutputFormat::kJson;
   if (!flags.choice.as.empty() && flags.choice.topics.size() != 1) {
-    return Fail(chosen, absl::InvalidArgumentError("--as names one topic: say which with --topic"));
+    return Fail(chosen, absl::InvalidArgumentError(
+                            "--as applies to a single topic: select one with --topic"));
   }
   if (absl::Status time = ReadTime(flags); !time.ok()) return Fail(chosen, time);
   archive::StoreSettings settings = flags.store;

@@ -205,7 +205,7 @@ class LiveView {
   void Show() {
     const Terminal::Size size = Terminal::size();
     if (!view_) {
-      const std::string what = options_.error.empty() ? "asking the cluster" : options_.error;
+      const std::string what = options_.error.empty() ? "querying the cluster" : options_.error;
       return Terminal::Show({PlainText(what, size.columns), "q quits"});
     }
     options_.width = std::max(size.columns, kMinColumns);
@@ -289,8 +289,8 @@ absl::StatusOr<absl::Duration> ParseInterval(const std::string& text) {
   if (plain) interval = absl::Seconds(seconds);
   if ((!plain && !absl::ParseDuration(text, &interval)) || interval < kMinInterval ||
       interval > kMaxInterval) {
-    return absl::InvalidArgumentError(
-        base::StrCat("--interval '", text, "' is no time from 100ms to 1h, as in 2s, 500ms or 2"));
+    return absl::InvalidArgumentError(base::StrCat(
+        "--interval '", text, "' is not a duration between 100ms and 1h, such as 2s, 500ms or 2"));
   }
   return interval;
 }

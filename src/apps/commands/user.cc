@@ -26,7 +26,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::string_view kPasswordsNotInUse =
-    "the node that answered lets nobody log in with a password: start it with --passwords";
+    "the node that responded has password authentication disabled; start it with --passwords";
 
 struct UserFlags {
   std::string name;

@@ -31,7 +31,7 @@ std::string EncodingHint(std::string_view line) {
                                         "Windows-1252"
                                   : encoding == "UTF-16" ? "is UTF-16, not UTF-8"
                                                          : "is UTF-32, not UTF-8";
-  return base::StrCat("; the input ", likely, ": convert it, as with `iconv -f ", encoding,
+  return base::StrCat("; the input ", likely, ": convert it, for example with `iconv -f ", encoding,
                       " -t UTF-8`");
 }
 

@@ -15,7 +15,7 @@ absl::Status SharedOutput::Write(std::string_view bytes) {
     if (wrote >= 0) {
       bytes.remove_prefix(static_cast<size_t>(wrote));
     } else if (errno == EPIPE || (errno == EINTR && Interrupted())) {
-      return absl::CancelledError("nobody reads the output any more");
+      return absl::CancelledError("the output was closed by its reader");
     } else if (errno != EINTR) {
       return absl::ErrnoToStatus(errno, "cannot write the output");
     }

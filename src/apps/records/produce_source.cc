@@ -32,8 +32,9 @@ absl::Status ProduceSource::LookAtFirstLine(std::string_view text) {
   // The whole file would be one record.
   if (ends_with_return && !reader_.has_newline() && text.find('\r') + 1 < text.size()) {
     return absl::DataLossError(
-        "the lines of the input end with carriage returns alone: convert them, as with `tr '\\r' "
-        "'\\n'`; for binary data use --raw");
+        "the input uses carriage returns as line endings: convert them, for example with `tr '\\r' "
+        "'\\n"
+        "'`; for binary data use --raw");
   }
   return absl::OkStatus();
 }
@@ -42,7 +43,7 @@ std::string ProduceSource::Conversion() const {
   const bool decoded = reader_.encoding() != base::TextEncoding::kUtf8;
   const bool ends = ends_lines_as_windows_ && !options_.is_json();
   return base::StrCat(decoded ? base::NameOf(reader_.encoding()) : "", decoded && ends ? ", " : "",
-                      ends ? "with lines as Windows ends them" : "");
+                      ends ? "with Windows line endings" : "");
 }
 
 absl::Status ProduceSource::Skip(uint64_t count) {
@@ -50,8 +51,8 @@ absl::Status ProduceSource::Skip(uint64_t count) {
   while (position_ < count) {
     CAIRN_ASSIGN_OR_RETURN(const bool more, NextPart(text));
     if (!more) {
-      return absl::OutOfRangeError(base::StrCat("the input has only ", position_, " ", part(),
-                                                "s, and --skip leaves out ", count));
+      return absl::OutOfRangeError(
+          base::StrCat("the input has only ", position_, " ", part(), "s, but --skip is ", count));
     }
   }
   return absl::OkStatus();

@@ -120,7 +120,7 @@ TEST_P(SavedTextTest, HasTheSameRecords) {
 TEST_P(SavedTextTest, SaysWhatItWas) {
   Read({}, Save("a\n"));
   const std::string how = GetParam();
-  EXPECT_EQ(conversion_.find("as Windows") != std::string::npos, how != "clean");
+  EXPECT_EQ(conversion_.find("Windows line endings") != std::string::npos, how != "clean");
   EXPECT_EQ(conversion_.find("UTF-") != std::string::npos,
             how.starts_with("utf-16") || how == "utf-32");
   Read({.json_value = true}, "{}\r\n");
@@ -178,7 +178,7 @@ TEST_F(ProduceSourceTest, EmptyLinesBetweenKeysAreNoRecords) {
 }
 
 TEST_F(ProduceSourceTest, AnInputThatEndsWithinACharacterIsAnError) {
-  EXPECT_THAT(ErrorOf("\xff\xfe" + Wide("a", 0, 1) + "b"), HasSubstr("ends within a character"));
+  EXPECT_THAT(ErrorOf("\xff\xfe" + Wide("a", 0, 1) + "b"), HasSubstr("ends in the middle of a"));
 }
 
 TEST(EncodingHintTest, KnowsTheUsualOnes) {

@@ -59,8 +59,8 @@ absl::Status CheckFields(const Json& object, std::span<const std::string_view> k
   for (const auto& [name, value] : object.items()) {
     if (std::find(known.begin(), known.end(), name) != known.end()) continue;
     return absl::InvalidArgumentError(base::StrCat(
-        "field \"", name, "\" is not known; did you mean \"", base::NearestName(name, known),
-        "\"? To store lines of other JSON as they are, use --json-value"));
+        "unknown field \"", name, "\"; did you mean \"", base::NearestName(name, known),
+        "\"? To store arbitrary JSON lines unchanged, use --json-value"));
   }
   return absl::OkStatus();
 }
@@ -79,13 +79,17 @@ std::string LayoutHint(std::string_view line) {
   const size_t first = line.find_first_not_of(" \t\r");
   if (first == std::string_view::npos) return "";
   if (const size_t end = line.find('\r', first); end < line.find_last_not_of(" \t\r")) {
-    return "; its lines end with carriage returns alone: convert them, as with `tr '\\r' '\\n'`";
+    return "; it uses carriage returns as line endings: convert them, for example with `tr '\\r' "
+           "'\\n"
+           "'`";
   }
   if (line[first] == '[') {
-    return "; the input is a JSON array: make a line of each element, as with `jq -c '.[]'`";
+    return "; the input is a JSON array: convert it to one element per line, for example with `jq "
+           "-c '.[]'`";
   }
   if (line[first] == '{') {
-    return "; if it goes on in the next line, make one line of each object, as with `jq -c .`";
+    return "; if the object continues on the next line, convert the input to one object per line, "
+           "for example with `jq -c .`";
   }
   return "";
 }
@@ -169,7 +173,8 @@ absl::Status JsonRecord::TakeHeaders(const Json& headers) {
 
 absl::Status JsonRecord::TakeNamedHeaders(const Json& headers) {
   for (const auto& [name, value] : headers.items()) {
-    if (!value.is_string() && !value.is_null()) return WrongField("headers", "texts by name");
+    if (!value.is_string() && !value.is_null())
+      return WrongField("headers", "an object with string values");
     owned_headers_.push_back({.name = name, .value = std::nullopt});
     if (value.is_string()) owned_headers_.back().value = value.get<std::string>();
   }
@@ -180,7 +185,7 @@ absl::Status JsonRecord::TakeKcatHeaders(const Json& headers) {
   for (size_t i = 0; i < headers.size(); i += 2) {
     const bool whole = i + 1 < headers.size() && headers[i].is_string() &&
                        (headers[i + 1].is_string() || headers[i + 1].is_null());
-    if (!whole) return WrongField("headers", "an array of names and values in turn");
+    if (!whole) return WrongField("headers", "an array of alternating names and values");
     std::optional<std::string> value;
     if (headers[i + 1].is_string()) value = headers[i + 1].get<std::string>();
     owned_headers_.push_back({.name = headers[i].get<std::string>(), .value = std::move(value)});

@@ -114,7 +114,7 @@ TEST(RecordJsonTest, AnUnknownFieldIsRefusedWithTheNearestKnownOne) {
   JsonRecord parsed;
   const auto refusal = [&](const char* line) { return std::string(parsed.Parse(line).message()); };
   EXPECT_NE(refusal(R"({"value":"v","header":[]})")
-                .find(R"("header" is not known; did you mean )"
+                .find(R"(unknown field "header"; did you mean )"
                       R"("headers"?)"),
             std::string::npos);
   EXPECT_NE(refusal(R"({"user":"alice"})").find("--json-value"), std::string::npos);

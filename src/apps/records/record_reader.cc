@@ -55,7 +55,7 @@ absl::StatusOr<bool> RecordReader::Fill() {
   CAIRN_RETURN_IF_ERROR(got.status());
   if (*got == 0 && !encoded_.empty() && !Interrupted()) {
     return absl::DataLossError(
-        base::StrCat("the input ends within a character of ", base::NameOf(encoding_)));
+        base::StrCat("the input ends in the middle of a ", base::NameOf(encoding_), " character"));
   }
   CAIRN_RETURN_IF_ERROR(Decode());
   return *got > 0;
@@ -65,8 +65,8 @@ absl::Status RecordReader::Decode() {
   std::string text;
   const absl::StatusOr<size_t> taken = base::AppendAsUtf8(encoding_, encoded_, text);
   if (!taken.ok()) {
-    return absl::DataLossError(base::StrCat("the input begins as ", base::NameOf(encoding_),
-                                            " and goes on as something else"));
+    return absl::DataLossError(base::StrCat("the input starts as ", base::NameOf(encoding_),
+                                            " but continues in another encoding"));
   }
   encoded_.erase(0, *taken);
   if (buffer_.size() - end_ < text.size()) buffer_.resize(end_ + text.size());

@@ -71,14 +71,15 @@ absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_vi
   }
   if (const auto local = ParseLocal(text, zone)) {
     return StartPosition{.at = StartAt::Timestamp(absl::ToUnixMillis(*local)),
-                         .note = base::StrCat("'", text, "' is read as ",
+                         .note = base::StrCat("'", text, "' is interpreted as ",
                                               absl::FormatTime(absl::RFC3339_sec, *local, zone),
-                                              ", the time of this machine")};
+                                              ", the local time zone")};
   }
-  return absl::InvalidArgumentError(base::StrCat(
-      flag, " '", text, "' is none of: earliest, latest, an offset as in 42, the last records of ",
-      "each partition as in -10, an age as in 90s, 15m, 1h or 7d, a date as in 2026-11-22, a time ",
-      "as in 2026-11-22T10:00:00Z or 1795341600000ms"));
+  return absl::InvalidArgumentError(
+      base::StrCat(flag, " '", text,
+                   "' is not a valid position; use earliest, latest, an offset (42), the last N "
+                   "records of each partition (-10), an age (90s, 15m, 1h, 7d), a date "
+                   "(2026-11-22) or a time (2026-11-22T10:00:00Z, 1795341600000ms)"));
 }
 
 }  // namespace cairn::apps

@@ -72,7 +72,8 @@ TEST_F(StartPositionTest, RefusesTheRest) {
 
 TEST_F(StartPositionTest, NamesTheFlagThatIsWrong) {
   const absl::Status refused = ParseStartAt("--to", "yesterday", now_, zone_).status();
-  EXPECT_THAT(std::string(refused.message()), testing::StartsWith("--to 'yesterday' is none of"));
+  EXPECT_THAT(std::string(refused.message()),
+              testing::StartsWith("--to 'yesterday' is not a valid position"));
 }
 
 }  // namespace

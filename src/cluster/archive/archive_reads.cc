@@ -32,7 +32,7 @@ void ArchiveReads::ReadLater(Done done, Read read) {
       [self = shared_from_this(), done = std::move(done), read = std::move(read)]() mutable {
         if (self->is_stopped()) return;
         const auto may = self->dependencies_.check_store();
-        if (!may) return done(absl::UnavailableError("the archive was not asked yet"));
+        if (!may) return done(absl::UnavailableError("the archive has not been queried yet"));
         if (!may->ok()) return done(*may);
         read(*self->dependencies_.store, std::move(done));
       });

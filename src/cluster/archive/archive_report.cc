@@ -16,7 +16,7 @@ constexpr std::string_view kRepairName = "repair";
 constexpr std::string_view kNeedName = "need";
 
 absl::Status MalformedReport() {
-  return absl::InvalidArgumentError("a node's report of its archive is malformed");
+  return absl::InvalidArgumentError("a node's archive report is malformed");
 }
 
 // Refuses negative numbers and other types: the members are offsets, sizes and ages.
@@ -65,7 +65,7 @@ absl::StatusOr<uint64_t> ReadNumber(const std::string& digits) {
   const char* const end = digits.data() + digits.size();
   const auto read = std::from_chars(digits.data(), end, number);
   if (read.ec == std::errc() && read.ptr == end) return number;
-  return absl::InvalidArgumentError("a question about an archive has no number where one belongs");
+  return absl::InvalidArgumentError("an archive request is missing a numeric field");
 }
 
 }  // namespace
@@ -138,7 +138,7 @@ absl::StatusOr<ArchiveQuestion> ReadArchiveQuestion(const std::vector<std::strin
   if (names.front() == kNeedName && names.size() == 2) {
     return ArchiveQuestion{.deed = ArchiveQuestion::Deed::kNeed, .topic = names[1]};
   }
-  return absl::UnimplementedError("this node cannot do that to its archive");
+  return absl::UnimplementedError("this node does not support that archive operation");
 }
 
 }  // namespace cairn::cluster

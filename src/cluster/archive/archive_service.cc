@@ -108,7 +108,8 @@ ArchivedRange ArchiveService::Work::Range() const {
 ArchiveReport ArchiveService::Report() const {
   ArchiveReport report;
   if (!IsReady()) {
-    report.unusable = checked_ ? std::string(totals_.usable.message()) : "the store is being tried";
+    report.unusable =
+        checked_ ? std::string(totals_.usable.message()) : "the store is being checked";
   }
   for (const auto& [group, work] : work_) {
     const auto hosted = work.hosted.lock();
@@ -142,12 +143,13 @@ void ArchiveService::Repair(GroupId group, Offset first,
                             absl::AnyInvocable<void(absl::Status)> done) {
   const auto found = work_.find(group);
   if (found == work_.end()) {
-    return done(base::MakeError(absl::StatusCode::kUnavailable,
-                                "this node does not lead the partition, or not for long enough",
-                                base::reason::kNotLeader));
+    return done(
+        base::MakeError(absl::StatusCode::kUnavailable,
+                        "this node is not the partition leader, or has only just become the leader",
+                        base::reason::kNotLeader));
   }
   if (std::exchange(repairing_, true)) {
-    return done(absl::AbortedError("this node repairs another object; try again"));
+    return done(absl::AbortedError("this node is repairing another object; try again"));
   }
   found->second.archiver->Repair(
       first, [self = shared_from_this(), done = std::move(done)](absl::Status status) mutable {
@@ -158,10 +160,10 @@ void ArchiveService::Repair(GroupId group, Offset first,
 
 void ArchiveService::Need(const std::string& topic_directory,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  if (stopped_) return done(absl::UnavailableError("the node stops"));
+  if (stopped_) return done(absl::UnavailableError("the node is stopping"));
   if (!checked_) {
     if (after_check_.size() >= kMaxAfterCheck) {
-      return done(absl::UnavailableError("the store is being tried; try again"));
+      return done(absl::UnavailableError("the store is being checked; try again"));
     }
     after_check_.emplace_back([this, topic_directory, done = std::move(done)]() mutable {
       Need(topic_directory, std::move(done));
@@ -267,7 +269,7 @@ void ArchiveService::LookForHeir() {
                       if (heir->is_nil())
                         return self->SetUsable(self->CheckStore().value_or(absl::OkStatus()));
                       self->SetUsable(absl::FailedPreconditionError(base::StrCat(
-                          "cluster ", heir->ToString(), " has inherited the archive of this one")));
+                          "cluster ", heir->ToString(), " has inherited this cluster's archive")));
                     });
 }
 
@@ -276,11 +278,11 @@ std::optional<absl::Status> ArchiveService::CheckStore() const {
   if (known.is_nil() || store_id_ == known) return absl::OkStatus();
   if (store_id_) {
     return absl::UnavailableError(base::StrCat(
-        "old records are in the store ", known.ToString(), ", and this one is ",
-        store_id_->ToString(), "; is --archive-url right, and was the bucket emptied?"));
+        "old records are in store ", known.ToString(), ", but this is store ",
+        store_id_->ToString(), "; check --archive-url, and whether the bucket was emptied"));
   }
   if (!checked_) return std::nullopt;
-  return totals_.usable.ok() ? absl::UnavailableError("the store does not say which one it is")
+  return totals_.usable.ok() ? absl::UnavailableError("the store has no identifier")
                              : totals_.usable;
 }
 

@@ -18,19 +18,19 @@ absl::Status ArchiveStatus::Check(int64_t delay_ms) const {
   const auto why = base::StdView(trouble.message());
   if (conflicts > 0) {
     return absl::FailedPreconditionError(
-        base::StrCat("of ", conflicts, " partitions the archive has other records: ", why));
+        base::StrCat("the archive has conflicting records for ", conflicts, " partitions: ", why));
   }
   if (missing > 0) {
     return absl::DataLossError(base::StrCat(
-        "of ", missing, missing == 1 ? " partition" : " partitions",
+        "for ", missing, missing == 1 ? " partition" : " partitions",
         " the archive has lost the oldest records, which retention did not remove: ", lost));
   }
   if (lag_ms > 3 * delay_ms + kLateMs || failing_ms > delay_ms + kFailingMs) {
     return absl::UnavailableError(
-        base::StrCat("records wait for ", lag_ms / 1000, " s to be archived: ", why));
+        base::StrCat("records have been waiting ", lag_ms / 1000, " s to be archived: ", why));
   }
   if (removal.ok()) return absl::OkStatus();
-  return {removal.code(), base::StrCat("the store does not remove what retention lets go: ",
+  return {removal.code(), base::StrCat("expired objects cannot be deleted from the store: ",
                                        base::StdView(removal.message()))};
 }
 

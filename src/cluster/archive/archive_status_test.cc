@@ -21,17 +21,17 @@ TEST(ArchiveStatusTest, EachFaultIsTold) {
   EXPECT_THAT((ArchiveStatus{.conflicts = 2, .trouble = absl::InternalError("other terms")})
                   .Check(kDelayMs)
                   .message(),
-              HasSubstr("of 2 partitions the archive has other records: other terms"));
+              HasSubstr("the archive has conflicting records for 2 partitions: other terms"));
   EXPECT_THAT((ArchiveStatus{.missing = 1, .lost = "t/0"}).Check(kDelayMs).message(),
               HasSubstr("of 1 partition the archive has lost the oldest records"));
   EXPECT_THAT((ArchiveStatus{.lag_ms = 700'000}).Check(kDelayMs).message(),
-              HasSubstr("records wait for 700 s"));
+              HasSubstr("records have been waiting 700 s"));
   EXPECT_THAT((ArchiveStatus{.lag_ms = 130'000, .failing_ms = 130'000, .trouble = expired})
                   .Check(kDelayMs)
                   .message(),
-              HasSubstr("records wait for 130 s to be archived: 403"));
+              HasSubstr("records have been waiting 130 s to be archived: 403"));
   EXPECT_THAT((ArchiveStatus{.removal = expired}).Check(kDelayMs).message(),
-              HasSubstr("does not remove what retention lets go: 403"));
+              HasSubstr("cannot be deleted from the store: 403"));
 }
 
 }  // namespace

@@ -36,12 +36,12 @@ TEST_F(GossipFilesTest, AKeyringComesBackAsSerfWritesIt) {
 
 TEST_F(GossipFilesTest, AWrongKeyringIsRefusedAndNoKeyIsShown) {
   const std::string key = gossip::FormatKey(std::string(32, 'k'));
-  EXPECT_THAT(ErrorOf(""), HasSubstr("keyring file keyring is no JSON array"));
-  EXPECT_THAT(ErrorOf("{\"a\": 1}"), HasSubstr("is no JSON array"));
+  EXPECT_THAT(ErrorOf(""), HasSubstr("keyring file keyring is not a JSON array"));
+  EXPECT_THAT(ErrorOf("{\"a\": 1}"), HasSubstr("is not a JSON array"));
   EXPECT_THAT(ErrorOf("[]"), HasSubstr("holds 0 keys"));
-  EXPECT_THAT(ErrorOf("[1]"), HasSubstr("holds something that is no string"));
+  EXPECT_THAT(ErrorOf("[1]"), HasSubstr("contains a value that is not a string"));
   const std::string bad = ErrorOf("[\"" + key + "\", \"" + key.substr(4) + "\"]");
-  EXPECT_THAT(bad, HasSubstr("has a bad key in place 2"));
+  EXPECT_THAT(bad, HasSubstr("has an invalid key at position 2"));
   EXPECT_THAT(bad, Not(HasSubstr(key.substr(4))));
   std::string many = "[\"" + key + "\"";
   for (size_t i = 0; i < gossip::Keyring::kMaxKeys; ++i) many += ", \"" + key + "\"";

@@ -238,7 +238,7 @@ void GossipMembership::OnEvent(const gossip::SerfEvent& event) {
     Event(EventLevel::kError, "another node gossips under this name",
           {{"name", options_.description.name},
            {"other", lost->other.ToString()},
-           {"hint", "choose another --node-name, or keep --bind-addr over restarts"}});
+           {"hint", "choose another --node-name, or keep the same --bind-addr across restarts"}});
   }
 }
 
@@ -375,7 +375,7 @@ void GossipMembership::NameStranger(const SerfMember& member) {
         {{"name", member.name},
          {"address", member.address.ToString()},
          {"cluster", cluster},
-         {"hint", "it is not used; gossip of two clusters should not mix"}});
+         {"hint", "the member is ignored; two clusters should not share a gossip pool"}});
 }
 
 // ---- joining ----
@@ -526,7 +526,7 @@ void GossipMembership::SaveKeyring() {
     if (written.ok()) return;
     self->Event(EventLevel::kError, "gossip keyring not written",
                 {{"error", std::string(written.message())},
-                 {"hint", "after a restart this node has the keys of before"}});
+                 {"hint", "this node will revert to its previous keys after a restart"}});
   });
 }
 

@@ -235,7 +235,7 @@ consensus::Replica::Owner::BeforeReset Controller::OnReset(Offset start, const s
   auto snapshot = MetadataSnapshot::Decode(state);
   absl::Status status = snapshot.status();
   if (status.ok() && snapshot->applied < start) {
-    status = absl::DataLossError("a snapshot of the metadata ends before the log begins");
+    status = absl::DataLossError("a metadata snapshot ends before the log begins");
   }
   if (!status.ok()) {
     listener_.on_stuck(status);

@@ -24,7 +24,7 @@ absl::StatusOr<MetadataSnapshot> MetadataSnapshot::Decode(const std::string& tex
   unsigned long long applied = 0;
   if (line_end == std::string::npos ||
       std::sscanf(text.c_str(), "cairn-metadata 1 applied %llu\n", &applied) != 1) {
-    return absl::DataLossError("a snapshot of the metadata does not begin as one");
+    return absl::DataLossError("a metadata snapshot has an invalid header");
   }
   MetadataSnapshot snapshot;
   CAIRN_ASSIGN_OR_RETURN(snapshot.metadata, Metadata::Decode(text.substr(line_end + 1)));

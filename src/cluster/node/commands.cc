@@ -75,7 +75,7 @@ absl::Status Commands::NoController() const {
     }
   }
   return base::MakeError(absl::StatusCode::kUnavailable,
-                         base::StrCat("the cluster has no controller now; try again", why),
+                         base::StrCat("the cluster currently has no controller; try again", why),
                          base::reason::kNotLeader);
 }
 

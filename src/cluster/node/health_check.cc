@@ -22,12 +22,12 @@ NodeHealth HealthCheck::Health() const {
                                         : core_.disk_watch->state().status;
   if (!health.member.ok()) {
     health.replicas = health.leaders = health.active =
-        absl::UnavailableError("not known before the node is a member");
+        absl::UnavailableError("unknown until the node has joined the cluster");
     return health;
   }
   const auto view = core_.metadata();
   if (view->metadata.next_topic == TopicNumber(1)) {
-    health.replicas = absl::UnavailableError("the topic \"default\" is being made");
+    health.replicas = absl::UnavailableError("the topic \"default\" is being created");
   }
   for (const auto& [number, topic] : view->metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {

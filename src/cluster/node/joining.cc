@@ -53,7 +53,7 @@ absl::Status Joining::EnterCluster() {
   if (core_.directory->identity().has_joined()) {
     // The cluster keeps the node's previous description.
     if (!described.ok()) {
-      core_.Event(EventLevel::kError, "the cluster refuses how this node describes itself",
+      core_.Event(EventLevel::kError, "the cluster rejected this node's registration",
                   {{"error", std::string(described.message())}});
     }
     steps_.start_transport(Identity());
@@ -81,14 +81,14 @@ absl::Status Joining::EnterCluster() {
     if (IsRefusedForGood(why)) {
       return core_.End(NodeEnd::kRefused,
                        base::StrCat("the cluster at ", address,
-                                    " refuses this node: ", base::StdView(why.message())));
+                                    " rejected this node: ", base::StdView(why.message())));
     }
     core_.Event(EventLevel::kWarn, "not joined yet",
                 {{"address", address}, {"error", std::string(why.message())}});
   };
   with.heard = [this](const base::Uuid& cluster) { OnClusterHeard(cluster); };
   if (!awaited.is_nil()) {
-    core_.Event(EventLevel::kInfo, "waiting to be let into the cluster that was heard before",
+    core_.Event(EventLevel::kInfo, "waiting to join the cluster that was discovered earlier",
                 {{"cluster", awaited.ToString()},
                  {"hint", "with an empty --data-dir, the node may form a cluster of its own"}});
   }
@@ -186,11 +186,11 @@ void Joining::OnSameDirectory(const consensus::PeerIdentity& other) {
   if (age(other.run_started_ms, other.run) < age(core_.started_ms, core_.run)) {
     return core_.End(
         NodeEnd::kCopied,
-        base::StrCat("two processes run with copies of one data directory, ", both,
-                     "; this one, which started later, ends: give it an empty --data-dir"));
+        base::StrCat("two processes are running with copies of the same data directory, ", both,
+                     "; this one started later and is exiting: give it an empty --data-dir"));
   }
   core_.Event(EventLevel::kError, "two processes run with copies of one data directory",
-              {{"error", base::StrCat(both, "; the other one, which started later, has to end")}});
+              {{"error", base::StrCat(both, "; the other one started later and must be stopped")}});
 }
 
 void Joining::GreetOthers() {

@@ -23,7 +23,7 @@ absl::Status NotAReplica(NodeId node, const std::string& partition,
   }
   return base::MakeError(absl::StatusCode::kFailedPrecondition,
                          base::StrCat("node ", node.value(), " holds no replica of ", partition,
-                                      "; these do: ", names),
+                                      "; the replicas are on: ", names),
                          base::reason::kNotAReplica, {{"replicas", names}});
 }
 
@@ -33,8 +33,8 @@ void AwaitHandOver(std::shared_ptr<const broker::HostedReplica> hosted, NodeId s
   const NodeId leader = hosted->replica->leader();
   if (leader.value() != 0 && leader != self) return done(leader);
   if (polls == 0) {
-    return done(
-        absl::AbortedError("the other replica did not take over in time; this node goes on"));
+    return done(absl::AbortedError(
+        "the other replica did not take over in time; this node remains the leader"));
   }
   env::Executor* loop = hosted->loop;
   loop->PostAfter(kTransferPollNs,
@@ -67,7 +67,7 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   if (to.value() == 0) to = OtherReplica(group, replicas);
   if (to.value() == 0) {
     return done(absl::FailedPreconditionError(
-        base::StrCat(view->metadata.GroupText(group), " has no other replica that answers")));
+        base::StrCat(view->metadata.GroupText(group), " has no other reachable replica")));
   }
   const auto at = std::find(replicas.begin(), replicas.end(), to);
   if (at == replicas.end()) return done(NotAReplica(to, view->metadata.GroupText(group), replicas));
@@ -104,10 +104,10 @@ void Leadership::TransferGroup(GroupId group, NodeId to, LeaderDone done) {
   if (leader == to) return done(to);
   if (leader == core_.id()) return TransferGroupHere(group, to, std::move(done));
   if (leader.value() == 0) {
-    return done(base::MakeError(
-        absl::StatusCode::kUnavailable,
-        base::StrCat(core_.metadata()->metadata.GroupText(group), " has no leader now; try again"),
-        base::reason::kNotLeader));
+    return done(base::MakeError(absl::StatusCode::kUnavailable,
+                                base::StrCat(core_.metadata()->metadata.GroupText(group),
+                                             " currently has no leader; try again"),
+                                base::reason::kNotLeader));
   }
   core_.transport->Call(
       leader, static_cast<uint16_t>(PeerMethod::kTransfer), Encode(TransferRequest{group, to}),
@@ -170,7 +170,8 @@ void Leadership::OnMembers(PeerRequest request) {
           if (!leads.ok()) return responder.Respond(leads);
           const consensus::ReplicaStatus status = hosted->replica->Status();
           if (!status.configuration_committed) {
-            return responder.Respond(absl::UnavailableError("the group is changing its members"));
+            return responder.Respond(
+                absl::UnavailableError("a membership change is in progress for the group"));
           }
           responder.Respond(Encode(GroupMembers{.term = status.term,
                                                 .committed = status.commit_index,

@@ -61,7 +61,7 @@ absl::Status Node::Start() {
   if (core_.directory->is_new()) {
     core_.Event(EventLevel::kInfo, "beginning with an empty data directory",
                 {{"path", core_.directory->path()},
-                 {"hint", "if this node had records, see whether its disk is mounted"}});
+                 {"hint", "if this node held records, check that its disk is mounted"}});
   }
   CAIRN_ASSIGN_OR_RETURN(core_.store,
                          core_.dependencies.open_store(core_.directory->stable_path()));
@@ -122,9 +122,11 @@ absl::Status Node::BeginRun() {
   core_.started_ms = std::max(core_.dependencies.clock->WallMs(), core_.last_run_ms + 1);
   const absl::Status stored = core_.stable->SetLastRunMs(core_.started_ms);
   if (!stored.ok()) {
-    core_.Event(EventLevel::kWarn, "cannot store when this process started",
-                {{"error", std::string(stored.message())},
-                 {"hint", "start no copy of this data directory: it might be taken for the node"}});
+    core_.Event(
+        EventLevel::kWarn, "cannot store when this process started",
+        {{"error", std::string(stored.message())},
+         {"hint",
+          "do not start a copy of this data directory: it could be mistaken for this node"}});
   }
   return absl::OkStatus();
 }

@@ -103,7 +103,7 @@ absl::Status NodeCore::CheckMember() const {
   CAIRN_RETURN_IF_ERROR(CheckRunning());
   if (!member && controller != nullptr && controller->damaged_log() != nullptr) {
     return absl::UnavailableError(
-        "the log of the controller's group is damaged here, and being repaired from other nodes");
+        "the controller log on this node is damaged and is being repaired from other nodes");
   }
   // Clients retry only errors that carry a reason.
   const auto not_yet = [](std::string_view why) {
@@ -111,7 +111,7 @@ absl::Status NodeCore::CheckMember() const {
   };
   if (!member) return not_yet("the node has not joined its cluster yet");
   if (metadata()->metadata.cluster_id.is_nil()) {
-    return not_yet("the node waits for the cluster's metadata");
+    return not_yet("the node is waiting for cluster metadata");
   }
   return absl::OkStatus();
 }
@@ -126,7 +126,7 @@ absl::Status NodeCore::CheckMemberNode(NodeId node) const {
   }
   return base::MakeError(
       absl::StatusCode::kNotFound,
-      base::StrCat("the cluster has no node ", node.value(), "; there are: ", known),
+      base::StrCat("the cluster has no node ", node.value(), "; known nodes: ", known),
       base::reason::kUnknownNode, {{"node_id", base::StrCat(node.value())}});
 }
 

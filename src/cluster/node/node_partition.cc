@@ -18,14 +18,13 @@ using broker::EndIs;
 using broker::LogPlace;
 
 absl::Status ArchiveAsked() {
-  return base::MakeError(absl::StatusCode::kUnavailable,
-                         "the archive is being asked for it; try again",
+  return base::MakeError(absl::StatusCode::kUnavailable, "the archive is being queried; try again",
                          base::reason::kArchiveUnreachable);
 }
 
 absl::Status LeaderNotAsked() {
   return base::MakeError(absl::StatusCode::kUnavailable,
-                         "another node has the records, and was not asked yet; try again",
+                         "the records are on another node that has not been queried yet; try again",
                          base::reason::kNotLeader);
 }
 
@@ -120,7 +119,7 @@ absl::Status NodePartition::NoReplica(
   return WithLeader(base::MakeError(
       absl::StatusCode::kUnavailable,
       base::StrCat("this node holds no replica of ", name_,
-                   leader.value() == 0 ? "; ask another" : "; ask its leader"),
+                   leader.value() == 0 ? "; try another node" : "; try its leader"),
       base::reason::kNotLeader,
       leader.value() == 0
           ? std::map<std::string, std::string>{}
@@ -200,8 +199,8 @@ absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
   const auto controller = core_.controller->shared_replica();
   if (controller == nullptr || !controller->CheckCommitKnown().ok()) {
     return base::MakeError(absl::StatusCode::kUnavailable,
-                           "this node has just started, and does not know yet whether there are "
-                           "older records in an archive; try again",
+                           "this node has just started and has not yet checked the archive for "
+                           "older records; try again",
                            base::reason::kArchiveUnreachable);
   }
   return archive_;
@@ -320,7 +319,7 @@ absl::StatusOr<Offset> NodePartition::Find(LogPlace place) const {
     case LogPlace::Kind::kOffset:
       return place.offset;
   }
-  return absl::InternalError("no such place");
+  return absl::InternalError("no such position");
 }
 
 absl::StatusOr<Offset> NodePartition::FindTime(const broker::HostedReplica& local,

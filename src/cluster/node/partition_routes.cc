@@ -128,7 +128,7 @@ void PartitionRoutes::AskForRecords(const ReadRequest& request, RemoteLog::Answe
   if (node.value() == 0) {
     return on_loop(base::MakeError(absl::StatusCode::kUnavailable,
                                    base::StrCat(core_.metadata()->metadata.GroupText(group),
-                                                " has no leader that this node reaches"),
+                                                " has no leader reachable from this node"),
                                    base::reason::kNotLeader));
   }
   core_.transport->Call(
@@ -137,11 +137,11 @@ void PartitionRoutes::AskForRecords(const ReadRequest& request, RemoteLog::Answe
       [on_loop = std::move(on_loop), node](absl::StatusOr<std::string> answer) mutable {
         // Older versions do not serve reads for other nodes.
         if (absl::IsUnimplemented(answer.status())) {
-          answer = base::MakeError(
-              absl::StatusCode::kUnavailable,
-              base::StrCat("node ", node.value(),
-                           " has the records, and is of a version that must be asked itself"),
-              base::reason::kNotLeader);
+          answer = base::MakeError(absl::StatusCode::kUnavailable,
+                                   base::StrCat("node ", node.value(),
+                                                " has the records but runs a version that cannot "
+                                                "serve forwarded reads; connect to it directly"),
+                                   base::reason::kNotLeader);
         }
         on_loop(std::move(answer));
       });

@@ -25,9 +25,9 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
   const NodeInfo* known = view->metadata.FindNode(peer.node);
   if (known == nullptr) return absl::OkStatus();  // newer than the local metadata
   if (known->uuid != peer.node_uuid) {
-    return absl::FailedPreconditionError(base::StrCat(
-        "node ", peer.node.value(), " has the data directory ", known->uuid.ToString(), ", not ",
-        peer.node_uuid.ToString(), "; a directory that was wiped joins as a new node"));
+    return absl::FailedPreconditionError(
+        base::StrCat("node ", peer.node.value(), " has data directory ", known->uuid.ToString(),
+                     ", not ", peer.node_uuid.ToString(), "; a wiped node joins as a new node"));
   }
   if (!known->is_member() || (core_.member && core_.lost.contains(peer.node))) {
     return base::MakeError(absl::StatusCode::kFailedPrecondition,

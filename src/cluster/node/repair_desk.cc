@@ -97,7 +97,7 @@ std::shared_ptr<Repairer> RepairDesk::MakeRepairer() {
             const auto reads = core_.archive_reads();
             const auto hosted = core_.host->Find(group);
             if (reads == nullptr || hosted == nullptr) {
-              return done(absl::UnavailableError("it is not read any more"));
+              return done(absl::UnavailableError("it is no longer being read"));
             }
             reads->ReadEntries(ArchiveFolder(core_.cluster_id(), hosted->spec), range,
                                std::move(done));
@@ -156,7 +156,7 @@ void RepairDesk::OnEntries(PeerRequest asked) {
     const auto clean = core_.compactor->CleanOf(request.group);
     if (clean && *clean >= request.clean) return GiveEntries(request, std::move(responder));
     core_.compactor->CleanUpTo(request.group, request.clean);
-    responder.Respond(absl::UnavailableError("the log here is compacted first"));
+    responder.Respond(absl::UnavailableError("the local log must be compacted first"));
   });
 }
 
@@ -169,7 +169,7 @@ void RepairDesk::GiveEntries(const EntriesRequest& request, consensus::PeerRespo
   }
   if (replica == nullptr) {
     return responder.Respond(
-        absl::NotFoundError("no replica of this group here that could answer"));
+        absl::NotFoundError("this node has no replica of the group that can serve the request"));
   }
   const broker::ShardExecutors& shard = core_.host->executors(request.group);
   env::Executor* const reader = shard.reader != nullptr ? shard.reader : shard.disk;

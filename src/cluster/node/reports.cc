@@ -72,7 +72,7 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
   // Plan again, because the last round of the reconcile loop may have missed the latest change.
   ReconcilePlan plan = Reconcile(core_.metadata()->metadata, observed, now_ms);
   report.waits = std::move(plan.waits);
-  if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are about to be made"});
+  if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are pending"});
   for (const auto& [cluster, claim] : standing_.claims()) {
     report.waits.push_back({"cluster", base::StrCat(claim, "; clients may write to either")});
   }
@@ -101,16 +101,16 @@ void Reports::Ask(NodeId node, Inquiry inquiry, InquiryDone done, int64_t timeou
 
 void Reports::AnswerInquiry(Inquiry inquiry, InquiryDone done) {
   if (!core_.dependencies.answer_inquiry) {
-    return done(absl::UnimplementedError("this node says nothing of itself"));
+    return done(absl::UnimplementedError("this node does not provide status reports"));
   }
   core_.dependencies.answer_inquiry(
       std::move(inquiry),
       [self = core_.id(), done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
         if (answer.ok() && answer->size() > kMaxInquiryAnswerBytes) {
           return done(absl::ResourceExhaustedError(base::StrCat(
-              "what node ", self.value(), " says of itself takes ", answer->size(),
-              " bytes, more than ", kMaxInquiryAnswerBytes,
-              "; ask for fewer metrics by name, or lower --metrics-max-partitions there")));
+              "the status report of node ", self.value(), " is ", answer->size(),
+              " bytes, over the limit of ", kMaxInquiryAnswerBytes,
+              "; request fewer metrics by name, or lower --metrics-max-partitions on that node")));
         }
         done(std::move(answer));
       });

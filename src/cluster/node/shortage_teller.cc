@@ -66,7 +66,7 @@ std::string ShortageTeller::Shortage() const {
   };
   if (core_.host->disk_full()) {
     add(base::StrCat("its disk is full: ", core_.options.broker.data_dir,
-                     " has no room for records"));
+                     " has no space for records"));
     return shortage;
   }
   if (const absl::Status disk = core_.disk_watch->state().status; !disk.ok()) {
@@ -74,7 +74,7 @@ std::string ShortageTeller::Shortage() const {
     return shortage;
   }
   if (const auto group = core_.arranger->WaitsForArchive()) {
-    add(base::StrCat("it waits for the archive to open ",
+    add(base::StrCat("it is waiting for the archive before opening ",
                      core_.metadata()->metadata.GroupText(*group)));
     return shortage;
   }
@@ -88,9 +88,8 @@ std::string ShortageTeller::Shortage() const {
     if (opened ? !hosted->replica->closed() : absl::IsDataLoss(hosted->status)) continue;
     if (hosted->damaged()) continue;
     const std::string group = core_.metadata()->metadata.GroupText(hosted->spec.group);
-    add(opened ? base::StrCat("it has closed ", group,
-                              " after a fault of its disk, and will open it again; its log has the "
-                              "cause")
+    add(opened ? base::StrCat("it closed ", group,
+                              " after a disk fault and will reopen it; see its log for the cause")
                : base::StrCat("it cannot open ", group, ": ",
                               base::StdView(hosted->status.message())));
     return shortage;

@@ -81,18 +81,18 @@ void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId a
     if (core_.stopping || core_.ended) return;
     const std::string claim =
         base::StrCat("cluster ", peer.cluster.ToString(), " expects its node ", as.value(),
-                     " at this address, says ", peer.address);
+                     " at this address, according to ", peer.address);
     if (IsUnused(core_.metadata()->metadata)) {
       claimed_by_ = peer.cluster;
       return core_.End(NodeEnd::kGivesWay,
-                       base::StrCat(claim, "; this cluster holds nothing and gives way"));
+                       base::StrCat(claim, "; this cluster is empty and is being discarded"));
     }
     if (claims_.size() >= kMaxClaims || !claims_.emplace(peer.cluster, claim).second) return;
     core_.Event(EventLevel::kError, "two clusters at one address",
                 {{"error", claim},
                  {"hint",
-                  "this one holds records: copy what is needed, and start the node with an empty "
-                  "--data-dir"}});
+                  "this cluster holds records: copy any that you need, then restart the node with "
+                  "an empty --data-dir"}});
   });
 }
 
@@ -119,15 +119,15 @@ void Standing::CheckClusterToJoin() {
     if (others.empty() && IsUnused(core_.metadata()->metadata)) {
       claimed_by_ = found->second;
       return core_.End(NodeEnd::kGivesWay,
-                       base::StrCat("this node is told to join ", address,
-                                    "; its own cluster holds nothing and gives way"));
+                       base::StrCat("this node is configured to join ", address,
+                                    "; its own cluster is empty and is being discarded"));
     }
     return core_.End(NodeEnd::kOtherCluster,
-                     base::StrCat("this node is told to join ", address,
+                     base::StrCat("this node is configured to join ", address,
                                   ", which belongs to cluster ", found->second.ToString(), ", but ",
                                   core_.options.broker.data_dir, " holds node ", core_.id().value(),
                                   " of cluster ", core_.directory->identity().cluster_id.ToString(),
-                                  ": give it an empty --data-dir, or do not tell it to join"));
+                                  ": give it an empty --data-dir, or remove the join address"));
   }
 }
 
@@ -147,7 +147,7 @@ bool Standing::IsUnused(const Metadata& metadata) const {
 
 absl::Status Standing::ForgetUnusedCluster() {
   if (!left_ && !IsUnused(core_.metadata()->metadata)) {
-    return absl::FailedPreconditionError("the cluster holds something by now");
+    return absl::FailedPreconditionError("the cluster is no longer empty");
   }
   return core_.directory->Leave(claimed_by_);
 }
@@ -185,7 +185,7 @@ void Standing::OnRemoved() {
     return core_.End(
         NodeEnd::kGivesWay,
         base::StrCat("node ", core_.id().value(),
-                     " left the cluster when it stopped, and joins it again as a new one"));
+                     " left the cluster when it stopped, and is rejoining as a new node"));
   }
   core_.End(NodeEnd::kRemoved,
             base::StrCat("node ", core_.id().value(),

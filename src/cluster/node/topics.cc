@@ -24,7 +24,7 @@ constexpr int64_t kProducerIdBlock = 1000;
 absl::Status UnknownTopic(std::string_view name, bool informed) {
   if (!informed) {
     return base::MakeError(absl::StatusCode::kUnavailable,
-                           "the node waits for the cluster's metadata", base::reason::kNotLeader);
+                           "the node is waiting for cluster metadata", base::reason::kNotLeader);
   }
   return base::MakeError(
       absl::StatusCode::kNotFound,
@@ -71,9 +71,9 @@ void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t repl
   const int32_t partitions =
       partition_count == 0 ? core_.options.broker.default_partitions : partition_count;
   if (partitions < 1 || partitions > broker::kMaxPartitionsPerTopic) {
-    return done(
-        absl::InvalidArgumentError(base::StrCat("a topic has 1 to ", broker::kMaxPartitionsPerTopic,
-                                                " partitions, not ", partition_count)));
+    return done(absl::InvalidArgumentError(base::StrCat("a topic must have 1 to ",
+                                                        broker::kMaxPartitionsPerTopic,
+                                                        " partitions, not ", partition_count)));
   }
   RestoreTopic(std::move(name),
                {.first_offsets = std::vector<Offset>(static_cast<size_t>(partitions))},
@@ -142,8 +142,8 @@ void Topics::AddPartitions(std::string name, int32_t count,
   if (count <= topic->partition_count || count > broker::kMaxPartitionsPerTopic) {
     return done(absl::InvalidArgumentError(
         base::StrCat("topic \"", name, "\" has ", topic->partition_count,
-                     " partitions; it can have more, up to ", broker::kMaxPartitionsPerTopic,
-                     ", but not ", count)));
+                     " partitions; the count can only be increased, up to ",
+                     broker::kMaxPartitionsPerTopic, ", so ", count, " is not valid")));
   }
   cluster::AddPartitions command;
   command.name = name;
@@ -159,9 +159,9 @@ void Topics::AddPartitions(std::string name, int32_t count,
 
 void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done) {
   if (places.size() > kMaxDeletionsAtOnce) {
-    return done(absl::InvalidArgumentError(base::StrCat("the records of ", places.size(),
-                                                        " partitions cannot be deleted at once; ",
-                                                        kMaxDeletionsAtOnce, " can")));
+    return done(absl::InvalidArgumentError(
+        base::StrCat("cannot delete records from ", places.size(),
+                     " partitions at once; the limit is ", kMaxDeletionsAtOnce)));
   }
   const auto view = core_.metadata();
   std::erase_if(places, [&](const cluster::DeleteRecords::Place& place) {

@@ -23,16 +23,16 @@ void PeerMethods::Answer(uint16_t method, PeerRequest request, bool is_member) c
   // Some components add their methods only when this node becomes a member.
   if (!is_member && (row == nullptr || row->callers != Callers::kWhoever)) {
     return request.responder.Respond(
-        absl::UnavailableError("this node is no member of a cluster yet"));
+        absl::UnavailableError("this node is not a member of a cluster yet"));
   }
   if (row == nullptr) {
     return request.responder.Respond(
-        absl::UnimplementedError(base::StrCat("this node knows no method ", method, " of peers")));
+        absl::UnimplementedError(base::StrCat("this node does not support peer method ", method)));
   }
   // A node that was just let in calls again, with its id.
   if (request.from.value() == 0 && row->callers == Callers::kMembers) {
     return request.responder.Respond(
-        absl::UnavailableError("only members of the cluster may ask this"));
+        absl::UnavailableError("only members of the cluster may make this request"));
   }
   row->handler(std::move(request));
 }

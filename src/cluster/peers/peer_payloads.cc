@@ -24,7 +24,7 @@ constexpr size_t kTermBytes = 4;
 constexpr std::array<std::string_view, 3> kWhats = {"metrics", "diagnostics", "archive"};
 
 absl::Status MalformedCall(std::string_view what) {
-  return absl::InvalidArgumentError(base::StrCat("a peer's call: ", what));
+  return absl::InvalidArgumentError(base::StrCat("peer request: ", what));
 }
 
 absl::StatusOr<Json> ParseCall(std::string_view text) {
@@ -83,7 +83,7 @@ absl::StatusOr<JoinResponse> DecodeJoinResponse(std::string_view text) {
   JoinResponse response;
   CAIRN_ASSIGN_OR_RETURN(response.cluster_id, Id(json, "cluster_id"));
   CAIRN_ASSIGN_OR_RETURN(const int64_t node, Number(json, "node"));
-  if (node < 1 || node > INT32_MAX) return MalformedCall("\"node\" is no node id");
+  if (node < 1 || node > INT32_MAX) return MalformedCall("\"node\" is not a node id");
   response.node = NodeId(static_cast<int32_t>(node));
   return response;
 }
@@ -175,7 +175,7 @@ absl::Status AsNoController(absl::Status unanswered) {
   if (!absl::IsUnavailable(unanswered) || base::GetErrorInfo(unanswered)) return unanswered;
   return base::MakeError(
       absl::StatusCode::kUnavailable,
-      base::StrCat("the controller went away: ", base::StdView(unanswered.message())),
+      base::StrCat("the controller became unavailable: ", base::StdView(unanswered.message())),
       base::reason::kNotLeader);
 }
 
@@ -186,7 +186,7 @@ absl::Status CheckArchiveWords(const std::vector<std::string>& words) {
     if (word.size() <= kMaxArchiveWordBytes && std::ranges::all_of(word, absl::ascii_isgraph)) {
       continue;
     }
-    return absl::InvalidArgumentError("an archive is asked in other words than these");
+    return absl::InvalidArgumentError("malformed archive request");
   }
   return absl::OkStatus();
 }
@@ -195,8 +195,8 @@ absl::Status CheckArchiveWords(const std::vector<std::string>& words) {
 
 absl::Status CheckInquiry(const Inquiry& inquiry) {
   if (inquiry.names.size() > kMaxInquiryNames) {
-    return absl::InvalidArgumentError(
-        base::StrCat("more than ", kMaxInquiryNames, " names of metrics; leave them out for all"));
+    return absl::InvalidArgumentError(base::StrCat(
+        "more than ", kMaxInquiryNames, " metric names; omit the names to get all metrics"));
   }
   if (inquiry.what == Inquiry::What::kArchive) return CheckArchiveWords(inquiry.names);
   for (const std::string& name : inquiry.names) {
@@ -204,9 +204,9 @@ absl::Status CheckInquiry(const Inquiry& inquiry) {
       return std::isalnum(letter) != 0 || letter == '_' || letter == ':';
     });
     if (name.empty() || name.size() > kMaxInquiryNameBytes || !valid) {
-      return absl::InvalidArgumentError(base::StrCat("not the beginning of a metric's name: 1 to ",
+      return absl::InvalidArgumentError(base::StrCat("not a metric name prefix: expected 1 to ",
                                                      kMaxInquiryNameBytes,
-                                                     " letters, digits, '_' and ':' are expected"));
+                                                     " letters, digits, '_' or ':'"));
     }
   }
   return absl::OkStatus();
@@ -222,7 +222,7 @@ absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text) {
   CAIRN_ASSIGN_OR_RETURN(const std::string what, Text(json, "what"));
   const auto* found = std::find(kWhats.begin(), kWhats.end(), what);
   if (found == kWhats.end()) {
-    return absl::UnimplementedError("this node does not know what it is asked about itself");
+    return absl::UnimplementedError("this node does not support the requested status report");
   }
   Inquiry inquiry;
   inquiry.what = static_cast<Inquiry::What>(found - kWhats.begin());
@@ -230,7 +230,7 @@ absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text) {
     return MalformedCall("no array \"names\"");
   for (const Json& name : json["names"]) {
     if (!name.is_string() || inquiry.names.size() == kMaxInquiryNames + 1) {
-      return MalformedCall("\"names\" are no names of metrics");
+      return MalformedCall("\"names\" does not contain metric names");
     }
     inquiry.names.push_back(name.get<std::string>());
   }

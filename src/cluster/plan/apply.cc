@@ -82,8 +82,8 @@ absl::Status CheckCompactable(const broker::TopicSettings& settings,
   const bool all_on_disks = restored_from.empty() && !settings.was_trimmed;
   if (!broker::IsCompacted(settings) || all_on_disks) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "the older records of this topic are in the archive only, so that it cannot be compacted; "
-      "`cairn restore --copy --as` makes a topic that has them on its disks");
+      "the topic cannot be compacted, because its older records exist only in the archive; use "
+      "`cairn restore --copy --as` to create a topic that has them on local disk");
 }
 
 // Notes in `now` the settings that this change ends. Skipped while some nodes do not know such
@@ -149,8 +149,8 @@ Result ApplyTo(Metadata& metadata, const InitCluster& c) {
     if (again) return CommandResult{.node = first->id};
     return base::MakeError(
         absl::StatusCode::kAlreadyExists,
-        base::StrCat("this is cluster ", metadata.cluster_id.ToString(),
-                     " already; it cannot become ", c.cluster_id.ToString()),
+        base::StrCat("this is already cluster ", metadata.cluster_id.ToString(),
+                     "; it cannot become ", c.cluster_id.ToString()),
         base::reason::kClusterExists,
         {{"cluster_id", metadata.cluster_id.ToString()}, {"offered_id", c.cluster_id.ToString()}});
   }
@@ -228,7 +228,7 @@ Result ApplyTo(Metadata& metadata, const RemoveNode& c) {
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   if (node->state == NodeState::kActive) return NodeInUse(*node, "it is active; drain it first");
   if (const int64_t replicas = metadata.ReplicasOn(node->id); replicas > 0) {
-    return NodeInUse(*node, base::StrCat(replicas, " partitions want a replica on it"));
+    return NodeInUse(*node, base::StrCat(replicas, " partitions are assigned a replica on it"));
   }
   node->state = NodeState::kRemoved;
   node->state_since_ms = c.time_ms;
@@ -239,7 +239,7 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(c.name));
   if (c.partitions.empty() || c.partitions.size() > broker::kMaxPartitionsPerTopic) {
-    return absl::InvalidArgumentError(base::StrCat("a topic has 1 to ",
+    return absl::InvalidArgumentError(base::StrCat("a topic must have 1 to ",
                                                    broker::kMaxPartitionsPerTopic,
                                                    " partitions, not ", c.partitions.size()));
   }
@@ -250,12 +250,12 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
   CAIRN_RETURN_IF_ERROR(CheckCompactable(c.settings, c.restored_from));
   if (metadata.FindTopic(c.name) != nullptr) {
     return base::MakeError(absl::StatusCode::kAlreadyExists,
-                           base::StrCat("topic \"", c.name, "\" exists already"),
+                           base::StrCat("topic \"", c.name, "\" already exists"),
                            base::reason::kTopicExists, {{"topic", c.name}});
   }
   CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.partitions.size()));
   if (metadata.next_topic >= TopicNumber(kMaxTopicNumber)) {
-    return absl::ResourceExhaustedError("the topic numbers are used up");
+    return absl::ResourceExhaustedError("topic numbers are exhausted");
   }
   if (c.restored_from.size() > kMaxRestoredFromBytes) {
     return absl::InvalidArgumentError(base::StrCat("restored_from has ", c.restored_from.size(),
@@ -316,11 +316,11 @@ Result ApplyTo(Metadata& metadata, const AddPartitions& c) {
   const size_t count = old->partitions.size() + c.partitions.size();
   if (c.partitions.empty() || count > broker::kMaxPartitionsPerTopic) {
     return absl::InvalidArgumentError(base::StrCat(
-        "a topic has up to ", broker::kMaxPartitionsPerTopic, " partitions, not ", count));
+        "a topic can have at most ", broker::kMaxPartitionsPerTopic, " partitions, not ", count));
   }
   if (static_cast<size_t>(c.first) != old->partitions.size()) {
-    return absl::AbortedError(base::StrCat("topic \"", c.name, "\" has ", old->partitions.size(),
-                                           " partitions by now; try again"));
+    return absl::AbortedError(base::StrCat("topic \"", c.name, "\" now has ",
+                                           old->partitions.size(), " partitions; try again"));
   }
   CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.partitions.size()));
   Topic topic = *old;
@@ -380,7 +380,7 @@ Result ApplyTo(Metadata& metadata, const AllocateProducerIds& c) {
         base::StrCat("a block has 1 to ", kMaxProducerIdBlock, " producer ids, not ", c.count));
   }
   if (metadata.next_producer_id > INT64_MAX - c.count) {
-    return absl::ResourceExhaustedError("the producer ids are used up");
+    return absl::ResourceExhaustedError("producer ids are exhausted");
   }
   const int64_t first = metadata.next_producer_id;
   metadata.next_producer_id += c.count;
@@ -402,9 +402,9 @@ Result ApplyTo(Metadata& metadata, const SetAccessPolicy& c) {
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   const uint64_t version = metadata.access_policy.version;
   if (c.expected_version && *c.expected_version != version) {
-    return absl::AbortedError(base::StrCat("the policy is version ", version, " by now, not ",
+    return absl::AbortedError(base::StrCat("the policy is now at version ", version, ", not ",
                                            *c.expected_version,
-                                           "; look at it with: cairn acl get"));
+                                           "; inspect it with: cairn acl get"));
   }
   AccessPolicy fresh{
       .version = version + 1, .model = c.model, .policy = c.policy, .set_ms = c.time_ms};
@@ -416,8 +416,9 @@ Result ApplyTo(Metadata& metadata, const SetAccessPolicy& c) {
 Result ApplyTo(Metadata& metadata, const NameArchive& c) {
   if (c.store.is_nil()) return absl::InvalidArgumentError("the store has no id");
   if (!metadata.archive_store.is_nil() && metadata.archive_store != c.store) {
-    return absl::FailedPreconditionError(base::StrCat(
-        "records that are on no disk are in the store ", metadata.archive_store.ToString()));
+    return absl::FailedPreconditionError(
+        base::StrCat("records that are no longer on local disk are in store ",
+                     metadata.archive_store.ToString()));
   }
   metadata.archive_store = c.store;
   return CommandResult{};

@@ -122,7 +122,7 @@ TEST(ApplyTest, ANodeInUseIsNotRemoved) {
   Do(metadata, SetNodeState{NodeId(2), NodeState::kDraining, 1});
   const absl::Status status = Refused(metadata, RemoveNode{NodeId(2), 1});
   EXPECT_EQ(ReasonOf(status), "NODE_IN_USE");
-  EXPECT_THAT(std::string(status.message()), HasSubstr("1 partitions want a replica"));
+  EXPECT_THAT(std::string(status.message()), HasSubstr("1 partitions are assigned a replica"));
 }
 
 TEST(ApplyTest, RefusesNodesThatAreWronglyDescribed) {
@@ -156,7 +156,7 @@ TEST(ApplyTest, GivesTheErrorsOfTheLocalBroker) {
   absl::Status status = Refused(metadata, create);
   EXPECT_TRUE(absl::IsAlreadyExists(status));
   EXPECT_EQ(ReasonOf(status), "TOPIC_EXISTS");
-  EXPECT_EQ(status.message(), "topic \"orders\" exists already");
+  EXPECT_EQ(status.message(), "topic \"orders\" already exists");
   create.name = "../up";
   EXPECT_EQ(ReasonOf(Refused(metadata, create)), "INVALID_TOPIC_NAME");
   create.name = "more";
@@ -165,7 +165,7 @@ TEST(ApplyTest, GivesTheErrorsOfTheLocalBroker) {
             "replication factor 3 needs as many brokers; there are 2");
   create.replication_factor = 0;
   create.partitions.clear();
-  EXPECT_EQ(Refused(metadata, create).message(), "a topic has 1 to 10000 partitions, not 0");
+  EXPECT_EQ(Refused(metadata, create).message(), "a topic must have 1 to 10000 partitions, not 0");
   create.partitions = {Ids({1})};
   create.settings.segment_bytes = 1;
   EXPECT_TRUE(absl::IsInvalidArgument(Refused(metadata, create)));

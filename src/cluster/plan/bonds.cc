@@ -37,7 +37,7 @@ std::string Describe(const Metadata& metadata, const Bonds& bonds) {
     return base::StrCat("it is still a member of ", Groups(bonds.members), first);
   }
   return base::StrCat("it may still be a member of ", Groups(bonds.unsure), first,
-                      ", whose leader has not said yet that it does without it");
+                      ", whose leader has not yet confirmed its removal");
 }
 
 }  // namespace cairn::cluster

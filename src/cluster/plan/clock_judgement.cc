@@ -11,7 +11,7 @@
 namespace cairn::cluster {
 namespace {
 
-constexpr std::string_view kHolds = "; until that is mended it deletes no old records";
+constexpr std::string_view kHolds = "; time-based retention is suspended on it until this is fixed";
 
 std::string AheadOrBehind(int64_t ahead_ms) {
   return base::StrCat(DurationText(std::abs(ahead_ms)), ahead_ms > 0 ? " ahead of" : " behind");
@@ -22,11 +22,10 @@ ClockJudgement JudgeAlone(const ClockEvidence& evidence) {
   const bool plausible =
       evidence.jump_ms >= -kClockToleranceMs && evidence.jump_ms <= kLongestAwayMs;
   if (plausible || evidence.synchronized) return {.right = true};
-  return {.trouble = base::StrCat(
-              kClockTrouble, AheadOrBehind(evidence.jump_ms),
-              " what it last said; it deletes no old records until the clock is set right, or "
-              "somebody confirms that it is: ",
-              evidence.confirm_with)};
+  return {.trouble = base::StrCat(kClockTrouble, AheadOrBehind(evidence.jump_ms),
+                                  " its last reported time; time-based retention is suspended on "
+                                  "it until the clock is corrected, or confirmed with: ",
+                                  evidence.confirm_with)};
 }
 
 }  // namespace
@@ -55,12 +54,13 @@ ClockJudgement JudgeClock(const ClockEvidence& evidence) {
   if (2 * count_near(middle.ahead_ms) > clocks) {
     return {.error_ms = middle.ahead_ms,
             .trouble = base::StrCat(kClockTrouble, AheadOrBehind(-middle.ahead_ms),
-                                    " those of most others", kHolds)};
+                                    " the clocks of most other nodes", kHolds)};
   }
   const auto& furthest = *std::ranges::max_element(
       sorted, {}, [](const ComparedClock& one) { return std::abs(one.ahead_ms); });
-  return {.trouble = base::StrCat(kClockTrouble, AheadOrBehind(-furthest.ahead_ms), " that of ",
-                                  furthest.whose, ", and nobody can tell which is right", kHolds)};
+  return {.trouble =
+              base::StrCat(kClockTrouble, AheadOrBehind(-furthest.ahead_ms), " the clock of ",
+                           furthest.whose, ", and it is unknown which is correct", kHolds)};
 }
 
 }  // namespace cairn::cluster

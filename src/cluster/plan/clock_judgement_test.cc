@@ -28,7 +28,8 @@ TEST(ClockJudgementTest, TheMajorityOfClocksIsRight) {
   const ClockJudgement behind = Among({3 * kHourMs, 3 * kHourMs + 500});
   EXPECT_FALSE(behind.right);
   EXPECT_NEAR(static_cast<double>(behind.error_ms), 3.0 * kHourMs, 1'000);
-  EXPECT_THAT(behind.trouble, HasSubstr("its clock is 3 hours behind those of most others"));
+  EXPECT_THAT(behind.trouble,
+              HasSubstr("its clock is 3 hours behind the clocks of most other nodes"));
   EXPECT_THAT(Among({-400 * kDayMs, -400 * kDayMs}).trouble, HasSubstr("400 days ahead of those"));
 }
 
@@ -38,7 +39,7 @@ TEST(ClockJudgementTest, WithoutAMajorityNobodyKnows) {
     const ClockJudgement judged = Among(clocks);
     EXPECT_FALSE(judged.right);
     EXPECT_EQ(judged.error_ms, 0);
-    EXPECT_THAT(judged.trouble, HasSubstr("nobody can tell which is right"));
+    EXPECT_THAT(judged.trouble, HasSubstr("it is unknown which is correct"));
   }
 }
 
@@ -52,7 +53,7 @@ TEST(ClockJudgementTest, ALoneClockIsComparedWithItself) {
   EXPECT_TRUE(Alone(0).right);
   EXPECT_TRUE(Alone(12 * kHourMs).right) << "the machine was off for a night";
   EXPECT_FALSE(Alone(-kHourMs).right);
-  EXPECT_THAT(Alone(400 * kDayMs).trouble, HasSubstr("400 days ahead of what it last said"));
+  EXPECT_THAT(Alone(400 * kDayMs).trouble, HasSubstr("400 days ahead of its last reported time"));
   EXPECT_THAT(Alone(400 * kDayMs).trouble, HasSubstr("confirm"));
   EXPECT_TRUE(Alone(400 * kDayMs, /*synchronized=*/true).right);
 }

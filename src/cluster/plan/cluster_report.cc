@@ -35,7 +35,7 @@ GroupView ReadGroup(FieldReader& fields, const char* members_key) {
     FieldReader member = fields.Element(*element, path);
     const NodeId node = member.Node("node");
     const bool votes = member.Integer("voter", 0, 1) == 1;
-    if (view.members.contains(node)) member.Fail("node", "comes twice");
+    if (view.members.contains(node)) member.Fail("node", "is duplicated");
     if (!fields.ok()) return view;
     members.push_back({node, votes ? MemberRole::kVoter : MemberRole::kStandby});
     MemberView& seen = view.members[node];

@@ -169,7 +169,7 @@ TEST(CommandCodecTest, NamesTheFieldThatIsWrong) {
   EXPECT_EQ(message(R"({"command":"remove_node","node":0,"time_ms":1})"),
             "remove_node: node is 0, expected 1 to 2147483647");
   EXPECT_EQ(message(R"({"command":"set_replicas","topic":1,"partition":0,"replicas":[1,"2"]})"),
-            "set_replicas: replicas names \"2\", which is no node id");
+            "set_replicas: replicas contains \"2\", which is not a node id");
 }
 
 Metadata Everything() {
@@ -212,7 +212,7 @@ TEST(MetadataCodecTest, NamesTheFieldThatIsDamaged) {
     EXPECT_TRUE(absl::IsDataLoss(decoded.status())) << from << decoded.status();
     return std::string(decoded.status().message());
   };
-  EXPECT_THAT(message(R"("id":3)", R"("id":2)"), HasSubstr("nodes[2]: id comes twice"));
+  EXPECT_THAT(message(R"("id":3)", R"("id":2)"), HasSubstr("nodes[2]: id is duplicated"));
   EXPECT_THAT(message(R"("id":3)", R"("id":"3")"), HasSubstr("nodes[2].id is not an integer"));
   EXPECT_THAT(message(R"("rack":"r2",)", ""), HasSubstr("nodes[1].rack is missing"));
   EXPECT_THAT(message(R"("replicas":[4,2,3])", R"("replicas":[9])"),
@@ -221,7 +221,7 @@ TEST(MetadataCodecTest, NamesTheFieldThatIsDamaged) {
               HasSubstr("topics[0].partitions[0].founders names node 4"));
   EXPECT_THAT(message(R"("grace_ms":1234)", R"("grace_ms":-1)"), HasSubstr("settings: grace_ms"));
   EXPECT_THAT(message(R"("next_topic":4)", R"("next_topic":2)"),
-              HasSubstr("topics[1]: number is not given out yet"));
+              HasSubstr("topics[1]: number has not been assigned yet"));
 }
 
 TEST(MetadataCodecTest, RefusesANewerFormat) {

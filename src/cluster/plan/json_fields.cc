@@ -34,8 +34,9 @@ void FieldReader::Fail(const char* key, std::string_view why) {
 
 void FieldReader::FailUnknown(const char* key, std::string_view value) {
   if (!status_.ok()) return;
-  status_ = absl::UnimplementedError(base::StrCat(
-      PathOf(key), " is \"", value, "\", which this program does not know; a newer one wrote it"));
+  status_ = absl::UnimplementedError(
+      base::StrCat(PathOf(key), " is \"", value,
+                   "\", which this version of cairn does not support; a newer version wrote it"));
 }
 
 bool FieldReader::Has(const char* key) {
@@ -102,7 +103,7 @@ std::vector<NodeId> FieldReader::Nodes(const char* key) {
     const bool good =
         node.is_number_integer() && node.get<int64_t>() >= 1 && node.get<int64_t>() <= INT32_MAX;
     if (!good) {
-      Fail(key, base::StrCat("names ", base::DumpJson(node), ", which is no node id"));
+      Fail(key, base::StrCat("contains ", base::DumpJson(node), ", which is not a node id"));
       return {};
     }
     nodes.emplace_back(node.get<int32_t>());
@@ -114,7 +115,7 @@ std::vector<std::string> FieldReader::Texts(const char* key, size_t limit) {
   std::vector<std::string> texts;
   for (const auto& [element, path] : Array(key, limit)) {
     if (!element->is_string()) {
-      Fail(key, "has something else than texts");
+      Fail(key, "contains a value that is not a string");
       return {};
     }
     texts.push_back(element->get<std::string>());
@@ -133,7 +134,7 @@ std::map<std::string, std::optional<std::string>> FieldReader::NullableTexts(con
   }
   for (const auto& [name, text] : value->items()) {
     if (!text.is_string() && !text.is_null()) {
-      Fail(key, "has something else than texts");
+      Fail(key, "contains a value that is not a string");
       return {};
     }
     texts[name] = text.is_null() ? std::nullopt : std::optional(text.get<std::string>());
@@ -165,8 +166,8 @@ void FieldReader::Finish() {
   if (!status_.ok()) return;
   for (const auto& [key, value] : json_.items()) {
     if (asked_.contains(key)) continue;
-    status_ = absl::UnimplementedError(
-        base::StrCat(PathOf(key), " is not known to this program; a newer one wrote it"));
+    status_ = absl::UnimplementedError(base::StrCat(
+        PathOf(key), " is not supported by this version of cairn; a newer version wrote it"));
     return;
   }
 }

@@ -51,7 +51,7 @@ absl::Status MixedVersions(const Metadata& metadata, const NodeInfo& older, std:
   return base::MakeError(
       absl::StatusCode::kFailedPrecondition,
       base::StrCat(metadata.NodeText(older.id), " runs cairn ", older.description.version,
-                   ", which does not know ", what, "; upgrade it first"),
+                   ", which does not support ", what, "; upgrade it first"),
       base::reason::kMixedVersions, {{"node_id", base::StrCat(older.id.value())}});
 }
 
@@ -65,7 +65,7 @@ absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
       return MixedVersions(metadata, *older, "cleanup_policy");
     }
     if (!topic->deleted_before.empty()) {
-      return MixedVersions(metadata, *older, "how to delete records before an offset");
+      return MixedVersions(metadata, *older, "deleting records before an offset");
     }
     topic->settings.own = 0;
     topic->settings.kept.clear();
@@ -78,9 +78,9 @@ absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
     change->settings.own = change->settings.reset = 0;
     change->settings.kept.clear();
   } else if (std::holds_alternative<AddPartitions>(command)) {
-    return MixedVersions(metadata, *older, "how to add partitions to a topic");
+    return MixedVersions(metadata, *older, "adding partitions to a topic");
   } else if (std::holds_alternative<DeleteRecords>(command)) {
-    return MixedVersions(metadata, *older, "how to delete records before an offset");
+    return MixedVersions(metadata, *older, "deleting records before an offset");
   } else if (std::holds_alternative<SetUser>(command) ||
              std::holds_alternative<DeleteUser>(command)) {
     return MixedVersions(metadata, *older, "users with passwords");

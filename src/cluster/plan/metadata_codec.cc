@@ -121,26 +121,27 @@ Topic ReadTopic(const std::string& path, const Json& json, absl::Status& status)
 // Checks the rules that span several fields.
 absl::Status CheckNode(const Metadata& metadata, const NodeInfo& node) {
   CAIRN_RETURN_IF_ERROR(ValidateDescription(node.description));
-  if (metadata.nodes.contains(node.id)) return absl::InvalidArgumentError("id comes twice");
+  if (metadata.nodes.contains(node.id)) return absl::InvalidArgumentError("id is duplicated");
   if (metadata.FindNodeByUuid(node.uuid) != nullptr) {
-    return absl::InvalidArgumentError("uuid comes twice");
+    return absl::InvalidArgumentError("uuid is duplicated");
   }
   if (node.holds_name() && metadata.FindNodeByName(node.description.name) != nullptr) {
-    return absl::InvalidArgumentError("name comes twice");
+    return absl::InvalidArgumentError("name is duplicated");
   }
-  if (node.id >= metadata.next_node) return absl::InvalidArgumentError("id is not given out yet");
+  if (node.id >= metadata.next_node)
+    return absl::InvalidArgumentError("id has not been assigned yet");
   return absl::OkStatus();
 }
 
 absl::Status CheckTopic(const Metadata& metadata, const Topic& topic) {
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(topic.name));
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicSettings(topic.settings));
-  if (metadata.topics.contains(topic.number)) return absl::InvalidArgumentError("comes twice");
+  if (metadata.topics.contains(topic.number)) return absl::InvalidArgumentError("is duplicated");
   if (metadata.topic_names.contains(topic.name)) {
-    return absl::InvalidArgumentError("name comes twice");
+    return absl::InvalidArgumentError("name is duplicated");
   }
   if (topic.number >= metadata.next_topic) {
-    return absl::InvalidArgumentError("number is not given out yet");
+    return absl::InvalidArgumentError("number has not been assigned yet");
   }
   for (const PartitionInfo& partition : topic.partitions) {
     CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, partition.replicas));
@@ -161,7 +162,8 @@ absl::StatusOr<Metadata> Read(std::string_view text) {
   if (const int64_t format = reader.Integer("format", 1, INT32_MAX);
       status.ok() && format != kMetadataFormat) {
     return absl::UnimplementedError(base::StrCat("the metadata has format ", format,
-                                                 "; this program knows format ", kMetadataFormat));
+                                                 "; this version of cairn supports format ",
+                                                 kMetadataFormat));
   }
   Metadata metadata;
   metadata.cluster_id = reader.Id("cluster_id");

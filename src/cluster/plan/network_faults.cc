@@ -21,12 +21,11 @@ std::string Listed(const std::vector<std::string>& names) {
 std::string Advice(LinkFault fault) {
   switch (fault) {
     case LinkFault::kSilent:
-      return "let connections through, and stop no other node before";
+      return "allow connections between them, and do not stop any other node until then";
     case LinkFault::kSmallOnly:
-      return "large packets are lost on the way: give the whole network one MTU, or let ICMP "
-             "through";
+      return "large packets are being dropped: use the same MTU across the network, or allow ICMP";
     case LinkFault::kNoGossip:
-      return "let UDP and TCP through";
+      return "allow UDP and TCP";
   }
   return "";
 }
@@ -169,14 +168,15 @@ Wait NetworkFaults::Describe(const std::set<NodeId>& hubs, const Faults& faults)
   std::string what;
   if (others.empty()) {
     wait.about = Listed(names);
-    what = fault == LinkFault::kSilent      ? "do not reach each other"
-           : fault == LinkFault::kSmallOnly ? "exchange small packets only"
-                                            : "exchange no gossip, though they reach each other";
+    what = fault == LinkFault::kSilent ? "cannot reach each other"
+           : fault == LinkFault::kSmallOnly
+               ? "can exchange only small packets"
+               : "cannot exchange gossip, although they can reach each other";
   } else {
     wait.about = metadata_.NodeText(*hubs.begin());
     what = (fault == LinkFault::kSilent      ? "is cut off from "
-            : fault == LinkFault::kSmallOnly ? "exchanges small packets only with "
-                                             : "exchanges no gossip with ") +
+            : fault == LinkFault::kSmallOnly ? "can exchange only small packets with "
+                                             : "cannot exchange gossip with ") +
            Listed(names);
   }
   wait.why = what;

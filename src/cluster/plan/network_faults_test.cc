@@ -54,17 +54,18 @@ TEST_F(NetworkFaultsTest, NodesThatDoNotReachEachOtherAreOneLine) {
   Report(2, 3, LinkFault::kSilent);
   Report(3, 2, LinkFault::kSilent);
   observed_.groups[group_].members[NodeId(3)].reachable = false;
-  EXPECT_EQ(Why(),
-            "node 2 (b) and node 3 (c): do not reach each other at b:8400 and c:8400 for 25 s; 1 "
-            "replica falls behind; let connections through, and stop no other node before\n");
+  EXPECT_EQ(
+      Why(),
+      "node 2 (b) and node 3 (c): cannot reach each other at b:8400 and c:8400 for 25 s; 1 replica "
+      "falls behind; allow connections between them, and do not stop any other node until then\n");
 }
 
 // As a cluster with nodes of an earlier version knows it.
 TEST_F(NetworkFaultsTest, WhatALeaderSeesOfItsFollowersIsEnough) {
   observed_.groups[group_].members[NodeId(3)].reachable = false;
   EXPECT_EQ(Why(),
-            "node 2 (b) and node 3 (c): do not reach each other at c:8400; 1 replica falls behind; "
-            "let connections through, and stop no other node before\n");
+            "node 2 (b) and node 3 (c): cannot reach each other at c:8400; 1 replica falls behind; "
+            "allow connections between them, and do not stop any other node until then\n");
 }
 
 TEST_F(NetworkFaultsTest, TheNodeThatManyDoNotReachIsTheCause) {
@@ -80,16 +81,16 @@ TEST_F(NetworkFaultsTest, TheNodeThatManyDoNotReachIsTheCause) {
 TEST_F(NetworkFaultsTest, SaysWhenOnlySmallPacketsArrive) {
   Report(4, 5, LinkFault::kSmallOnly);
   EXPECT_EQ(Why(),
-            "node 4 (d) and node 5 (e): exchange small packets only at e:8400 for 25 s; large "
-            "packets are lost on the way: give the whole network one MTU, or let ICMP through\n");
+            "node 4 (d) and node 5 (e): can exchange only small packets at e:8400 for 25 s; large "
+            "packets are being dropped: use the same MTU across the network, or allow ICMP\n");
 }
 
 TEST_F(NetworkFaultsTest, SaysWhenGossipIsBlocked) {
   metadata_.nodes.at(NodeId(3)).description.gossip_address = "c:8401";
   Report(1, 3, LinkFault::kNoGossip);
   EXPECT_EQ(Why(),
-            "node 1 (a) and node 3 (c): exchange no gossip, though they reach each other at c:8401 "
-            "for 25 s; let UDP and TCP through\n");
+            "node 1 (a) and node 3 (c): cannot exchange gossip, although they can reach each other "
+            "at c:8401 for 25 s; allow UDP and TCP\n");
 }
 
 TEST_F(NetworkFaultsTest, ASilentNodeIsNotToldAgainByThoseThatMissIt) {

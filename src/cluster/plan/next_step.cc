@@ -22,7 +22,7 @@ class Planner {
   StepPlan Plan() {
     if (target_.voters.empty()) return {};  // the topic is gone: its nodes drop their replicas
     if (!view_.may_change) {
-      Note("the last change of leader or members is not committed yet");
+      Note("the last leader or membership change is not committed yet");
       return Wait();
     }
     if (auto step = DropStandby()) return Do(*step);
@@ -97,7 +97,7 @@ class Planner {
                      base::StrCat("node ", node.value(), " does not answer and cannot be added"));
         } else if (view.may_hold_old_log) {
           Note(base::StrCat("node ", node.value(),
-                            " has to give up its old log of this compacted topic first"));
+                            " must first discard its outdated log of this compacted topic"));
         } else {
           return MembershipStep{Kind::kAddStandby, node, now_.With(node, MemberRole::kStandby)};
         }
@@ -115,14 +115,14 @@ class Planner {
       if (!view.reachable) {
         NoteSilent(node, who + " does not answer");
       } else if (view.damaged) {
-        Note(who + " repairs its damaged log");
+        Note(who + " is repairing its damaged log");
       } else if (!view.lag_entries.has_value()) {
-        Note(who + " has not said how far it is");
+        Note(who + " has not reported its progress");
       } else if (*view.lag_entries > kPromoteLagEntries) {
         Note(base::StrCat(who, " is ", WithCommas(*view.lag_entries), " entries behind"),
              who + " is behind");
       } else if (!HasLiveMajority(to)) {
-        Note(who + " has caught up, but with it too few of the voters would be alive");
+        Note(who + " has caught up, but adding it would leave too few live voters");
       } else {
         return MembershipStep{Kind::kPromote, node, to};
       }
@@ -150,7 +150,7 @@ class Planner {
       return MembershipStep{follows_on ? Kind::kDemote : Kind::kRemove, node, to};
     }
     Note(base::StrCat("voter ", node.value(),
-                      " must go, but without it too few of the voters would be alive"));
+                      " must be removed, but that would leave too few live voters"));
     return std::nullopt;
   }
 
@@ -168,7 +168,7 @@ class Planner {
     }
     if (best.has_value()) return MembershipStep{Kind::kTransfer, *best, now_};
     Note(base::StrCat("leader ", view_.leader.value(),
-                      " must go, but no other voter has caught up to take over"));
+                      " must be removed, but no other voter has caught up to take over"));
     return std::nullopt;
   }
 
@@ -180,11 +180,11 @@ class Planner {
     if (!view.reachable) {
       NoteSilent(node, who + "does not answer");
     } else if (view.damaged) {
-      Note(who + "repairs its damaged log");
+      Note(who + "is repairing its damaged log");
     } else if (view.lag_entries.value_or(UINT64_MAX) > kPromoteLagEntries) {
       Note(who + "has not caught up");
     } else if (view.reachable_for_ms < kPreferredLeaderStableMs) {
-      Note(base::StrCat(who, "takes over when it has answered for ",
+      Note(base::StrCat(who, "will take over once it has been responsive for ",
                         kPreferredLeaderStableMs / 1000, " s"));
     } else {
       return MembershipStep{Kind::kTransfer, node, now_};
@@ -200,9 +200,9 @@ class Planner {
       if (!view.reachable) {
         NoteSilent(node, who + " does not answer the leader");
       } else if (!view.damaged && view.lag_entries.value_or(0) > kPromoteLagEntries) {
-        Note(base::StrCat(who, " catches up: it is ", WithCommas(*view.lag_entries),
+        Note(base::StrCat(who, " is catching up: it is ", WithCommas(*view.lag_entries),
                           " entries behind"),
-             who + " catches up");
+             who + " is catching up");
       }
     }
   }

@@ -56,11 +56,11 @@ TEST(NextStepTest, WaitsUntilAStandbyHasCaughtUp) {
   view.members[NodeId(4)].lag_entries = 1'203'112;
   EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 is 1,203,112 entries behind");
   view.members[NodeId(4)].lag_entries = std::nullopt;
-  EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 has not said how far it is");
+  EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 has not reported its progress");
   view.members[NodeId(4)] = {};
   EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 does not answer");
   view.members[NodeId(4)] = {.reachable = true, .lag_entries = 0, .damaged = true};
-  EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 repairs its damaged log");
+  EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 is repairing its damaged log");
 }
 
 TEST(NextStepTest, NamesAVoterThatIsFarBehind) {
@@ -69,7 +69,7 @@ TEST(NextStepTest, NamesAVoterThatIsFarBehind) {
   EXPECT_EQ(Next(view, Target({1, 2, 3})), "waits: ");
   view.members[NodeId(3)].lag_entries = 1'203'112;
   EXPECT_EQ(Next(view, Target({1, 2, 3})),
-            "waits: node 3 catches up: it is 1,203,112 entries behind");
+            "waits: node 3 is catching up: it is 1,203,112 entries behind");
 }
 
 TEST(NextStepTest, NamesAVoterThatTheLeaderDoesNotReach) {
@@ -84,7 +84,7 @@ TEST(NextStepTest, WaitsForTheChangeBefore) {
   GroupView view = Group({1, 2, 3});
   view.may_change = false;
   EXPECT_EQ(Next(view, Target({1, 2, 4})),
-            "waits: the last change of leader or members is not committed yet");
+            "waits: the last leader or membership change is not committed yet");
 }
 
 TEST(NextStepTest, RemovesTheDeadVoterFirst) {
@@ -97,14 +97,14 @@ TEST(NextStepTest, NeverLeavesFewerThanALiveMajority) {
   GroupView view = Group({1, 2, 3});
   view.members[NodeId(3)].reachable = false;
   EXPECT_EQ(Next(view, Target({1, 3})),
-            "waits: voter 2 must go, but without it too few of the voters would be alive");
+            "waits: voter 2 must be removed, but that would leave too few live voters");
   view.members[NodeId(3)] = {.reachable = true, .lag_entries = 0, .damaged = true};
   EXPECT_EQ(Next(view, Target({1, 3})),
-            "waits: voter 2 must go, but without it too few of the voters would be alive");
+            "waits: voter 2 must be removed, but that would leave too few live voters");
   view = Group({1, 2, 3}, {4});
   view.members[NodeId(2)].reachable = view.members[NodeId(3)].reachable = false;
   EXPECT_EQ(Next(view, Target({1, 2, 3, 4})),
-            "waits: standby 4 has caught up, but with it too few of the voters would be alive");
+            "waits: standby 4 has caught up, but adding it would leave too few live voters");
 }
 
 TEST(NextStepTest, ALeaderHandsOverBeforeItGoes) {
@@ -115,7 +115,7 @@ TEST(NextStepTest, ALeaderHandsOverBeforeItGoes) {
   EXPECT_EQ(Next(view, Target({4, 2, 3})), "transfer 3: 1 2 3 4");
   view.members[NodeId(2)].lag_entries = view.members[NodeId(3)].lag_entries = std::nullopt;
   EXPECT_EQ(Next(view, Target({4, 2, 3})),
-            "waits: leader 1 must go, but no other voter has caught up to take over");
+            "waits: leader 1 must be removed, but no other voter has caught up to take over");
 }
 
 TEST(NextStepTest, LeadershipGoesToThePreferredWhenItIsSteady) {
@@ -123,7 +123,7 @@ TEST(NextStepTest, LeadershipGoesToThePreferredWhenItIsSteady) {
   EXPECT_EQ(Next(view, Target({2, 1, 3})), "transfer 2: 1 2 3");
   view.members[NodeId(2)].reachable_for_ms = 9'999;
   EXPECT_EQ(Next(view, Target({2, 1, 3})),
-            "waits: node 2 should lead and takes over when it has answered for 10 s");
+            "waits: node 2 should lead and will take over once it has been responsive for 10 s");
 }
 
 TEST(NextStepTest, StandbysOfGroupZeroComeAndGo) {

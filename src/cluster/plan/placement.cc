@@ -97,11 +97,12 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> Place(const Metadata& metadata,
                                                        TopicNumber own, int32_t first,
                                                        int32_t partitions, int32_t factor) {
   if (partitions < 1 || partitions > broker::kMaxPartitionsPerTopic) {
-    return absl::InvalidArgumentError(base::StrCat(
-        "a topic has 1 to ", broker::kMaxPartitionsPerTopic, " partitions, not ", partitions));
+    return absl::InvalidArgumentError(base::StrCat("a topic must have 1 to ",
+                                                   broker::kMaxPartitionsPerTopic,
+                                                   " partitions, not ", partitions));
   }
   CAIRN_RETURN_IF_ERROR(ValidateFactor(metadata, factor));
-  if (candidates.empty()) return absl::UnavailableError("no node answers that could hold a topic");
+  if (candidates.empty()) return absl::UnavailableError("no reachable node can hold a topic");
   const int32_t wanted = factor > 0 ? factor : metadata.settings.default_replication_factor;
   const size_t replicas = std::min(static_cast<size_t>(wanted), candidates.size());
 

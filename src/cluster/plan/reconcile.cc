@@ -97,7 +97,7 @@ class Reconciler {
       return "";
     }
     const GossipObservation& gossip = it->second.gossip;
-    return base::StrCat(" (gossip says ", ToString(gossip.status), " since ",
+    return base::StrCat(" (gossip reports ", ToString(gossip.status), " for ",
                         std::max<int64_t>(0, now_ms_ - gossip.since_ms) / 1000, " s)");
   }
   // "": the controller can connect to it.
@@ -146,7 +146,7 @@ class Reconciler {
         } else if (!IsReachable(node.id)) {
           CheckSilentNode(node, text);
         } else if (const std::string trouble = TroubleWith(node.id); !trouble.empty()) {
-          Note(text, base::StrCat("is heard, but cannot be reached: ", trouble));
+          Note(text, base::StrCat("can send to the cluster, but cannot be reached: ", trouble));
         }
         break;
       case NodeState::kDead:
@@ -174,8 +174,8 @@ class Reconciler {
       Note(text, silence + WhatHelps(node.id, silent_ms));
     } else if (MostAreSilent()) {
       Note(text, silence + WhatHelps(node.id, silent_ms) +
-                     "; most nodes do not answer, which looks like a cut network: nothing is moved "
-                     "before more of them do");
+                     "; most nodes do not answer, which suggests a network partition: no replicas "
+                     "are moved until more of them do");
     } else {
       plan_.commands.push_back(SetNodeState{node.id, NodeState::kDead, observed_.wall_ms});
     }
@@ -186,27 +186,27 @@ class Reconciler {
     const NetworkFaults::Loss loss = faults_.LossOf(node);
     if (loss.leaderless > 0) {
       return base::StrCat(Plural(loss.leaderless, "partition"),
-                          loss.leaderless == 1 ? " has no leader and takes no records; "
-                                               : " have no leader and take no records; ");
+                          loss.leaderless == 1 ? " has no leader and cannot accept writes; "
+                                               : " have no leader and cannot accept writes; ");
     }
     if (loss.led_elsewhere > 0) {
       return base::StrCat(Plural(loss.led_elsewhere, "partition"),
-                          loss.led_elsewhere == 1 ? " has another leader" : " have other leaders",
-                          ", and writing goes on; ");
+                          loss.led_elsewhere == 1 ? " has a new leader" : " have new leaders",
+                          ", and writes continue; ");
     }
-    return loss.replicas > 0 ? "writing goes on; " : "";
+    return loss.replicas > 0 ? "writes continue; " : "";
   }
 
   std::string WhatHelps(NodeId node, int64_t silent_ms) const {
     const NetworkFaults::Loss loss = faults_.LossOf(node);
-    std::string advice = "start it again";
+    std::string advice = "restart it";
     if (loss.movable > 0 && !MostAreSilent()) {
       advice +=
           base::StrCat(", or ", Plural(loss.movable, "replica"), loss.movable == 1 ? " is" : " are",
-                       " made anew elsewhere after ", metadata_.settings.grace_ms / 1000, " s");
+                       " rebuilt on other nodes after ", metadata_.settings.grace_ms / 1000, " s");
     }
     if (loss.leaderless > 0 && silent_ms >= kLeaderlessMs) {
-      advice += "; if it is gone for good: cairn cluster recover --help";
+      advice += "; if it is permanently lost: cairn cluster recover --help";
     }
     return advice;
   }
@@ -229,7 +229,7 @@ class Reconciler {
   void CheckDrainingNode(const NodeInfo& node, const std::string& text) {
     if (const int64_t replicas = metadata_.ReplicasOn(node.id); replicas > 0) {
       Note(text, base::StrCat("is draining: ", Plural(static_cast<size_t>(replicas), "replica"),
-                              " must find another place"));
+                              " must move to other nodes"));
     } else if (const Bonds bonds = BondsOf(metadata_, observed_, node.id); !bonds.none()) {
       Note(text, base::StrCat("is draining: ", Describe(metadata_, bonds)));
     } else {
@@ -247,7 +247,7 @@ class Reconciler {
     if (damaged == observed_.damaged.end()) return "";
     return base::StrCat("; the logs of ", damaged->second.size(), " of its ",
                         Plural(replicas, "replica"),
-                        " are damaged, which do not vote: bring back healthy ones");
+                        " are damaged and cannot vote: bring healthy replicas back online");
   }
 
   // Most of the replicas are on silent nodes, of which each has a line of its own.
@@ -274,7 +274,7 @@ class Reconciler {
     } else if (!next.waits_for.empty()) {
       NoteGroup(group, next.waits_for, next.cause);
     } else if (next.step && next.step->kind != MembershipStep::Kind::kTransfer) {
-      NoteGroup(group, "its members are changing");
+      NoteGroup(group, "its membership is changing");
     }
   }
 
@@ -298,7 +298,7 @@ class Reconciler {
     for (const Change& change : changes_) Decide(change);
     if (deferred_ > 0) {
       Note("cluster", base::StrCat(Plural(deferred_, "more partition"), " must change; at most ",
-                                   kMaxMoves, " do at one time"));
+                                   kMaxMoves, " change at a time"));
     }
   }
 
@@ -311,10 +311,10 @@ class Reconciler {
       for (const NodeId node : partition.replicas) {
         if (!IsReachable(node)) silent += base::StrCat(" ", node.value());
       }
-      return NoteGroup(
-          group, base::StrCat("no leader has reported",
-                              silent.empty() ? "" : "; of its replicas these are silent:", silent,
-                              TooManyDamaged(group, partition.replicas.size())));
+      return NoteGroup(group,
+                       base::StrCat("no leader has reported",
+                                    silent.empty() ? "" : "; these replicas are silent:", silent,
+                                    TooManyDamaged(group, partition.replicas.size())));
     }
     const GroupTarget target = TargetOf(partition);
     const StepPlan next = NextStep(*view, target);
@@ -378,7 +378,7 @@ class Reconciler {
     const std::set<NodeId> full = FullFor(group);
     if (full.empty()) return "";
     return base::StrCat("; ", full.size() == 1 ? "the disk of " : "the disks of ",
-                        Plural(full.size(), "node"), " cannot take its ",
+                        Plural(full.size(), "node"), " cannot fit its ",
                         observed_.log_bytes.at(group) >> 20, " MiB");
   }
 

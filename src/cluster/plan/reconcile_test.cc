@@ -47,10 +47,9 @@ TEST(ReconcileTest, ADeadNodeIsReplacedWhenTheGraceTimeIsOver) {
   cluster.Kill(NodeId(3));
   cluster.Run(4);
   EXPECT_EQ(cluster.TakeTranscript(), "");
-  EXPECT_EQ(
-      cluster.Why(),
-      "node 3 (c): has not answered for 40 s; 1 partition has another leader, and writing goes "
-      "on; start it again, or 1 replica is made anew elsewhere after 300 s\n");
+  EXPECT_EQ(cluster.Why(),
+            "node 3 (c): has not answered for 40 s; 1 partition has a new leader, and writes "
+            "continue; restart it, or 1 replica is rebuilt on other nodes after 300 s\n");
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.TakeTranscript(),
             "680 s controller: node 3 (c) is dead\n"
@@ -92,7 +91,7 @@ TEST(ReconcileTest, ADrainedNodeFillsNoOtherDisk) {
   cluster.Drain(leaves);
   cluster.Run(10);
   EXPECT_THAT(cluster.Why(), HasSubstr("there is no other node to hold its replica; the disks of 2 "
-                                       "nodes cannot take its 400 MiB"));
+                                       "nodes cannot fit its 400 MiB"));
   EXPECT_THAT(cluster.TakeTranscript(), Not(HasSubstr("partition")));
   cluster.SetFreeBytes(others[1], 2 * ToyCluster::kLogBytes);
   ASSERT_TRUE(cluster.Settle());
@@ -163,7 +162,7 @@ TEST(ReconcileTest, ADrainThatCannotEndSaysWhy) {
   cluster.Drain(NodeId(2));
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.Why(),
-            "node 2 (b): is draining: 1 replica must find another place\n"
+            "node 2 (b): is draining: 1 replica must move to other nodes\n"
             "partition orders/0: should leave node 2 (b), which is draining, but there is no other "
             "node to hold its replica\n");
 }
@@ -195,7 +194,7 @@ TEST(ReconcileTest, ACutNetworkMovesNothing) {
   EXPECT_TRUE(plan.commands.empty());
   ASSERT_FALSE(plan.waits.empty());
   EXPECT_EQ(plan.waits.front().about, "node 3 (c)");
-  EXPECT_THAT(plan.waits.front().why, HasSubstr("looks like a cut network"));
+  EXPECT_THAT(plan.waits.front().why, HasSubstr("suggests a network partition"));
 }
 
 TEST(ReconcileTest, ANewControllerGivesEveryNodeTheGraceTime) {
@@ -206,7 +205,7 @@ TEST(ReconcileTest, ANewControllerGivesEveryNodeTheGraceTime) {
   const auto plan = Reconcile(metadata, observed, 1'042'000);
   EXPECT_TRUE(plan.commands.empty());
   ASSERT_EQ(plan.waits.size(), 1u);
-  EXPECT_EQ(plan.waits[0].why, "has not answered for 42 s; start it again");
+  EXPECT_EQ(plan.waits[0].why, "has not answered for 42 s; restart it");
 }
 
 TEST(ReconcileTest, AMoveWhoseTargetDiesGoesElsewhere) {
@@ -237,7 +236,7 @@ TEST(ReconcileTest, OnlySoManyPartitionsMoveAtOnce) {
   cluster.Add();
   cluster.Run(1);
   EXPECT_THAT(cluster.Why(),
-              HasSubstr("cluster: 12 more partitions must change; at most 8 do at one time"));
+              HasSubstr("cluster: 12 more partitions must change; at most 8 change at a time"));
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.Why(), "");
   std::map<NodeId, int> leaders;
@@ -250,7 +249,7 @@ TEST(ReconcileTest, SaysThatThereAreTooFewNodes) {
   cluster.Drain(NodeId(3));
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.Why(),
-            "node 3 (c): is draining: 1 replica must find another place\n"
+            "node 3 (c): is draining: 1 replica must move to other nodes\n"
             "partition orders/0: should leave node 3 (c), which is draining, but there is no other "
             "node to hold its replica\n");
 }
@@ -261,16 +260,15 @@ TEST(ReconcileTest, SaysThatAPartitionHasNoLeader) {
   for (const NodeId node : replicas) cluster.Kill(node);
   cluster.Run(4);
   EXPECT_EQ(cluster.Why(),
-            base::StrCat("node ", std::min(replicas[0], replicas[1]).value(), " (",
-                         TestNodeName(std::min(replicas[0], replicas[1]).value()),
-                         "): has not answered for 40 s; 1 partition has no leader and takes no "
-                         "records; start it again; if it is gone for good: cairn cluster recover "
-                         "--help\n",
-                         "node ", std::max(replicas[0], replicas[1]).value(), " (",
-                         TestNodeName(std::max(replicas[0], replicas[1]).value()),
-                         "): has not answered for 40 s; 1 partition has no leader and takes no "
-                         "records; start it again; if it is gone for good: cairn cluster recover "
-                         "--help\n"));
+            base::StrCat(
+                "node ", std::min(replicas[0], replicas[1]).value(), " (",
+                TestNodeName(std::min(replicas[0], replicas[1]).value()),
+                "): has not answered for 40 s; 1 partition has no leader and cannot accept writes; "
+                "restart it; if it is permanently lost: cairn cluster recover --help\n",
+                "node ", std::max(replicas[0], replicas[1]).value(), " (",
+                TestNodeName(std::max(replicas[0], replicas[1]).value()),
+                "): has not answered for 40 s; 1 partition has no leader and cannot accept writes; "
+                "restart it; if it is permanently lost: cairn cluster recover --help\n"));
   cluster.TakeTranscript();
 }
 
@@ -279,10 +277,9 @@ TEST(ReconcileTest, OneSilentNodeIsOneLine) {
   ToyCluster cluster = AtRest(3, 40);
   cluster.Kill(NodeId(2));
   cluster.Run(3);
-  EXPECT_THAT(
-      cluster.Why(),
-      testing::MatchesRegex("node 2 \\(b\\): has not answered for 30 s; 1[0-9] partitions have "
-                            "other leaders, and writing goes on; start it again\n"));
+  EXPECT_THAT(cluster.Why(),
+              testing::MatchesRegex("node 2 \\(b\\): has not answered for 30 s; 1[0-9] partitions "
+                                    "have new leaders, and writes continue; restart it\n"));
 }
 
 TEST(ReconcileTest, PartitionsThatWaitForTheSameAreOneLine) {
@@ -304,7 +301,7 @@ TEST(ReconcileTest, AdvisesToRecoverAPartitionOnlyWhenMostOfItsNodesAreSilent) {
     }
     std::string why;
     for (const Wait& wait : Reconcile(cluster.metadata(), observed, kHourMs).waits) why += wait.why;
-    EXPECT_THAT(why, HasSubstr(reachable < 2 ? "1 partition has no leader and takes no records"
+    EXPECT_THAT(why, HasSubstr(reachable < 2 ? "1 partition has no leader and cannot accept writes"
                                              : "no leader has reported"));
     EXPECT_EQ(why.find("cairn cluster recover") != std::string::npos, reachable < 2) << why;
   }
@@ -368,14 +365,13 @@ TEST(ReconcileTest, SaysWhichReplicasAreDamagedAndThatTooManyAre) {
   for (const Wait& wait : Reconcile(cluster.metadata(), observed, 0).waits) {
     why += wait.about + ": " + wait.why + "\n";
   }
-  EXPECT_EQ(
-      why,
-      "partition orders/0: its replica on node 1 is damaged: FILE at 5: rot; being refetched "
-      "from node 3\n"
-      "partition orders/0: its replica on node 2 is damaged: FILE at 9: rot; not repaired yet: "
-      "nobody leads\n"
-      "partition orders/0: no leader has reported; the logs of 2 of its 3 replicas are "
-      "damaged, which do not vote: bring back healthy ones\n");
+  EXPECT_EQ(why,
+            "partition orders/0: its replica on node 1 is damaged: FILE at 5: rot; being refetched "
+            "from node 3\n"
+            "partition orders/0: its replica on node 2 is damaged: FILE at 9: rot; not repaired "
+            "yet: nobody leads\n"
+            "partition orders/0: no leader has reported; the logs of 2 of its 3 replicas are "
+            "damaged and cannot vote: bring healthy replicas back online\n");
 }
 
 }  // namespace

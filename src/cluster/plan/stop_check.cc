@@ -69,11 +69,11 @@ StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node) {
     }
   }
   StopCheck check;
-  leaderless.Tell("no leader has reported, and stopping a node does not help", check.reasons);
-  too_few.Tell("too few of the other replicas keep up, so no record could be written",
-               check.reasons);
-  lost.Tell("takes no records while the node is away, because it has less than three replicas",
-            check.losses);
+  leaderless.Tell("no leader has reported, and stopping a node will not help", check.reasons);
+  too_few.Tell("too few of the other replicas are in sync, so writes would stop", check.reasons);
+  lost.Tell(
+      "will not accept writes while the node is down, because it has fewer than three replicas",
+      check.losses);
   return check;
 }
 

@@ -26,8 +26,8 @@ TEST(StopCheckTest, ANodeMustStayWhileAnotherCatchesUp) {
   const std::vector<VotingGroup> groups = {Group("partition t/0", voters),
                                            Group("partition t/1", voters)};
   EXPECT_THAT(CheckStop(groups, NodeId(1)).reasons,
-              ElementsAre("partition t/0 and 1 other: too few of the other replicas keep up, so no "
-                          "record could be written"));
+              ElementsAre("partition t/0 and 1 other: too few of the other replicas are in sync, "
+                          "so writes would stop"));
   EXPECT_THAT(CheckStop(groups, NodeId(3)).reasons, IsEmpty()) << "it is the one that is behind";
   EXPECT_THAT(CheckStop(groups, NodeId(4)).reasons, IsEmpty()) << "it has no replica";
 }
@@ -35,7 +35,7 @@ TEST(StopCheckTest, ANodeMustStayWhileAnotherCatchesUp) {
 TEST(StopCheckTest, APartitionWithoutALeaderKeepsAllNodes) {
   EXPECT_THAT(
       CheckStop({{.name = "partition t/0"}}, NodeId(1)).reasons,
-      ElementsAre("partition t/0: no leader has reported, and stopping a node does not help"));
+      ElementsAre("partition t/0: no leader has reported, and stopping a node will not help"));
 }
 
 // Waiting would not help.
@@ -46,8 +46,8 @@ TEST(StopCheckTest, WhatHasTooFewReplicasIsNoReasonToWait) {
                 NodeId(1));
   EXPECT_THAT(check.reasons, IsEmpty());
   EXPECT_THAT(check.losses,
-              ElementsAre("partition t/0 and 1 other: takes no records while the node is away, "
-                          "because it has less than three replicas"));
+              ElementsAre("partition t/0 and 1 other: will not accept writes while the node is "
+                          "down, because it has fewer than three replicas"));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ absl::Status UnknownUser(std::string_view name) {
 
 std::string ReadBytes(FieldReader& reader, const char* key) {
   std::string bytes;
-  if (!absl::Base64Unescape(reader.Text(key), &bytes)) reader.Fail(key, "is not in base64");
+  if (!absl::Base64Unescape(reader.Text(key), &bytes)) reader.Fail(key, "is not valid base64");
   return bytes;
 }
 
@@ -151,12 +151,13 @@ security::UserTable ReadUsers(FieldReader reader) {
     user.changed = static_cast<uint64_t>(one.Integer("changed", 1, INT64_MAX));
     user.passwords = ReadPasswords(one);
     one.Finish();
-    if (one.ok() && !security::ValidateUserName(name).ok()) one.Fail("name", "is no user's name");
+    if (one.ok() && !security::ValidateUserName(name).ok())
+      one.Fail("name", "is not a valid user name");
     if (one.ok() && user.passwords.empty()) one.Fail("passwords", "is empty");
-    if (one.ok() && table.users.contains(name)) one.Fail("name", "comes twice");
+    if (one.ok() && table.users.contains(name)) one.Fail("name", "is duplicated");
     for (const auto& [hash, record] : user.passwords) {
       if (one.ok() && !security::ValidateRecord(hash, record).ok()) {
-        one.Fail("passwords", "has a record that is none");
+        one.Fail("passwords", "has an invalid credential");
       }
     }
     if (one.ok()) table.users.Set(name, std::move(user));

@@ -13,8 +13,8 @@ namespace {
 absl::Status Wrong(std::string_view what, std::string_view value, std::string_view rule) {
   constexpr size_t kShownBytes = 64;
   return absl::InvalidArgumentError(
-      base::StrCat("\"", absl::CHexEscape(std::string(value.substr(0, kShownBytes))), "\" is no ",
-                   what, ": ", rule));
+      base::StrCat("\"", absl::CHexEscape(std::string(value.substr(0, kShownBytes))),
+                   "\" is not a valid ", what, ": ", rule));
 }
 
 bool IsPrintable(std::string_view text) {
@@ -26,9 +26,8 @@ absl::Status ValidateName(std::string_view name) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '.' || c == '_' || c == '-';
   });
   if (legal && !name.empty() && name.size() <= kMaxNodeNameBytes) return absl::OkStatus();
-  return Wrong(
-      "node name", name,
-      base::StrCat("use 1 to ", kMaxNodeNameBytes, " of the letters, digits, '.', '_' and '-'"));
+  return Wrong("node name", name,
+               base::StrCat("use 1 to ", kMaxNodeNameBytes, " letters, digits, '.', '_' or '-'"));
 }
 
 absl::Status ValidateAddress(std::string_view address) {
@@ -73,21 +72,20 @@ absl::Status ValidateClusterSettings(const ClusterSettings& settings) {
   CAIRN_RETURN_IF_ERROR(
       CheckRange("controller_voters", settings.controller_voters, 1, kMaxControllerVoters));
   if (settings.controller_voters % 2 == 0) {
-    return absl::InvalidArgumentError(base::StrCat("controller_voters is ",
-                                                   settings.controller_voters,
-                                                   ", expected an odd number: an even one survives "
-                                                   "no more failures than one less"));
+    return absl::InvalidArgumentError(
+        base::StrCat("controller_voters is ", settings.controller_voters,
+                     ", expected an odd number: an even number adds no fault tolerance"));
   }
   return absl::OkStatus();
 }
 
 absl::Status ValidateAccessPolicy(const AccessPolicy& policy) {
-  if (policy.model.empty()) return absl::InvalidArgumentError("the model of the policy is empty");
+  if (policy.model.empty()) return absl::InvalidArgumentError("the policy's model is empty");
   if (policy.model.size() > kMaxAccessModelBytes || policy.policy.size() > kMaxAccessPolicyBytes) {
     return absl::InvalidArgumentError(base::StrCat(
-        "a cluster keeps a model of up to ", kMaxAccessModelBytes, " bytes and a policy of up to ",
-        kMaxAccessPolicyBytes, ", not ", policy.model.size(), " and ", policy.policy.size(),
-        "; larger ones can be files of each node"));
+        "a cluster-wide model is limited to ", kMaxAccessModelBytes, " bytes and a policy to ",
+        kMaxAccessPolicyBytes, ", but these have ", policy.model.size(), " and ",
+        policy.policy.size(), "; use per-node files for larger ones"));
   }
   return absl::OkStatus();
 }
@@ -121,8 +119,8 @@ absl::Status ValidateFirstOffsets(std::span<const Offset> offsets, size_t partit
 
 absl::Status ValidateReplicas(const Metadata& metadata, std::span<const NodeId> replicas) {
   if (replicas.empty() || replicas.size() > static_cast<size_t>(kMaxReplicationFactor)) {
-    return absl::InvalidArgumentError(base::StrCat("a partition has 1 to ", kMaxReplicationFactor,
-                                                   " replicas, not ", replicas.size()));
+    return absl::InvalidArgumentError(base::StrCat(
+        "a partition must have 1 to ", kMaxReplicationFactor, " replicas, not ", replicas.size()));
   }
   for (size_t i = 0; i < replicas.size(); ++i) {
     const NodeInfo* node = metadata.FindNode(replicas[i]);

@@ -29,7 +29,7 @@ std::string Encode(const ReadAnswer& answer) {
 absl::StatusOr<ReadAnswer> DecodeReadAnswer(std::string bytes) {
   const auto buffer = std::make_shared<const std::string>(std::move(bytes));
   if (buffer->size() < kOffsetsBytes + sizeof(uint32_t)) {
-    return absl::InvalidArgumentError("an answer to a read that ends early");
+    return absl::InvalidArgumentError("truncated read response");
   }
   ReadAnswer answer;
   answer.log_start = Offset(base::LoadLittleEndian<uint64_t>(buffer->data()));

@@ -30,7 +30,7 @@ absl::Status Silent(const absl::Status& why) {
   if (info && info->reason == base::reason::kNotLeader) return why;
   return base::MakeError(
       absl::StatusCode::kUnavailable,
-      base::StrCat("no node that has the records answers this one: ", base::StdView(why.message())),
+      base::StrCat("no node that has the records is reachable: ", base::StdView(why.message())),
       base::reason::kNotLeader);
 }
 

@@ -91,8 +91,7 @@ std::optional<GroupId> Arranger::WaitsForArchive() const {
 void Arranger::Reopen(GroupId group) {
   const auto found = lives_.find(group);
   if (found == lives_.end() || found->second.state != State::kOpen) return;
-  Close(group, absl::UnavailableError("the log of the replica was repaired, it is opened again"),
-        0);
+  Close(group, absl::UnavailableError("the replica's log was repaired and is being reopened"), 0);
 }
 
 void Arranger::BeginAnew(GroupId group) {

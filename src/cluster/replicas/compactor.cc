@@ -330,9 +330,8 @@ void Compactor::CleanUpTo(GroupId group, Offset offset) {
 
 std::string Compactor::trouble() const {
   if (dependencies_.counters->waiting_ms < kWaitingToldMs) return "";
-  return no_room_
-             ? "its disk has too little room to compact topics, which needs twice segment_bytes"
-             : "the compaction of its topics is more than an hour late";
+  return no_room_ ? "its disk has too little space for compaction, which needs twice segment_bytes"
+                  : "its log compaction is more than an hour behind";
 }
 
 // ---- passes ----

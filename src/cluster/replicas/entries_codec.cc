@@ -116,7 +116,7 @@ absl::StatusOr<std::vector<log::Entry>> TakeEntries(
     rest.remove_prefix(entry.header.body_bytes);
     entries.push_back(std::move(entry));
   }
-  if (!rest.empty()) return MalformedEntries("a response that goes on behind its entries");
+  if (!rest.empty()) return MalformedEntries("a response with trailing bytes");
   return entries;
 }
 

@@ -106,11 +106,11 @@ class Recoverer {
           if (one.is_member()) known += (known.empty() ? "" : ", ") + metadata_.NodeText(id);
         }
         return absl::NotFoundError(
-            base::StrCat("the cluster has no node '", text, "'; there are: ", known));
+            base::StrCat("the cluster has no node '", text, "'; known nodes: ", known));
       }
       if (node->id == self_) {
         return absl::InvalidArgumentError(base::StrCat(
-            metadata_.NodeText(self_), " is the one of this data directory: it is not lost"));
+            metadata_.NodeText(self_), " owns this data directory, so it is not lost"));
       }
       lost_.insert(node->id);
     }
@@ -202,13 +202,13 @@ absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std
                                      const std::vector<std::string>& lost, bool dry_run) {
   // Check first, because Open would create a missing directory.
   if (!with.fs->Stat(env::JoinPath(data_dir, "cairn.json")).ok()) {
-    return absl::NotFoundError(base::StrCat(data_dir, " is no data directory of cairn"));
+    return absl::NotFoundError(base::StrCat(data_dir, " is not a cairn data directory"));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto directory,
                          broker::DataDirectory::Open(*with.fs, *with.random, data_dir));
   if (!directory->identity().has_joined()) {
-    return absl::FailedPreconditionError(
-        base::StrCat(data_dir, " belongs to no cluster yet: it holds nothing to recover"));
+    return absl::FailedPreconditionError(base::StrCat(
+        data_dir, " does not belong to a cluster yet, so there is nothing to recover"));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto store, with.open_store(directory->stable_path()));
   consensus::StableStore stable(*store, *with.disk);

@@ -199,7 +199,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   // too.
   void TakePruned(const log::LogStart& first, Offset start, const std::string& state) {
     if (first.index <= repair_->next_index()) {
-      return AskAnother(absl::UnavailableError("it answered with nothing"));
+      return AskAnother(absl::UnavailableError("it returned no entries"));
     }
     consensus::Replica::Owner::BeforeReset before;
     if (patient_.group == kControllerGroup) {
@@ -235,7 +235,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     owner_->OnJobDone(
         patient_.group, status,
         status.ok()
-            ? base::StrCat(segments_, segments_ == 1 ? " segment" : " segments", " made anew with ",
+            ? base::StrCat(segments_, segments_ == 1 ? " segment" : " segments", " rebuilt with ",
                            fetched_, fetched_ == 1 ? " entry of " : " entries of ", SourceName())
             : std::string(status.message()));
   }
@@ -394,14 +394,14 @@ void Repairer::Report(const std::vector<Patient>& patients) {
     if (report.size() == kMaxGroupsPerDamageReport) break;
     const auto damages = patient.log->damages();
     const auto attempts = attempts_.find(patient.group);
-    std::string doing = "its repair has to wait";
+    std::string doing = "its repair is delayed";
     if (job_ != nullptr && job_->group() == patient.group) {
       doing = job_->words();
     } else if (attempts != attempts_.end() && !attempts->second.words.empty()) {
       doing = base::StrCat("not repaired yet: ", attempts->second.words);
     }
     report[patient.group] =
-        base::StrCat(damages.empty() ? std::string("its log does not say which terms it holds")
+        base::StrCat(damages.empty() ? std::string("the terms in its log are unknown")
                                      : Describe(damages.front()),
                      "; ", doing);
   }

@@ -45,7 +45,7 @@ void DiskWatch::Look() {
     }
     if (looks_ < kHangsAfter) return;
     return Set(absl::UnavailableError(
-        base::StrCat("its disk hangs: a small write has waited for ", looks_, " s")));
+        base::StrCat("its disk hangs: a small write has been pending for ", looks_, " s")));
   }
   // A failed probe is repeated with the next Look.
   if (looks_ < kProbeEvery && state().status.ok()) return;
@@ -88,8 +88,9 @@ void DiskWatch::OnProbed(const absl::Status& status, std::optional<uint64_t> fre
   if (status.ok() || !asked) return Set(absl::OkStatus());
   const auto why = base::StdView(status.message());
   Set(absl::IsResourceExhausted(status)
-          ? absl::ResourceExhaustedError(base::StrCat("its disk has no room for a file: ", why))
-          : absl::UnavailableError(base::StrCat("its disk takes no writes: ", why)));
+          ? absl::ResourceExhaustedError(
+                base::StrCat("its disk has no space for a new file: ", why))
+          : absl::UnavailableError(base::StrCat("its disk rejects writes: ", why)));
 }
 
 }  // namespace cairn::cluster

@@ -180,7 +180,7 @@ void LibraftCore::WatchDisk() {
   // Who votes alone waits for a slow disk: there is nobody who could do better.
   if (!aside_since_ms_ && disk_waits_since_ms_ && !IsSoleVoter() &&
       now_ms_ - *disk_waits_since_ms_ > options_.disk_stall_ms) {
-    StepAside(base::StrCat("the disk finished nothing for ", options_.disk_stall_ms, " ms"));
+    StepAside(base::StrCat("the disk completed no operation for ", options_.disk_stall_ms, " ms"));
   }
   if (aside_since_ms_ && (!leads() || now_ms_ - *aside_since_ms_ >= options_.election_timeout_ms)) {
     Close(aside_reason_);
@@ -253,7 +253,7 @@ absl::Status LibraftCore::CheckProposable(size_t entries) const {
   if (std::max(uncommitted, unpersisted) + entries > options_.max_uncommitted_entries) {
     return base::MakeError(
         absl::StatusCode::kResourceExhausted,
-        base::StrCat(uncommitted, " entries wait for a majority and ", unpersisted,
+        base::StrCat(uncommitted, " entries are waiting for a quorum and ", unpersisted,
                      " for this disk; the limit is ", options_.max_uncommitted_entries),
         base::reason::kOverloaded);
   }
@@ -304,10 +304,11 @@ absl::Status LibraftCore::CheckChange(const Configuration& to) const {
                   differing.size(), " members, not in one");
   }
   const NodeId node = differing.front();
-  if (node == options_.self) return refuse("a leader does not change itself; transfer first");
+  if (node == options_.self)
+    return refuse("a leader cannot change its own membership; transfer leadership first");
   if (to.IsVoter(node)) {
     const auto match = MatchIndex(node);
-    if (!match) return refuse("node ", node.value(), " is no standby yet");
+    if (!match) return refuse("node ", node.value(), " is not a standby yet");
     // Promoted before that, it could hold up every commit, or be unable to vote for anybody.
     if (*match + kMaxPromotionLag < last_index() ||
         match->value() < raft_.configuration_committed_index) {
@@ -350,11 +351,11 @@ absl::Status LibraftCore::Transfer(NodeId to, int64_t now_ms) {
   event.type = RAFT_TRANSFER;
   event.transfer.server_id = to.value() > 0 ? ToEngineId(to) : kAnyServer;
   if (raft_transferee(&raft_) != 0) {
-    return absl::AbortedError("transfer: leadership is being handed over already");
+    return absl::AbortedError("transfer: leadership is already being handed over");
   }
   if (const int error = Step(event); error != 0) {
     return absl::FailedPreconditionError(
-        to.value() > 0 ? base::StrCat("transfer: node ", to.value(), " is no other voter")
+        to.value() > 0 ? base::StrCat("transfer: node ", to.value(), " is not another voter")
                        : std::string("transfer: there is no other voter"));
   }
   return absl::OkStatus();

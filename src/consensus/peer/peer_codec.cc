@@ -350,7 +350,7 @@ absl::StatusOr<Message> DecodeAppendEntries(Frame& frame) {
                           header->index.value(), header->body_crc, found));
     }
   }
-  if (position != buffer->size()) return Malformed("bytes behind the last entry");
+  if (position != buffer->size()) return Malformed("trailing bytes after the last entry");
   CAIRN_RETURN_IF_ERROR(TakeTraces(reader, message.entries));
   return Message(std::move(message));
 }

@@ -18,8 +18,8 @@ namespace cairn::consensus {
 // Why a process is no peer while another one with its data directory is.
 inline absl::Status CopyOf(const PeerIdentity& peer) {
   return absl::FailedPreconditionError(
-      base::StrCat("node ", peer.node.value(), " is connected from another address than ",
-                   peer.address, ": one of the two runs with a copy of its data directory"));
+      base::StrCat("node ", peer.node.value(), " is connected from an address other than ",
+                   peer.address, ": one of the two is running with a copy of its data directory"));
 }
 
 // Belongs to the loop, but for the counters.

@@ -23,7 +23,7 @@ void PeerIncoming::Start(std::unique_ptr<env::Connection> connection, std::strin
         if (!self || self->closed_ || self->up_) return;
         if (!self->refused_) {
           self->context_->Reject(PeerRejection::kHandshakeTimeout, self->channel_->peer_address(),
-                                 absl::UnavailableError("no handshake in time"));
+                                 absl::UnavailableError("handshake timed out"));
         }
         self->Close();
         self->owner_.OnIncomingClosed(self);
@@ -95,8 +95,8 @@ absl::Status PeerIncoming::OnHello(const Frame& frame) {
   };
   if (hello.version_min > kPeerVersionMax || hello.version_max < kPeerVersionMin) {
     return refuse(PeerRejection::kWrongVersion, RefusalReason::kWrongVersion,
-                  base::StrCat("no common version: we speak ", kPeerVersionMin, " to ",
-                               kPeerVersionMax, " of the peer protocol"));
+                  base::StrCat("no common version: this node supports peer protocol versions ",
+                               kPeerVersionMin, " to ", kPeerVersionMax));
   }
   if (!self.cluster.is_nil() && !peer.cluster.is_nil() && self.cluster != peer.cluster) {
     return refuse(PeerRejection::kWrongCluster, RefusalReason::kWrongCluster,
@@ -116,7 +116,7 @@ absl::Status PeerIncoming::OnHello(const Frame& frame) {
   if (hello.purpose == PeerPurpose::kPeer &&
       (peer.node.value() == 0 || peer.cluster.is_nil() || hello.target.value() == 0)) {
     return refuse(PeerRejection::kNotAllowed, RefusalReason::kNotAllowed,
-                  "only a registered node may be a peer, and of a node it names");
+                  "a peer must be a registered node and must name the node it is calling");
   }
   if (original != nullptr && hello.purpose == PeerPurpose::kPeer) {
     // It hears from whom it is a copy, and ends. Nobody else may have told it.
@@ -167,15 +167,15 @@ absl::Status PeerIncoming::OnRequest(Frame frame) {
       waiting >= context_->options.max_calls ||
       (waiting > 0 && requests->bytes.load() + size > context_->options.max_call_bytes)) {
     const bool told = channel_->Append([&](env::SliceBuffer& to) {
-      EncodeErrorResponse(id,
-                          base::MakeError(absl::StatusCode::kResourceExhausted,
-                                          "too many requests of this peer wait for their answers",
-                                          base::reason::kOverloaded),
-                          to);
+      EncodeErrorResponse(
+          id,
+          base::MakeError(absl::StatusCode::kResourceExhausted,
+                          "too many pending requests from this peer", base::reason::kOverloaded),
+          to);
       return absl::OkStatus();
     });
     if (told) return absl::OkStatus();
-    return absl::ResourceExhaustedError("the peer asks and does not read the answers");
+    return absl::ResourceExhaustedError("the peer is not reading its responses");
   }
   requests->count.fetch_add(1);
   requests->bytes.fetch_add(size);
@@ -186,7 +186,7 @@ absl::Status PeerIncoming::OnRequest(Frame frame) {
     const auto channel = weak.lock();
     if (!channel) return;
     if (result.ok() && result->size() > kMaxPayloadBytes) {
-      result = absl::InternalError("the answer is over the limit of one frame");
+      result = absl::InternalError("the response exceeds the frame size limit");
     }
     if (result.ok()) {
       const auto payload = std::make_shared<const std::string>(*std::move(result));
@@ -201,7 +201,7 @@ absl::Status PeerIncoming::OnRequest(Frame frame) {
       if (queued) return;
       // Not RESOURCE_EXHAUSTED, which says that the request was not carried out.
       result = base::MakeError(absl::StatusCode::kUnavailable,
-                               "the answer was dropped: the queue to the peer is full",
+                               "the response was dropped: the queue to the peer is full",
                                base::reason::kOverloaded);
     }
     // Small, and no more of them than requests were let in.

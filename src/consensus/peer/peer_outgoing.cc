@@ -15,7 +15,7 @@ void PeerOutgoing::Start() {
         const auto self = weak.lock();
         if (!self || self->closed_ || self->up_) return;
         const absl::Status why = absl::UnavailableError(
-            base::StrCat("no handshake with ", self->target_.address, " in time"));
+            base::StrCat("handshake with ", self->target_.address, " timed out"));
         // A peer that cannot be reached is no rejection; one that took the connection and said
         // nothing is.
         if (self->channel_) {
@@ -113,7 +113,7 @@ absl::Status PeerOutgoing::OnRefusal(const Frame& frame) {
   if (!refusal.from.node_uuid.is_nil()) {
     context_->deps.handler->OnIntroduced(refusal.from, NodeId(), target_.address);
   }
-  const std::string why = base::StrCat(target_.address, " refused us: ", refusal.text);
+  const std::string why = base::StrCat(target_.address, " rejected this node: ", refusal.text);
   if (refusal.reason != RefusalReason::kRemoved) return absl::FailedPreconditionError(why);
   return base::MakeError(absl::StatusCode::kFailedPrecondition, why, base::reason::kNodeRemoved);
 }
@@ -121,7 +121,7 @@ absl::Status PeerOutgoing::OnRefusal(const Frame& frame) {
 absl::Status PeerOutgoing::OnResponse(Frame frame) {
   CAIRN_ASSIGN_OR_RETURN(Response response, DecodeResponse(std::move(frame)));
   if (response.id == 0 || response.id >= next_call_) {
-    return absl::FailedPreconditionError("an answer to a question nobody asked");
+    return absl::FailedPreconditionError("unsolicited response");
   }
   auto call = calls_.extract(response.id);
   if (call.empty()) return absl::OkStatus();  // it timed out before
@@ -153,7 +153,7 @@ void PeerOutgoing::Call(uint16_t method, std::shared_ptr<const std::string> payl
     done(base::MakeError(absl::StatusCode::kResourceExhausted, why, base::reason::kOverloaded));
   };
   if (calls_.size() >= context_->options.max_calls) {
-    return overloaded("too many calls wait for the peer");
+    return overloaded("too many pending calls to the peer");
   }
   const uint64_t id = next_call_;
   const bool queued = channel_->Append([&](env::SliceBuffer& to) {
@@ -170,7 +170,7 @@ void PeerOutgoing::Call(uint16_t method, std::shared_ptr<const std::string> payl
     auto late = self->calls_.extract(id);
     if (late.empty()) return;
     late.mapped().done(absl::DeadlineExceededError(
-        base::StrCat("no answer from ", self->target_.address, " in time")));
+        base::StrCat("request to ", self->target_.address, " timed out")));
   });
 }
 

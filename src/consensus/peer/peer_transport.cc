@@ -232,7 +232,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     call.timer = context_->deps.loop->PostAfter(timeout_ns, [weak = weak_from_this(), id, address] {
       if (const auto self = weak.lock()) {
         self->FinishDialled(
-            id, absl::DeadlineExceededError(base::StrCat("no answer from ", address, " in time")));
+            id, absl::DeadlineExceededError(base::StrCat("request to ", address, " timed out")));
       }
     });
     call.link = std::make_shared<PeerOutgoing>(
@@ -318,7 +318,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
       Peer& peer = at->second;
       if (!peer.link && !peer.refused) Dial(peer);
       if (peer.up && IsOtherRun(peer.identity, incoming->peer())) {
-        Redial(peer, "another process is the node now");
+        Redial(peer, "another process has taken over the node's identity");
       }
     }
   }

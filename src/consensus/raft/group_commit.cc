@@ -13,7 +13,7 @@ absl::Status Perform(const LogWork& work, log::Log& log, bool has_room) {
   if (!has_room && !work.entries.empty() && !work.uses_reserve) {
     return absl::ResourceExhaustedError(
         base::StrCat(log.options().directory, ": the last ", kReservedFreeBytes >> 20,
-                     " MiB of the disk are kept for what frees it"));
+                     " MiB of the disk are reserved for operations that free space"));
   }
   if (work.before_reset) CAIRN_RETURN_IF_ERROR(work.before_reset());
   if (work.reset.has_value()) CAIRN_RETURN_IF_ERROR(log.Reset(*work.reset));

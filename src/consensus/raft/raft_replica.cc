@@ -100,7 +100,7 @@ absl::Status RaftReplica::NotLeader() const {
   return base::MakeError(
       absl::StatusCode::kUnavailable,
       known.value() == 0
-          ? std::string("the partition has no leader now; try again")
+          ? std::string("the partition currently has no leader; try again")
           : base::StrCat("this node does not lead the partition; node ", known.value(), " does"),
       base::reason::kNotLeader, std::move(metadata));
 }
@@ -114,8 +114,8 @@ absl::Status RaftReplica::CheckCommitKnown() const {
   return base::MakeError(
       absl::StatusCode::kUnavailable,
       known.value() == 0
-          ? "the partition has no leader now, so nobody knows where its log ends; try again"
-          : "this replica has not heard yet where the log of the partition ends; try again",
+          ? "the partition currently has no leader, so its end offset is unknown; try again"
+          : "this replica does not know the partition's end offset yet; try again",
       base::reason::kNotLeader, std::move(metadata));
 }
 

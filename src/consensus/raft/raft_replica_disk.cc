@@ -40,12 +40,11 @@ absl::StatusOr<std::vector<log::Entry>> BatchesFrom(const log::Log& log, Offset 
 }
 
 absl::Status DiskFull(const absl::Status& cause) {
-  return base::MakeError(
-      absl::StatusCode::kResourceExhausted,
-      base::StrCat("the disk is full, nothing was stored; reads go on, writes will when space is "
-                   "back (",
-                   cause.message(), ")"),
-      base::reason::kDiskFull);
+  return base::MakeError(absl::StatusCode::kResourceExhausted,
+                         base::StrCat("the disk is full and nothing was stored; reads continue, "
+                                      "and writes resume when space is available (",
+                                      cause.message(), ")"),
+                         base::reason::kDiskFull);
 }
 
 absl::Status DiskFailed(const absl::Status& cause) {
@@ -57,13 +56,13 @@ absl::Status DiskFailed(const absl::Status& cause) {
   if (absl::IsResourceExhausted(cause)) {
     return base::MakeError(
         absl::StatusCode::kUnavailable,
-        base::StrCat("the disk of this replica is full; it goes on when there is space (",
+        base::StrCat("the disk of this replica is full; it resumes when space is available (",
                      cause.message(), ")"),
         base::reason::kDiskFull);
   }
   return base::MakeError(
       absl::StatusCode::kUnavailable,
-      base::StrCat("the disk failed; the log will be opened again from what it holds (",
+      base::StrCat("the disk failed; the log will be reopened from the data on disk (",
                    cause.message(), ")"),
       base::reason::kDiskFailed);
 }

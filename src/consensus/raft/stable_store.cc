@@ -78,8 +78,8 @@ absl::StatusOr<StableStore::GroupState> StableStore::Load(GroupId group) const {
         state.departure.index = Index(base::LoadLittleEndian<uint64_t>(value.data() + kTermBytes));
       }));
   if (!decoded.ok()) {
-    return absl::DataLossError(base::StrCat("the stable store's data of group ", group.value(),
-                                            " are damaged: ", base::StdView(decoded.message())));
+    return absl::DataLossError(base::StrCat("the stable store's data for group ", group.value(),
+                                            " is damaged: ", base::StdView(decoded.message())));
   }
   return state;
 }

@@ -52,7 +52,7 @@ absl::StatusOr<std::unique_ptr<Serf>> Serf::Create(SerfConfig config, env::Rando
   CAIRN_RETURN_IF_ERROR(CheckName(config.swim.name));
   if (!config.swim.address.reachable()) {
     return absl::InvalidArgumentError(
-        base::StrCat("others cannot reach ", config.swim.address.ToString()));
+        base::StrCat("other nodes cannot reach ", config.swim.address.ToString()));
   }
   if (config.label.size() > kMaxLabelBytes) {
     return absl::InvalidArgumentError(

@@ -55,7 +55,7 @@ void Serf::AnswerKeyQuery(const Query& query, std::string_view operation) {
     return CountRefused();  // of a newer Serf
   }
   if (!envelope_.keyring.enabled()) {
-    status = absl::FailedPreconditionError("no keyring to look at or change: encryption is off");
+    status = absl::FailedPreconditionError("there is no keyring: encryption is off");
   } else if (operation == kListKeys) {
     for (const std::string& key : envelope_.keyring.keys()) {
       response.keys.push_back(FormatKey(key));
@@ -81,7 +81,7 @@ absl::Status Serf::AskKeys(KeyOperation operation, const std::string& key,
   }
   if (operation != KeyOperation::kList && key.size() != 16 && key.size() != 24 &&
       key.size() != 32) {
-    return absl::InvalidArgumentError("a key has 16, 24 or 32 bytes");
+    return absl::InvalidArgumentError("a key must be 16, 24 or 32 bytes");
   }
   struct Answers {
     KeyResult result;
@@ -109,7 +109,7 @@ absl::Status Serf::AskKeys(KeyOperation operation, const std::string& key,
     const auto* response = decoded.ok() ? std::get_if<KeyResponse>(&*decoded) : nullptr;
     if (response == nullptr || !response->ok) {
       ++result.errors;
-      result.messages[from] = response ? response->message : "an answer that cannot be read";
+      result.messages[from] = response ? response->message : "an unreadable response";
       return;
     }
     for (const std::string& each : response->keys) ++result.keys[each];

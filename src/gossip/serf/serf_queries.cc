@@ -36,7 +36,7 @@ int64_t Serf::DefaultQueryTimeoutNs() const {
 absl::Status Serf::Ask(QueryRequest request, QueryCallbacks callbacks) {
   if (asked_.size() >= kMaxPendingQueries) {
     return absl::ResourceExhaustedError(
-        base::StrCat(kMaxPendingQueries, " queries wait for answers"));
+        base::StrCat(kMaxPendingQueries, " queries are waiting for responses"));
   }
   if (HasControlCharacters(request.name)) {
     return absl::InvalidArgumentError("the query's name has control characters");
@@ -56,7 +56,7 @@ absl::Status Serf::Ask(QueryRequest request, QueryCallbacks callbacks) {
   std::string message = Encode(query);
   if (message.size() > kMaxQueryBytes) {
     return absl::InvalidArgumentError(
-        base::StrCat("the query takes ", message.size(), " bytes; the limit is ", kMaxQueryBytes));
+        base::StrCat("the query is ", message.size(), " bytes; the limit is ", kMaxQueryBytes));
   }
   query_clock_.Increment();
   Asked& asked = asked_[query.time];
@@ -113,13 +113,13 @@ bool Serf::OnQuery(const Query& query) {
 absl::Status Serf::Respond(uint64_t handle, std::string payload) {
   const auto at = pending_.find(handle);
   if (at == pending_.end()) {
-    return absl::NotFoundError("the query was answered, or its time is up");
+    return absl::NotFoundError("the query was already answered or has timed out");
   }
   const QueryResponse sized{at->second.query.time, at->second.query.id, config_.swim.name, 0,
                             payload};
   if (const size_t size = Encode(sized).size(); size > kMaxQueryResponseBytes) {
     return absl::InvalidArgumentError(
-        base::StrCat("the response takes ", size, " bytes; the limit is ", kMaxQueryResponseBytes));
+        base::StrCat("the response is ", size, " bytes; the limit is ", kMaxQueryResponseBytes));
   }
   const Query query = std::move(at->second.query);
   pending_.erase(at);

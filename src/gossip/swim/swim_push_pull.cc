@@ -50,9 +50,10 @@ void Swim::Join(const Address& address, JoinCallback done) {
                if (const auto* remote = std::get_if<PushPull>(&*answer)) {
                  status = Merge(*remote);
                } else if (const auto* error = std::get_if<ErrorMessage>(&*answer)) {
-                 status = absl::UnavailableError(base::StrCat("the node refuses: ", error->text));
+                 status = absl::UnavailableError(
+                     base::StrCat("the node rejected the request: ", error->text));
                } else {
-                 status = absl::InvalidArgumentError("the node answers something else");
+                 status = absl::InvalidArgumentError("the node sent an unexpected response");
                }
              }
              if (done) done(std::move(status));

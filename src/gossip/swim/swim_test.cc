@@ -439,7 +439,8 @@ TEST_F(SwimTest, AJoinReportsWhatTheOtherSays) {
   swim_.OnExchange(last_exchange_, PushPull{});  // a second time: nothing
   ASSERT_EQ(results.size(), 4u);
   EXPECT_TRUE(results[0].ok());
-  EXPECT_THAT(results[1].ToString(), HasSubstr("UNAVAILABLE: the node refuses: go away"));
+  EXPECT_THAT(results[1].ToString(),
+              HasSubstr("UNAVAILABLE: the node rejected the request: go away"));
   EXPECT_TRUE(absl::IsUnavailable(results[2]));
   EXPECT_TRUE(absl::IsFailedPrecondition(results[3])) << results[3];
   EXPECT_EQ(swim_.table().Find("x"), nullptr);

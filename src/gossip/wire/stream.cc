@@ -120,8 +120,8 @@ absl::StatusOr<std::optional<StreamMessage>> StreamReader::Next() {
   if (message.empty()) return std::nullopt;
   const bool sealed = message[0] == static_cast<char>(MessageType::kEncrypted);
   if (sealed != envelope_.keyring.enabled()) {
-    return absl::UnauthenticatedError(sealed ? "the stream is sealed, and there is no key"
-                                             : "the stream is not sealed");
+    return absl::UnauthenticatedError(sealed ? "the stream is encrypted, but no key is configured"
+                                             : "the stream is not encrypted");
   }
   absl::StatusOr<StreamMessage> result = sealed ? Unseal(message) : DecodePlain(message);
   if (absl::IsOutOfRange(result.status())) return std::nullopt;

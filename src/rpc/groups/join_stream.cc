@@ -139,13 +139,13 @@ class JoinStream final
         return Commit();
       default:
         return EndWith(absl::InvalidArgumentError(
-            "after `open`, a member sends `commit` or `revoked`, and nothing else"));
+            "after `open`, a member may send only `commit` or `revoked`"));
     }
   }
 
   absl::Status Open() {
     if (!request_.has_open()) {
-      return absl::InvalidArgumentError("the first message of a member is `open`");
+      return absl::InvalidArgumentError("a member's first message must be `open`");
     }
     const JoinRequest::Open& open = request_.open();
     absl::Status may = report_.Check(security::Action::kConsume, GroupObject(open.group()));
@@ -225,7 +225,7 @@ class JoinStream final
   }
 
   absl::Status EndStatus() const CAIRN_REQUIRES(mutex_) {
-    if (broken_) return absl::CancelledError("the client went away");
+    if (broken_) return absl::CancelledError("the client disconnected");
     if (end_status_) return *end_status_;
     if (!draining_) return absl::OkStatus();
     return base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",

@@ -56,7 +56,7 @@ void StartResetOffsets(const ServiceContext& context, const ResetOffsetsRequest&
                        v1::ResetOffsetsResponse& response, GroupsDone done) {
   if (request.to_case() == ResetOffsetsRequest::TO_NOT_SET) {
     return done(absl::InvalidArgumentError(
-        "say where to go on: `earliest`, `latest`, `offset`, `timestamp_ms` or `last`"));
+        "specify the new position: `earliest`, `latest`, `offset`, `timestamp_ms` or `last`"));
   }
   if (request.to_case() == ResetOffsetsRequest::kTimestampMs && request.timestamp_ms() < 0) {
     return done(absl::InvalidArgumentError(

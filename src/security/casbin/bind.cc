@@ -206,7 +206,7 @@ class Binder {
   }
 
   absl::StatusOr<uint32_t> Eval(const SyntaxNode& node) {
-    if (is_rule_) return ExpressionError(node.column, "a rule has no eval() of its own");
+    if (is_rule_) return ExpressionError(node.column, "a rule cannot contain eval()");
     CAIRN_RETURN_IF_ERROR(CheckArguments(node, 1));
     CAIRN_ASSIGN_OR_RETURN(const uint32_t bound, Bind(node.children[0]));
     const Node argument = program_.nodes[bound];

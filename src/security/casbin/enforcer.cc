@@ -56,7 +56,8 @@ absl::Status Enforcer::Check(std::span<const RequestValue> request, const Contex
   const Program& matcher = model_->matchers()[static_cast<size_t>(context.matcher - 1)];
   if ((matcher.request != kAnyVariant && matcher.request != context.request - 1) ||
       (matcher.policy != kAnyVariant && matcher.policy != context.policy - 1)) {
-    return absl::InvalidArgumentError("the matcher is about another request or policy");
+    return absl::InvalidArgumentError(
+        "the matcher refers to a different request or policy definition");
   }
   const size_t expected = names.requests[static_cast<size_t>(context.request - 1)].names.size();
   if (request.size() != expected) {

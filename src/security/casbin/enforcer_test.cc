@@ -89,7 +89,7 @@ TEST(CasbinEnforcerTest, TheDeeperSubjectDecides) {
                              "p, jane, data, read, allow\ng, admin, root\ng, jane, admin\n");
   EXPECT_EQ(Ask(*enforcer, {"jane", "data", "read"}), "yes");
   EXPECT_EQ(Ask(*enforcer, {"admin", "data", "read"}), "no");
-  EXPECT_THAT(TryLoad(model, "g, a, b\ng, b, a").status().message(), HasSubstr("circle"));
+  EXPECT_THAT(TryLoad(model, "g, a, b\ng, b, a").status().message(), HasSubstr("cycle"));
 }
 
 TEST(CasbinEnforcerTest, WithoutDenyMeansAllowed) {
@@ -106,7 +106,8 @@ TEST(CasbinEnforcerTest, AnEffectThatIsMisspeltIsRefused) {
   for (const char* effect : {"Deny", "denied", "deny # for now", "Allow"}) {
     const absl::Status status =
         TryLoad(model, base::StrCat("p, bob, a, read, allow\np, bob, b, read, ", effect)).status();
-    EXPECT_THAT(status.message(), HasSubstr(":2: the effect of a rule is allow, deny")) << effect;
+    EXPECT_THAT(status.message(), HasSubstr(":2: the effect of a rule must be allow, deny"))
+        << effect;
   }
 }
 
@@ -151,7 +152,7 @@ TEST(CasbinEnforcerTest, AContextChoosesTheDefinitions) {
   EXPECT_EQ(Ask(*enforcer, {"b"}, second), "yes");
   EXPECT_EQ(Ask(*enforcer, {"a"}, second), "no");
   EXPECT_EQ(Ask(*enforcer, {"a"}, {.request = 2, .policy = 2, .effect = 2, .matcher = 2}), "yes");
-  EXPECT_THAT(Ask(*enforcer, {"b"}, {.request = 2}), HasSubstr("another request or policy"));
+  EXPECT_THAT(Ask(*enforcer, {"b"}, {.request = 2}), HasSubstr("request or policy"));
 }
 
 TEST(CasbinEnforcerTest, ErrorsOfAPolicyNameFileLineAndReason) {
@@ -180,7 +181,7 @@ TEST(CasbinEnforcerTest, AnIndexLeavesOutNoRuleThatCouldFail) {
   const auto enforcer =
       Load({.matcher = "ipMatch(r.obj, p.obj) && r.sub == p.sub"}, "p, alice, 10.0.0.0/8, x");
   EXPECT_EQ(Ask(*enforcer, {"alice", "10.1.1.1", "x"}), "yes");
-  EXPECT_THAT(Ask(*enforcer, {"bob", "nowhere", "x"}), HasSubstr("'nowhere' is no address"));
+  EXPECT_THAT(Ask(*enforcer, {"bob", "nowhere", "x"}), HasSubstr("'nowhere' is not an IP address"));
 }
 
 TEST(CasbinEnforcerTest, AHostilePolicyEndsInAnErrorOrADecision) {

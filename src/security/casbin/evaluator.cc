@@ -48,7 +48,7 @@ absl::StatusOr<bool> Evaluator::Matches(const Program& program, size_t rule) {
   const Node& root = program.nodes.back();
   if (result.kind == Value::Kind::kNull || result.is_object() ||
       (result.kind == Value::Kind::kNumber && std::isnan(result.number))) {
-    Fail(root, "the matcher's value is neither true nor false, no number and no text");
+    Fail(root, "the matcher's value is not a boolean, a number or a string");
     return status_;
   }
   return Truthy(result);
@@ -175,7 +175,7 @@ bool Evaluator::Add(const Node& node, const Value& left, const Value& right, Val
     return true;
   }
   std::string text = ToText(left) + ToText(right);
-  if (text.size() > kMaxBuiltTextBytes) return Fail(node, "a text becomes too long");
+  if (text.size() > kMaxBuiltTextBytes) return Fail(node, "a string is too long");
   out = Value::Text(Keep(std::move(text)));
   return true;
 }
@@ -185,7 +185,7 @@ bool Evaluator::Member(const Program& program, const Node& node, Value& out) {
   if (!Run(program, node.a, object)) return false;
   const std::string& name = program.texts[node.b];
   if (!object.is_object() || !object.object->is_object()) {
-    return Fail(node, base::StrCat("'.", name, "' of something that is no object"));
+    return Fail(node, base::StrCat("'.", name, "' is applied to a value that is not an object"));
   }
   const auto member = object.object->find(name);
   // Never a value that compares: a rule about a member must not hold where the member is missing.
@@ -201,7 +201,7 @@ bool Evaluator::In(const Program& program, const Node& node, Value& out) {
   Value right;
   if (!Run(program, node.a, left) || !Run(program, node.b, right)) return false;
   if (!Primitive(node, left)) return false;
-  if (!right.is_object()) return Fail(node, "'in' asks a list or an object");
+  if (!right.is_object()) return Fail(node, "'in' requires a list or an object");
   bool found = false;
   if (right.object->is_object()) {
     found = right.object->contains(ToText(left));
@@ -249,7 +249,7 @@ bool Evaluator::PatternFunction(const Program& program, const Node& node, Value&
     return true;
   }
   const std::optional<bool> matches = pattern->Matches(text);
-  if (!matches.has_value()) return Fail(node, base::StrCat("'", text, "' is no address"));
+  if (!matches.has_value()) return Fail(node, base::StrCat("'", text, "' is not an IP address"));
   out = Value::Bool(*matches);
   return true;
 }
@@ -307,7 +307,7 @@ bool Evaluator::Eval(const Node& node, Value& out) {
   if (rule_ == kNoRule) return Fail(node, "eval() without rules");
   const Program* rule = table_.programs[table_.rule(rule_)[node.a]].get();
   if (rule->request != kAnyVariant && rule->request != variant_) {
-    return Fail(node, "the rule is about another request");
+    return Fail(node, "the rule refers to a different request definition");
   }
   return Run(*rule, rule->root(), out);
 }
@@ -324,7 +324,7 @@ bool Evaluator::Argument(const Program& program, uint32_t index, std::string_vie
 }
 
 bool Evaluator::Primitive(const Node& node, const Value& value) {
-  return !value.is_object() || Fail(node, "an object stands where a value is needed");
+  return !value.is_object() || Fail(node, "expected a value, found an object");
 }
 
 bool Evaluator::Fail(const Node& node, std::string_view why) {

@@ -48,10 +48,10 @@ TEST(CasbinExpressionTest, ABackslashBelongsToThePatternInAText) {
 }
 
 TEST(CasbinExpressionTest, WhatHasNoTruthIsAnError) {
-  EXPECT_THAT(Holds("null"), HasSubstr("neither true nor false"));
-  EXPECT_THAT(Holds("0 / 0"), HasSubstr("neither true nor false"));
-  EXPECT_THAT(Holds("r.sub in ('alice')"), HasSubstr("'in' asks a list or an object"));
-  EXPECT_THAT(Holds("r.sub.Name == 'alice'"), HasSubstr("no object"));
+  EXPECT_THAT(Holds("null"), HasSubstr("not a boolean"));
+  EXPECT_THAT(Holds("0 / 0"), HasSubstr("not a boolean"));
+  EXPECT_THAT(Holds("r.sub in ('alice')"), HasSubstr("'in' requires a list or an object"));
+  EXPECT_THAT(Holds("r.sub.Name == 'alice'"), HasSubstr("not an object"));
 }
 
 TEST(CasbinExpressionTest, RefusesWhatIsNoExpression) {
@@ -102,7 +102,7 @@ TEST(CasbinExpressionTest, AMissingMemberNeverAllows) {
 TEST(CasbinExpressionTest, AnObjectIsNotComparedWithAText) {
   const auto enforcer = Load({}, "p, alice, data1, read");
   const auto person = nlohmann::json::parse(R"({"Name": "alice"})");
-  EXPECT_THAT(Ask(*enforcer, {&person, "data1", "read"}), HasSubstr("an object stands where"));
+  EXPECT_THAT(Ask(*enforcer, {&person, "data1", "read"}), HasSubstr("found an object"));
 }
 
 TEST(CasbinExpressionTest, RunsTheRulesOfAPolicy) {
@@ -121,7 +121,7 @@ TEST(CasbinExpressionTest, RunsTheRulesOfAPolicy) {
   EXPECT_EQ(TryLoad(model, "p, true, a, b\np, r.sub.Age >, a, b").status().message(),
             "policy.csv:2: column 12: ends too early");
   EXPECT_EQ(TryLoad(model, "p, eval(p.rule), a, b").status().message(),
-            "policy.csv:1: column 1: a rule has no eval() of its own");
+            "policy.csv:1: column 1: a rule cannot contain eval()");
 }
 
 }  // namespace

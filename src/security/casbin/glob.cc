@@ -12,7 +12,7 @@ class Translator {
 
   absl::StatusOr<std::string> Run() {
     if (!glob_.empty() && (glob_[0] == '!' || glob_[0] == '#')) {
-      return absl::InvalidArgumentError("a glob does not begin with ! or #");
+      return absl::InvalidArgumentError("a glob must not begin with ! or #");
     }
     regex_ = "^(?s:";
     while (at_ < glob_.size()) {

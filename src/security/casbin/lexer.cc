@@ -105,7 +105,7 @@ class Lexer {
       return token;
     }
     return ExpressionError(token.column,
-                           base::StrCat("'", text_.substr(at_, 1), "' means nothing here"));
+                           base::StrCat("unexpected character '", text_.substr(at_, 1), "'"));
   }
 
   std::string_view text_;

@@ -98,7 +98,7 @@ class ModelParser {
     }
     variants.resize(last);
     if (std::find(variants.begin(), variants.end(), nullptr) != variants.end()) {
-      return SourceError(file_, line, base::StrCat("[", section.name, "] leaves out a number"));
+      return SourceError(file_, line, base::StrCat("[", section.name, "] skips a number"));
     }
     return variants;
   }
@@ -124,9 +124,10 @@ class ModelParser {
     Columns columns{.key = definition.key};
     for (const absl::string_view part : absl::StrSplit(definition.value, ',')) {
       std::string name(absl::StripAsciiWhitespace(part));
-      if (!IsName(name)) return absl::InvalidArgumentError(base::StrCat("'", name, "' is no name"));
+      if (!IsName(name))
+        return absl::InvalidArgumentError(base::StrCat("'", name, "' is not a valid name"));
       if (std::find(columns.names.begin(), columns.names.end(), name) != columns.names.end()) {
-        return absl::InvalidArgumentError(base::StrCat("'", name, "' comes twice"));
+        return absl::InvalidArgumentError(base::StrCat("'", name, "' is duplicated"));
       }
       columns.names.push_back(std::move(name));
     }
@@ -167,7 +168,7 @@ class ModelParser {
     const auto effect = ParsePolicyEffect(definition.value);
     if (!effect.has_value()) {
       return absl::InvalidArgumentError(
-          base::StrCat("'", definition.value, "' is none of Casbin's five effects"));
+          base::StrCat("'", definition.value, "' is not one of Casbin's five effects"));
     }
     if (*effect == PolicyEffect::kFirstBySubjectHierarchy && model_.names_.roles.empty()) {
       return absl::InvalidArgumentError("subjectPriority needs a [role_definition]");

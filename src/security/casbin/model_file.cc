@@ -44,16 +44,16 @@ class Reader {
     const std::string text = std::exchange(pending_, {});
     const size_t equals = text.find('=');
     if (equals == std::string::npos) {
-      return SourceError(file_, pending_line_, base::StrCat("no 'key = value': ", text));
+      return SourceError(file_, pending_line_, base::StrCat("expected 'key = value': ", text));
     }
-    if (section_.empty()) return SourceError(file_, pending_line_, "stands before any [section]");
+    if (section_.empty()) return SourceError(file_, pending_line_, "appears before any [section]");
     Definition definition{
         .section = section_,
         .key = std::string(base::Trim(std::string_view(text).substr(0, equals))),
         .value = std::string(base::Trim(std::string_view(text).substr(equals + 1))),
         .line = pending_line_};
     if (definition.key.empty()) return SourceError(file_, pending_line_, "no key before '='");
-    if (definition.value.empty()) return SourceError(file_, pending_line_, "no value behind '='");
+    if (definition.value.empty()) return SourceError(file_, pending_line_, "no value after '='");
     for (const Definition& other : definitions_) {
       if (other.section == section_ && other.key == definition.key) {
         return SourceError(
@@ -72,7 +72,7 @@ class Reader {
     section_ = name;
     if (section_.empty()) return SourceError(file_, number, "a section without a name");
     if (std::find(sections_.begin(), sections_.end(), section_) != sections_.end()) {
-      return SourceError(file_, number, base::StrCat("section [", section_, "] comes twice"));
+      return SourceError(file_, number, base::StrCat("section [", section_, "] is duplicated"));
     }
     sections_.push_back(section_);
     return absl::OkStatus();

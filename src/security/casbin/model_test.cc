@@ -40,19 +40,19 @@ TEST(CasbinModelTest, ErrorsNameFileLineAndReason) {
             "m.conf:8: m: column 1: unknown name 'sub'");
   EXPECT_EQ(ErrorOf(base::StrCat(kHead, "m = g(r.sub, p.sub)")),
             "m.conf:8: m: column 1: unknown function 'g'");
-  EXPECT_EQ(ErrorOf(base::StrCat(kHead, "m r.sub")), "m.conf:8: no 'key = value': m r.sub");
+  EXPECT_EQ(ErrorOf(base::StrCat(kHead, "m r.sub")), "m.conf:8: expected 'key = value': m r.sub");
   EXPECT_EQ(ErrorOf(base::StrCat(kHead, "m = true\nm = false")),
             "m.conf:9: 'm' is already defined in line 8");
   EXPECT_EQ(ErrorOf(base::StrCat(kHead, "m = true\nm3 = false")),
-            "m.conf:9: [matchers] leaves out a number");
-  EXPECT_EQ(ErrorOf("r = sub"), "m.conf:1: stands before any [section]");
+            "m.conf:9: [matchers] skips a number");
+  EXPECT_EQ(ErrorOf("r = sub"), "m.conf:1: appears before any [section]");
   EXPECT_EQ(ErrorOf("[matchers]\nm = true"), "m.conf:1: section [request_definition] is missing");
   EXPECT_EQ(ErrorOf("[macthers]\nm = true"), "m.conf:2: unknown section [macthers]");
 }
 
 TEST(CasbinModelTest, AnUnknownEffectIsAnErrorWhenLoading) {
   const auto model = Model::Parse(ModelText({.effect = "some(where (p.eft == maybe))"}), "m.conf");
-  EXPECT_THAT(std::string(model.status().message()), HasSubstr("none of Casbin's five effects"));
+  EXPECT_THAT(std::string(model.status().message()), HasSubstr("not one of Casbin's five effects"));
 }
 
 TEST(CasbinModelTest, RefusesWhatIsTooLargeOrTooDeep) {

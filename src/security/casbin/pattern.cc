@@ -89,7 +89,7 @@ class RegexPattern : public Pattern {
     if (!pattern->regex_.ok()) return absl::InvalidArgumentError(pattern->regex_.error());
     const auto groups = static_cast<size_t>(pattern->regex_.NumberOfCapturingGroups());
     if (function == Function::kKeyMatch4 && groups != pattern->names_.size()) {
-      return absl::InvalidArgumentError("keyMatch4 takes no groups of its own");
+      return absl::InvalidArgumentError("a keyMatch4 pattern must not contain groups");
     }
     return pattern;
   }
@@ -174,7 +174,7 @@ absl::StatusOr<std::unique_ptr<const Pattern>> Pattern::Compile(Function functio
   if (function == Function::kIpMatch) {
     const auto range = ParseIpRange(text);
     if (!range.has_value()) {
-      return absl::InvalidArgumentError(base::StrCat("'", text, "' is no address and no range"));
+      return absl::InvalidArgumentError(base::StrCat("'", text, "' is not an IP address or range"));
     }
     return std::make_unique<IpPattern>(*range);
   }

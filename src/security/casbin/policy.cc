@@ -71,10 +71,10 @@ class PolicyLoader {
     }
     // Names of certificates and topics are UTF-8, so such a rule would hold for none.
     if (!base::IsUtf8(text)) {
-      CAIRN_RETURN_IF_ERROR(NoteMisspelt(line,
-                                         "this is not UTF-8, but perhaps Latin-1 or Windows-1252: "
-                                         "convert the file, as with `iconv "
-                                         "-f WINDOWS-1252 -t UTF-8`"));
+      CAIRN_RETURN_IF_ERROR(
+          NoteMisspelt(line,
+                       "this is not UTF-8, but perhaps Latin-1 or Windows-1252: convert the file, "
+                       "for example with `iconv -f WINDOWS-1252 -t UTF-8`"));
     }
     const std::string& kind = row.values[0];
     for (size_t i = 0; i < policy_.tables_.size(); ++i) {
@@ -107,7 +107,7 @@ class PolicyLoader {
     const std::optional<RuleEffect> effect = ParseRuleEffect(word);
     if (!effect) {
       const std::string why =
-          base::StrCat("the effect of a rule is allow, deny or indeterminate, not \"",
+          base::StrCat("the effect of a rule must be allow, deny or indeterminate, not \"",
                        absl::CHexEscape(word.substr(0, kMaxQuotedBytes)), "\"");
       CAIRN_RETURN_IF_ERROR(NoteMisspelt(line, why));
     }
@@ -116,7 +116,7 @@ class PolicyLoader {
     int priority = 0;
     if (special.priority != kNoColumn &&
         !absl::SimpleAtoi(row.values[static_cast<size_t>(special.priority) + 1], &priority)) {
-      return absl::InvalidArgumentError("a priority is a whole number");
+      return absl::InvalidArgumentError("a priority must be a whole number");
     }
     return absl::OkStatus();
   }
@@ -231,11 +231,12 @@ class PolicyLoader {
       if ((bound->policy != kAnyVariant && bound->policy != matcher.policy) ||
           (bound->request != kAnyVariant && matcher.request != kAnyVariant &&
            bound->request != matcher.request)) {
-        return SourceError(file_, line, "the rule is about another request or policy");
+        return SourceError(file_, line,
+                           "the rule refers to a different request or policy definition");
       }
       rule_nodes_ += bound->nodes.size();
       if (rule_nodes_ > kMaxRuleNodes) {
-        return SourceError(file_, line, "the rules for eval() are too large together");
+        return SourceError(file_, line, "the rules for eval() are too large in total");
       }
       for (const auto& pattern : bound->patterns) {
         if (pattern->is_regex() && ++regexes_ > kMaxRegexes) {

@@ -55,8 +55,8 @@ absl::StatusOr<RoleGraph> RoleGraphBuilder::Build() && {
           if (std::exchange(reached_by[next], start) != start) order.push_back(next);
         }
         if (steps > kMaxRoleSteps || graph_.roles_.size() + order.size() > kMaxInheritedRoles) {
-          return absl::ResourceExhaustedError(
-              absl::StrCat("the roles of all names together are more than ", kMaxInheritedRoles));
+          return absl::ResourceExhaustedError(absl::StrCat(
+              "there are more than ", kMaxInheritedRoles, " inherited roles in total"));
         }
       }
     }

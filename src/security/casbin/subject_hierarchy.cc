@@ -34,7 +34,7 @@ absl::StatusOr<absl::flat_hash_map<DomainName, uint32_t>> SubjectDepths(
     }
   }
   if (done != open_roles.size()) {
-    return absl::InvalidArgumentError("roles in a circle have no order for subjectPriority");
+    return absl::InvalidArgumentError("subjectPriority cannot order roles that form a cycle");
   }
   return depths;
 }

@@ -33,8 +33,8 @@ absl::Status CheckName(const std::string& name) {
   bool sane = !name.empty() && name.size() <= kMaxNameBytes;
   for (const char c : name) sane = sane && static_cast<unsigned char>(c) >= 0x20 && c != 0x7f;
   if (sane) return absl::OkStatus();
-  return absl::InvalidArgumentError(base::StrCat("a common name has 1 to ", kMaxNameBytes,
-                                                 " bytes without control characters, not \"", name,
+  return absl::InvalidArgumentError(base::StrCat("a common name must have 1 to ", kMaxNameBytes,
+                                                 " bytes and no control characters, not \"", name,
                                                  "\""));
 }
 
@@ -108,7 +108,7 @@ absl::StatusOr<Authority> Read(const PemPair& pair) {
   if (authority.certificate == nullptr || authority.key == nullptr ||
       X509_check_private_key(authority.certificate.get(), authority.key.get()) != 1) {
     return absl::InvalidArgumentError(
-        base::StrCat("the authority's certificate and key cannot be used: ", TakeOpensslError()));
+        base::StrCat("the CA's certificate and key cannot be used: ", TakeOpensslError()));
   }
   return authority;
 }
@@ -188,7 +188,8 @@ absl::StatusOr<PemPair> IssueCertificate(const PemPair& authority,
 absl::StatusOr<std::string> MakeRevocationList(const PemPair& authority,
                                                const std::vector<std::string>& serials,
                                                int64_t now_s, int64_t days) {
-  if (days < 1) return absl::InvalidArgumentError("a revocation list is valid for a day at least");
+  if (days < 1)
+    return absl::InvalidArgumentError("a revocation list must be valid for at least one day");
   CAIRN_ASSIGN_OR_RETURN(const Authority issuer, Read(authority));
   const ListPtr list(X509_CRL_new());
   const TimePtr now(ASN1_TIME_set(nullptr, now_s));
@@ -203,7 +204,7 @@ absl::StatusOr<std::string> MakeRevocationList(const PemPair& authority,
     if (BN_hex2bn(&read, serial.c_str()) != static_cast<int>(serial.size()) || serial.empty()) {
       BN_free(read);
       return absl::InvalidArgumentError(
-          base::StrCat("a serial number is hexadecimal, not \"", serial, "\""));
+          base::StrCat("expected a hexadecimal serial number, not \"", serial, "\""));
     }
     const NumberPtr number(read);
     const SerialPtr value(BN_to_ASN1_INTEGER(number.get(), nullptr));
@@ -223,12 +224,12 @@ absl::StatusOr<std::string> SerialOfIssued(const std::string& authority_certific
   CAIRN_ASSIGN_OR_RETURN(const CertificatePtr issuer, ReadCertificate(authority_certificate));
   CAIRN_ASSIGN_OR_RETURN(const CertificatePtr issued, ReadCertificate(certificate));
   if (X509_cmp(issuer.get(), issued.get()) == 0) {
-    return absl::InvalidArgumentError("the certificate of the authority itself");
+    return absl::InvalidArgumentError("the CA's own certificate");
   }
   EVP_PKEY* key = X509_get0_pubkey(issuer.get());
   if (key == nullptr || X509_verify(issued.get(), key) != 1) {
     return absl::InvalidArgumentError(
-        base::StrCat("a certificate of another authority: ", TakeOpensslError()));
+        base::StrCat("a certificate from another CA: ", TakeOpensslError()));
   }
   return DescribeCertificate(issued.get()).serial;
 }

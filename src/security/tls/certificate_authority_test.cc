@@ -35,7 +35,7 @@ TEST(CertificateAuthorityTest, ARevocationListIsValidForAsManyDaysAsAsked) {
     EXPECT_EQ(apart_s, 0);
   }
   EXPECT_THAT(ErrorOf(MakeRevocationList(lab.authority(), {}, lab.now_s(), 0)),
-              HasSubstr("a day at least"));
+              HasSubstr("at least one day"));
 }
 
 TEST(CertificateAuthorityTest, TellsTheSerialNumbersOfItsOwnCertificatesOnly) {
@@ -49,8 +49,8 @@ TEST(CertificateAuthorityTest, TellsTheSerialNumbersOfItsOwnCertificatesOnly) {
   EXPECT_EQ(serial->find_first_not_of("0123456789ABCDEF"), std::string::npos);
 
   EXPECT_THAT(ErrorOf(SerialOfIssued(other.authority().certificate, alice.certificate)),
-              HasSubstr("of another authority"));
-  EXPECT_THAT(ErrorOf(SerialOfIssued(authority, authority)), HasSubstr("the authority itself"));
+              HasSubstr("from another CA"));
+  EXPECT_THAT(ErrorOf(SerialOfIssued(authority, authority)), HasSubstr("the CA's own certificate"));
   EXPECT_THAT(ErrorOf(SerialOfIssued(authority, alice.key)), HasSubstr("no certificate"));
   EXPECT_THAT(ErrorOf(SerialOfIssued(authority, "")), HasSubstr("no certificate"));
 }

@@ -37,19 +37,20 @@ bool IsNamed(const PeerCertificate& certificate, const NodeRule& rule) {
 absl::Status CheckNodeCertificate(const PeerCertificate& certificate, const NodeRule& rule) {
   const std::string who = base::StrCat("the certificate of \"", certificate.common_name, "\" ");
   if (!rule.names.empty() && !IsNamed(certificate, rule)) {
-    return IdentityError(who + "is not a node's: no name of it is among --peer-names",
+    return IdentityError(who + "is not a node certificate: none of its names matches --peer-names",
                          certificate.common_name);
   }
   if (!certificate.has_usage && rule.names.empty()) {
     return IdentityError(who +
-                             "is not a node's: it has no extended key usage; give it serverAuth "
-                             "and clientAuth, or name it with --peer-names",
+                             "is not a node certificate: it has no extended key usage; give it "
+                             "serverAuth and clientAuth, or list it in --peer-names",
                          certificate.common_name);
   }
   if (!certificate.may_be_server || !certificate.may_be_client) {
-    return IdentityError(base::StrCat(who, "is not a node's: its extended key usage lacks ",
-                                      certificate.may_be_server ? "clientAuth" : "serverAuth"),
-                         certificate.common_name);
+    return IdentityError(
+        base::StrCat(who, "is not a node certificate: its extended key usage lacks ",
+                     certificate.may_be_server ? "clientAuth" : "serverAuth"),
+        certificate.common_name);
   }
   return absl::OkStatus();
 }

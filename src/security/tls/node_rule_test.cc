@@ -44,7 +44,7 @@ TEST(NodeRuleTest, NamesAreThoseOfTheCertificate) {
   EXPECT_EQ(Refusal(Node("x", {"y", "node-7.example"}), rule), "");
   EXPECT_EQ(Refusal(Node("node-.example"), rule), "");
   for (const char* name : {"n2", "n", "n11", "", "node-7.a.example", "node-7.example.org"}) {
-    EXPECT_THAT(Refusal(Node(name), rule), HasSubstr("no name of it is among --peer-names"))
+    EXPECT_THAT(Refusal(Node(name), rule), HasSubstr("none of its names matches --peer-names"))
         << name;
   }
   PeerCertificate client = Node("n1");

@@ -34,7 +34,7 @@ std::string WhyNoPem(std::string_view file_text, std::string_view wanted) {
       d2i_PKCS12(nullptr, &data, static_cast<long>(file_text.size())));
   ERR_clear_error();
   if (bundle != nullptr) {
-    return "it is a bundle of PKCS#12 (.p12, .pfx): take it apart with `openssl pkcs12 -nodes`";
+    return "it is a PKCS#12 bundle (.p12, .pfx): extract it with `openssl pkcs12 -nodes`";
   }
   constexpr char kDerSequence = 0x30;
   if (file_text.front() == kDerSequence) {

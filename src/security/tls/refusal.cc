@@ -20,17 +20,15 @@ std::string WhyRefused(X509_STORE_CTX* check) {
       certificate == nullptr ? "" : NameOf(X509_get_issuer_name(certificate));
   switch (error) {
     case X509_V_ERR_UNABLE_TO_GET_CRL:
-      return base::StrCat("there is no revocation list of the authority \"", issuer,
-                          "\" that signed it");
+      return base::StrCat("there is no revocation list for its CA \"", issuer, "\"");
     case X509_V_ERR_CRL_HAS_EXPIRED:
-      return base::StrCat("the revocation list of the authority \"", issuer,
-                          "\" has expired; a new one is needed");
+      return base::StrCat("the revocation list of the CA \"", issuer, "\" has expired; renew it");
     case X509_V_ERR_CRL_NOT_YET_VALID:
-      return base::StrCat("the revocation list of the authority \"", issuer,
-                          "\" is not valid yet; are the clocks right?");
+      return base::StrCat("the revocation list of the CA \"", issuer,
+                          "\" is not valid yet; check the clocks");
     case X509_V_ERR_CRL_SIGNATURE_FAILURE:
-      return base::StrCat("the revocation list of the authority \"", issuer,
-                          "\" was signed by somebody else");
+      return base::StrCat("the revocation list of the CA \"", issuer,
+                          "\" has an invalid signature");
     default:
       return X509_verify_cert_error_string(error);
   }

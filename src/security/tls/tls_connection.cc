@@ -66,7 +66,7 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
     timer_ = executor_.PostAfter(timeout_ns, [weak = weak_from_this()] {
       const auto self = weak.lock();
       if (!self || !self->handshaken_) return;
-      self->FinishHandshake(absl::DeadlineExceededError("no TLS handshake in time"));
+      self->FinishHandshake(absl::DeadlineExceededError("the TLS handshake timed out"));
     });
     executor_.Post([self = shared_from_this()] { self->StepHandshake(); });
   }
@@ -192,7 +192,8 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
     connection_->Read(buffer_, [self = shared_from_this()](const absl::StatusOr<size_t>& size) {
       self->filling_ = false;
       if (!size.ok()) return self->Break(size.status());
-      if (*size == 0) return self->Break(absl::UnavailableError("the connection ends within TLS"));
+      if (*size == 0)
+        return self->Break(absl::UnavailableError("the connection closed without a TLS shutdown"));
       self->Put({self->buffer_.data(), *size});
       self->StepHandshake();
       self->StepRead();
@@ -232,10 +233,10 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
                       reason == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED;
     if (ours) {
       return absl::UnauthenticatedError(
-          base::StrCat("the other side refuses this side's certificate: ", text));
+          base::StrCat("the peer rejected this side's certificate: ", text));
     }
     if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-      return IdentityError("the other side shows no certificate");
+      return IdentityError("the peer presented no certificate");
     }
     return absl::InvalidArgumentError(base::StrCat("TLS with ", peer_address_, ": ", text));
   }

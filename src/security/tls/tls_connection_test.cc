@@ -170,7 +170,7 @@ TEST_F(TlsConnectionTest, NoBadCertificateOfAClientIsAccepted) {
   usage.client = false;
   usage.server = true;
   const std::vector<std::pair<std::shared_ptr<const TlsContext>, std::string>> bad = {
-      {Client({.authorities = lab_.ca_file()}), "shows no certificate"},
+      {Client({.authorities = lab_.ca_file()}), "presented no certificate"},
       {with(others, lab_.Request("alice")), "unable to get local issuer certificate"},
       {with(lab_, expired), "has expired"},
       {with(lab_, early), "not yet valid"},

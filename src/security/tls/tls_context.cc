@@ -82,13 +82,13 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(const TlsFile
                                                                    const TlsTexts& texts,
                                                                    const TlsOptions& options) {
   if (files.certificate.empty() != files.key.empty()) {
-    return absl::InvalidArgumentError("a certificate and its key are given together, or neither");
+    return absl::InvalidArgumentError("a certificate and its key must be specified together");
   }
   if (options.role == TlsRole::kServer && files.certificate.empty()) {
     return absl::InvalidArgumentError("a server needs a certificate and its key");
   }
   if (files.authorities.empty() && !files.revocations.empty()) {
-    return Refuse(files.revocations, "a revocation list needs the authorities whose list it is");
+    return Refuse(files.revocations, "a revocation list requires the certificate of its CA");
   }
   SSL_CTX* raw =
       SSL_CTX_new(options.role == TlsRole::kServer ? TLS_server_method() : TLS_client_method());
@@ -118,7 +118,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(const TlsFile
     SSL_CTX_set_verify(raw, SSL_VERIFY_PEER, NoteRefusal);
     if (files.authorities.empty() && SSL_CTX_set_default_verify_paths(raw) != 1) {
       return absl::InternalError(
-          base::StrCat("the machine's authorities cannot be read: ", TakeOpensslError()));
+          base::StrCat("the system trust store cannot be read: ", TakeOpensslError()));
     }
   } else if (!files.authorities.empty()) {
     const int demand = options.client_may_be_unknown ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -168,10 +168,10 @@ absl::Status TlsContext::UseCertificate(const std::string& file, const std::stri
   });
   if (!error.empty()) return Refuse(file, base::StrCat("the certificate cannot be used: ", error));
   if (leaf || !read) {
-    return Refuse(
-        file,
-        leaf ? base::StrCat("holds no certificate in PEM form: ", WhyNoPem(pem, "CERTIFICATE"))
-             : base::StrCat("what follows its certificates cannot be read: ", TakeOpensslError()));
+    return Refuse(file, leaf ? base::StrCat("holds no certificate in PEM form: ",
+                                            WhyNoPem(pem, "CERTIFICATE"))
+                             : base::StrCat("the data after its certificates cannot be read: ",
+                                            TakeOpensslError()));
   }
   return absl::OkStatus();
 }
@@ -180,7 +180,7 @@ absl::Status TlsContext::UseKey(const TlsFiles& files, const std::string& pem) {
   const BioPtr bio = BioOf(pem);
   const KeyPtr key(PEM_read_bio_PrivateKey(bio.get(), nullptr, NoPassword, nullptr));
   if (key == nullptr) {
-    return Refuse(files.key, base::StrCat("holds no private key in PEM form without a password: ",
+    return Refuse(files.key, base::StrCat("holds no unencrypted private key in PEM form: ",
                                           WhyNoPem(pem, "PRIVATE KEY")));
   }
   if (SSL_CTX_use_PrivateKey(context_, key.get()) != 1 ||
@@ -206,7 +206,7 @@ absl::Status TlsContext::TrustAuthorities(const std::string& file, const std::st
   if (count > 0 && read) return absl::OkStatus();
   return Refuse(file, count == 0 ? base::StrCat("holds no certificate in PEM form: ",
                                                 WhyNoPem(pem, "CERTIFICATE"))
-                                 : base::StrCat("cannot be read to its end: ", TakeOpensslError()));
+                                 : base::StrCat("cannot be read completely: ", TakeOpensslError()));
 }
 
 absl::Status TlsContext::UseRevocations(const std::string& file, const std::string& pem) {
@@ -225,7 +225,7 @@ absl::Status TlsContext::UseRevocations(const std::string& file, const std::stri
     return Refuse(file,
                   count == 0
                       ? base::StrCat("holds no revocation list in PEM form: ", WhyNoPem(pem, "CRL"))
-                      : base::StrCat("cannot be read to its end: ", TakeOpensslError()));
+                      : base::StrCat("cannot be read completely: ", TakeOpensslError()));
   }
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
   revocation_lists_ = RevocationListsOf(store);
@@ -236,7 +236,7 @@ absl::Status TlsContext::OfferProtocols() {
   for (const std::string& protocol : options_.protocols) {
     if (protocol.empty() || protocol.size() > 255) {
       return absl::InvalidArgumentError(
-          base::StrCat("a protocol's name has 1 to 255 bytes, not \"", protocol, "\""));
+          base::StrCat("a protocol name must have 1 to 255 bytes, not \"", protocol, "\""));
     }
     wire_protocols_ += static_cast<char>(protocol.size());
     wire_protocols_ += protocol;

@@ -54,7 +54,7 @@ TEST_F(TlsContextTest, NamesTheFileThatIsWrong) {
   EXPECT_THAT(Error(wrong), HasSubstr("noise.pem: "));
   wrong = files;
   wrong.key = files.certificate;
-  EXPECT_THAT(Error(wrong), HasSubstr("holds no private key in PEM form"));
+  EXPECT_THAT(Error(wrong), HasSubstr("holds no unencrypted private key in PEM form"));
   wrong = files;
   wrong.authorities = files.key;
   EXPECT_THAT(Error(wrong), HasSubstr(files.key + ": holds no certificate in PEM form"));
@@ -66,7 +66,7 @@ TEST_F(TlsContextTest, NamesTheFileThatIsWrong) {
   EXPECT_THAT(Error(wrong), HasSubstr("holds no revocation list"));
   wrong = files;
   wrong.key = "";
-  EXPECT_THAT(Error(wrong), HasSubstr("given together"));
+  EXPECT_THAT(Error(wrong), HasSubstr("specified together"));
   EXPECT_THAT(Error({}), HasSubstr("a server needs a certificate"));
 }
 

@@ -18,7 +18,7 @@ void CheckBasic(const std::shared_ptr<Logins>& logins, LoginProtocol protocol, s
       absl::Base64Unescape(base::AbslView(header.substr(kScheme.size())), &shown);
   const size_t colon = shown.find(':');
   if (!is_basic || colon == std::string::npos) {
-    return done(IdentityError("log in by Basic authentication: with a name and a password"));
+    return done(IdentityError("log in with a name and a password, using Basic authentication"));
   }
   LoginAttempt attempt{
       .protocol = protocol, .user = shown.substr(0, colon), .address = std::move(address)};

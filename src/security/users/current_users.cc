@@ -79,7 +79,7 @@ absl::Status CurrentUsers::Check(const Login& login) const {
   const User* const user = FindHere(login.user);
   if (user == nullptr) return IdentityError("the user was deleted", login.user);
   if (user->changed == login.changed) return absl::OkStatus();
-  return IdentityError("the user has another password now; log in again", login.user);
+  return IdentityError("the user's password has changed; log in again", login.user);
 }
 
 std::shared_ptr<void> CurrentUsers::Watch(const Login& login, std::string address,

@@ -16,8 +16,7 @@ constexpr size_t kMemoryKeyBytes = 32;
 
 absl::Status TooMany() {
   return base::MakeError(absl::StatusCode::kResourceExhausted,
-                         "too many logins wait to be checked; try again later",
-                         base::reason::kOverloaded);
+                         "too many pending logins; try again later", base::reason::kOverloaded);
 }
 
 }  // namespace
@@ -33,7 +32,7 @@ std::string NetworkOf(std::string_view address) {
 }
 
 absl::Status UsersUnknown() {
-  return absl::UnavailableError("the node does not know the users of the cluster yet");
+  return absl::UnavailableError("the node has not loaded the cluster's users yet");
 }
 
 Logins::Logins(Dependencies dependencies, Observer observer)

@@ -129,7 +129,7 @@ TEST_F(CurrentUsersTest, AnotherPasswordEndsTheConnectionsOfTheOldOne) {
   EXPECT_EQ(users.EndChanged().size(), 1u);
   DeleteUser("bob");
   EXPECT_EQ(users.EndChanged().size(), 1u);
-  EXPECT_EQ(ended, (std::vector<std::string>{"the user has another password now; log in again",
+  EXPECT_EQ(ended, (std::vector<std::string>{"the user's password has changed; log in again",
                                              "the user was deleted"}));
   users.Watch(alice, "10.0.0.1:3", end);
   EXPECT_EQ(ended.size(), 3u) << "a login that was checked before the change";

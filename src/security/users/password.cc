@@ -46,24 +46,24 @@ absl::Status ValidatePassword(std::string_view password) {
   const bool steers = std::ranges::any_of(
       password, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (steers || !base::IsUtf8(password)) {
-    return absl::InvalidArgumentError("the password has to be UTF-8 without control characters");
+    return absl::InvalidArgumentError("the password must be UTF-8 without control characters");
   }
   return absl::OkStatus();
 }
 
 absl::Status ValidateRecord(ScramHash hash, const PasswordRecord& record) {
   if (record.iterations < kMinPasswordIterations || record.iterations > kMaxPasswordIterations) {
-    return absl::InvalidArgumentError(base::StrCat("a password takes ", kMinPasswordIterations,
+    return absl::InvalidArgumentError(base::StrCat("a password requires ", kMinPasswordIterations,
                                                    " to ", kMaxPasswordIterations,
                                                    " iterations, not ", record.iterations));
   }
   if (record.salt.empty() || record.salt.size() > kMaxSaltBytes) {
     return absl::InvalidArgumentError(
-        base::StrCat("a salt has 1 to ", kMaxSaltBytes, " bytes, not ", record.salt.size()));
+        base::StrCat("a salt must have 1 to ", kMaxSaltBytes, " bytes, not ", record.salt.size()));
   }
   if (record.stored_key.size() != SizeOf(hash) || record.server_key.size() != SizeOf(hash)) {
     return absl::InvalidArgumentError(
-        base::StrCat("a key for ", MechanismOf(hash), " has ", SizeOf(hash), " bytes"));
+        base::StrCat("a key for ", MechanismOf(hash), " must have ", SizeOf(hash), " bytes"));
   }
   return absl::OkStatus();
 }

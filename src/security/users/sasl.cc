@@ -24,13 +24,13 @@ class PlainExchange final : public SaslExchange {
     const size_t first = token.find('\0');
     const size_t second = first == std::string_view::npos ? first : token.find('\0', first + 1);
     if (second == std::string_view::npos) {
-      return done(absl::InvalidArgumentError("a token of PLAIN has three fields"));
+      return done(absl::InvalidArgumentError("a PLAIN token must have three fields"));
     }
     const std::string_view acts_for = token.substr(0, first);
     attempt_.user = token.substr(first + 1, second - first - 1);
     if (!acts_for.empty() && acts_for != attempt_.user) {
       return done(absl::InvalidArgumentError(
-          "a token of PLAIN is for another user than the one who logs in"));
+          "the authorization identity in the PLAIN token differs from the user name"));
     }
     logins_->CheckPassword(std::move(attempt_), std::string(token.substr(second + 1)),
                            [done = std::move(done)](absl::StatusOr<Login> login) mutable {

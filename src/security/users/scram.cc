@@ -9,7 +9,7 @@ namespace cairn::security {
 namespace {
 
 absl::Status Malformed(std::string_view what) {
-  return absl::InvalidArgumentError(base::StrCat("a message of SCRAM ", what));
+  return absl::InvalidArgumentError(base::StrCat("a SCRAM message ", what));
 }
 
 // Takes "k=value" and the comma behind it from the beginning of `rest`.
@@ -31,7 +31,7 @@ absl::StatusOr<std::string> DecodeName(std::string_view encoded) {
       continue;
     }
     const std::string_view code = encoded.substr(i, 3);
-    if (code != "=2C" && code != "=3D") return Malformed("has a name with a wrong escape");
+    if (code != "=2C" && code != "=3D") return Malformed("has a name with an invalid escape");
     name += code == "=2C" ? ',' : '=';
     i += 2;
   }
@@ -48,7 +48,7 @@ absl::StatusOr<ScramBegin> ReadScramBegin(std::string_view message) {
   const size_t second = first == std::string_view::npos ? first : message.find(',', first + 1);
   if (second == std::string_view::npos) return Malformed("has no header");
   const std::string_view binding = message.substr(0, first);
-  if (binding != "n" && binding != "y") return Malformed("wants channel binding");
+  if (binding != "n" && binding != "y") return Malformed("requires channel binding");
   std::string_view acts_for = message.substr(first + 1, second - first - 1);
   ScramBegin begin;
   begin.header = message.substr(0, second + 1);
@@ -60,7 +60,8 @@ absl::StatusOr<ScramBegin> ReadScramBegin(std::string_view message) {
   if (begin.user.empty() || begin.nonce.empty()) return Malformed("has no name or no nonce");
   if (!acts_for.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const std::string_view other, TakeAttribute('a', acts_for));
-    if (other != name) return Malformed("is for another user than the one who logs in");
+    if (other != name)
+      return Malformed("has an authorization identity that differs from the user name");
   }
   return begin;
 }
@@ -83,7 +84,7 @@ absl::StatusOr<std::string> CheckScramProof(ScramHash hash, const ScramBegin& be
   // librdkafka 2.0, which Debian 12 has, puts the client's part in front of it once more. The proof
   // is over the whole message and the challenge, so that an old one does not fit either way.
   if (header != Base64(begin.header) || !nonce.ends_with(own_nonce)) {
-    return Malformed("does not belong to the one before");
+    return Malformed("does not match the previous message");
   }
   const size_t proof_at = message.rfind(",p=");
   std::string proof;

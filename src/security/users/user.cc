@@ -9,17 +9,17 @@ namespace cairn::security {
 
 absl::Status ValidateUserName(std::string_view name) {
   if (name.empty() || name.size() > kMaxUserNameBytes) {
-    return absl::InvalidArgumentError(
-        base::StrCat("a user's name has 1 to ", kMaxUserNameBytes, " bytes, not ", name.size()));
+    return absl::InvalidArgumentError(base::StrCat("a user name must have 1 to ", kMaxUserNameBytes,
+                                                   " bytes, not ", name.size()));
   }
   const bool steers = std::ranges::any_of(
       name, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (steers || !base::IsUtf8(name)) {
-    return absl::InvalidArgumentError("a user's name has to be UTF-8 without control characters");
+    return absl::InvalidArgumentError("a user name must be UTF-8 without control characters");
   }
   if (name.find(':') != std::string_view::npos) {
     return absl::InvalidArgumentError(
-        "a user's name has no colon: browsers and HTTP's clients could not log in");
+        "a user name must not contain a colon, which HTTP Basic authentication does not allow");
   }
   return absl::OkStatus();
 }
