@@ -98,7 +98,7 @@ TEST(OpsFilesTest, TheRunbookHasASectionForEachAlertAndForNothingElse) {
   }
 }
 
-// The console finds the section of a line by the words that are quoted behind "Told as".
+// The console finds the section of a line by the words that are quoted behind "Messages".
 TEST(OpsFilesTest, WhatTheRunbookQuotesIsWhatTheProgramSays) {
   std::string program;
   for (const auto& file : std::filesystem::recursive_directory_iterator(SOURCE_DIRECTORY "/src")) {
@@ -110,7 +110,7 @@ TEST(OpsFilesTest, WhatTheRunbookQuotesIsWhatTheProgramSays) {
   std::ifstream page(SOURCE_DIRECTORY "/src/console/page/overview.js");
   program.append(std::istreambuf_iterator<char>(page), {});
   const std::string runbook = ReadOpsFile("runbook.md");
-  const std::regex told("\n\\*\\*Told as:\\*\\*([^\n]*)");
+  const std::regex told("\n\\*\\*Messages:\\*\\*([^\n]*)");
   const std::regex quoted("`([^`]+)`");
   int words = 0;
   for (std::sregex_iterator line(runbook.begin(), runbook.end(), told), end; line != end; ++line) {

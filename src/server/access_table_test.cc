@@ -243,11 +243,11 @@ class EveryProtocol {
 // The right that an operation needs, in words.
 std::string RightOf(const AccessRow& row) {
   static const std::map<std::string, std::string> kWords = {
-      {"anyone", "nothing"},
-      {"identity", "a certificate with a name, or a user"},
-      {"any", "any right"},
-      {"node", "a node's certificate"},
-      {"member", "to be a node of the cluster"}};
+      {"anyone", "none"},
+      {"identity", "any authenticated client"},
+      {"any", "any permission"},
+      {"node", "a node certificate"},
+      {"member", "cluster membership"}};
   if (!row.callers.empty()) return kWords.at(row.callers);
   const std::string action = row.actions.contains("describe") ? "describe" : *row.actions.begin();
   return "`" + action + "` on " +
@@ -280,7 +280,7 @@ std::string TableOfTheManual() {
     cell += (cell.empty() ? "`" : ", `") + name + "`";
   }
   std::string text =
-      "| takes | gRPC | Kafka's protocol | HTTP | between nodes |\n|---|---|---|---|---|\n";
+      "| Permission | gRPC | Kafka | HTTP | Between nodes |\n|---|---|---|---|---|\n";
   for (const auto& [right, cells] : rows) {
     text += "| " + right;
     for (const std::string& cell : cells) text += " | " + cell;

@@ -73,7 +73,7 @@ for (const topic of ["by-protobuf", "by-avro", "by-cbor", "by-msgpack"]) {
     const shown = await page.locator("#record-rows pre").innerText();
     assert.match(shown, /"number": "?9007199254740001"?/, "with all its digits");
     assert.deepEqual(JSON.parse(shown).skus, ["A-1", "Zürich"]);
-    await page.getByText("read by its schema").waitFor();
+    await page.getByText("decoded with its schema").waitFor();
     // One that was cut off is shown as bytes, with the reason.
     assert.match(await row(2).innerText(), /\s[0-9a-f]{2} [0-9a-f]{2} /);
     await page.getByRole("button", { name: "Offset 2:" }).click();

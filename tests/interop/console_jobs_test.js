@@ -120,7 +120,7 @@ test("see which group is behind, and whether it catches up", async (t) => {
     await click(link("Overview"));
     await page.locator("#behind-groups li", { hasText: "billing" }).getByText("500 records to read").waitFor();
     await click(button("billing"));
-    await page.getByRole("region", { name: "What billing has read" }).getByText("invoices").first().waitFor();
+    await page.getByRole("region", { name: "Offsets of billing" }).getByText("invoices").first().waitFor();
   });
   // That takes two readings.
   await page.locator("#group-rows").getByText("does not catch up").waitFor();
@@ -157,7 +157,7 @@ test("learn what to do about a line", (t) => job(t, async (click) => {
 }));
 
 test("links of earlier versions lead to the same places", async () => {
-  for (const [address, title] of [["/#members", "Members"], ["/#nodes", "Nodes"], ["/#overview", "What the cluster waits for"], ["/#groups", "Consumer groups"]]) {
+  for (const [address, title] of [["/#members", "Members"], ["/#nodes", "Nodes"], ["/#overview", "Pending operations"], ["/#groups", "Consumer groups"]]) {
     const old = await openPage(`http://${node.rpc}${address}`);
     await old.getByRole("heading", { name: title, exact: true }).waitFor();
     await old.context().close();

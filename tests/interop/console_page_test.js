@@ -77,7 +77,7 @@ test("groups say whether they keep up", () => {
   const cases = [[[0], "caught up"], [[500, 960], "falls behind by 92/s"], [[2000, 1900], "caught up in 2 min"], [[900, 900], "does not catch up"],
     [[40, 45], "keeps up"], [[7], ""]];
   for (const [lags, text] of cases) assert.equal(progressOf(readings(...lags), 2)[0], text);
-  assert.equal(progressOf(readings(7, 7), 0)[0], "nobody reads");
+  assert.equal(progressOf(readings(7, 7), 0)[0], "no consumers");
 });
 
 test("an hour is put together from the readings of all nodes, and a disk that fills is foreseen", () => {
@@ -120,7 +120,7 @@ test("each line of what is amiss leads to its section of the runbook", () => {
     "node 1 (stone) its archive: AccessDenied": "The archive",
     "node 1 (stone) is cut off from 2 (slate) for 9 s; allow connections between them": "Network partitions",
     "node slate is being drained": "While the cluster changes",
-    "no controller the controller does not answer. What is shown is what this node knows": "CairnNoController",
+    "no controller the controller does not answer. Showing this node's local view": "CairnNoController",
     "words that nobody has written down": "While the cluster changes",
     "CairnGroupFallsBehind": "CairnGroupFallsBehind",
   };

@@ -87,7 +87,7 @@ test("what is produced moves the charts and the topics", async () => {
     sent += 200;
     return /[1-9]/.test(await chart(title).innerText());
   }, page.faults);
-  for (const title of ["Records in", "Bytes in", "Time to produce", "Fsync"]) await moves(title);
+  for (const title of ["Records in", "Bytes in", "Produce latency", "Fsync"]) await moves(title);
   await until("consumers move the charts", async () => {
     await run(kCairn, ["consume", "clicks.raw", "--addr", nodes[0].rpc]);
     return /[1-9]/.test(await chart("Records out").innerText());
@@ -119,7 +119,7 @@ test("groups are shown from every node, with members, what they read and what is
     await tab.getByRole("button", { name: "billing" }).click();
     const members = tab.getByRole("region", { name: "Members of billing" });
     await until(`members by ${what}`, async () => /invoices\s+\/127\.0\.0\.1\s+orders 0–1/.test(await members.innerText()), tab.faults);
-    const partitions = tab.getByRole("region", { name: "What billing has read" });
+    const partitions = tab.getByRole("region", { name: "Offsets of billing" });
     await until(`partitions by ${what}`, async () =>
       /orders\s+0\s+–\s+\d+\s+0\s+invoices\s+orders\s+1\s+30\s+40\s+10\s+invoices/.test(await partitions.innerText()), tab.faults);
     const lag = tab.locator("#group-rows .chart", { hasText: "Lag" });
@@ -178,12 +178,12 @@ test("topics are made, changed and deleted, and groups set back, with the comman
   await until("a group without members", () => nodes[0].ask("group", "reset", "idle", "--topic", "orders:1", "--to", "30"), nodes[0].lines);
   await page.view("Groups");
   await page.locator("#group-rows").getByRole("button", { name: "idle" }).click();
-  await page.getByRole("button", { name: "Set where idle reads on" }).click();
+  await page.getByRole("button", { name: "Reset offsets of idle" }).click();
   assert.equal(await dialog.locator("code").innerText(), "cairn group reset idle --topic orders --to earliest");
   await dialog.getByRole("button", { name: "Set", exact: true }).click();
   await closed();
   await until("it reads on from the beginning", async () =>
-    /orders\s+1\s+0\s+40/.test(await page.getByRole("region", { name: "What idle has read" }).innerText()), page.faults);
+    /orders\s+1\s+0\s+40/.test(await page.getByRole("region", { name: "Offsets of idle" }).innerText()), page.faults);
 });
 
 test("records are paged through, opened and followed", async () => {
@@ -403,7 +403,7 @@ test("a node that dies is shown, and so is that the page's own is gone", async (
   await at("start the process.");
   await page.shot("runbook");
   await page.view("Topics");
-  await page.getByLabel("Only with trouble").check();
+  await page.getByLabel("Unhealthy only").check();
   await until("partitions miss a copy", async () => (await page.text("#topic-rows")).includes("under-replicated"), page.faults);
   await page.shot("node-down");
   await page.view("Overview");

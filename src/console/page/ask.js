@@ -27,7 +27,7 @@ export async function wholeOf(record, signal) {
   const { topic, partition, offset } = record;
   const answer = await ask("/records.json", { topic, partition, offset, limit: 1, cut: kWhole, max_bytes: kWhole }, signal);
   const [found] = answer.records;
-  if (found === undefined || found.offset !== offset) throw new Error(`offset ${offset} of partition ${partition} is not there any more`);
-  if (isCut(found)) throw new Error(`the record at offset ${offset} is too large for a page; \`cairn consume\` has all of it`);
+  if (found === undefined || found.offset !== offset) throw new Error(`offset ${offset} of partition ${partition} is no longer available`);
+  if (isCut(found)) throw new Error(`the record at offset ${offset} is too large for a page; \`cairn consume\` shows it in full`);
   return { ...found, topic, partition };
 }

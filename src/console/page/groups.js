@@ -79,7 +79,7 @@ export function progressOf(readings, members) {
   const last = readings.at(-1);
   if (last === undefined || last.lag === null) return ["", "plain"];
   if (last.lag === 0) return ["caught up", "ok"];
-  if (members === 0) return ["nobody reads", "warn"];
+  if (members === 0) return ["no consumers", "warn"];
   const first = readings.find(({ lag, ms }) => lag !== null && last.ms - ms <= kTrendMs);
   const seconds = (last.ms - first.ms) / 1000;
   if (seconds < 4) return ["", "plain"];
@@ -172,10 +172,10 @@ function makeDetails({ name }) {
   ], past.get(name) ?? []);
   let drawn = past.get(name)?.at(-1);
   const members = makeTable(`Members of ${name}`, [["Client", "code foreign"], ["Host", "code foreign"], ["Reads", "foreign"], ["Member", "code foreign"]]);
-  const partitions = makeTable(`What ${name} has read`, [["Topic", "code foreign"], ["Partition", "number"], ["Committed", "number"],
+  const partitions = makeTable(`Offsets of ${name}`, [["Topic", "code foreign"], ["Partition", "number"], ["Committed", "number"],
     ["End", "number"], ["Lag", "number"], ["Read by", "code foreign"]]);
   let topics = [];
-  const reset = el("button", { type: "button", class: "small", hidden: true, "aria-label": `Set where ${name} reads on`, onclick: () => resetGroup(name, topics, reopen) }, "Set where it reads on…");
+  const reset = el("button", { type: "button", class: "small", hidden: true, "aria-label": `Reset offsets of ${name}`, onclick: () => resetGroup(name, topics, reopen) }, "Reset offsets…");
   const update = ({ said, answer, rows }) => {
     topics = [...new Set((rows ?? []).map(({ topic }) => topic))];
     reset.hidden = topics.length === 0;
@@ -186,11 +186,11 @@ function makeDetails({ name }) {
     members.element.hidden = !(answer?.members.length > 0);
     partitions.element.hidden = !(rows?.length > 0);
     const notes = [];
-    if (said === null) notes.push("Asking who is in the group…");
+    if (said === null) notes.push("Loading members…");
     else if (answer === undefined) notes.push(said.error);
     else {
-      if (answer.members.length === 0) notes.push("Nobody is in the group.");
-      if (rows.length === 0) notes.push("It has read nothing.");
+      if (answer.members.length === 0) notes.push("The group has no members.");
+      if (rows.length === 0) notes.push("The group has no committed offsets.");
       if (answer.left_out > 0) notes.push(`${plural(answer.left_out, "partition")} more are not shown.`);
     }
     setText(note, notes.join(" "));
@@ -229,7 +229,7 @@ export function showGroups(metrics) {
   byId("group-table").hidden = items.length === 0;
   const notes = [];
   const all = metrics.groupCount();
-  if (items.length === 0 && all !== null) notes.push(wanted === "" ? "There are no consumer groups." : "No group that is listed has this in its name.");
+  if (items.length === 0 && all !== null) notes.push(wanted === "" ? "There are no consumer groups." : "No listed group matches the filter.");
   if (all > groups.size) notes.push(`${plural(all - groups.size, "group")} more are not listed: find them by their full names.`);
   if (all === null && groups.size === 0) notes.push("Find a group by its full name.");
   setText(byId("groups-note"), notes.join(" "));

@@ -27,7 +27,7 @@ const charts = makeCharts(byId("charts"), [
   { title: "Records out", lines: [{ field: "outRecords" }], show: perSecond },
   { title: "Bytes in", lines: [{ field: "inBytes" }], show: (number) => scaledBytes(number, "/s") },
   { title: "Bytes out", lines: [{ field: "outBytes" }], show: (number) => scaledBytes(number, "/s") },
-  { title: "Time to produce", lines: [{ name: "p50", field: "produceP50" }, { name: "p99", field: "produceP99" }], show: scaledTime },
+  { title: "Produce latency", lines: [{ name: "p50", field: "produceP50" }, { name: "p99", field: "produceP99" }], show: scaledTime },
   { title: "Fsync", lines: [{ name: "p99", field: "fsyncP99" }], show: scaledTime },
   { title: "Replica lag", lines: [{ field: "lag" }], show: (number) => scaled(number, " entries").map((part) => part.trim()) },
   { title: "RPC errors", lines: [{ field: "errors" }], show: perSecond },
@@ -68,8 +68,8 @@ function showRefusal(text) {
   if (["topics", "nodes"].includes(currentView())) goTo("overview");
   const make = () => ({
     element: el("li", { class: "alert bad" }, el("span", { class: "word" }, "Refused"),
-      el("p", {}, el("strong", {}, text), " The state of the cluster is shown to users with the right to describe it. You find ",
-        el("a", { href: "#groups" }, "consumer groups"), " and ", el("a", { href: "#records" }, "records"), " by their names, as far as you may see them.")),
+      el("p", {}, el("strong", {}, text), " Viewing the cluster state requires the describe permission. You can look up ",
+        el("a", { href: "#groups" }, "consumer groups"), " and ", el("a", { href: "#records" }, "records"), " by name, if you have access to them.")),
     update: () => {},
   });
   reconcile(byId("alerts"), [text], (one) => `refused ${one}`, make);
@@ -90,7 +90,7 @@ let questions = 0; // of these, only the last one's answer is shown
 async function pollStatus() {
   const question = ++questions;
   const listed = currentView() === "topics";
-  const since = answeredMs === undefined ? "" : ` since ${clock(answeredMs)}; what is shown is from then`;
+  const since = answeredMs === undefined ? "" : ` since ${clock(answeredMs)}; the data shown is from that time`;
   let response;
   try {
     response = await get(`/status.json?${new URLSearchParams(listed ? topicQuery() : { limit: 0 })}`);

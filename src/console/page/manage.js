@@ -6,7 +6,7 @@ export async function call(method, request) {
   const response = await fetch(`/cairn.v1.${method}`, { method: "POST", headers: { "Content-Type": "application/json", "Connect-Protocol-Version": "1" },
     body: JSON.stringify(request) });
   const answer = await response.json();
-  if (!response.ok) throw new Error(answer.message ?? `the node answers with ${response.status}`);
+  if (!response.ok) throw new Error(answer.message ?? `the node returned ${response.status}`);
   return answer;
 }
 
@@ -24,7 +24,7 @@ function openDialog({ title, text, fields, verb, danger, command, apply, onDone 
   const form = el("form", { method: "dialog", autocomplete: "off" }, el("h2", {}, title), ...(text ? [el("p", {}, text)] : []),
     ...fields.map(({ label, input, beside, hint }) => el("div", { class: "field" }, el("label", {}, label, input), ...(beside ? [beside] : []),
       ...(hint ? [el("span", { class: "note" }, hint)] : []))),
-    el("p", { class: "note" }, "The same by hand: ", shown), error,
+    el("p", { class: "note" }, "Equivalent command: ", shown), error,
     el("div", { class: "controls" }, submit, el("button", { type: "button", onclick: () => dialog.close() }, "Cancel")));
   const dialog = el("dialog", { "aria-label": title, onclose: () => dialog.remove() }, form);
   const values = () => Object.fromEntries(new FormData(form));
@@ -55,14 +55,14 @@ const select = (name, options, chosen) => el("select", { name, "aria-label": "Un
 
 // ---- settings: numbers with units, and -1 for no limit ----
 
-const kTimes = [["60000", "minutes"], ["3600000", "hours"], ["86400000", "days"], ["-1", "for ever"]];
+const kTimes = [["60000", "minutes"], ["3600000", "hours"], ["86400000", "days"], ["-1", "forever"]];
 const kSizes = [["1048576", "MiB"], ["1073741824", "GiB"], ["-1", "no limit"]];
 
 const unitOf = (value, units) => units.findLast(([size]) => size !== "-1" && value % Number(size) === 0)?.[0] ?? units[0][0];
 
 // Without a value the cluster's default is offered, too.
 function limitField(label, name, units, value, hint) {
-  const all = value === undefined ? [["", "as is the default"], ...units] : units;
+  const all = value === undefined ? [["", "default"], ...units] : units;
   const unit = select(`${name}_unit`, all, value === undefined ? "" : value < 0 ? "-1" : unitOf(value, units));
   const number = input(name, { type: "number", min: "0", step: "any", value: value >= 0 ? String(value / Number(unit.value)) : "" });
   const update = () => {
@@ -78,7 +78,7 @@ const limitOf = (values, name) => (values[`${name}_unit`] === "-1" ? -1 : Math.r
 
 const settingFields = ({ retentionMs, retentionBytes } = {}) => [
   limitField("Keep records for", "retention_ms", kTimes, retentionMs && Number(retentionMs)),
-  limitField("Keep of each partition", "retention_bytes", kSizes, retentionBytes && Number(retentionBytes), "The oldest records go first."),
+  limitField("Size limit per partition", "retention_bytes", kSizes, retentionBytes && Number(retentionBytes), "The oldest records are deleted first."),
 ];
 const chosen = (values) => [["retentionMs", "retention_ms"], ["retentionBytes", "retention_bytes"]].filter(([, name]) => values[`${name}_unit`] !== "");
 const settingsOf = (values) => Object.fromEntries(chosen(values).map(([field, name]) => [field, String(limitOf(values, name))]));
@@ -92,7 +92,7 @@ export function createTopic(onDone) {
     fields: [
       { label: "Name", input: input("name", { required: true, maxlength: "249", pattern: "[a-zA-Z0-9._\\-]+", spellcheck: "false", autocapitalize: "off" }) },
       { label: "Partitions", input: input("partitions", { type: "number", min: "1", max: "10000", value: "1", required: true }),
-        hint: "Records with the same key are in one partition, in order." },
+        hint: "Records with the same key go to the same partition, in order." },
       ...settingFields(),
     ],
     command: (values) => ["topic", "create", quoted(values.name || "NAME"), "--partitions", values.partitions, ...settingFlags(values)],
@@ -106,7 +106,7 @@ export async function alterTopic(name, onDone) {
     title: `Change ${name}`, verb: "Change", onDone,
     fields: [
       { label: "Partitions", input: input("partitions", { type: "number", min: String(topic.partitionCount), max: "10000", value: String(topic.partitionCount), required: true }),
-        hint: "More, never fewer. Records of a key may then go to another partition than before." },
+        hint: "Can only be increased. Existing keys may then map to different partitions." },
       ...settingFields(topic.settings),
     ],
     command: (values) => ["topic", "alter", quoted(name), ...(Number(values.partitions) === topic.partitionCount ? [] : ["--partitions", values.partitions]),
@@ -118,7 +118,7 @@ export async function alterTopic(name, onDone) {
 
 export function deleteTopic(name, onDone) {
   openDialog({
-    title: `Delete ${name}`, text: "All of its records are gone then. Type the name of the topic to go on.", verb: "Delete", danger: true, onDone,
+    title: `Delete ${name}`, text: "This deletes all its records. Type the topic name to confirm.", verb: "Delete", danger: true, onDone,
     fields: [{ label: "Name", input: input("name", { required: true, spellcheck: "false", autocapitalize: "off" }) }],
     command: () => ["topic", "delete", quoted(name)],
     apply: (values) => {
@@ -136,9 +136,9 @@ export function resetGroup(group, topics, onDone) {
   const where = el("select", { name: "to", onchange: () => { time.disabled = where.value !== "time"; } },
     ...[["earliest", "the first record"], ["latest", "the end"], ["time", "a time"]].map(([value, label]) => el("option", { value }, label)));
   openDialog({
-    title: `Where ${group} reads on`, text: "The group must have no members: stop its consumers first.", verb: "Set", onDone,
+    title: `Reset offsets of ${group}`, text: "The group must have no members: stop its consumers first.", verb: "Set", onDone,
     fields: [{ label: "Topic", input: el("select", { name: "topic" }, ...topics.map((topic) => el("option", {}, topic))) },
-      { label: "Read on from", input: where, beside: time }],
+      { label: "Resume from", input: where, beside: time }],
     command: (values) => ["group", "reset", quoted(group), "--topic", quoted(values.topic ?? "TOPIC"), "--to",
       values.to !== "time" ? values.to : values.time ? `${new Date(values.time).getTime()}ms` : "TIME"],
     apply: (values) => call("Groups/ResetOffsets", { group, topic: values.topic, ...to(values) }),

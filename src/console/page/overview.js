@@ -24,11 +24,11 @@ function alertsOf(status) {
   const alerts = [];
   const push = (kind, about, why) => alerts.push({ kind, about, why });
   const alone = status.controller_error !== undefined;
-  if (alone) push("bad", "no controller", `${status.controller_error}. What is shown is what this node knows`);
+  if (alone) push("bad", "no controller", `${status.controller_error}. Showing this node's local view`);
   for (const node of status.nodes) {
     if (node.state === "draining") push("warn", `node ${node.name}`, "is being drained");
   }
-  if (alone && status.totals.leaderless > 0) push("bad", "topics", `${plural(status.totals.leaderless, "partition")} without a leader: nobody can produce there`);
+  if (alone && status.totals.leaderless > 0) push("bad", "topics", `${plural(status.totals.leaderless, "partition")} without a leader: writes are unavailable`);
   for (const check of status.node.checks) {
     if (!check.ok && (alone || !kToldByController.has(check.name))) push(check.tolerated ? "warn" : "bad", `this node: ${check.name}`, check.why);
   }
@@ -71,7 +71,7 @@ export function showAlerts(status) {
   if (alertsBefore !== undefined) {
     const fresh = unique.filter((alert) => !alertsBefore.has(key(alert)));
     if (fresh.length > 0) announce(fresh.map(({ kind, about, why }) => `${kWords[kind]}: ${about} ${why}`).join(". "));
-    else if (keys.size === 0 && alertsBefore.size > 0) announce("The cluster waits for nothing any more.");
+    else if (keys.size === 0 && alertsBefore.size > 0) announce("No operations are pending.");
   }
   alertsBefore = keys;
 }

@@ -77,7 +77,7 @@ function details(record, onError) {
   const value = field(record, "value");
   const shown = value.text !== undefined && !inHex() ? indented(value.text) : whole(value);
   const pre = el("pre", { tabindex: "0", "aria-label": `Value of the record at offset ${record.offset}` }, shown);
-  const kind = value.byItsSchema ? ", read by its schema" : value.text === undefined && !value.nothing ? ", not text" : "";
+  const kind = value.byItsSchema ? ", decoded with its schema" : value.text === undefined && !value.nothing ? ", not text" : "";
   const size = el("span", { class: "note" }, (value.cut ? `the first ${bytes(value.raw.length)} of ${bytes(value.size)}` : bytes(value.size)) + kind +
     (value.note === undefined ? "" : `: ${value.note}`));
   const button = (label, onclick) => el("button", { type: "button", class: "small", onclick }, label);

@@ -1,4 +1,4 @@
-// The runbook's section for what went wrong. The node serves docs/ops/runbook.md itself; the section whose **Told as** has
+// The runbook's section for what went wrong. The node serves docs/ops/runbook.md itself; the section whose **Messages** has
 // the first of the words in a line is the line's.
 import { el } from "./dom.js";
 
@@ -8,7 +8,7 @@ const kOtherwise = "While the cluster changes"; // lines with words that no sect
 export function sectionsOf(markdown) {
   return markdown.split(/^## /m).slice(1).map((part) => {
     const [title, ...lines] = part.trimEnd().split("\n");
-    const told = lines.find((line) => line.startsWith("**Told as:**")) ?? "";
+    const told = lines.find((line) => line.startsWith("**Messages:**")) ?? "";
     return { title, words: [...told.matchAll(/`([^`]+)`/g)].map(([, word]) => word), lines: lines.filter((line) => line !== told) };
   });
 }
@@ -65,7 +65,7 @@ const render = (lines, follow) => blocksOf(lines).map((block) => (block[0].start
 let asked;
 
 function sections() {
-  asked ??= fetch("/console/runbook.md").then((response) => (response.ok ? response.text() : Promise.reject(new Error(`the node answers with ${response.status}`)))).then(sectionsOf);
+  asked ??= fetch("/console/runbook.md").then((response) => (response.ok ? response.text() : Promise.reject(new Error(`the node returned ${response.status}`)))).then(sectionsOf);
   asked.catch(() => { asked = undefined; }); // the next one asks again
   return asked;
 }
@@ -76,7 +76,7 @@ export function helpAbout(textOf) {
   const show = (all, { title, lines }) => box.replaceChildren(el("h3", {}, title),
     ...render(lines, (anchor) => show(all, all.find((one) => anchorOf(one.title) === anchor))));
   const details = el("details", { ontoggle: () => {
-    if (details.open) sections().then((all) => show(all, sectionFor(all, textOf())), (error) => box.replaceChildren(`The runbook did not come: ${error.message}.`));
+    if (details.open) sections().then((all) => show(all, sectionFor(all, textOf())), (error) => box.replaceChildren(`Could not load the runbook: ${error.message}.`));
   } }, el("summary", {}, "What to do"), box);
   return details;
 }

@@ -32,13 +32,13 @@ export function showSummary(status, metrics) {
     openGroup(name);
   });
   const largest = metrics.topicSizes().filter(({ size }) => size > 0).map(({ topic, size, inBytes }) =>
-    ({ name: topic, text: `${bytes(size)} in all copies${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
+    ({ name: topic, text: `${bytes(size)} across all replicas${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
   showLines("largest", "largest-topics", largest, (name) => {
     goTo("topics");
     openTopic(name);
   });
   const unknown = status.totals.partitions - metrics.partitions().size;
-  setText(byId("largest-note"), unknown > 0 ? `The sizes of ${plural(unknown, "partition")} are not known: nodes tell those of --metrics-max-partitions.` : "");
+  setText(byId("largest-note"), unknown > 0 ? `The sizes of ${plural(unknown, "partition")} are unknown because of --metrics-max-partitions.` : "");
   showStart(metrics);
 }
 
@@ -51,11 +51,11 @@ const kFirstTopic = "greetings";
 const step = (text, command) => el("li", {}, text, " ", el("code", {}, command));
 
 const steps = () => [
-  step("Make a topic:", `cairn topic create ${kFirstTopic}${address()}`),
+  step("Create a topic:", `cairn topic create ${kFirstTopic}${address()}`),
   step("Write a record to it:", `echo "hello, world" | cairn produce ${kFirstTopic}${address()}`),
   step("Read it back:", `cairn consume ${kFirstTopic}${address()}`),
-  el("li", {}, "Programs for Apache Kafka connect to the same port: ", el("code", {}, `bootstrap.servers=${location.host}`)),
-  ...(location.protocol === "https:" ? [el("li", {}, "This node asks for a certificate or a password, here as in the browser: ", el("code", {}, "cairn help produce"), " lists the flags.")] : []),
+  el("li", {}, "Kafka clients connect to the same port: ", el("code", {}, `bootstrap.servers=${location.host}`)),
+  ...(location.protocol === "https:" ? [el("li", {}, "These commands also need a certificate or a password: ", el("code", {}, "cairn help produce"), " lists the flags.")] : []),
 ];
 
 // The runbook's sections for what these lists show.
@@ -80,7 +80,7 @@ function showStart(metrics) {
     wasEmpty = false;
     const [key] = first;
     const slash = key.lastIndexOf("/");
-    setText(byId("start-title"), "The first record is there");
+    setText(byId("start-title"), "The first record has arrived");
     list.classList.add("plain");
     list.replaceChildren(el("li", {}, el("button", { type: "button", onclick: () => {
       byId("start").hidden = true;

@@ -107,7 +107,7 @@ function makeTopic({ topic }) {
 function replicaState(row, id) {
   const member = row.members.find(({ node }) => node === id);
   if (row.members.length === 0) return ["", "plain"];
-  if (member === undefined) return ["to be made", "warn"];
+  if (member === undefined) return ["pending", "warn"];
   if (member.damaged) return ["damaged", "bad"];
   if (!member.reachable) return ["unreachable", "bad"];
   if (member.lag_entries > 0) return [`${short(member.lag_entries)} behind`, member.lag_entries > 1000 ? "warn" : "plain"];
@@ -145,7 +145,7 @@ function makePartition({ topic, row }) {
 
 function makePartitions({ topic }) {
   const body = el("tbody");
-  const asking = el("p", { class: "note" }, "Asking for the partitions…");
+  const asking = el("p", { class: "note" }, "Loading partitions…");
   const table = el("table", {}, el("caption", { class: "unseen" }, `Partitions of ${topic.name}`),
     el("thead", {}, el("tr", {}, ...kPartitionColumns.map((label) =>
       el("th", { scope: "col", class: label === "Replicas" ? undefined : "number" }, label)), el("th", { scope: "col" }, el("span", { class: "unseen" }, "Records")))), body);
@@ -174,6 +174,6 @@ export function showTopics(status, metrics) {
   reconcile(byId("topic-rows"), items, ({ kind, topic }) => `${kind} ${topic.name}`,
     (item) => (item.kind === "topic" ? makeTopic(item) : makePartitions(item)));
   setText(byId("topics-note"), items.length > 0 ? "" : status.totals.topics === 0 ? "There are no topics."
-    : byId("topic-unwell").checked ? "No topic with this in its name lacks a leader or a replica." : "No topic has this in its name.");
+    : byId("topic-unwell").checked ? "No matching topic is leaderless or under-replicated." : "No topic matches the filter.");
   pages.show(status.totals.topics_found);
 }
