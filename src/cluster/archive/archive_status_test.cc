@@ -23,7 +23,7 @@ TEST(ArchiveStatusTest, EachFaultIsTold) {
                   .message(),
               HasSubstr("the archive has conflicting records for 2 partitions: other terms"));
   EXPECT_THAT((ArchiveStatus{.missing = 1, .lost = "t/0"}).Check(kDelayMs).message(),
-              HasSubstr("of 1 partition the archive has lost the oldest records"));
+              HasSubstr("for 1 partition the archive has lost the oldest records"));
   EXPECT_THAT((ArchiveStatus{.lag_ms = 700'000}).Check(kDelayMs).message(),
               HasSubstr("records have been waiting 700 s"));
   EXPECT_THAT((ArchiveStatus{.lag_ms = 130'000, .failing_ms = 130'000, .trouble = expired})

@@ -30,7 +30,8 @@ TEST(ClockJudgementTest, TheMajorityOfClocksIsRight) {
   EXPECT_NEAR(static_cast<double>(behind.error_ms), 3.0 * kHourMs, 1'000);
   EXPECT_THAT(behind.trouble,
               HasSubstr("its clock is 3 hours behind the clocks of most other nodes"));
-  EXPECT_THAT(Among({-400 * kDayMs, -400 * kDayMs}).trouble, HasSubstr("400 days ahead of those"));
+  EXPECT_THAT(Among({-400 * kDayMs, -400 * kDayMs}).trouble,
+              HasSubstr("400 days ahead of the clocks"));
 }
 
 TEST(ClockJudgementTest, WithoutAMajorityNobodyKnows) {
