@@ -9,7 +9,7 @@ import { startNode } from "./cairn_nodes.js";
 import { run, until } from "./serf_agents.js";
 
 const kCairn = process.env.PROGRAM;
-const kChartMs = 30_000; // enough samples to draw the charts
+const kChartMs = 120_000; // the time that the charts span
 const children = [];
 const timers = [];
 
@@ -33,7 +33,7 @@ test("the overview of a busy cluster", async () => {
   }
   await until("a settled cluster", async () => (await first.ask("cluster", "why"))?.waits.length === 0, first.lines);
 
-  const page = await openPage(`http://${first.rpc}/`, { viewport: { width: 1280, height: 640 } });
+  const page = await openPage(`http://${first.rpc}/`, { viewport: { width: 1280, height: 680 } });
   await page.waitForTimeout(kChartMs);
   await page.screenshot({ path: join(kScreenshots, "console.png") });
   assert.deepEqual(page.faults, []);

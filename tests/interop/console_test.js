@@ -400,7 +400,7 @@ test("a node that dies is shown, and so is that the page's own is gone", async (
   await until("it is said aloud", async () => (await page.locator("#announcer").innerText()).includes("granite"), page.faults);
   await page.locator("#alerts").getByText("What to do").click();
   await page.locator(".runbook").getByRole("heading", { name: "CairnNodeDown" }).waitFor();
-  await at("start the process.");
+  await at("Start the process.");
   await page.shot("runbook");
   await page.view("Topics");
   await page.getByLabel("Unhealthy only").check();
