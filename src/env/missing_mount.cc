@@ -76,9 +76,9 @@ absl::Status CheckMounted(const std::string& path, const MountFiles& files) {
   const auto missing =
       FindMissingMount(error ? path : real.string(), TextOf(files.fstab), mountinfo);
   if (!missing) return absl::OkStatus();
-  return absl::FailedPreconditionError(base::StrCat(*missing, " is listed in ", files.fstab,
-                                                    " but is not mounted; ", path,
-                                                    " would be created on another disk"));
+  return absl::FailedPreconditionError(
+      base::StrCat("the disk of ", *missing, " is not mounted, although ", files.fstab,
+                   " lists it; ", path, " would be created on another disk"));
 }
 
 }  // namespace cairn::env
