@@ -112,7 +112,8 @@ TEST(LifecycleTest, ANodeThatItsClusterWouldRefuseSaysWhyAndEnds) {
                                           "0", "--bind-addr", "127.0.0.1:0", flag, value}));
     EXPECT_EQ(server.exit_code, 2) << flag;
     EXPECT_THAT(server.err, HasSubstr("cannot start"));
-    EXPECT_THAT(server.err, AnyOf(HasSubstr("is no rack"), HasSubstr("is no node name")));
+    EXPECT_THAT(server.err,
+                AnyOf(HasSubstr("is not a valid rack"), HasSubstr("is not a valid node name")));
   }
 }
 
