@@ -246,7 +246,7 @@ TEST_F(ConsoleTest, SaysWhatIsWrongWithAQuestionForRecords) {
       {"topic=default&limit=501", "a number from 1 to 500"},
       {"topic=default&max_bytes=1048577", "a number from 1 to 1048576"},
       {"topic=default&wait_ms=20001", "a number from 0 to 20000"},
-      {"topic=default&topic=default", "twice"},
+      {"topic=default&topic=default", "duplicate"},
       {"topic=default&follow=1", "\"follow\"; expected topic, partition"},
       {"topic=%d", "two hexadecimal digits"},
   };
