@@ -180,7 +180,8 @@ struct PasswordRecord {
 struct UserInfo {
   std::string name = {};
   std::vector<std::string> mechanisms = {};
-  int64_t set_ms = 0;  // when its password was set, since 1970
+  int64_t set_ms = 0;                      // when its password was set, since 1970
+  std::vector<PasswordRecord> salts = {};  // one for each mechanism, without the keys
 };
 
 struct UsersInfo {
@@ -263,6 +264,10 @@ class CAIRN_EXPORT Admin {
   // Gives a user these passwords, whether there is one or not: the same one for each mechanism. Its
   // connections end. Errors: INVALID_ARGUMENT; FAILED_PRECONDITION (MIXED_VERSIONS).
   absl::Status SetUser(const std::string& name, const std::vector<PasswordRecord>& passwords);
+  // As above. `with_current_salts` is the same password with the salts and iterations of
+  // UserInfo::salts. If it is the user's current password, no connection is closed.
+  absl::Status SetUser(const std::string& name, const std::vector<PasswordRecord>& passwords,
+                       const std::vector<PasswordRecord>& with_current_salts);
   absl::StatusOr<UsersInfo> ListUsers();
   // Errors: NOT_FOUND (UNKNOWN_USER).
   absl::Status DeleteUser(const std::string& name);

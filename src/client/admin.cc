@@ -390,16 +390,23 @@ absl::StatusOr<AccessPolicyInfo> Admin::SetAccessPolicy(const std::string& model
 }
 
 absl::Status Admin::SetUser(const std::string& name, const std::vector<PasswordRecord>& passwords) {
-  v1::SetUserRequest request;
-  request.set_name(name);
-  for (const PasswordRecord& password : passwords) {
-    v1::PasswordRecord& record = *request.add_passwords();
+  return SetUser(name, passwords, {});
+}
+
+absl::Status Admin::SetUser(const std::string& name, const std::vector<PasswordRecord>& passwords,
+                            const std::vector<PasswordRecord>& with_current_salts) {
+  const auto write = [](const PasswordRecord& password, v1::PasswordRecord& record) {
     record.set_mechanism(password.mechanism);
     record.set_iterations(password.iterations);
     record.set_salt(password.salt);
     record.set_stored_key(password.stored_key);
     record.set_server_key(password.server_key);
-  }
+  };
+  v1::SetUserRequest request;
+  request.set_name(name);
+  for (const PasswordRecord& one : passwords) write(one, *request.add_passwords());
+  for (const PasswordRecord& one : with_current_salts)
+    write(one, *request.add_with_current_salts());
   return Call(client_->impl(), &Stub::SetUser, request).status();
 }
 
@@ -411,6 +418,10 @@ absl::StatusOr<UsersInfo> Admin::ListUsers() {
     info.users.push_back({.name = user.name(),
                           .mechanisms = {user.mechanisms().begin(), user.mechanisms().end()},
                           .set_ms = user.set_ms()});
+    for (const v1::PasswordRecord& one : user.salts()) {
+      info.users.back().salts.push_back(
+          {.mechanism = one.mechanism(), .iterations = one.iterations(), .salt = one.salt()});
+    }
   }
   return info;
 }

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/escaped_name.h"
+#include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "cairn/v1/groups.grpc.pb.h"
 #include "client/any_node_call.h"
@@ -30,6 +32,11 @@ absl::StatusOr<Response> CallGroups(const Client::Impl& client,
   return response;
 }
 
+// Kafka clients may name a group with any bytes, but a protobuf string must be UTF-8.
+std::string GroupField(const std::string& group) {
+  return base::IsUtf8(group) ? group : base::EscapeName(group);
+}
+
 }  // namespace
 
 GroupAdmin::GroupAdmin(std::shared_ptr<Client> client) : client_(std::move(client)) {}
@@ -48,7 +55,7 @@ absl::StatusOr<std::vector<GroupSummary>> GroupAdmin::ListGroups() {
 
 absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
   v1::DescribeGroupRequest request;
-  request.set_group(group);
+  request.set_group(GroupField(group));
   CAIRN_ASSIGN_OR_RETURN(const auto response,
                          CallGroups(client_->impl(), &GroupsStub::DescribeGroup, request));
   GroupInfo info{
@@ -73,7 +80,7 @@ absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
 
 absl::StatusOr<std::vector<PartitionOffset>> GroupAdmin::ResetOffsets(const GroupReset& reset) {
   v1::ResetOffsetsRequest request;
-  request.set_group(reset.group);
+  request.set_group(GroupField(reset.group));
   request.set_topic(reset.topic);
   request.mutable_partitions()->Add(reset.partitions.begin(), reset.partitions.end());
   request.set_dry_run(reset.dry_run);
@@ -105,7 +112,7 @@ absl::StatusOr<std::vector<PartitionOffset>> GroupAdmin::ResetOffsets(const Grou
 
 absl::Status GroupAdmin::DeleteGroup(const std::string& group) {
   v1::DeleteGroupRequest request;
-  request.set_group(group);
+  request.set_group(GroupField(group));
   return CallGroups(client_->impl(), &GroupsStub::DeleteGroup, request).status();
 }
 

@@ -1,5 +1,5 @@
 cairn_layer(groups JOINS cluster
-  SOURCES call_desk.cc consumer_group.cc coordinator.cc coordinator_members.cc coordinators.cc group.cc group_client.cc group_errors.cc group_records.cc
+  SOURCES call_desk.cc consumer_group.cc consumer_group_classic.cc coordinator.cc coordinator_members.cc coordinators.cc group.cc group_client.cc group_errors.cc group_records.cc
           group_survey.cc group_table.cc groups_topic.cc member_session.cc shared_topics.cc uniform_assignor.cc
   DEPENDS cairn::base cairn::env cairn::log cairn::kafka cairn::broker cairn::cluster)
 cairn_test(groups

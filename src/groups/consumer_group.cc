@@ -11,15 +11,6 @@
 namespace cairn::groups {
 namespace {
 
-std::vector<ConsumerRecord::Topic> ByTopic(const Places& places) {
-  std::vector<ConsumerRecord::Topic> topics;
-  for (const auto& [topic, partition] : places) {
-    if (topics.empty() || topics.back().id != topic) topics.push_back({.id = topic});
-    topics.back().partitions.push_back(partition);
-  }
-  return topics;
-}
-
 Places ToPlaces(const std::vector<ConsumerRecord::Topic>& topics) {
   Places places;
   for (const ConsumerRecord::Topic& topic : topics) {
@@ -35,6 +26,15 @@ std::set<std::string> TopicsOf(const ConsumerRecord& member) {
 }
 
 }  // namespace
+
+std::vector<ConsumerRecord::Topic> ByTopic(const Places& places) {
+  std::vector<ConsumerRecord::Topic> topics;
+  for (const auto& [topic, partition] : places) {
+    if (topics.empty() || topics.back().id != topic) topics.push_back({.id = topic});
+    topics.back().partitions.push_back(partition);
+  }
+  return topics;
+}
 
 ConsumerGroup::ConsumerGroup(std::string id, int32_t epoch, const GroupOptions& options,
                              const TopicCatalog& catalog, ConsumerGroupStore& store)
@@ -104,14 +104,13 @@ ErrorCode ConsumerGroup::Admit(const ConsumerBeat& beat, Member*& member) {
   const MemberRef& who = beat.who;
   const auto named = who.instance.empty() ? ids_.end() : ids_.find(who.instance);
   if (named != ids_.end() && named->second != who.member) {
+    if (members_.contains(who.member)) return ErrorCode::kFencedInstance;
     // Another process has this instance id, and must have left first.
     const std::string old_id = named->second;
-    if (!members_.at(old_id).is_away()) return ErrorCode::kUnreleasedInstance;
-    auto node = members_.extract(old_id);
-    node.key() = who.member;
-    members_.insert(std::move(node));
-    changed_.insert(old_id);
-    named->second = who.member;
+    // A classic static member stops without leaving.
+    const Member& old = members_.at(old_id);
+    if (!old.is_away() && !old.is_classic()) return ErrorCode::kUnreleasedInstance;
+    Rename(old_id, who.member);
   }
   if (!members_.contains(who.member) && members_.size() >= options_.max_members) {
     return ErrorCode::kGroupFull;
@@ -122,10 +121,21 @@ ErrorCode ConsumerGroup::Admit(const ConsumerBeat& beat, Member*& member) {
   // A joining member holds no partitions, even if the group knows it.
   Hold(*member, {}, {});
   member->stored.instance = who.instance;
+  member->stored.classic.reset();
+  member->must_rejoin = member->must_sync = false;
   member->stored.epoch = 0;
   member->stored.previous_epoch = 0;
   if (!who.instance.empty()) ids_[who.instance] = who.member;
   return ErrorCode::kNone;
+}
+
+void ConsumerGroup::Rename(const std::string& old_id, const std::string& id) {
+  auto node = members_.extract(old_id);
+  node.key() = node.mapped().stored.id = id;
+  Member& member = members_.insert(std::move(node)).position->second;
+  changed_.insert(old_id);
+  ids_[member.stored.instance] = id;
+  Hold(member, {}, {});
 }
 
 ErrorCode ConsumerGroup::Find(const ConsumerBeat& beat, Member*& member) {
@@ -135,7 +145,7 @@ ErrorCode ConsumerGroup::Find(const ConsumerBeat& beat, Member*& member) {
     return ErrorCode::kFencedInstance;
   }
   const auto known = members_.find(who.member);
-  if (known == members_.end()) return ErrorCode::kUnknownMember;
+  if (known == members_.end() || known->second.is_classic()) return ErrorCode::kUnknownMember;
   member = &known->second;
   const ConsumerRecord& stored = member->stored;
   if (who.generation == stored.epoch) return ErrorCode::kNone;
@@ -207,8 +217,8 @@ ErrorCode ConsumerGroup::MayCommit(const MemberRef& who) const {
   }
   const auto member = members_.find(who.member);
   if (member == members_.end()) return ErrorCode::kUnknownMember;
-  return member->second.stored.epoch == who.generation ? ErrorCode::kNone
-                                                       : ErrorCode::kStaleMemberEpoch;
+  if (member->second.stored.epoch == who.generation) return ErrorCode::kNone;
+  return member->second.is_classic() ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
 }
 
 // ---- assigning partitions ----
@@ -334,7 +344,9 @@ void ConsumerGroup::Reconcile(Member& member, const std::optional<Places>& owned
 // ---- heartbeats and timeouts ----
 
 void ConsumerGroup::Renew(Member& member, int64_t now_ns) {
-  member.expires_ns = now_ns + kConsumerSessionMs * kNsPerMs;
+  const int32_t session_ms =
+      member.is_classic() ? member.stored.classic->session_ms : kConsumerSessionMs;
+  member.expires_ns = now_ns + session_ms * kNsPerMs;
   LookAt(member.expires_ns);
 }
 
@@ -350,13 +362,13 @@ void ConsumerGroup::Look(int64_t now_ns) {
   std::vector<std::string> out;
   next_look_ns_ = kNever;
   for (const auto& [id, member] : members_) {
-    const bool is_late = !member.revoking.empty() && member.revoke_by_ns <= now_ns;
+    const bool is_late = member.has_deadline() && member.revoke_by_ns <= now_ns;
     if (member.expires_ns <= now_ns || is_late) {
       out.push_back(id);
       continue;
     }
     LookAt(member.expires_ns);
-    if (!member.revoking.empty()) LookAt(member.revoke_by_ns);
+    if (member.has_deadline()) LookAt(member.revoke_by_ns);
   }
   if (out.empty()) return;
   for (const std::string& id : out) Remove(id);

@@ -9,6 +9,10 @@
 // *Epoch*: the version of the targets. A member's epoch is that of the last target for which it had
 // nothing to give up. A commit with another epoch is refused.
 //
+// Members of the classic protocol may take part while a group migrates (consumer_group_classic.cc).
+// Their generation is their epoch. They move towards their target when they rejoin, and their
+// heartbeats tell them when to do so. None of them is the leader.
+//
 // Pure, like Group: time is an argument, and changes go to a ConsumerGroupStore. Thread-compatible.
 #pragma once
 
@@ -55,6 +59,8 @@ class TopicCatalog {
   virtual int64_t version() const = 0;
 };
 
+std::vector<ConsumerRecord::Topic> ByTopic(const Places& places);
+
 class ConsumerGroup;
 
 class ConsumerGroupStore {
@@ -99,7 +105,11 @@ class ConsumerGroup {
     int64_t expires_ns = 0;        // the end of its session
     int64_t revoke_by_ns = 0;      // it is removed if it has not revoked by then
     int64_t matched_version = -1;  // of the catalog
+    bool must_rejoin = false;      // a classic member was told to, and has until revoke_by_ns
+    bool must_sync = false;        // a classic member has joined and not fetched its assignment
 
+    bool has_deadline() const { return must_rejoin || !revoking.empty(); }
+    bool is_classic() const { return stored.classic.has_value(); }
     bool is_away() const { return stored.epoch == kComesBack; }
   };
 
@@ -117,6 +127,22 @@ class ConsumerGroup {
   ErrorCode Leave(const MemberRef& who, int64_t now_ns);
   // Checks whether the member may store and read offsets.
   ErrorCode MayCommit(const MemberRef& who) const;
+
+  // ---- members of the classic protocol ----
+  // `new_id` becomes the id of a member that has none.
+  void Join(JoinRequest request, const std::string& new_id, int64_t now_ns, JoinDone done);
+  void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done);
+  ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns);
+
+  // Converts the members of a classic group for the second constructor. Returns nullopt if they are
+  // not plain consumers, whose assignments the coordinator could compute.
+  static std::optional<std::vector<ConsumerRecord>> Upgrade(const GroupRecord& group,
+                                                            const TopicCatalog& catalog);
+  // Makes the next write include every member.
+  void MarkAllChanged();
+  // Returns the equivalent classic group if only classic members are left and all have their
+  // target.
+  std::optional<GroupRecord> Downgrade() const;
 
   // Drops members that are silent or late. Call it at next_look_ns().
   void Look(int64_t now_ns);
@@ -141,6 +167,15 @@ class ConsumerGroup {
   ErrorCode Admit(const ConsumerBeat& beat, Member*& member);
   ErrorCode Find(const ConsumerBeat& beat, Member*& member);
   ErrorCode GoAway(const MemberRef& who, int64_t now_ns);
+  ErrorCode FindClassic(const MemberRef& who, Member*& member);
+  ErrorCode AdmitClassic(const MemberRef& who, const std::string& new_id, Member*& member);
+  // The first of `protocols` that all classic members but `except` support, or "".
+  std::string CommonProtocol(const std::vector<GroupProtocol>& protocols,
+                             const MemberRef& except) const;
+  bool NeedsRejoin(const Member& member) const;
+  std::string ClassicAssignment(const Member& member) const;
+  // Gives the place of a static member to the next process of its instance.
+  void Rename(const std::string& old_id, const std::string& id);
   // Both return true if the member's subscription has changed.
   bool TakeOver(Member& member, ConsumerBeat& beat);
   bool Match(Member& member, const ConsumerBeat& beat);

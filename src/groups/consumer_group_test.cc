@@ -10,6 +10,7 @@
 #include "env/sim/sim_random.h"
 #include "groups/group_table.h"
 #include "groups/limits.h"
+#include "kafka/subscription.h"
 
 namespace cairn::groups {
 namespace {
@@ -277,6 +278,108 @@ TEST_F(ConsumerGroupTest, AGroupHasALimit) {
   for (Consumer& client : clients) Beat(client);
   EXPECT_EQ(clients[2].error, ErrorCode::kNone);
   EXPECT_EQ(clients[3].error, ErrorCode::kGroupFull);
+}
+
+// Groups with members of both protocols.
+class MixedGroupTest : public ConsumerGroupTest {
+ protected:
+  // A version 1 subscription. Its owned partitions have the layout of an assignment's topics.
+  static std::string Owning(const std::vector<int32_t>& partitions) {
+    std::string subscription = kafka::EncodeSubscription({"orders"});
+    subscription[1] = 1;
+    const std::string owned = kafka::EncodeAssignment({{"orders", partitions}});
+    return subscription + owned.substr(2, owned.size() - 6);
+  }
+  // Joins and syncs as `classic_`, and returns its partitions.
+  std::vector<int32_t> Rejoin(const std::vector<int32_t>& owned) {
+    group_->Join({.who = classic_,
+                  .protocol_type = "consumer",
+                  .protocols = {{"cooperative-sticky", Owning(owned)}},
+                  .session_ms = 30'000,
+                  .rebalance_ms = 10'000},
+                 "classic", now_ns_, [this](const JoinAnswer& answer) {
+                   EXPECT_EQ(answer.error, ErrorCode::kNone);
+                   classic_.member = answer.member;
+                   classic_.generation = answer.generation;
+                 });
+    std::vector<int32_t> partitions;
+    group_->Sync({.who = classic_}, now_ns_, [&](const SyncAnswer& answer) {
+      EXPECT_EQ(answer.error, ErrorCode::kNone);
+      const auto topics = kafka::DecodeAssignment(answer.assignment);
+      if (topics.ok() && !topics->empty()) partitions = topics->front().partitions;
+    });
+    return partitions;
+  }
+  ErrorCode Heartbeat() { return group_->Heartbeat(classic_, now_ns_); }
+
+  MemberRef classic_;
+};
+
+TEST_F(MixedGroupTest, ACooperativeMemberKeepsAPartitionUntilItRejoinsWithoutIt) {
+  const std::vector<int32_t> all = Rejoin({});
+  ASSERT_THAT(all, SizeIs(6));
+  Consumer consumer{.id = "a"};
+  Beat(consumer);
+  EXPECT_EQ(Heartbeat(), ErrorCode::kRebalanceInProgress);
+  const std::vector<int32_t> kept = Rejoin(all);
+  EXPECT_THAT(kept, SizeIs(3));
+  Beat(consumer);
+  EXPECT_THAT(consumer.owned, IsEmpty());
+  EXPECT_EQ(Rejoin(kept), kept);
+  Beat(consumer);
+  EXPECT_THAT(consumer.owned, SizeIs(3));
+  EXPECT_EQ(Heartbeat(), ErrorCode::kNone);
+  EXPECT_FALSE(group_->Downgrade().has_value());
+}
+
+TEST_F(MixedGroupTest, ANewClassicMemberRejoinsWhenItsPartitionsAreFree) {
+  Consumer consumer{.id = "a"};
+  Beat(consumer);
+  EXPECT_THAT(Rejoin({}), IsEmpty());
+  EXPECT_EQ(Heartbeat(), ErrorCode::kNone);
+  BeatInTurn({&consumer}, 2);
+  EXPECT_EQ(Heartbeat(), ErrorCode::kRebalanceInProgress);
+  EXPECT_THAT(Rejoin({}), SizeIs(3));
+}
+
+TEST_F(MixedGroupTest, AClassicMemberThatDoesNotRejoinIsRemoved) {
+  Rejoin({});
+  Consumer consumer{.id = "a"};
+  Beat(consumer);
+  EXPECT_EQ(Heartbeat(), ErrorCode::kRebalanceInProgress);
+  now_ns_ += 10'000 * kNsPerMs;
+  EXPECT_LE(group_->next_look_ns(), now_ns_);
+  group_->Look(now_ns_);
+  EXPECT_EQ(Heartbeat(), ErrorCode::kUnknownMember);
+  Beat(consumer);
+  EXPECT_THAT(consumer.owned, SizeIs(6));
+}
+
+TEST_F(MixedGroupTest, AStaticMemberRestartsWithTheOtherProtocol) {
+  classic_.instance = "one";
+  Rejoin({});
+  Consumer consumer{.id = "a", .instance = "one"};
+  Beat(consumer);
+  EXPECT_THAT(consumer.owned, SizeIs(6));
+  EXPECT_EQ(Heartbeat(), ErrorCode::kFencedInstance);
+  consumer.epoch = kComesBack;
+  Beat(consumer);
+  classic_ = {.instance = "one"};
+  EXPECT_THAT(Rejoin({}), SizeIs(6));
+  EXPECT_TRUE(group_->Downgrade().has_value());
+}
+
+TEST_F(MixedGroupTest, AnUpgradeKeepsPartitionsThatAreBeingRevoked) {
+  GroupRecord classic{.id = "billing", .generation = 4, .protocol_type = "consumer"};
+  classic.members.push_back({.id = "classic",
+                             .protocols = {{"cooperative-sticky", Owning({0, 1, 2})}},
+                             .assignment = kafka::EncodeAssignment({{"orders", {0}}})});
+  const auto members = ConsumerGroup::Upgrade(classic, topics_);
+  ASSERT_TRUE(members.has_value());
+  EXPECT_THAT(members->at(0).assigned.at(0).partitions, testing::ElementsAre(0));
+  EXPECT_THAT(members->at(0).revoking.at(0).partitions, testing::ElementsAre(1, 2));
+  classic.protocol_type = "connect";
+  EXPECT_FALSE(ConsumerGroup::Upgrade(classic, topics_).has_value());
 }
 
 // Members come, go, miss answers and change their minds, coordinators die, and the disk is slow.

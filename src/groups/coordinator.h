@@ -44,6 +44,8 @@ class Coordinator final : public GroupStore,
     env::Clock& clock;
     env::Random& random;
     const TopicCatalog& topics;
+    // True if every node can coordinate a group that has members of both protocols.
+    std::function<bool()> may_mix_protocols;
     std::function<void(const absl::Status& why)> on_failure;
   };
   using Task = absl::AnyInvocable<void(Coordinator* coordinator, ErrorCode error)>;
@@ -122,6 +124,13 @@ class Coordinator final : public GroupStore,
   // many groups.
   template <typename Kind>
   std::shared_ptr<Live> Open(const std::string& group, ErrorCode& error);
+  // Convert a group that has members. Upgrade returns an error if that is not possible. Downgrade
+  // does nothing before the group is ready for it.
+  ErrorCode Upgrade(const std::shared_ptr<Live>& classic);
+  void Downgrade(const std::shared_ptr<Live>& consumers);
+  // True if a member may join a KIP-848 group.
+  bool HasRoomForConsumer(const std::string& group) const;
+  std::string NewMemberId();
   std::shared_ptr<Live> FindLive(const std::string& group) const;
   template <typename Kind>
   static Kind* As(const std::shared_ptr<Live>& live) {

@@ -1,6 +1,7 @@
 // What members of groups ask of the coordinator, and what becomes of the silent.
 #include <utility>
 
+#include "base/strings.h"
 #include "groups/coordinator.h"
 
 namespace cairn::groups {
@@ -98,6 +99,19 @@ void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone d
   if (FindLive(group) == nullptr && !request.who.member.empty()) {
     return done({.error = ErrorCode::kUnknownMember, .member = request.who.member});
   }
+  if (const auto mixed = FindLive(group); As<ConsumerGroup>(mixed) != nullptr &&
+                                          mixed->has_members() &&
+                                          dependencies_.may_mix_protocols()) {
+    if (!As<ConsumerGroup>(mixed)->members().contains(request.who.member) &&
+        !HasRoomForConsumer(group)) {
+      return done({.error = ErrorCode::kGroupFull, .member = request.who.member});
+    }
+    const std::string new_id =
+        base::StrCat(request.who.instance.empty() ? request.client_id : request.who.instance, "-",
+                     NewMemberId());
+    As<ConsumerGroup>(mixed)->Join(std::move(request), new_id, now_ns(), std::move(done));
+    return Schedule(mixed);
+  }
   ErrorCode error = ErrorCode::kNone;
   const std::shared_ptr<Live> live = Open<Group>(group, error);
   if (live == nullptr) return done({.error = error, .member = request.who.member});
@@ -107,9 +121,9 @@ void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone d
 
 void Coordinator::Sync(const std::string& group, const SyncRequest& request, SyncDone done) {
   const std::shared_ptr<Live> live = FindLive(group);
-  if (As<Group>(live) == nullptr) return done({.error = ErrorCode::kUnknownMember});
-  LookAtTopics(live);
-  As<Group>(live)->Sync(request, now_ns(), std::move(done));
+  if (live == nullptr) return done({.error = ErrorCode::kUnknownMember});
+  if (As<Group>(live) != nullptr) LookAtTopics(live);
+  std::visit([&](auto& one) { one.Sync(request, now_ns(), std::move(done)); }, live->group);
   Schedule(live);
 }
 
@@ -128,10 +142,14 @@ void Coordinator::Sift(const std::string& group, std::vector<CommittedOffset>& o
 }
 
 ErrorCode Coordinator::Heartbeat(const std::string& group, const MemberRef& who) {
+  if (const auto mixed = FindLive(group); As<ConsumerGroup>(mixed) != nullptr) Downgrade(mixed);
   const std::shared_ptr<Live> live = FindLive(group);
-  if (As<Group>(live) == nullptr) return ErrorCode::kUnknownMember;
-  LookAtTopics(live);
-  return As<Group>(live)->Heartbeat(who, now_ns());
+  if (live == nullptr) return ErrorCode::kUnknownMember;
+  if (As<Group>(live) != nullptr) LookAtTopics(live);
+  const ErrorCode error =
+      std::visit([&](auto& one) { return one.Heartbeat(who, now_ns()); }, live->group);
+  Schedule(live);
+  return error;
 }
 
 ErrorCode Coordinator::Leave(const std::string& group, const MemberRef& who) {
@@ -153,20 +171,27 @@ void Coordinator::Keep(const Group& group, absl::AnyInvocable<void(ErrorCode err
 
 // ---- members whose coordinator assigns ----
 
+bool Coordinator::HasRoomForConsumer(const std::string& group) const {
+  const GroupTable::Entry* entry = table_.Find(group);
+  return (entry == nullptr || entry->consumer_bytes <= kMaxConsumerBytes) && HasRoomFor(0);
+}
+
+std::string Coordinator::NewMemberId() {
+  const uint64_t high = dependencies_.random.Next();
+  return base::Uuid::FromRandom(high, dependencies_.random.Next()).ToString();
+}
+
 void Coordinator::Beat(const std::string& group, ConsumerBeat beat, ConsumerDone done) {
-  if (beat.who.member.empty()) {  // older clients have the coordinator name them
-    const uint64_t high = dependencies_.random.Next();
-    beat.who.member = base::Uuid::FromRandom(high, dependencies_.random.Next()).ToString();
-  }
+  if (beat.who.member.empty()) beat.who.member = NewMemberId();  // older clients bring no id
   const auto refuse = [&](ErrorCode error) {
     done({.error = error, .member = beat.who.member, .epoch = beat.who.generation});
   };
   std::shared_ptr<Live> live = FindLive(group);
   if (beat.who.generation == kJoins) {
-    const GroupTable::Entry* entry = table_.Find(group);
-    const size_t bytes = entry == nullptr ? 0 : entry->consumer_bytes;
-    if (bytes > kMaxConsumerBytes || !HasRoomFor(0)) return refuse(ErrorCode::kGroupFull);
+    if (!HasRoomForConsumer(group)) return refuse(ErrorCode::kGroupFull);
     ErrorCode error = ErrorCode::kNone;
+    if (As<Group>(live) != nullptr && live->has_members()) error = Upgrade(live);
+    if (error != ErrorCode::kNone) return refuse(error);
     live = Open<ConsumerGroup>(group, error);
     if (live == nullptr) return refuse(error);
   }
@@ -184,6 +209,48 @@ void Coordinator::Keep(const ConsumerGroup& group, const std::vector<AnyRecord>&
   if (!group.has_members()) bytes.push_back(Encode(group.Record(dependencies_.clock.WallMs())));
   Write(std::move(bytes), [live = FindLive(group.id()),
                            done = std::move(done)](ErrorCode error) mutable { done(error); });
+}
+
+// ---- migration between the protocols ----
+
+// The members are stored with the first answer of the new group. Until then the log has the classic
+// group, which is still true.
+ErrorCode Coordinator::Upgrade(const std::shared_ptr<Live>& classic) {
+  const GroupRecord group = As<Group>(classic)->Record(0);
+  const auto members = ConsumerGroup::Upgrade(group, dependencies_.topics);
+  if (!members || !dependencies_.may_mix_protocols()) return ErrorCode::kInconsistentProtocol;
+  size_t bytes = 0;
+  for (const ConsumerRecord& member : *members) bytes += Encode(member).size();
+  if (bytes > kMaxConsumerBytes || !HasRoomFor(bytes)) return ErrorCode::kGroupFull;
+  dependencies_.executor.Cancel(classic->timer);
+  As<Group>(classic)->Dismiss(ErrorCode::kRebalanceInProgress);
+  const auto live =
+      std::make_shared<Live>(std::in_place_type<ConsumerGroup>, group.id, group.generation,
+                             *members, options_.group, dependencies_.topics, *this, now_ns());
+  As<ConsumerGroup>(live)->MarkAllChanged();
+  live_[group.id] = live;
+  Schedule(live);
+  return ErrorCode::kNone;
+}
+
+void Coordinator::Downgrade(const std::shared_ptr<Live>& consumers) {
+  const std::optional<GroupRecord> group = As<ConsumerGroup>(consumers)->Downgrade();
+  if (!group) return;
+  // One write is one batch, so the next coordinator finds either kind of group complete.
+  std::vector<std::string> records = {Encode(*group)};
+  if (records.front().size() > options_.group.max_record_bytes) return;
+  for (const GroupMember& member : group->members) {
+    records.push_back(Encode(ConsumerGoneRecord{.group = group->id, .id = member.id}));
+  }
+  dependencies_.executor.Cancel(consumers->timer);
+  const auto live = std::make_shared<Live>(std::in_place_type<Group>, *group, options_.group, *this,
+                                           dependencies_.random, now_ns());
+  live_[group->id] = live;
+  // A write that fails ends the coordinator.
+  Write(std::move(records), [](ErrorCode /*error*/) {});
+  // The members elect a leader, and use their own assignor again.
+  As<Group>(live)->ShareAnew(now_ns());
+  Schedule(live);
 }
 
 }  // namespace cairn::groups

@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "broker/topic_setting_table.h"
+#include "cluster/plan/known_by_all.h"
 #include "groups/groups_topic.h"
 
 namespace cairn::groups {
@@ -40,12 +42,15 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
       : dependencies(from),
         options(chosen),
         topics(from.node),
-        parts{.executor = from.executor,
-              .reader = from.reader,
-              .clock = from.clock,
-              .random = from.random,
-              .topics = topics,
-              .on_failure = {}} {}
+        parts{
+            .executor = from.executor,
+            .reader = from.reader,
+            .clock = from.clock,
+            .random = from.random,
+            .topics = topics,
+            .may_mix_protocols =
+                [&node = from.node] { return cluster::KnowMixedGroups(node.metadata()->metadata); },
+            .on_failure = {}} {}
 
   // Returns the partition's leader, or an error when the topic does not exist.
   absl::StatusOr<cluster::GroupLeadership> LeadershipOf(int32_t partition) const {
@@ -57,9 +62,27 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
     return dependencies.node.LeadershipOf(topic->group(static_cast<size_t>(partition)));
   }
 
+  // Earlier releases let clients alter the topic: compaction stops all groups, and a shorter
+  // retention erases their offsets. A command that fails is repeated by a later request.
+  void RestoreSettings() {
+    const int64_t now_ns = dependencies.clock.MonotonicNs();
+    if (stopped || now_ns < next_settings_check_ns) return;
+    next_settings_check_ns = now_ns + kLookNs;
+    const auto topic = dependencies.node.DescribeTopic(broker::kGroupsTopic);
+    if (!topic.ok() || !HoldsGroups(*topic)) return;
+    cluster::AlterTopic command;
+    command.name = topic->name;
+    command.settings = GroupsTopicSettings();
+    if (broker::Apply(topic->settings, command.settings) == topic->settings) return;
+    command.settings.own = broker::SetBy(command.settings);
+    dependencies.node.commands().Run(
+        std::move(command), [](const absl::StatusOr<cluster::CommandResult>& /*result*/) {});
+  }
+
   // Returns null and an error when this node does not lead the partition.
   std::shared_ptr<Coordinator> Find(int32_t partition, ErrorCode& error) {
     error = ErrorCode::kNotCoordinator;
+    RestoreSettings();
     const auto leads = LeadershipOf(partition);
     std::shared_ptr<Coordinator>& known = coordinators[partition];
     const bool is_ours = !stopped && leads.ok() && leads->serves_here;
@@ -121,6 +144,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
   std::map<int32_t, std::shared_ptr<Coordinator>>
       coordinators;                      // by partition; shared with posted tasks
   std::map<int32_t, int64_t> failed_ns;  // by partition: when its log could not be used
+  int64_t next_settings_check_ns = 0;
   bool looks = false;
   bool stopped = false;
 };

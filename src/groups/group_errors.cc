@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/error_info.h"
+#include "base/escaped_name.h"
 #include "base/strings.h"
 
 namespace cairn::groups {
@@ -21,7 +22,8 @@ bool IsPassing(const absl::Status& status) {
 
 absl::Status StatusOf(ErrorCode error, std::string_view group) {
   using absl::StatusCode;
-  const std::string name = group.empty() ? std::string("a group") : base::StrCat("group ", group);
+  const std::string name =
+      group.empty() ? std::string("a group") : base::StrCat("group ", base::EscapeName(group));
   if (IsPassing(error)) {
     return base::MakeError(StatusCode::kUnavailable,
                            base::StrCat("the coordinator of ", name, " is changing; try again"),

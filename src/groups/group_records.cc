@@ -36,6 +36,9 @@ std::string Encode(const AnyRecord& record) {
   return bytes;
 }
 
+// Tagged fields have no equality operator.
+bool operator==(const ConsumerRecord& a, const ConsumerRecord& b) { return Encode(a) == Encode(b); }
+
 absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("empty consumer group record");
   const auto kind = static_cast<uint8_t>(bytes[0]);

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/uuid.h"
+#include "kafka/fields.h"
 
 namespace cairn::groups {
 
@@ -162,6 +163,18 @@ struct LeadsRecord {
   friend bool operator==(const LeadsRecord&, const LeadsRecord&) = default;
 };
 
+// The state of a member that uses the classic protocol.
+struct ClassicMemberState {
+  int32_t session_ms = 0;
+  std::vector<GroupProtocol> protocols;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("session_ms", self.session_ms);
+    v("protocols", self.protocols);
+  }
+};
+
 // A member of a group whose coordinator assigns the partitions.
 struct ConsumerRecord {
   static constexpr RecordKind kKind = RecordKind::kConsumer;
@@ -191,6 +204,7 @@ struct ConsumerRecord {
   int32_t previous_epoch = 0;
   std::vector<Topic> assigned;
   std::vector<Topic> revoking;  // what it still has and is to give up
+  kafka::Tagged<ClassicMemberState> classic = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -208,8 +222,9 @@ struct ConsumerRecord {
     v("previous_epoch", self.previous_epoch);
     v("assigned", self.assigned);
     v("revoking", self.revoking);
+    v("classic", self.classic, kafka::FieldRule().Tag(0));
   }
-  friend bool operator==(const ConsumerRecord&, const ConsumerRecord&) = default;
+  friend bool operator==(const ConsumerRecord& a, const ConsumerRecord& b);
 };
 
 struct ConsumerGoneRecord {

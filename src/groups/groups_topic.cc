@@ -5,7 +5,7 @@
 
 namespace cairn::groups {
 
-absl::Status CheckMayCreate(std::string_view topic) {
+absl::Status CheckIsNotGroupsTopic(std::string_view topic) {
   if (topic != broker::kGroupsTopic) return absl::OkStatus();
   return base::MakeError(absl::StatusCode::kInvalidArgument,
                          base::StrCat("the topic ", topic,
@@ -16,8 +16,20 @@ absl::Status CheckMayCreate(std::string_view topic) {
 absl::Status CheckMayWrite(const broker::Broker& broker, std::string_view topic) {
   if (topic != broker::kGroupsTopic) return absl::OkStatus();
   const auto known = broker.DescribeTopic(topic);
-  const bool holds_groups = known.ok() && known->partition_count == kGroupsPartitions;
-  return holds_groups ? CheckMayCreate(topic) : absl::OkStatus();
+  return known.ok() && HoldsGroups(*known) ? CheckIsNotGroupsTopic(topic) : absl::OkStatus();
+}
+
+absl::Status CheckMayCreate(std::string_view topic) {
+  if (topic != "__consumer_offsets" && topic != "__transaction_state" &&
+      topic != "__share_group_state") {
+    return CheckIsNotGroupsTopic(topic);
+  }
+  return base::MakeError(
+      absl::StatusCode::kInvalidArgument,
+      base::StrCat(topic,
+                   " is an internal topic of Apache Kafka, which cairn does not write; read "
+                   "committed offsets with OffsetFetch"),
+      base::reason::kInvalidTopicName);
 }
 
 }  // namespace cairn::groups

@@ -7,11 +7,12 @@
 #include "absl/status/status.h"
 #include "base/crc32c.h"
 #include "broker/broker.h"
+#include "broker/internal_topic.h"
 #include "broker/topic.h"
 
 namespace cairn::groups {
 
-inline constexpr int32_t kGroupsPartitions = 16;
+using broker::kGroupsPartitions;
 
 // Coordinators write all that counts anew before the log has grown by 64 MiB, twice the most that
 // counts, and are done with it 64 MiB later: so nothing is needed that lies further back than 128
@@ -22,7 +23,8 @@ inline broker::TopicSettingsChange GroupsTopicSettings() {
           .segment_bytes = 16 << 20,
           .segment_ms = 7LL * 24 * 3600 * 1000,
           .max_record_bytes = 6 << 20,
-          .max_batch_bytes = 16 << 20};
+          .max_batch_bytes = 16 << 20,
+          .cleanup_policy = broker::kCleanupDelete};
 }
 
 // For ever: where a group lives follows from it.
@@ -30,10 +32,14 @@ inline int32_t PartitionOfGroup(std::string_view group) {
   return static_cast<int32_t>(base::Crc32c(group) % kGroupsPartitions);
 }
 
-// Whether clients may write to a topic, and make one of this name: not where groups live. A topic
-// that was called so before there were groups stays its owner's, and the cluster has no groups.
-// Errors: INVALID_ARGUMENT with reason INVALID_TOPIC_NAME.
+// Only the nodes write to the topic of consumer groups. A user's topic that had this name before
+// consumer groups existed stays writable, and that cluster has no groups.
+// Errors of all three: INVALID_ARGUMENT with reason INVALID_TOPIC_NAME.
 absl::Status CheckMayWrite(const broker::Broker& broker, std::string_view topic);
+absl::Status CheckIsNotGroupsTopic(std::string_view topic);
+// Checks that a Kafka client may create a topic, explicitly or automatically. This also rejects the
+// internal topics of Apache Kafka: a lag monitor that found an empty `__consumer_offsets` would
+// report no lag forever.
 absl::Status CheckMayCreate(std::string_view topic);
 
 }  // namespace cairn::groups

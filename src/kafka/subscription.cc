@@ -20,6 +20,16 @@ struct Assignment {
   }
 };
 
+// Follows the fields of Subscription from version 1 on.
+struct OwnedPartitions {
+  std::vector<TopicPartitions> topics;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("owned_partitions", self.topics);
+  }
+};
+
 template <typename T>
 std::string ToBytes(const T& value) {
   env::SliceBuffer out;
@@ -39,6 +49,24 @@ std::vector<std::string> SubscribedTopics(std::string_view subscription) {
   Subscription read;
   Reader(subscription, 0, false).ReadStruct(read);
   return {read.topics.begin(), read.topics.end()};
+}
+
+absl::StatusOr<SubscriptionState> DecodeSubscription(std::string_view subscription) {
+  Reader reader(subscription, 0, false);
+  Subscription read;
+  reader.ReadStruct(read);
+  OwnedPartitions owned;
+  // Some clients claim version 1 without sending its field.
+  if (read.version >= 1 && !reader.rest().empty()) reader.ReadStruct(owned);
+  if (!reader.status().ok()) return reader.status();
+  return SubscriptionState{.topics = {read.topics.begin(), read.topics.end()},
+                           .owned = std::move(owned.topics)};
+}
+
+bool HasUserData(std::string_view assignment) {
+  Assignment read;
+  Reader(assignment, 0, false).ReadStruct(read);
+  return read.user_data && !read.user_data->view.empty();
 }
 
 std::string EncodeAssignment(const std::vector<TopicPartitions>& partitions) {

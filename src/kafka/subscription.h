@@ -47,6 +47,16 @@ std::string EncodeSubscription(const std::vector<std::string>& topics);
 // What can be read of it: other members write theirs as they like.
 std::vector<std::string> SubscribedTopics(std::string_view subscription);
 
+struct SubscriptionState {
+  std::vector<std::string> topics;
+  // Partitions that a cooperative member keeps while it rejoins.
+  std::vector<TopicPartitions> owned;
+};
+// Errors: INVALID_ARGUMENT naming the field.
+absl::StatusOr<SubscriptionState> DecodeSubscription(std::string_view subscription);
+// True if the assignment carries data of a custom assignor, such as that of Kafka Streams.
+bool HasUserData(std::string_view assignment);
+
 std::string EncodeAssignment(const std::vector<TopicPartitions>& partitions);
 // No bytes are no partitions: what a leader gives to a member that it does not know. Errors:
 // INVALID_ARGUMENT naming the field.

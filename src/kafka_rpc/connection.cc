@@ -20,6 +20,15 @@ bool IsOfLogin(int16_t api) {
          key == kafka::ApiKey::kSaslAuthenticate;
 }
 
+// True once the node can answer Metadata and check logins.
+bool KnowsItsCluster(const Services& services) {
+  const auto view = services.node.metadata();
+  const bool has_first_topic = view->metadata.next_topic != cluster::TopicNumber(1);
+  const auto& logins = services.guards.logins;
+  return has_first_topic && view->metadata.FindNode(services.node.id()) != nullptr &&
+         (logins == nullptr || logins->users().complete());
+}
+
 // How long so many bytes may take.
 int64_t AllowedNs(size_t bytes) {
   return kStalledNs + static_cast<int64_t>(bytes) / kMinBytesPerSecond * 1'000'000'000;
@@ -83,11 +92,28 @@ Connection::Step Connection::TakeRequest() {
   if (bytes.size() < kBeginning) return Need(kBeginning);
   const size_t frame_bytes = kafka::kLengthBytes + static_cast<size_t>(length);
   const auto api = kafka::LoadBigEndian<int16_t>(bytes.data() + kafka::kLengthBytes);
-  if (!MayBegin(api, frame_bytes) || !TakeMemory(frame_bytes)) return Step::kWaits;
+  if (WaitsForNode(api) || !MayBegin(api, frame_bytes) || !TakeMemory(frame_bytes)) {
+    return Step::kWaits;
+  }
   if (bytes.size() < frame_bytes) return Need(frame_bytes);
   first_ = false;
   Begin(TakeFrame(frame_bytes));
   return Step::kTaken;
+}
+
+bool Connection::WaitsForNode(int16_t api) {
+  if (node_started_ || api == static_cast<int16_t>(kafka::ApiKey::kApiVersions)) return false;
+  node_started_ = KnowsItsCluster(context_.services) || now_ns() - started_ns_ > kNodeStartNs;
+  if (node_started_) return false;
+  if (!std::exchange(polls_node_, true)) {
+    context_.loop.PostAfter(kNodeStartPollNs, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->polls_node_ = false;
+      self->Advance();
+    });
+  }
+  return true;
 }
 
 bool Connection::MayBegin(int16_t api, size_t frame_bytes) const {
@@ -218,6 +244,7 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
   if (absl::IsUnauthenticated(read.status())) return Refuse(base::StdView(read.status().message()));
   if (!read.ok() || *read == 0) return Close();
   read_ns_ = now_ns();
+  if (first_ && end_ == 0) started_ns_ = read_ns_;
   end_ += *read;
   Advance();
 }
@@ -275,7 +302,10 @@ void Connection::ForEachUnanswered(Do what) {
 void Connection::Look(int64_t now) {
   ForEachUnanswered([now](Call& call) { call.Look(now); });
   if (socket_ == nullptr) return;
-  if (first_) {
+  if (polls_node_) return;
+  if (first_ && end_ == 0) {
+    if (now - started_ns_ > kIdleNs) Close();
+  } else if (first_) {
     if (now - started_ns_ > kFirstRequestNs) Refuse("no first request in time");
   } else if (client_->has_to_log_in() && now - started_ns_ > kLoginNs) {
     Refuse("no login in time");

@@ -87,6 +87,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   // A token of a login that is no request: its length and its bytes.
   Step TakeToken();
   void OnTokenChecked(const absl::StatusOr<security::SaslExchange::Step>& step);
+  // True while a request has to wait for this node to start. Then Advance is called again.
+  bool WaitsForNode(int16_t api);
   bool MayBegin(int16_t api, size_t frame_bytes) const;
   bool TakeMemory(size_t frame_bytes);
   std::string TakeFrame(size_t frame_bytes);
@@ -117,6 +119,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   base::RequestBudget::Share share_;  // of the frame at begin_
   bool waits_for_memory_ = false;
   bool first_ = true;
+  bool node_started_ = false;
+  bool polls_node_ = false;
   bool reading_ = false;
   bool advancing_ = false;
 
@@ -128,7 +132,7 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   bool writing_ = false;
   bool draining_ = false;
 
-  int64_t started_ns_ = 0;
+  int64_t started_ns_ = 0;      // when the first byte arrived; until then, the connection
   int64_t read_ns_ = 0;         // when something was read last
   int64_t frame_began_ns_ = 0;  // when the frame at begin_ got its memory
   int64_t write_began_ns_ = 0;

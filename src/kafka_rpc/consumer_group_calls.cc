@@ -27,7 +27,9 @@ using kafka::ConsumerGroupHeartbeatRequest;
 using kafka::ConsumerGroupHeartbeatResponse;
 using kafka::ErrorCode;
 
-constexpr int8_t kOfThisKind = 1;
+// The member types of ConsumerGroupDescribe.
+constexpr int8_t kClassicMember = 0;
+constexpr int8_t kConsumerMember = 1;
 
 RE2::Options Quietly() {
   RE2::Options options;
@@ -215,7 +217,7 @@ ConsumerGroupDescribeResponse::Group Show(Description& into, const ConsumerGroup
     if (!member.stored.regex.empty()) told.topic_regex = into.Keep(member.stored.regex);
     told.assignment = Show(into, member.assigned, names);
     told.target = Show(into, member.target, names);
-    told.type = kOfThisKind;
+    told.type = member.is_classic() ? kClassicMember : kConsumerMember;
   }
   return shown;
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "kafka/subscription.h"
 #include "kafka_rpc/kafka_server_testing.h"
 
 namespace cairn::kafka_rpc {
@@ -23,6 +24,49 @@ class ConsumerGroupCallsTest : public KafkaServerTest {
     request.topic_names = {{"orders"}};
     request.owned.emplace();
     return request;
+  }
+  // An eager consumer of the classic protocol.
+  struct ClassicMember {
+    std::string id;
+    int32_t generation = -1;
+    bool leads = false;
+    size_t partitions = 0;
+  };
+  static void Rejoin(TestClient& client, ClassicMember& member) {
+    const std::string subscription = kafka::EncodeSubscription({"orders"});
+    kafka::JoinGroupRequest join;
+    join.group = "billing";
+    join.member = member.id;
+    join.session_ms = join.rebalance_ms = 60'000;
+    join.protocol_type = "consumer";
+    join.protocols = {{.name = "range", .metadata = {subscription}}};
+    const auto joined = client.Call<kafka::JoinGroupResponse>(join, 3);
+    ASSERT_EQ((*joined)->error, 0);
+    member.id = std::string((*joined)->member);
+    member.generation = (*joined)->generation;
+    member.leads = (*joined)->leader == member.id;
+    const std::string all = kafka::EncodeAssignment({{"orders", {0, 1}}});
+    kafka::SyncGroupRequest sync;
+    sync.group = "billing";
+    sync.member = member.id;
+    sync.generation = member.generation;
+    if (member.leads) sync.assignments = {{.member = member.id, .assignment = {all}}};
+    const auto synced = client.Call<kafka::SyncGroupResponse>(sync, 5);
+    ASSERT_EQ((*synced)->error, 0);
+    const auto topics = kafka::DecodeAssignment((*synced)->assignment.view);
+    ASSERT_TRUE(topics.ok());
+    member.partitions = topics->empty() ? 0 : topics->front().partitions.size();
+  }
+  static int16_t Heartbeat(TestClient& client, const ClassicMember& member) {
+    kafka::HeartbeatRequest request;
+    request.group = "billing";
+    request.member = member.id;
+    request.generation = member.generation;
+    return (*client.Call<kafka::HeartbeatResponse>(request, 4))->error;
+  }
+  static std::string TypeOfGroup(TestClient& client) {
+    const auto listed = client.Call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest(), 5);
+    return (*listed)->groups.empty() ? "" : std::string((*listed)->groups[0].type);
   }
   int16_t Commit(TestClient& client, std::string_view member, int32_t epoch, int64_t offset) {
     kafka::OffsetCommitRequest request;
@@ -58,7 +102,7 @@ TEST_F(ConsumerGroupCallsTest, AMemberIsGivenItsPartitionsAndCommits) {
   EXPECT_EQ((*client.Call<kafka::OffsetFetchResponse>(fetch, 9))->groups[0].error,
             Code(ErrorCode::kStaleMemberEpoch));
 
-  // A member that shares by the classic protocol finds the group taken.
+  // A classic member whose metadata is no subscription cannot take part.
   kafka::JoinGroupRequest classic;
   classic.group = "billing";
   classic.session_ms = 10'000;
@@ -66,6 +110,49 @@ TEST_F(ConsumerGroupCallsTest, AMemberIsGivenItsPartitionsAndCommits) {
   classic.protocols = {{.name = "range", .metadata = {"topics"}}};
   EXPECT_EQ((*client.Call<kafka::JoinGroupResponse>(classic, 9))->error,
             Code(ErrorCode::kInconsistentProtocol));
+}
+
+TEST_F(ConsumerGroupCallsTest, AGroupChangesItsProtocolAndBackOneMemberAtATime) {
+  CreateTopic("orders", 2);
+  AwaitCoordinator("billing");
+  ClassicMember classic;
+  ConsumerGroupHeartbeatRequest beat = Joining();
+  {
+    TestClient client(address_);
+    Rejoin(client, classic);
+    EXPECT_EQ(classic.partitions, 2u);
+    const auto joined = client.Call<ConsumerGroupHeartbeatResponse>(beat, 1);
+    ASSERT_EQ((*joined)->error, 0);
+    EXPECT_THAT((*joined)->assignment->topics, SizeIs(0)) << "the classic member still reads both";
+    beat.member_epoch = (*joined)->member_epoch;
+    EXPECT_EQ(TypeOfGroup(client), "Consumer");
+    EXPECT_EQ(Heartbeat(client, classic), Code(ErrorCode::kRebalanceInProgress));
+    EXPECT_EQ(Commit(client, classic.id, classic.generation, 7), 0);
+    Rejoin(client, classic);
+    EXPECT_EQ(classic.partitions, 1u);
+    EXPECT_FALSE(classic.leads);
+    const auto assigned = client.Call<ConsumerGroupHeartbeatResponse>(beat, 1);
+    ASSERT_TRUE((*assigned)->assignment.has_value());
+    ASSERT_THAT((*assigned)->assignment->topics, SizeIs(1));
+    EXPECT_THAT((*assigned)->assignment->topics[0].partitions, SizeIs(1));
+  }
+  StartAnew();
+  {
+    TestClient client(address_);
+    EXPECT_EQ(Heartbeat(client, classic), 0) << "the next coordinator knows both kinds of members";
+    beat.member_epoch = groups::kLeaves;
+    ASSERT_EQ((*client.Call<ConsumerGroupHeartbeatResponse>(beat, 1))->error, 0);
+    for (int round = 0; round < 2; ++round) {
+      EXPECT_EQ(Heartbeat(client, classic), Code(ErrorCode::kRebalanceInProgress));
+      Rejoin(client, classic);
+      EXPECT_EQ(classic.partitions, 2u);
+    }
+    EXPECT_TRUE(classic.leads);
+  }
+  StartAnew();
+  TestClient client(address_);
+  EXPECT_EQ(Heartbeat(client, classic), 0);
+  EXPECT_EQ(TypeOfGroup(client), "Classic");
 }
 
 TEST_F(ConsumerGroupCallsTest, ToolsSeeMembersAndWhatTheyRead) {

@@ -202,5 +202,53 @@ TEST_F(GroupCallsTest, OnlyTheServersWriteWhereGroupsLive) {
             Code(ErrorCode::kInvalidTopic));
 }
 
+TEST_F(GroupCallsTest, TheTopicOfGroupsCannotBeAlteredOrDeleted) {
+  AwaitCoordinator("billing");
+  const auto alter = [&](const broker::TopicSettingsChange& change) {
+    std::promise<absl::Status> altered;
+    node_->AlterTopic("__groups", change, 1, [&](const absl::StatusOr<broker::TopicInfo>& topic) {
+      altered.set_value(topic.status());
+    });
+    return altered.get_future().get();
+  };
+  EXPECT_TRUE(absl::IsInvalidArgument(alter({.cleanup_policy = broker::kCleanupCompact})));
+  EXPECT_TRUE(absl::IsInvalidArgument(alter({.retention_ms = 1})));
+  EXPECT_TRUE(alter({.retention_ms = -1}).ok()) << "this changes nothing";
+  TestClient client(address_);
+  kafka::DeleteTopicsRequest request;
+  request.topic_names = {"__groups"};
+  const auto deleted = client.Call<kafka::DeleteTopicsResponse>(request, 5);
+  EXPECT_EQ((*deleted)->topics.at(0).error, Code(ErrorCode::kInvalidTopic));
+  EXPECT_THAT(std::string((*deleted)->topics.at(0).error_text.value_or("")),
+              testing::HasSubstr("is internal"));
+}
+
+TEST_F(GroupCallsTest, SettingsThatAnEarlierReleaseAcceptedAreRestored) {
+  CreateTopic("orders");
+  AwaitCoordinator("billing");
+  cluster::AlterTopic command;
+  command.name = "__groups";
+  command.settings = {.retention_ms = 1000, .cleanup_policy = broker::kCleanupCompact};
+  std::promise<bool> altered;
+  node_->commands().Run(std::move(command),
+                        [&](const absl::StatusOr<cluster::CommandResult>& result) {
+                          altered.set_value(result.ok());
+                        });
+  ASSERT_TRUE(altered.get_future().get());
+  TestClient client(address_);
+  Await([&] { return Commit(client, "billing", {}, 42) == 0; });
+  Await([&] { return node_->DescribeTopic("__groups")->settings.retention_ms == -1; });
+  EXPECT_EQ(Committed(client, "billing"), 42);
+}
+
+TEST_F(GroupCallsTest, TheOffsetsTopicOfApacheKafkaIsNotCreatedAutomatically) {
+  TestClient client(address_);
+  kafka::MetadataRequest request;
+  request.topics = {{{.name = "__consumer_offsets"}}};
+  request.auto_create = true;
+  EXPECT_EQ((*client.Call<kafka::MetadataResponse>(request, 8))->topics.at(0).error,
+            Code(ErrorCode::kUnknownTopicOrPartition));
+}
+
 }  // namespace
 }  // namespace cairn::kafka_rpc

@@ -31,10 +31,14 @@ inline constexpr size_t kReadBytes = 4096;
 inline constexpr size_t kMaxFetchBytes = 16u << 20;
 inline constexpr int32_t kMaxFetchWaitMs = 60'000;
 
-// From the first bytes, or the end of the handshake, to the end of the first request.
+// From the first byte of the first request to its end.
 inline constexpr int64_t kFirstRequestNs = 10'000'000'000;
 // From there to the end of a login, where there has to be one: longer than wrong passwords wait.
 inline constexpr int64_t kLoginNs = 30'000'000'000;
+// How long requests wait for a starting node to learn its cluster, and how often they check. Many
+// clients give up when their only broker closes the connection.
+inline constexpr int64_t kNodeStartNs = 10'000'000'000;
+inline constexpr int64_t kNodeStartPollNs = 20'000'000;
 // Of a connection on which nothing happens: as long as Kafka's own brokers have.
 inline constexpr int64_t kIdleNs = 600'000'000'000;
 // A peer that neither takes its answer nor sends the rest of its request is given this, and a

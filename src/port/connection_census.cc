@@ -92,6 +92,10 @@ void ConnectionCensus::Place::Release() {
   if (const auto census = std::exchange(census_, nullptr)) census->Leave(address_, kind_);
 }
 
+bool ConnectionCensus::Place::SharesAddressWith(std::string_view peer_address) const {
+  return address_ == OriginOf(peer_address);
+}
+
 size_t& ConnectionCensus::Address::of(Place::Kind kind) {
   return kind == Place::Kind::kUndecided ? undecided
          : kind == Place::Kind::kClient  ? clients

@@ -49,6 +49,8 @@ class ConnectionCensus : public std::enable_shared_from_this<ConnectionCensus> {
     Place& operator=(Place&& other) noexcept;
 
     void Release();
+    // True if the limit per address counts a connection from `peer_address` with this one.
+    bool SharesAddressWith(std::string_view peer_address) const;
 
    private:
     friend class ConnectionCensus;

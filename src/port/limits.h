@@ -6,12 +6,18 @@
 
 namespace cairn::port {
 
-// A connection must show what it is within this. Long enough for two retransmissions of a lost
-// packet.
+// A connection that has begun to send must show its protocol within this time. Long enough for two
+// retransmissions of a lost packet.
 inline constexpr int64_t kFirstBytesTimeoutNs = 5'000'000'000;
 // Connections that have not shown what they are. Each costs a descriptor, a timer and 64 bytes, or
 // up to kMaxClientHelloBytes while its ClientHello is on the way: 16 MiB for all of them.
 inline constexpr size_t kMaxPendingConnections = 1024;
+// A connection that has sent nothing by then is idle. Some Kafka clients connect at startup and
+// send their first request much later; Apache Kafka waits ten minutes for them.
+inline constexpr int64_t kIdleTimeoutNs = 600'000'000'000;
+// Idle connections do not count as pending. Beyond this number, or when a new connection needs the
+// room, the oldest one is closed.
+inline constexpr size_t kMaxIdleConnections = 1024;
 // Connections beyond the limits that are kept until they were told so. Their descriptors come out
 // of the quarter that Descriptors leaves to files.
 inline constexpr size_t kMaxGuests = 64;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <set>
 #include <span>
 #include <string_view>
 #include <unordered_map>
@@ -40,7 +41,7 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
 
   void AcceptNext() {
     if (stopped_) return;
-    if (pending_.size() >= options_.max_pending_connections) return RestThenAccept();
+    if (pending_.size() - idle_.size() >= options_.max_pending_connections) return RestThenAccept();
     listener_->Accept(
         [self = shared_from_this()](auto accepted) { self->OnAccept(std::move(accepted)); });
   }
@@ -53,6 +54,7 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
       pending.connection->Close();
     }
     pending_.clear();
+    idle_.clear();
     count_.pending = 0;
     listener_->Close();
     listener_.reset();
@@ -128,16 +130,37 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   void Admit(std::unique_ptr<env::Connection> connection) {
     Pending admitted;
     admitted.verdict = census_->Enter(connection->peer_address(), admitted.place);
+    if (MakeRoom(admitted.verdict, connection->peer_address())) {
+      admitted.verdict = census_->Enter(connection->peer_address(), admitted.place);
+    }
     admitted.connection = std::move(connection);
     if (admitted.verdict != ConnectionCensus::Verdict::kAdmitted && !IsGuest(admitted)) {
       return RefuseAtLimit(std::move(admitted));
     }
     const Id id = next_id_++;
-    admitted.timer = executor_.PostAfter(options_.first_bytes_timeout_ns,
-                                         [self = shared_from_this(), id] { self->OnTimeout(id); });
+    SetTimer(id, admitted, options_.first_bytes_timeout_ns);
     Pending& pending = pending_.emplace(id, std::move(admitted)).first->second;
     count_.pending = pending_.size();
     ReadMore(id, pending);
+  }
+
+  // Closes the oldest idle connection that counts against the limit of `verdict`, if there is one.
+  bool MakeRoom(ConnectionCensus::Verdict verdict, std::string_view peer_address) {
+    if (verdict == ConnectionCensus::Verdict::kAdmitted) return false;
+    const auto oldest = std::ranges::find_if(idle_, [&](Id id) {
+      return verdict == ConnectionCensus::Verdict::kTooMany ||
+             pending_.at(id).place.SharesAddressWith(peer_address);
+    });
+    if (oldest == idle_.end()) return false;
+    CloseSilent(*oldest);
+    return true;
+  }
+
+  void CloseSilent(Id id) { Refuse(Take(pending_.find(id)), count_.timed_out, kSilent); }
+
+  void SetTimer(Id id, Pending& pending, int64_t delay_ns) {
+    pending.timer =
+        executor_.PostAfter(delay_ns, [self = shared_from_this(), id] { self->OnTimeout(id); });
   }
 
   void ReadMore(Id id, Pending& pending) {
@@ -149,7 +172,12 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   void OnTimeout(Id id) {
     const auto found = pending_.find(id);
     if (found == pending_.end()) return;
-    Refuse(Take(found), count_.timed_out, kSilent);
+    Pending& pending = found->second;
+    const bool may_idle = pending.filled == 0 && options_.idle_timeout_ns > 0 &&
+                          pending.verdict == ConnectionCensus::Verdict::kAdmitted;
+    if (!may_idle || !idle_.insert(id).second) return CloseSilent(id);
+    SetTimer(id, pending, options_.idle_timeout_ns);
+    if (idle_.size() > kMaxIdleConnections) CloseSilent(*idle_.begin());
   }
 
   void OnRead(Id id, const absl::StatusOr<size_t>& read) {
@@ -161,6 +189,10 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
       return;
     }
     Pending& pending = found->second;
+    if (idle_.erase(id) > 0) {
+      executor_.Cancel(pending.timer);
+      SetTimer(id, pending, options_.first_bytes_timeout_ns);
+    }
     pending.filled += *read;
     if (pending.filled < pending.needed) return ReadMore(id, pending);
     Decide(found);
@@ -298,6 +330,7 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
 
   Pending Take(PendingMap::iterator found) {
     Pending pending = std::move(found->second);
+    idle_.erase(found->first);
     pending_.erase(found);
     count_.pending = pending_.size();
     executor_.Cancel(pending.timer);
@@ -315,6 +348,7 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   env::Executor::TimerId backoff_timer_ = 0;
   Id next_id_ = 1;
   PendingMap pending_;
+  std::set<Id> idle_;  // the idle ones among them, oldest first
   Count count_;
 };
 

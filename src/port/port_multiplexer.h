@@ -36,6 +36,7 @@ inline constexpr std::string_view kSilent = "no first bytes in time";
 
 struct MultiplexerOptions {
   int64_t first_bytes_timeout_ns = kFirstBytesTimeoutNs;
+  int64_t idle_timeout_ns = kIdleTimeoutNs;  // 0: close idle connections at once
   size_t max_pending_connections = kMaxPendingConnections;
   int64_t accept_backoff_ns = kAcceptBackoffNs;
   // Clients speak TLS and nothing else. Without it, TLS is a protocol nobody knows.

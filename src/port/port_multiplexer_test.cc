@@ -57,7 +57,7 @@ TEST_F(PortMultiplexerTest, ClosesGarbageTlsAndPeersNobodyServes) {
 }
 
 TEST_F(PortMultiplexerTest, ClosesASilentAndADrippingPeerAtTheDeadline) {
-  Start({.first_bytes_timeout_ns = 50'000'000});
+  Start({.first_bytes_timeout_ns = 50'000'000, .idle_timeout_ns = 50'000'000});
   RawClient silent(address_);
   RawClient dripping(address_);
   dripping.Send("GE");
@@ -65,6 +65,31 @@ TEST_F(PortMultiplexerTest, ClosesASilentAndADrippingPeerAtTheDeadline) {
   EXPECT_EQ(dripping.ReceiveAll(), "");
   EXPECT_EQ(multiplexer_->counters().timed_out, 2u);
   EXPECT_EQ(multiplexer_->counters().pending, 0u);
+}
+
+// With one pending connection at a time, the next one is accepted only when the last one is idle.
+TEST_F(PortMultiplexerTest, ServesAClientThatSendsItsFirstBytesLate) {
+  Start({.first_bytes_timeout_ns = 50'000'000,
+         .max_pending_connections = 1,
+         .accept_backoff_ns = 1'000'000});
+  RawClient late(address_);
+  RawClient next(address_);
+  Await([&] { return multiplexer_->counters().accepted == 2; });
+  late.Send("GET ");
+  EXPECT_EQ(late.ReceiveAll(), "http:GET ");
+  EXPECT_EQ(multiplexer_->counters().timed_out, 0u);
+}
+
+TEST_F(PortMultiplexerTest, ANewConnectionTakesThePlaceOfAnIdleOne) {
+  Start({.first_bytes_timeout_ns = 50'000'000,
+         .max_pending_connections = 1,
+         .accept_backoff_ns = 1'000'000,
+         .limits = {.per_address = 1}});
+  RawClient idle(address_);
+  RawClient next(address_);
+  next.Send("GET ");
+  EXPECT_EQ(next.ReceiveAll(), "http:GET ");
+  EXPECT_EQ(idle.ReceiveAll(), "");
 }
 
 TEST_F(PortMultiplexerTest, CountsPeersThatLeaveBeforeTheyShowWhatTheyAre) {

@@ -139,7 +139,7 @@ TEST_F(PortMultiplexerTlsTest, RefusesClientsInClearTextAndTakesPeers) {
 
 TEST_F(PortMultiplexerTlsTest, ClosesASlowHelloAtTheOneDeadline) {
   HeldTimers timers(loop_);
-  Start(timers, {.tls = true},
+  Start(timers, {.idle_timeout_ns = 0, .tls = true},
         {.grpc = Answer("grpc"), .http = Answer("http"), .peer = Answer("peer")});
   const std::string hello = OpensslHello({.protocols = {"h2"}});
   RawClient half(address_);

@@ -93,7 +93,7 @@ void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* re
                                v1::CreateTopicResponse* response) {
   call->report().SetPartition(request->name(), 0);
   if (!call->MayUse(security::Action::kCreate, request->name())) return;
-  if (absl::Status may = groups::CheckMayCreate(request->name()); !may.ok()) {
+  if (absl::Status may = groups::CheckIsNotGroupsTopic(request->name()); !may.ok()) {
     call->End(std::move(may));
     return;
   }
@@ -159,7 +159,7 @@ void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* requ
                                replication_factor, std::move(answer));
     return;
   }
-  if (absl::Status may = groups::CheckMayCreate(request->name()); !may.ok()) {
+  if (absl::Status may = groups::CheckIsNotGroupsTopic(request->name()); !may.ok()) {
     call->End(std::move(may));
     return;
   }

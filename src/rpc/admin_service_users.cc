@@ -1,5 +1,6 @@
 // The part of AdminService for users with passwords.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/strings.h"
@@ -13,23 +14,48 @@ auto EndCall(UnaryCall* call) {
   return [call](const absl::StatusOr<cluster::CommandResult>& done) { call->End(done.status()); };
 }
 
+using PasswordRecords = std::map<security::ScramHash, security::PasswordRecord>;
+
+absl::StatusOr<PasswordRecords> ReadPasswordRecords(
+    const google::protobuf::RepeatedPtrField<v1::PasswordRecord>& passwords) {
+  PasswordRecords records;
+  for (const v1::PasswordRecord& password : passwords) {
+    const auto hash = security::ParseScramHash(password.mechanism());
+    if (!hash) {
+      return absl::InvalidArgumentError(base::StrCat(
+          "\"", password.mechanism(), "\" is none of SCRAM-SHA-256 and SCRAM-SHA-512"));
+    }
+    records[*hash] = {.iterations = password.iterations(),
+                      .salt = password.salt(),
+                      .stored_key = password.stored_key(),
+                      .server_key = password.server_key()};
+  }
+  return records;
+}
+
 }  // namespace
 
 void AdminService::SetUser(UnaryCall* call, const v1::SetUserRequest* request,
                            v1::SetUserResponse* /*response*/) {
   if (!call->May(security::Action::kCluster)) return;
+  const auto fresh = ReadPasswordRecords(request->passwords());
+  const auto current = ReadPasswordRecords(request->with_current_salts());
+  if (!fresh.ok() || !current.ok())
+    return call->End(fresh.ok() ? current.status() : fresh.status());
   cluster::SetUser command{.name = request->name()};
-  for (const v1::PasswordRecord& password : request->passwords()) {
-    const auto hash = security::ParseScramHash(password.mechanism());
-    if (!hash) {
-      call->End(absl::InvalidArgumentError(base::StrCat(
-          "\"", password.mechanism(), "\" is none of SCRAM-SHA-256 and SCRAM-SHA-512")));
-      return;
+  command.passwords = *fresh;
+  // The command runs even if nothing seems to change, because this node's metadata may be stale.
+  const auto view = context_.node.metadata();
+  const auto& users = view->metadata.users.users;
+  if (const auto user = users.find(request->name()); user != users.end()) {
+    for (auto& [hash, record] : command.passwords) {
+      const auto stored = user->second.passwords.find(hash);
+      const auto offered = current->find(hash);
+      if (stored != user->second.passwords.end() && offered != current->end() &&
+          HaveSameKeys(stored->second, offered->second)) {
+        record = offered->second;
+      }
     }
-    command.passwords[*hash] = {.iterations = password.iterations(),
-                                .salt = password.salt(),
-                                .stored_key = password.stored_key(),
-                                .server_key = password.server_key()};
   }
   context_.node.commands().Run(std::move(command), EndCall(call));
 }
@@ -43,6 +69,10 @@ void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*requ
     row.set_name(name);
     for (const auto& [hash, record] : user.passwords) {
       row.add_mechanisms(std::string(security::MechanismOf(hash)));
+      v1::PasswordRecord& salt = *row.add_salts();
+      salt.set_mechanism(std::string(security::MechanismOf(hash)));
+      salt.set_iterations(record.iterations);
+      salt.set_salt(record.salt);
       row.set_set_ms(std::max(row.set_ms(), record.set_ms));
     }
   }

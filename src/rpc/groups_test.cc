@@ -237,6 +237,18 @@ TEST_F(GroupsTest, AGroupWithoutMembersTakesOffsetsOfAnybody) {
       "GROUP_IN_USE");
 }
 
+TEST_F(GroupsTest, AGroupWhoseNameIsNotUtf8IsDescribedAndDeletedByItsListedName) {
+  GroupAdmin admin(client_);
+  ASSERT_TRUE(admin.ResetOffsets({.group = "caf\xe9", .topic = "orders"}).ok());
+  const auto listed = admin.ListGroups();
+  ASSERT_TRUE(listed.ok() && listed->size() == 1);
+  const std::string name = listed->front().group;
+  EXPECT_EQ(name, "caf\uFFFDe9");
+  EXPECT_TRUE(admin.DescribeGroup(name).ok());
+  EXPECT_TRUE(admin.DeleteGroup(name).ok());
+  EXPECT_TRUE(absl::IsNotFound(admin.DeleteGroup("caf\xe9")));
+}
+
 TEST_F(GroupsTest, GroupsAreResetListedAndDeleted) {
   for (int i = 0; i < 20; ++i) {
     logapi::v1::ProduceRequest request;

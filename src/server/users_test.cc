@@ -34,7 +34,22 @@ absl::Status SetUserBy(Admin& admin, const std::string& name, const std::string&
     records.push_back({std::string(security::MechanismOf(hash)), record.iterations, record.salt,
                        record.stored_key, record.server_key});
   }
-  return admin.SetUser(name, records);
+  const auto users = admin.ListUsers();
+  if (!users.ok()) return users.status();
+  std::vector<PasswordRecord> current;
+  for (const UserInfo& user : users->users) {
+    if (user.name == name) current = user.salts;
+  }
+  for (PasswordRecord& one : current) {
+    EXPECT_EQ(one.stored_key + one.server_key, "");
+    const security::ScramHash hash = *security::ParseScramHash(one.mechanism);
+    const auto record =
+        security::RecordOf(hash, security::SaltPassword(hash, password, one.salt, one.iterations),
+                           one.salt, one.iterations);
+    one.stored_key = record.stored_key;
+    one.server_key = record.server_key;
+  }
+  return admin.SetUser(name, records, current);
 }
 
 template <typename Response, typename Request>
@@ -194,6 +209,7 @@ TEST_F(UsersTest, ANewPasswordEndsStreamsAndConnectionsOfTheOldOne) {
   ASSERT_EQ(LogIn(alice, "alice", "old"), 0);
   ASSERT_EQ(LogIn(bob, "bob", "same"), 0);
 
+  ASSERT_TRUE(SetUser("bob", "same").ok()) << "setting the same password again closes nothing";
   ASSERT_TRUE(SetUser("alice", "new").ok());
   EXPECT_EQ(Reason(follower.End()), "NO_IDENTITY");
   EXPECT_EQ(alice.ReceiveAll(), "") << "idle connections end, too";

@@ -34,6 +34,35 @@ struct UserFlags {
   ClientFlags client;
 };
 
+PasswordRecord ToClientRecord(security::ScramHash hash, security::PasswordRecord record) {
+  return {.mechanism = std::string(security::MechanismOf(hash)),
+          .iterations = record.iterations,
+          .salt = std::move(record.salt),
+          .stored_key = std::move(record.stored_key),
+          .server_key = std::move(record.server_key)};
+}
+
+// The password with the user's current salts, by which the server recognizes an unchanged password.
+absl::StatusOr<std::vector<PasswordRecord>> WithCurrentSalts(Admin& admin, const std::string& name,
+                                                             const std::string& password) {
+  CAIRN_ASSIGN_OR_RETURN(const UsersInfo info, admin.ListUsers());
+  std::vector<PasswordRecord> records;
+  for (const UserInfo& user : info.users) {
+    if (user.name != name) continue;
+    for (const PasswordRecord& one : user.salts) {
+      const auto hash = security::ParseScramHash(one.mechanism);
+      if (!hash || one.iterations < security::kMinPasswordIterations ||
+          one.iterations > security::kMaxPasswordIterations) {
+        continue;
+      }
+      const std::string salted = security::SaltPassword(*hash, password, one.salt, one.iterations);
+      records.push_back(
+          ToClientRecord(*hash, security::RecordOf(*hash, salted, one.salt, one.iterations)));
+    }
+  }
+  return records;
+}
+
 // Only the password's verifier leaves this machine.
 absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
   CAIRN_RETURN_IF_ERROR(security::ValidateUserName(flags.name));
@@ -46,14 +75,11 @@ absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
   }
   std::vector<PasswordRecord> records;
   for (const security::ScramHash hash : security::kScramHashes) {
-    security::PasswordRecord record = security::NewRecord(hash, password, env::SystemRandom());
-    records.push_back({.mechanism = std::string(security::MechanismOf(hash)),
-                       .iterations = record.iterations,
-                       .salt = std::move(record.salt),
-                       .stored_key = std::move(record.stored_key),
-                       .server_key = std::move(record.server_key)});
+    records.push_back(
+        ToClientRecord(hash, security::NewRecord(hash, password, env::SystemRandom())));
   }
-  return admin.SetUser(flags.name, records);
+  CAIRN_ASSIGN_OR_RETURN(const auto current, WithCurrentSalts(admin, flags.name, password));
+  return admin.SetUser(flags.name, records, current);
 }
 
 absl::Status List(Admin& admin, const UserFlags& flags) {

@@ -6,6 +6,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "broker/topic_setting_table.h"
 #include "cluster/plan/placement.h"
 
@@ -126,6 +127,13 @@ void Topics::AlterTopic(std::string name, broker::TopicSettingsChange settings,
   settings.own = SetBy(settings);
   command.settings = FillResets(std::move(settings), core_.options.broker.default_settings);
   command.replication_factor = replication_factor;
+  // A node whose metadata lacks the internal topic cannot check it, so it must not forward the
+  // command.
+  if (name == broker::kGroupsTopic) {
+    const auto topic = DescribeTopic(name);
+    absl::Status may = topic.ok() ? CheckMayAlter(*topic, command.settings) : topic.status();
+    if (!may.ok()) return done(std::move(may));
+  }
   commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
                                         const absl::StatusOr<CommandResult>& result) mutable {
     AfterArranging([this, name, status = result.status(), done = std::move(done)]() mutable {
@@ -180,6 +188,11 @@ void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, Do
 }
 
 void Topics::DeleteTopic(std::string name, DoneCallback done) {
+  if (name == broker::kGroupsTopic) {
+    const auto topic = DescribeTopic(name);
+    absl::Status may = topic.ok() ? CheckMayDelete(*topic) : topic.status();
+    if (!may.ok()) return done(std::move(may));
+  }
   cluster::DeleteTopic command;
   command.name = std::move(name);
   commands_.Run(std::move(command), [this, done = std::move(done)](

@@ -92,4 +92,8 @@ bool KnowCompaction(const Metadata& metadata) {
   return FindOlderNode(metadata, kCompactsSince) == nullptr;
 }
 
+bool KnowMixedGroups(const Metadata& metadata) {
+  return FindOlderNode(metadata, {.major = 0, .minor = 4}) == nullptr;
+}
+
 }  // namespace cairn::cluster

@@ -19,4 +19,7 @@ absl::Status FitToAllNodes(const Metadata& metadata, Command& command);
 // Whether every node knows logs that lack the records which compaction has removed.
 bool KnowCompaction(const Metadata& metadata);
 
+// Whether every node can coordinate a consumer group that has members of both group protocols.
+bool KnowMixedGroups(const Metadata& metadata);
+
 }  // namespace cairn::cluster

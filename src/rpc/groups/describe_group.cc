@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/escaped_name.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "kafka/subscription.h"
@@ -41,7 +42,7 @@ class Describing : public std::enable_shared_from_this<Describing> {
     const bool is_dead = answer->error == groups::ErrorCode::kNone && answer->state == "Dead";
     const auto error = is_dead ? groups::ErrorCode::kUnknownGroup : answer->error;
     if (error != groups::ErrorCode::kNone) return done_(groups::StatusOf(error, group_));
-    response_.set_group(group_);
+    response_.set_group(base::EscapeName(group_));
     response_.set_state(answer->state);
     response_.set_protocol_type(AsText(answer->group.protocol_type));
     response_.set_assignor(AsText(answer->group.protocol));

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "absl/strings/str_replace.h"
+#include "base/escaped_name.h"
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -34,7 +35,7 @@ std::string GroupObject(std::string_view group) { return base::StrCat("group:", 
 
 absl::Status CheckGroupName(std::string_view group) {
   if (group.empty()) return absl::InvalidArgumentError("`group` is empty; name the group");
-  return CheckLength("group", group);
+  return CheckLength("group", base::UnescapeName(group));
 }
 
 std::string AsText(std::string_view bytes) {
@@ -122,7 +123,7 @@ absl::StatusOr<groups::MemberOptions> ReadMemberOptions(const ServiceContext& co
     CAIRN_RETURN_IF_ERROR(report.Check(security::Action::kConsume, topic));
     CAIRN_RETURN_IF_ERROR(context.broker.DescribeTopic(topic).status());
   }
-  groups::MemberOptions options{.group = open.group(),
+  groups::MemberOptions options{.group = base::UnescapeName(open.group()),
                                 .topics = {open.topics().begin(), open.topics().end()},
                                 .instance = open.instance(),
                                 .client_id = open.client_id().empty() ? "cairn" : open.client_id(),

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/escaped_name.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "rpc/groups/describe_group.h"
@@ -18,7 +19,7 @@ namespace {
 
 // Whether the caller may do this with the group, whose name has to be one; ends the call when not.
 bool MayUseGroup(UnaryCall& call, security::Action action, const std::string& group) {
-  if (!call.MayUse(action, GroupObject(group))) return false;
+  if (!call.MayUse(action, GroupObject(base::UnescapeName(group)))) return false;
   absl::Status named = CheckGroupName(group);
   if (named.ok()) return true;
   call.End(std::move(named));
@@ -51,18 +52,20 @@ void GroupsService::CommitOffsets(UnaryCall* call, const v1::CommitOffsetsReques
     call->End(offsets.status());
     return;
   }
-  StoreOffsets(context_.groups, request->group(), *std::move(offsets),
+  StoreOffsets(context_.groups, base::UnescapeName(request->group()), *std::move(offsets),
                [call](absl::Status status) { call->End(std::move(status)); });
 }
 
 void GroupsService::FetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
                                  v1::FetchOffsetsResponse* response) {
   if (!MayUseGroup(*call, security::Action::kDescribe, request->group())) return;
-  ReadVisibleOffsets(context_, call->report(), request->group(), [call, response](auto offsets) {
-    if (!offsets.ok()) return call->End(offsets.status());
-    for (const auto& one : *offsets) WriteGroupOffset(one, *response->add_offsets());
-    call->End(absl::OkStatus());
-  });
+  ReadVisibleOffsets(context_, call->report(), base::UnescapeName(request->group()),
+                     [call, response](auto offsets) {
+                       if (!offsets.ok()) return call->End(offsets.status());
+                       for (const auto& one : *offsets)
+                         WriteGroupOffset(one, *response->add_offsets());
+                       call->End(absl::OkStatus());
+                     });
 }
 
 void GroupsService::ListGroups(UnaryCall* call, const v1::ListGroupsRequest* /*request*/,
@@ -74,7 +77,7 @@ void GroupsService::ListGroups(UnaryCall* call, const v1::ListGroupsRequest* /*r
       const CallGuard& guard = call->report().guard();
       if (!guard.May(security::Action::kDescribe, GroupObject(name))) continue;
       auto& row = *response->add_groups();
-      row.set_group(AsText(name));
+      row.set_group(base::EscapeName(name));
       row.set_state(group.state);
       row.set_protocol_type(AsText(group.protocol_type));
       row.set_members(group.members);
@@ -86,7 +89,7 @@ void GroupsService::ListGroups(UnaryCall* call, const v1::ListGroupsRequest* /*r
 void GroupsService::DescribeGroup(UnaryCall* call, const v1::DescribeGroupRequest* request,
                                   v1::DescribeGroupResponse* response) {
   if (!MayUseGroup(*call, security::Action::kDescribe, request->group())) return;
-  StartDescribeGroup(context_, call->report(), request->group(), *response,
+  StartDescribeGroup(context_, call->report(), base::UnescapeName(request->group()), *response,
                      [call](absl::Status status) { call->End(std::move(status)); });
 }
 
@@ -101,11 +104,11 @@ void GroupsService::ResetOffsets(UnaryCall* call, const v1::ResetOffsetsRequest*
 void GroupsService::DeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* request,
                                 v1::DeleteGroupResponse* /*response*/) {
   if (!MayUseGroup(*call, security::Action::kDelete, request->group())) return;
+  const std::string group = base::UnescapeName(request->group());
   groups::Ask<groups::DeleteCall>(
-      context_.groups, {.group = request->group()}, groups::kCallNs,
-      [call, request](const absl::StatusOr<groups::Outcome>& answer) {
-        call->End(answer.ok() ? groups::StatusOf(answer->error, request->group())
-                              : answer.status());
+      context_.groups, {.group = group}, groups::kCallNs,
+      [call, group](const absl::StatusOr<groups::Outcome>& answer) {
+        call->End(answer.ok() ? groups::StatusOf(answer->error, group) : answer.status());
       });
 }
 

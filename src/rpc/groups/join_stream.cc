@@ -8,6 +8,7 @@
 
 #include "api/status_codec.h"
 #include "base/error_info.h"
+#include "base/escaped_name.h"
 #include "groups/group_client.h"
 #include "groups/member_session.h"
 #include "rpc/groups/group_codec.h"
@@ -114,7 +115,8 @@ class JoinStream final
   }
 
   absl::Status Check(const JoinRequest::Open& open) const {
-    absl::Status may = report_.Check(security::Action::kConsume, GroupObject(open.group()));
+    absl::Status may =
+        report_.Check(security::Action::kConsume, GroupObject(base::UnescapeName(open.group())));
     for (int i = 0; may.ok() && i < open.topics_size(); ++i) {
       may = report_.Check(security::Action::kConsume, open.topics(i));
     }
@@ -148,7 +150,8 @@ class JoinStream final
       return absl::InvalidArgumentError("a member's first message must be `open`");
     }
     const JoinRequest::Open& open = request_.open();
-    absl::Status may = report_.Check(security::Action::kConsume, GroupObject(open.group()));
+    absl::Status may =
+        report_.Check(security::Action::kConsume, GroupObject(base::UnescapeName(open.group())));
     if (!may.ok()) return may;
     auto options = ReadMemberOptions(context_, report_, open);
     if (!options.ok()) return options.status();

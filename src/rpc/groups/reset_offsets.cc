@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_errors.h"
@@ -88,7 +89,8 @@ void StartResetOffsets(const ServiceContext& context, const ResetOffsetsRequest&
         }
         // Without offsets only whether the group would take some is asked.
         if (request.dry_run()) offsets.clear();
-        StoreOffsets(context.groups, request.group(), std::move(offsets), std::move(done));
+        StoreOffsets(context.groups, base::UnescapeName(request.group()), std::move(offsets),
+                     std::move(done));
       });
 }
 

@@ -1,5 +1,6 @@
 #include "security/users/current_users.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/strings.h"
@@ -11,6 +12,19 @@ namespace {
 // Users of a file have numbers that no table reaches.
 constexpr uint64_t kFirstOfFile = uint64_t{1} << 63;
 
+// True if both accept the same passwords, with every mechanism. PLAIN uses the newest record.
+bool HaveSamePasswords(const User& a, const User& b) {
+  const auto same = [](const auto& one, const auto& other) {
+    return one.first == other.first && HaveSameKeys(one.second, other.second);
+  };
+  const auto newest = [](const User& user) {
+    return std::ranges::max_element(user.passwords, {},
+                                    [](const auto& one) { return one.second.set_ms; })
+        ->first;
+  };
+  return std::ranges::equal(a.passwords, b.passwords, same) && newest(a) == newest(b);
+}
+
 }  // namespace
 
 CurrentUsers::CurrentUsers(env::Random& random)
@@ -20,7 +34,13 @@ bool CurrentUsers::Follow(const UserTable& table) {
   const base::MutexLock lock(mutex_);
   complete_.store(true, std::memory_order_release);
   if (table.changes == table_.changes) return false;
-  table_ = table;
+  const UserTable before = std::exchange(table_, table);
+  // Logins stay valid when a user's password is set to what it was.
+  for (const auto& [name, user] : table.users) {
+    const auto old = before.users.find(name);
+    if (old == before.users.end() || old->second.changed == user.changed) continue;
+    if (HaveSamePasswords(old->second, user)) table_.users.Set(name, old->second);
+  }
   version_.fetch_add(1, std::memory_order_release);
   return true;
 }

@@ -59,7 +59,7 @@ bool Logins::IsCrowded(const UserAndHash& about) {
 void Logins::CheckPassword(LoginAttempt attempt, std::string password, Done done) {
   UserAndHash about = {attempt.user, KeyedHash(ScramHash::kSha256, memory_key_, password)};
   if (auto login = Recall(about)) return done(*std::move(login));
-  const std::string address = attempt.address;
+  const LoginAttempt origin = attempt;
   if (IsCrowded(about)) return Tell({std::move(attempt), std::move(done)}, TooMany());
   {
     const base::MutexLock lock(mutex_);
@@ -67,8 +67,8 @@ void Logins::CheckPassword(LoginAttempt attempt, std::string password, Done done
     same->second.push_back({std::move(attempt), std::move(done)});
     if (!is_new) return;
   }
-  Admit(address, [self = shared_from_this(), about = std::move(about),
-                  password = std::move(password)](const absl::Status& admitted) mutable {
+  Admit(origin, [self = shared_from_this(), about = std::move(about),
+                 password = std::move(password)](const absl::Status& admitted) mutable {
     if (!admitted.ok()) return self->Settle(about, admitted);
     const auto job = [self, about, password = std::move(password)] {
       self->Settle(about, self->Judge(about.first, password));
@@ -79,21 +79,28 @@ void Logins::CheckPassword(LoginAttempt attempt, std::string password, Done done
 
 void Logins::CheckProof(LoginAttempt attempt, absl::AnyInvocable<absl::StatusOr<Login>()> check,
                         Done done) {
-  const std::string address = attempt.address;
-  Admit(address, [self = shared_from_this(), waiter = Waiter{std::move(attempt), std::move(done)},
-                  check = std::move(check)](const absl::Status& admitted) mutable {
+  const LoginAttempt origin = attempt;
+  Admit(origin, [self = shared_from_this(), waiter = Waiter{std::move(attempt), std::move(done)},
+                 check = std::move(check)](const absl::Status& admitted) mutable {
     self->Tell(std::move(waiter), admitted.ok() ? check() : admitted);
   });
 }
 
-void Logins::Admit(const std::string& address, absl::AnyInvocable<void(const absl::Status&)> go) {
+bool Logins::HasFailedOften(const LoginAttempt& attempt) const {
+  const auto found = wrong_.find(NetworkOf(attempt.address));
+  if (found == wrong_.end()) return false;
+  const Wrong& wrong = found->second;
+  if (dependencies_.clock->MonotonicNs() - wrong.since_ns >= kWrongPasswordsWindowNs) return false;
+  const auto user = wrong.counts.find(std::hash<std::string>()(attempt.user));
+  return wrong.counts.size() >= kWrongUsersAtOnce ||
+         (user != wrong.counts.end() && user->second >= kWrongPasswordsAtOnce);
+}
+
+void Logins::Admit(const LoginAttempt& attempt, absl::AnyInvocable<void(const absl::Status&)> go) {
   absl::Status admitted;
   {
     const base::MutexLock lock(mutex_);
-    const auto wrong = wrong_.find(NetworkOf(address));
-    const bool often =
-        wrong != wrong_.end() && wrong->second.count >= kWrongPasswordsAtOnce &&
-        dependencies_.clock->MonotonicNs() - wrong->second.since_ns < kWrongPasswordsWindowNs;
+    const bool often = HasFailedOften(attempt);
     if (often && waiting_ < kMaxWaitingLogins) {
       ++waiting_;
       dependencies_.timers->PostAfter(kManyWrongPasswordsNs,
@@ -143,14 +150,14 @@ void Logins::Settle(const UserAndHash& about, const absl::StatusOr<Login>& outco
 void Logins::Tell(Waiter waiter, absl::StatusOr<Login> outcome) {
   observer_(waiter.attempt, outcome.status());
   if (!absl::IsUnauthenticated(outcome.status())) return waiter.done(std::move(outcome));
-  NoteWrong(waiter.attempt.address);
+  NoteWrong(waiter.attempt);
   dependencies_.timers->PostAfter(
       kWrongPasswordNs, [done = std::move(waiter.done), outcome = std::move(outcome)]() mutable {
         done(std::move(outcome));
       });
 }
 
-void Logins::NoteWrong(const std::string& address) {
+void Logins::NoteWrong(const LoginAttempt& attempt) {
   const int64_t now = dependencies_.clock->MonotonicNs();
   const base::MutexLock lock(mutex_);
   if (wrong_.size() >= kMaxWrongAddresses) {
@@ -159,9 +166,11 @@ void Logins::NoteWrong(const std::string& address) {
     });
     if (wrong_.size() >= kMaxWrongAddresses) wrong_.clear();
   }
-  Wrong& wrong = wrong_[NetworkOf(address)];
-  if (now - wrong.since_ns >= kWrongPasswordsWindowNs) wrong = {.count = 0, .since_ns = now};
-  ++wrong.count;
+  Wrong& wrong = wrong_[NetworkOf(attempt.address)];
+  if (now - wrong.since_ns >= kWrongPasswordsWindowNs) wrong = {.counts = {}, .since_ns = now};
+  if (wrong.counts.size() < kWrongUsersAtOnce) {
+    ++wrong.counts[std::hash<std::string>()(attempt.user)];
+  }
 }
 
 }  // namespace cairn::security

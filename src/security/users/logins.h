@@ -2,8 +2,8 @@
 //
 // Between the protocols and CurrentUsers. A password costs milliseconds, so it is checked by
 // workers, a few at a time; what was right is remembered until the user changes, because Basic
-// authentication sends it with each request. Whoever is wrong waits, and whoever is wrong often
-// waits longer, by the address that it calls from.
+// authentication sends it with each request. A wrong password is answered after a delay.
+// Repeated failures delay the further logins of that user from that address.
 #pragma once
 
 #include <cstddef>
@@ -33,9 +33,12 @@ enum class LoginProtocol : uint8_t { kKafka, kGrpc, kHttp };
 
 // A wrong password is answered after this time.
 inline constexpr int64_t kWrongPasswordNs = 100'000'000;
-// So many wrong ones of an address in kWrongPasswordsWindowNs are answered so; before each further
-// login from there, right or wrong, kManyWrongPasswordsNs pass.
+// After this many wrong passwords for one user from one address within kWrongPasswordsWindowNs,
+// each further login of that user from there waits kManyWrongPasswordsNs before it is checked.
 inline constexpr int kWrongPasswordsAtOnce = 10;
+// An address that has sent wrong passwords for this many user names is guessing: all its logins
+// wait.
+inline constexpr size_t kWrongUsersAtOnce = 10;
 inline constexpr int64_t kWrongPasswordsWindowNs = 60'000'000'000;
 inline constexpr int64_t kManyWrongPasswordsNs = 5'000'000'000;
 // Logins that wait so, of all addresses; further ones are refused at once.
@@ -86,7 +89,7 @@ class Logins : public std::enable_shared_from_this<Logins> {
 
  private:
   struct Wrong {
-    int count = 0;
+    std::map<size_t, int> counts;  // by the hash of the user name, which may be long
     int64_t since_ns = 0;
   };
   struct Remembered {
@@ -103,16 +106,17 @@ class Logins : public std::enable_shared_from_this<Logins> {
   std::optional<Login> Recall(const UserAndHash& about);
   // Whether too many wait for the check of this password.
   bool IsCrowded(const UserAndHash& about);
-  // Calls `go` now, or after a while when many wrong passwords came from this address; with an
-  // error when the login is refused unseen.
-  void Admit(const std::string& address, absl::AnyInvocable<void(const absl::Status&)> go);
+  bool HasFailedOften(const LoginAttempt& attempt) const CAIRN_REQUIRES(mutex_);
+  // Calls `go` now, or after a delay if such logins have failed often; with an error if the login
+  // is rejected without a check.
+  void Admit(const LoginAttempt& attempt, absl::AnyInvocable<void(const absl::Status&)> go);
   // By the record that was set last. Takes milliseconds, for a name that no user has, too.
   absl::StatusOr<Login> Judge(const std::string& user, std::string_view password) const;
   // The outcome for all who wait for this password.
   void Settle(const UserAndHash& about, const absl::StatusOr<Login>& outcome);
   // Tells the observer, and the client: after a while if it was wrong.
   void Tell(Waiter waiter, absl::StatusOr<Login> outcome);
-  void NoteWrong(const std::string& address);
+  void NoteWrong(const LoginAttempt& attempt);
 
   const Dependencies dependencies_;
   const Observer observer_;

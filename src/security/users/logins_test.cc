@@ -87,6 +87,31 @@ TEST_F(LoginsTest, AfterManyWrongPasswordsAnAddressWaitsLonger) {
   EXPECT_TRUE(elsewhere->has_value() && (*elsewhere)->ok());
 }
 
+TEST_F(LoginsTest, AnOldPasswordDoesNotDelayOtherUsersAtItsAddress) {
+  SetUser("alice", "secret");
+  SetUser("bob", "secret");
+  for (int i = 0; i < 2 * kWrongPasswordsAtOnce; ++i) {
+    Begin("alice", "old");
+    executor.RunFor(kWrongPasswordNs);
+  }
+  const Outcome neighbour = Begin("bob", "secret");
+  executor.RunFor(1);
+  EXPECT_TRUE(neighbour->has_value() && (*neighbour)->ok());
+}
+
+TEST_F(LoginsTest, AnAddressThatTriesManyNamesWaitsForAllOfThem) {
+  SetUser("alice", "secret");
+  for (size_t i = 0; i < kWrongUsersAtOnce; ++i) {
+    Begin("user " + std::to_string(i), "secret");
+    executor.RunFor(kWrongPasswordNs);
+  }
+  const Outcome guess = Begin("alice", "secret");
+  executor.RunFor(kManyWrongPasswordsNs - 1);
+  EXPECT_FALSE(guess->has_value());
+  executor.RunFor(1);
+  EXPECT_TRUE(guess->has_value());
+}
+
 TEST_F(LoginsTest, AThousandWrongPasswordsCostFewChecks) {
   SetUser("alice", "secret");
   for (int i = 0; i < 1'000; ++i) {

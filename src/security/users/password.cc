@@ -123,6 +123,11 @@ PasswordRecord NewRecord(ScramHash hash, std::string_view password, env::Random&
   return RecordOf(hash, salted, std::move(salt), kPasswordIterations);
 }
 
+bool HaveSameKeys(const PasswordRecord& a, const PasswordRecord& b) {
+  return a.iterations == b.iterations && a.salt == b.salt && AreEqual(a.stored_key, b.stored_key) &&
+         AreEqual(a.server_key, b.server_key);
+}
+
 bool IsPassword(ScramHash hash, const PasswordRecord& record, std::string_view password) {
   const std::string salted = SaltPassword(hash, password, record.salt, record.iterations);
   return AreEqual(record.stored_key, Hash(hash, KeyedHash(hash, salted, "Client Key")));

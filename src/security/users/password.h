@@ -64,6 +64,9 @@ PasswordRecord RecordOf(ScramHash hash, std::string_view salted_password, std::s
 // With a new salt and kPasswordIterations. Takes milliseconds.
 PasswordRecord NewRecord(ScramHash hash, std::string_view password, env::Random& random);
 
+// True if the records differ at most in the time at which they were set.
+bool HaveSameKeys(const PasswordRecord& a, const PasswordRecord& b);
+
 // Takes milliseconds.
 bool IsPassword(ScramHash hash, const PasswordRecord& record, std::string_view password);
 
