@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include <vector>
 
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "log/entry_run.h"
 #include "log/records.h"
+#include "log/synced_bytes.h"
 
 namespace cairn::apps {
 namespace {
@@ -95,14 +97,29 @@ class Verifier {
     }
   }
 
+  // Judges as recovery does: in the last file, damage beyond the synced bytes is a torn write, and
+  // synced bytes that are missing are damage.
   absl::Status Walk(const std::string& path, const OpenStore& store, bool is_last) {
-    log::StoreScanner scanner(*store.file, store.header, log::kStoreHeaderBytes, store.size_bytes,
+    const std::string index_path = path.substr(0, path.rfind('.')) + ".index";
+    CAIRN_ASSIGN_OR_RETURN(uint64_t durable, log::ReadSyncedBytes(fs_, index_path, store.header));
+    // After the mark, because a running node may have appended meanwhile.
+    CAIRN_ASSIGN_OR_RETURN(const uint64_t size, store.file->Size());
+    log::StoreScanner scanner(*store.file, store.header, log::kStoreHeaderBytes, size,
                               log::StoreScanner::Tail::kBlank);
-    uint64_t durable = log::kStoreHeaderBytes;  // what intact headers say was synced
+    std::vector<Finding> damages;
     while (true) {
       CAIRN_ASSIGN_OR_RETURN(const log::StoreScanner::Step step, scanner.Next());
       switch (step.kind) {
         case log::StoreScanner::Kind::kEnd:
+          if (is_last && damages.empty() && scanner.position() < durable) {
+            Find(path, scanner.position(), next_offset_.value(),
+                 base::StrCat("the entries end at byte ", scanner.position(), ", but ", durable,
+                              " bytes were synced: records are missing"));
+          }
+          for (Finding& damage : damages) {
+            const bool torn = is_last && damage.position >= durable;
+            (torn ? result_.torn_tails : result_.findings).push_back(std::move(damage));
+          }
           return absl::OkStatus();
         case log::StoreScanner::Kind::kEntry:
           durable = std::max<uint64_t>(durable, step.header.durable_bytes);
@@ -115,9 +132,7 @@ class Verifier {
                           .position = step.position,
                           .offset = next_offset_.value(),
                           .what = std::string(base::StdView(step.damage.message()))};
-          const bool torn =
-              is_last && step.next_position == store.size_bytes && step.position >= durable;
-          (torn ? result_.torn_tails : result_.findings).push_back(std::move(finding));
+          damages.push_back(std::move(finding));
           // What is behind it cannot be compared with what is before it, unless the header says.
           has_next_ = step.header_intact;
           if (step.header_intact) {

@@ -85,7 +85,7 @@ struct Coordinators::Shared : std::enable_shared_from_this<Shared> {
     RestoreSettings();
     const auto leads = LeadershipOf(partition);
     std::shared_ptr<Coordinator>& known = coordinators[partition];
-    const bool is_ours = !stopped && leads.ok() && leads->serves_here;
+    const bool is_ours = !stopped && leads.ok() && leads->leads_here && leads->serves_here;
     if (known != nullptr && (!is_ours || known->term() != leads->term)) known->End();
     if (known != nullptr && known->ended()) known = nullptr;
     if (!is_ours || known != nullptr) return known;

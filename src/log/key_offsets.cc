@@ -20,12 +20,12 @@ size_t CostOfKey(std::string_view key) {
 
 }  // namespace
 
-bool KeyOffsets::Note(std::string_view key, Offset offset) {
+bool KeyOffsets::Note(std::string_view key, Offset offset, Limit limit) {
   if (const auto known = offsets_.find(ForLookup(key)); known != offsets_.end()) {
     known->second = offset;
     return true;
   }
-  if (used_bytes_ + CostOfKey(key) > memory_bytes_) return false;
+  if (limit == Limit::kApplies && used_bytes_ + CostOfKey(key) > memory_bytes_) return false;
   used_bytes_ += CostOfKey(key);
   offsets_.emplace(std::string(key), offset);
   return true;

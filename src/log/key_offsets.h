@@ -17,9 +17,10 @@ class KeyOffsets {
   // May take about so much memory.
   explicit KeyOffsets(size_t memory_bytes) : memory_bytes_(memory_bytes) {}
 
+  enum class Limit { kApplies, kIgnored };
   // The key is in a record at `offset`, which is behind all that were noted before. False, and
   // nothing is noted, when there is no room for another key.
-  bool Note(std::string_view key, Offset offset);
+  bool Note(std::string_view key, Offset offset, Limit limit);
   // nullopt: no record with this key was noted.
   std::optional<Offset> Find(std::string_view key) const;
 

@@ -63,6 +63,13 @@ absl::StatusOr<LogCleaning::Progress> LogCleaning::Step() {
   return file_.sources.empty() ? Progress::kMore : Progress::kAdopt;
 }
 
+absl::Status LogCleaning::Discard() {
+  // The space is free only when the file is closed.
+  made_ = nullptr;
+  file_.made = nullptr;
+  return env::RemoveTree(fs_, file_.directory);
+}
+
 absl::Status LogCleaning::CheckClean(const Log& log) const {
   if (&log != log_.get() || log.generation() != generation_) {
     return absl::AbortedError("the log was reopened or replaced during compaction");
@@ -87,11 +94,6 @@ absl::Status LogCleaning::ReadKeys() {
       // The next pass begins with this batch.
       last_record_ = last_record;
       end_ = next_offset_ = batch.header.base_offset;
-      if (end_ <= plan_.clean) {
-        return absl::ResourceExhaustedError(
-            base::StrCat("the keys of the batch at offset ", end_.value(), " need more than the ",
-                         plan_.key_bytes, " bytes of memory available to compaction"));
-      }
       break;
     }
   }
@@ -104,20 +106,28 @@ absl::Status LogCleaning::ReadKeys() {
 // False when there is no room for all of its keys.
 absl::StatusOr<bool> LogCleaning::NoteKeys(const Entry& batch) {
   bool noted = true;
+  // Every pass takes at least one batch, or compaction would never get past a large one.
+  const auto limit = keys_.size() == 0 ? KeyOffsets::Limit::kIgnored : KeyOffsets::Limit::kApplies;
   CAIRN_RETURN_IF_ERROR(ForEachRecord(batch, [&](const KeyedRecord& record) {
     last_record_ = record.offset;
-    if (noted && record.key) noted = keys_.Note(*record.key, record.offset);
+    if (noted && record.key) noted = keys_.Note(*record.key, record.offset, limit);
   }));
   return noted;
 }
 
 // Neighbours that fit into one file become one.
 void LogCleaning::ChooseSources() {
+  const auto is_close_in_time = [this](const Segment& first, const Segment& next) {
+    const int64_t created_ms = first.header().created_ms;
+    return next.max_timestamp_ms() <= created_ms ||
+           next.max_timestamp_ms() - created_ms <= plan_.merge_span_ms;
+  };
   uint64_t bytes = 0;
   for (const auto& segment : log_->sealed_segments()) {
     if (segment->base_offset() >= end_) break;
     bytes += segment->size_bytes();
     const bool fits = !groups_.empty() && bytes <= plan_.segment_bytes &&
+                      is_close_in_time(*groups_.back().front(), *segment) &&
                       segment->end_offset() - groups_.back().front()->base_offset() <= UINT32_MAX;
     if (!fits) {
       groups_.emplace_back();

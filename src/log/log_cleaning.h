@@ -41,6 +41,9 @@ struct CleaningPlan {
   Offset deletions_before = {};
   size_t key_bytes = 128 << 20;        // memory for keys; when it is full, the pass ends earlier
   uint64_t segment_bytes = 256 << 20;  // smaller neighbours become one file of up to this size
+  // Retention removes a file when its newest record has expired. So a file takes in no neighbour
+  // whose records are more than this much younger than the file.
+  int64_t merge_span_ms = INT64_MAX;
 };
 
 class LogCleaning {
@@ -58,6 +61,9 @@ class LogCleaning {
   // Reads, or writes, about a mebibyte. Errors: those of Log::Read, after which the pass is over;
   // files that were adopted before stay.
   absl::StatusOr<Progress> Step();
+
+  // Ends a pass that has failed, and removes its unfinished file. Errors: those of the file system.
+  absl::Status Discard();
 
   // Whether the log, which has taken in the files, is clean up to end(). It is not when a repair
   // may have brought back records that the pass had removed. Call it as the log's writer. Errors:

@@ -224,6 +224,25 @@ TEST_F(LogCleaningTest, APassThatHasNoMemoryForAllKeysGoesOnInTheNext) {
   EXPECT_EQ(LastValues(records)["7"], "307");
 }
 
+TEST_F(LogCleaningTest, ABatchWithMoreKeysThanFitInMemoryDoesNotStopCompaction) {
+  Append({{"a", "1"}, {"b", "1"}, {"c", "1"}});
+  Append({{"d", "old"}, {"d", "new"}});
+  Seal();
+  ASSERT_TRUE(Clean({.key_bytes = 1}).ok());
+  ASSERT_TRUE(Clean({.key_bytes = 1}).ok());
+  EXPECT_EQ(clean_, Sealed());
+  EXPECT_EQ(RecordsOf(*log_).size(), 4u);
+}
+
+TEST_F(LogCleaningTest, OldRecordsDoNotShareAFileWithMuchYoungerOnes) {
+  for (const char* key : {"a", "b", "c", "d"}) {
+    Append({{key, "1"}});
+    Seal();  // ten seconds later
+  }
+  ASSERT_TRUE(Clean({.merge_span_ms = 15'000}).ok());
+  EXPECT_EQ(log_->sealed_segments().size(), 2u);
+}
+
 TEST_F(LogCleaningTest, SmallNeighboursBecomeOneFile) {
   for (int i = 0; i < 10; ++i) {
     Append({{"k", std::to_string(i)}});

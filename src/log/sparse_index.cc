@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "env/files.h"
 #include "log/index_entry_codec.h"
+#include "log/synced_bytes.h"
 
 namespace cairn::log {
 namespace {
@@ -230,6 +231,22 @@ absl::Status SparseIndex::Load() {
     count_.store(i + 1, std::memory_order_release);
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> ReadSyncedBytes(env::FileSystem& fs, const std::string& index_path,
+                                         const StoreHeader& store) {
+  const auto file = fs.Open(index_path, env::OpenMode::kReadOnly);
+  if (absl::IsNotFound(file.status())) return 0;
+  if (!file.ok()) return file.status();
+  std::array<char, kPageBytes> page;
+  CAIRN_ASSIGN_OR_RETURN(const size_t got, (*file)->ReadAt(0, page));
+  char identity[kIdentityBytes];
+  EncodeIdentity(store, identity);
+  if (got < page.size() || std::memcmp(page.data() + kIdentityAt, identity, kIdentityBytes) != 0) {
+    return 0;
+  }
+  const auto mark = DecodeDurableMark(page.data(), store);
+  return mark ? mark->store_bytes : 0;
 }
 
 absl::StatusOr<bool> SparseIndex::CompleteHeader(env::FileSystem& fs, const std::string& path,

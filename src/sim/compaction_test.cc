@@ -210,7 +210,7 @@ TEST_F(LoneCompactionTest, APassBesideRetentionLeavesTheReplicaOpen) {
   EXPECT_EQ(refused, 0);
 }
 
-TEST_F(LoneCompactionTest, ADiskWithoutRoomForItIsToldToOperators) {
+TEST_F(LoneCompactionTest, ItNeedsRoomForItsResultOnlyAndReportsWhenThereIsNone) {
   const std::string words = "too little space for compaction";
   broker::TopicSettingsChange settings = TableSettings();
   settings.segment_bytes = 256 << 20;
@@ -220,15 +220,39 @@ TEST_F(LoneCompactionTest, ADiskWithoutRoomForItIsToldToOperators) {
   const cluster::CompactionCounters& counters = cluster_.machine(0).node().compaction();
   ASSERT_TRUE(RunUntil([&] {
     Produce(1);
-    return counters.waiting_ms > 0;
+    return counters.passes > 0;
   }));
+  Produce(20);
+  world_.fabric.RunFor(kSecond);
+  Produce(1);  // closes the segment
+  cluster_.machine(0).SetFreeBytes(100 << 10);
   EXPECT_FALSE(Says(0, words)) << "others may make room soon";
-  world_.fabric.RunFor(3'700 * kSecond);
+  world_.fabric.RunFor(400 * kSecond);
   EXPECT_TRUE(Says(0, words)) << WhatIsSaidBy(0);
-  EXPECT_EQ(counters.passes, 0U);
+  const uint64_t passes = counters.passes;
   cluster_.machine(0).SetFreeBytes(UINT64_MAX);
-  EXPECT_TRUE(RunUntil([&] { return counters.passes > 0 && counters.waiting_ms == 0; }));
+  EXPECT_TRUE(RunUntil([&] { return counters.passes > passes && counters.waiting_ms == 0; }));
   EXPECT_TRUE(RunUntil([&] { return !Says(0, words); }));
+}
+
+TEST_F(LoneCompactionTest, ItRunsWhileAFullDiskRejectsWrites) {
+  ASSERT_NO_FATAL_FAILURE(CreateTopic({.segment_bytes = broker::kMinTopicSegmentBytes}));
+  Produce(20);
+  cluster::Node& node = cluster_.machine(0).node();
+  cluster_.machine(0).SetFreeBytes(3 << 20);
+  log::BatchBuilder builder;
+  builder.Add("k", "v", world_.clock.WallMs());
+  absl::Status stored;
+  node.host()
+      .Find(topic()->group(0))
+      ->partition->Produce(builder.Take(), std::nullopt,
+                           [&](const auto& result) { stored = result.status(); });
+  ASSERT_TRUE(RunUntil([&] { return absl::IsResourceExhausted(stored); }));
+  node.AlterTopic("t", {.cleanup_policy = broker::kCleanupCompact}, std::nullopt,
+                  [](const auto&) {});
+  EXPECT_TRUE(RunUntil([&] { return node.compaction().passes > 0; }));
+  cluster_.machine(0).SetFreeBytes(UINT64_MAX);
+  Produce(1);
 }
 
 }  // namespace

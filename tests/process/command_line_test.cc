@@ -276,5 +276,23 @@ TEST_F(CommandLineTest, VerifyFindsAFlippedBitAndNamesIt) {
   EXPECT_THAT(verify.out, HasSubstr("expected"));
 }
 
+TEST_F(CommandLineTest, ALostLastRecordIsFoundAndLeavesTheOthersReadable) {
+  Run({"topic", "create", "t"});
+  Run({"produce", "t"}, "a\nb\n");
+  Run({"produce", "t"}, "needle\n");
+  server_.Kill();
+  const std::string file = server_.data_dir() + "/topics/t~2/0/00000000000000000000.store";
+  std::string bytes = ReadWholeFile(file);
+  const size_t last_entry = bytes.rfind("crn1");
+  bytes.replace(last_entry, bytes.size() - last_entry, bytes.size() - last_entry, '\0');
+  WriteWholeFile(file, bytes);
+  const auto verify = RunCommand(Cairn({"log", "verify", server_.data_dir()}));
+  EXPECT_EQ(verify.exit_code, 1);
+  EXPECT_THAT(verify.out, HasSubstr("records are missing"));
+  server_.Start();
+  const auto read = RunCommand(Cairn({"consume", "t", "--addr", server_.address()}));
+  EXPECT_EQ(read.out, "a\nb\n") << read.err;
+}
+
 }  // namespace
 }  // namespace cairn::testing

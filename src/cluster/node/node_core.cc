@@ -67,7 +67,7 @@ GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
     // Read the term first, so that a leader is never paired with an earlier term.
     const Term term = replica.published_term();
     const NodeId leader = replica.leader();
-    if (leader.value() != 0) return {leader, term, replica.is_leader(), replica.serves()};
+    if (leader.value() != 0) return {leader, term, replica.is_leader(), replica.serves_reads()};
   }
   const LeaderTable::Entry told = leaders.Find(group);
   return {.leader = told.leader, .term = told.term};

@@ -145,6 +145,22 @@ TEST_F(NodeDiskTest, ARefusalUnderWayIsAnsweredWhenTheNextEntryFindsNoRoomEither
   }
 }
 
+TEST_F(NodeDiskTest, ASoleVoterServesReadsWhileItsDiskIsFull) {
+  Produce();
+  fs_.SetFreeBytes(1 << 20);
+  const auto rejected = Produce();
+  loop_->RunFor(kMinuteNs);
+  ASSERT_TRUE(rejected->has_value());
+  EXPECT_TRUE(absl::IsResourceExhausted(**rejected)) << **rejected;
+  EXPECT_TRUE(node_->LeadershipOf(replica_->group()).serves_here);
+  std::optional<absl::Status> proven;
+  partition_->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kProven,
+                         [&](const absl::Status& status) { proven = status; });
+  loop_->RunFor(kMomentNs);
+  EXPECT_TRUE(proven.has_value() && proven->ok());
+  EXPECT_EQ(partition_->high_watermark(), Offset(1));
+}
+
 // The partitions may start before the controller, whose disk is slower in this test.
 TEST_F(NodeDiskTest, ANodeThatIsReadyAfterARestartTakesCommands) {
   std::atomic<bool> stopped = false;

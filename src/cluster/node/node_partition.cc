@@ -52,7 +52,7 @@ std::shared_ptr<RemoteLog> NodePartition::Remote(
   if (reads_ == ReadsFrom::kHere) return nullptr;
   const bool of_leader = NeedsLeader(local);
   if (of_leader && local != nullptr) {
-    if (local->replica->serves()) return nullptr;
+    if (local->replica->serves_reads()) return nullptr;
     if (reads_ != ReadsFrom::kLeader && IsAuthority(*local, core_.id(), core_.metadata()->metadata))
       return nullptr;
   }

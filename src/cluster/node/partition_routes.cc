@@ -155,7 +155,7 @@ void PartitionRoutes::ReadHere(const ReadRequest& request, RemoteLog::Answered a
     answered(base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader));
   };
   if (hosted == nullptr || hosted->partition == nullptr) return refuse("no replica here");
-  const bool may = request.of_leader ? hosted->replica->serves()
+  const bool may = request.of_leader ? hosted->replica->serves_reads()
                                      : !hosted->partition->is_compacted() ||
                                            IsAuthority(*hosted, core_.id(), view->metadata);
   if (!may) return refuse("this node does not lead the partition");
@@ -178,7 +178,7 @@ void PartitionRoutes::OnRead(PeerRequest asked) {
 }
 
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata) {
-  if (hosted.replica->serves()) return true;
+  if (hosted.replica->serves_reads()) return true;
   // A sole voter with a full disk cannot begin its term, but must still serve reads.
   const PartitionInfo* const partition = metadata.FindPartition(hosted.spec.group);
   return partition != nullptr && partition->replicas == std::vector{self} &&

@@ -45,14 +45,15 @@ void CompactionMarks::Take(NodeId from, const CleanReport& report, Answered done
   gathering->done = std::move(done);
   for (const CleanReport::Log& log : report.logs) {
     const auto hosted = dependencies_.host->Find(GroupId(static_cast<uint64_t>(log.group)));
-    if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader()) {
+    if (hosted == nullptr || hosted->replica == nullptr ||
+        !(hosted->replica->is_leader() || hosted->replica->serves_reads())) {
       gathering->Add(nullptr);
       continue;
     }
     // Only a leader that a majority has just confirmed knows the members.
     hosted->loop->Post([self = shared_from_this(), hosted, from, log, gathering] {
       hosted->replica->ReadBarrier([self, hosted, from, log, gathering](const absl::Status& leads) {
-        const consensus::ReplicaStatus status = hosted->replica->Status();
+        const consensus::ReplicaStatus status = hosted->replica->ConfirmedStatus();
         const bool settled = leads.ok() && status.configuration_committed;
         self->dependencies_.loop->Post([self, from, log, gathering, settled, status] {
           if (!settled) return gathering->Add(nullptr);

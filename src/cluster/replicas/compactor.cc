@@ -20,8 +20,14 @@ constexpr int64_t kCleanReportTimeoutNs = 10'000'000'000;
 constexpr int64_t kFailedPassPauseMs = 60'000;
 // A shorter pause when the pass failed because the log changed.
 constexpr int64_t kChangedLogPauseMs = 2'000;
-// A pass writes a new segment beside the old one, and producers append meanwhile.
-constexpr uint64_t kFreeSegments = 2;
+// The size of a cleaned file is not known in advance. A pass begins if the disk has this much room.
+constexpr uint64_t kMinPassFreeBytes = 512 << 10;
+// It gives up before its unfinished file makes the node reject writes. If the disk was nearly full
+// from the start, it may use part of the reserve, which exists for operations that free space.
+constexpr uint64_t kPassFloorBytes = 2 * consensus::kReservedFreeBytes;
+constexpr uint64_t kReservePassFloorBytes = consensus::kReservedFreeBytes / 2;
+// A lack of disk space is reported sooner than other delays.
+constexpr int64_t kNoRoomToldMs = 30'000;
 // Operators are told when a log has waited this long for its pass.
 constexpr int64_t kWaitingToldMs = 3'600'000;
 
@@ -35,12 +41,13 @@ bool IsEmpty(const log::Log& log) { return log.end_offset() == log.first().offse
 class Compactor::Pass : public std::enable_shared_from_this<Pass> {
  public:
   Pass(std::shared_ptr<Compactor> owner, Hosted hosted, const log::CleaningPlan& plan,
-       CompactionState state)
+       CompactionState state, uint64_t floor_bytes)
       : owner_(std::move(owner)),
         hosted_(std::move(hosted)),
         reader_(owner_->ReaderOf(hosted_->spec.group)),
         log_(hosted_->replica->log()),
         plan_(plan),
+        floor_bytes_(floor_bytes),
         state_(std::move(state)) {}
 
   void Start() {
@@ -60,6 +67,9 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
     const uint64_t before = cleaning_->read_bytes() + cleaning_->written_bytes();
     const auto progress = cleaning_->Step();
     if (!progress.ok()) return Finish(progress.status());
+    if (*progress == log::LogCleaning::Progress::kAdopt)
+      adopted_bytes_ = cleaning_->written_bytes();
+    if (absl::Status room = CheckRoom(); !room.ok()) return Finish(room);
     const uint64_t bytes = cleaning_->read_bytes() + cleaning_->written_bytes() - before;
     const uint64_t rate = owner_->dependencies_.limits.bytes_per_second;
     const auto pause_ns =
@@ -78,6 +88,17 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
       case log::LogCleaning::Progress::kDone:
         return Remember();
     }
+  }
+
+  // A small unfinished file is no threat to the disk.
+  absl::Status CheckRoom() const {
+    const uint64_t unfinished = cleaning_->written_bytes() - adopted_bytes_;
+    if (unfinished < kMinPassFreeBytes) return absl::OkStatus();
+    const auto free = owner_->dependencies_.fs->FreeBytes(log_->options().directory);
+    if (!free.ok() || *free >= floor_bytes_) return absl::OkStatus();
+    return absl::ResourceExhaustedError(base::StrCat("too little space for compaction: ", *free,
+                                                     " bytes are free after ", unfinished,
+                                                     " bytes of a new segment"));
   }
 
   absl::Status Adopt(log::Log& log) {
@@ -101,7 +122,16 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
         [self = shared_from_this()](const absl::Status& status) { self->Finish(status); });
   }
 
+  // A failed pass removes its unfinished file, which may be what fills the disk.
   void Finish(const absl::Status& status) {
+    if (status.ok() || cleaning_ == nullptr) return End(status);
+    OnReader(0, [self = shared_from_this(), status] {
+      const absl::Status removed = self->cleaning_->Discard();
+      self->End(removed.ok() ? status : removed);
+    });
+  }
+
+  void End(const absl::Status& status) {
     if (owner_->stopped_) return;
     if (cleaning_ != nullptr) {
       CompactionCounters& counters = *owner_->dependencies_.counters;
@@ -113,6 +143,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
     owner_->dependencies_.loop->Post([self = shared_from_this(), status] {
       if (!self->owner_->stopped_) {
         self->owner_->OnPassDone(self->hosted_->spec.group, self->log_.get(), status, self->state_);
+        self->owner_->BeginNext();
       }
     });
   }
@@ -144,7 +175,9 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   env::Executor& reader_;
   const std::shared_ptr<const log::Log> log_;
   const log::CleaningPlan plan_;
+  const uint64_t floor_bytes_;  // of free disk space
   CompactionState state_;
+  uint64_t adopted_bytes_ = 0;  // written to finished files
   std::unique_ptr<log::LogCleaning> cleaning_;
 };
 
@@ -188,28 +221,48 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
   }
   if (now_ms - reported_ms_ >= kCleanReportEveryMs) Report();
   NoteWaiting();
-  if (has_pass_ || !may_clean) return;
+  candidates_.clear();
+  if (!may_clean) return;
   // Take turns, so that a busy partition does not keep the others waiting for ever.
   std::rotate(compacted.begin(),
               std::find_if(compacted.begin(), compacted.end(),
                            [&](const auto& one) { return one.first->spec.group > last_; }),
               compacted.end());
-  no_room_ = false;
   for (const auto& [hosted, topic] : compacted) {
     Place& place = places_[hosted->spec.group];
     if (!place.state) continue;
     const auto plan = PlanFor(hosted, topic->settings, place);
     if (!plan) {
       place.due_ms.reset();
+      place.no_room = false;
       continue;
     }
     if (!place.due_ms) place.due_ms = now_ms;
-    if (has_pass_ || place.next_ms > now_ms) continue;
-    const auto free = dependencies_.fs->FreeBytes(hosted->replica->log()->options().directory);
-    if (free.ok() && *free < kFreeSegments * plan->segment_bytes) {
-      no_room_ = true;
+    candidates_.emplace_back(hosted->spec.group, topic->settings);
+  }
+  BeginNext();
+}
+
+void Compactor::BeginNext() {
+  while (!has_pass_ && !candidates_.empty()) {
+    const auto candidate = std::move(candidates_.front());
+    candidates_.pop_front();
+    const Hosted hosted = dependencies_.host->Find(candidate.first);
+    Place& place = places_.at(candidate.first);
+    if (hosted == nullptr || hosted->replica == nullptr || place.next_ms > NowMs()) continue;
+    const auto log = hosted->replica->log();
+    if (!place.state || place.log.lock() != log || place.state->generation != log->generation()) {
+      continue;
+    }
+    const auto plan = PlanFor(hosted, candidate.second, place);
+    if (!plan) continue;
+    // If the free space is unknown, the pass is tried.
+    const uint64_t free =
+        dependencies_.fs->FreeBytes(log->options().directory).value_or(UINT64_MAX);
+    if (free < kMinPassFreeBytes) {
+      place.no_room = true;
     } else {
-      Begin(hosted, *plan);
+      Begin(hosted, *plan, free < 2 * kPassFloorBytes ? kReservePassFloorBytes : kPassFloorBytes);
     }
   }
 }
@@ -218,7 +271,7 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
 // source of its entries. All those marks lie below its high watermark once it has caught up.
 void Compactor::TellDeletions(const broker::HostedReplica& hosted, Place& place, Offset dropped) {
   if (hosted.replica == nullptr) return;
-  if (!place.deletions_before && hosted.replica->knows_end()) {
+  if (!place.deletions_before && (hosted.replica->knows_end() || hosted.replica->serves_reads())) {
     place.deletions_before = hosted.partition->high_watermark();
   }
   if (place.deletions_before) place.deletions_before = std::max(*place.deletions_before, dropped);
@@ -329,9 +382,13 @@ void Compactor::CleanUpTo(GroupId group, Offset offset) {
 }
 
 std::string Compactor::trouble() const {
+  const bool no_room = std::ranges::any_of(places_, [this](const auto& one) {
+    const Place& place = one.second;
+    return place.no_room && place.due_ms && looked_ms_ - *place.due_ms >= kNoRoomToldMs;
+  });
+  if (no_room) return "its disk has too little space for compaction";
   if (dependencies_.counters->waiting_ms < kWaitingToldMs) return "";
-  return no_room_ ? "its disk has too little space for compaction, which needs twice segment_bytes"
-                  : "its log compaction is more than an hour behind";
+  return "its log compaction is more than an hour behind";
 }
 
 // ---- passes ----
@@ -353,6 +410,9 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
                          .deletions_before = state.DeletionsBefore(settings.delete_retention_ms),
                          .key_bytes = dependencies_.limits.memory_bytes,
                          .segment_bytes = static_cast<uint64_t>(topic.segment_bytes)};
+  if (const int64_t retention_ms = broker::RetentionOf(topic).ms; retention_ms >= 0) {
+    plan.merge_span_ms = retention_ms / 2;
+  }
   uint64_t dirty = 0;
   uint64_t all = 0;
   bool is_old = false;
@@ -367,9 +427,12 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
     plan.limit = segment->end_offset();
   }
   // Another replica has cleaned that far, so the records are archived and old enough.
+  // A pass copies whole segments, so the last one must not end in entries that Raft may truncate.
   const auto sealed = log->sealed_segments();
-  if (place.wanted > state.clean && place.wanted <= high_watermark && !sealed.empty() &&
-      place.wanted <= sealed.back()->end_offset()) {
+  const auto last = std::ranges::find_if(
+      sealed, [&](const auto& segment) { return segment->end_offset() >= place.wanted; });
+  if (place.wanted > state.clean && last != sealed.end() &&
+      (*last)->end_offset() <= high_watermark) {
     plan.limit = place.wanted;
     return plan;
   }
@@ -384,13 +447,13 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   return due || has_mark ? std::optional(plan) : std::nullopt;
 }
 
-void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan) {
+void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan, uint64_t floor_bytes) {
   last_ = hosted->spec.group;
   Place& place = places_[last_];
   if (plan.deletions_before > place.state->used_mark) place.marked_ms = looked_ms_;
   TellDeletions(*hosted, place, plan.deletions_before);
   has_pass_ = true;
-  std::make_shared<Pass>(shared_from_this(), hosted, plan, *place.state)->Start();
+  std::make_shared<Pass>(shared_from_this(), hosted, plan, *place.state, floor_bytes)->Start();
 }
 
 void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Status& status,
@@ -401,6 +464,7 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
   if (place == places_.end() || !place->second.state || place->second.log.lock().get() != log) {
     return;
   }
+  place->second.no_room = absl::IsResourceExhausted(status);
   if (!status.ok()) {
     // The log was closed or removed, or begins later by now.
     const bool passing = absl::IsAborted(status) || absl::IsUnavailable(status) ||

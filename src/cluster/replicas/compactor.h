@@ -11,11 +11,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "broker/compaction_settings.h"
 #include "broker/replica_host.h"
@@ -78,6 +80,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     int64_t next_ms = 0;            // no pass before this time, after a failure
     int64_t marked_ms = 0;          // when a pass used a new mark
     std::optional<int64_t> due_ms;  // since when a pass is due
+    bool no_room = false;           // the pass that is due lacks disk space
     // See broker::FetchResult. nullopt: the replica has not caught up yet.
     std::optional<Offset> deletions_before;
   };
@@ -93,7 +96,10 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   std::optional<log::CleaningPlan> PlanFor(const Hosted& hosted, const broker::TopicSettings& topic,
                                            const Place& place) const;
   void NoteWaiting();
-  void Begin(const Hosted& hosted, const log::CleaningPlan& plan);
+  // Begins the pass of the first candidate that needs one, unless a pass is under way.
+  void BeginNext();
+  // The pass gives up when less than `floor_bytes` of the disk are free.
+  void Begin(const Hosted& hosted, const log::CleaningPlan& plan, uint64_t floor_bytes);
   void OnPassDone(GroupId group, const log::Log* log, const absl::Status& status,
                   CompactionState state);
 
@@ -105,7 +111,8 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   GroupId last_;           // had the last pass, so other groups come first
   int64_t looked_ms_ = 0;
   int64_t reported_ms_ = 0;
-  bool no_room_ = false;  // the disk had no room in the last Look
+  // The replicas that were due in the last Look and have not had their turn since.
+  std::deque<std::pair<GroupId, broker::TopicSettings>> candidates_;
 };
 
 }  // namespace cairn::cluster

@@ -2,11 +2,61 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/status_macros.h"
 #include "base/strings.h"
 
 namespace cairn::consensus {
+namespace {
+
+// The term of the nearest readable entry at or before `index`.
+absl::StatusOr<Term> ReadableTermAt(const log::Log& log, Index index) {
+  const log::LogStart first = log.first();
+  for (; index >= first.index; index = index - 1) {
+    for (const log::Damage& damage : log.damages()) {
+      if (damage.first_index >= first.index && damage.first_index < index &&
+          index < damage.end_index) {
+        index = damage.first_index;
+      }
+    }
+    auto term = log.TermAt(index);
+    if (!absl::IsDataLoss(term.status())) return term;
+  }
+  return std::max(first.term, Term(1));
+}
+
+// The terms of a log whose lost entries hide where a term begins or ends. Each lost entry counts
+// for the term before it. Only the offsets are left out.
+absl::StatusOr<std::vector<log::TermStart>> EstimateTerms(const log::Log& log) {
+  std::vector<log::TermStart> terms;
+  for (Index begin = log.first_index(); begin < log.end_index();) {
+    CAIRN_ASSIGN_OR_RETURN(const Term term, ReadableTermAt(log, begin));
+    terms.push_back({.term = term, .first_index = begin, .first_offset = {}});
+    Index end = log.end_index();
+    while (begin + 1 < end) {
+      const Index middle = begin + (end - begin) / 2;
+      CAIRN_ASSIGN_OR_RETURN(const Term there, ReadableTermAt(log, middle));
+      (there <= term ? begin : end) = middle;
+    }
+    begin = end;
+  }
+  return terms;
+}
+
+// A replica with peers must know its terms exactly, and is repaired first. A sole voter has nobody
+// to compare them with or to repair it, so it serves what is intact.
+absl::StatusOr<std::vector<log::TermStart>> LoadTerms(const log::Log& log,
+                                                      const StableStore::GroupState& stored) {
+  auto terms = log.Terms();
+  if (!absl::IsDataLoss(terms.status()) || stored.configurations.empty()) return terms;
+  const auto& [index, newest] = *stored.configurations.rbegin();
+  if (newest.configuration.members().size() != 1) return terms;
+  if (index >= log.first_index() && log.TermAt(index).value_or(Term()) != newest.term) return terms;
+  return EstimateTerms(log);
+}
+
+}  // namespace
 
 absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& store,
                                         GroupId group) {
@@ -17,7 +67,7 @@ absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& 
   state.snapshot_index = first.index - 1;
   state.snapshot_term = first.term;
   state.last_index = log.end_index() - 1;
-  CAIRN_ASSIGN_OR_RETURN(const auto terms, log.Terms());
+  CAIRN_ASSIGN_OR_RETURN(const auto terms, LoadTerms(log, stored));
   for (const log::TermStart& run : terms) state.terms.push_back({run.term, run.first_index});
   state.term = std::max(
       {stored.term, terms.empty() ? first.term : terms.back().term, stored.departure.term});

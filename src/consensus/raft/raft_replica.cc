@@ -47,6 +47,7 @@ void RaftReplica::DropWaiting() {
 void RaftReplica::StartCore(const CoreState& state) {
   Enter(ReplicaPhase::kRuns);
   closed_.store(false, std::memory_order_release);
+  waits_alone_.store(false, std::memory_order_release);
   ++epoch_;
   reopening_ = false;
   resetting_ = false;
@@ -107,6 +108,7 @@ absl::Status RaftReplica::NotLeader() const {
 
 absl::Status RaftReplica::CheckCommitKnown() const {
   // A new leader may hold committed entries that it does not know to be committed.
+  if (waits_alone_.load(std::memory_order_acquire)) return absl::OkStatus();
   if (knows_end() && (serves() || !is_leader())) return absl::OkStatus();
   const NodeId known = leader();
   std::map<std::string, std::string> metadata;
@@ -147,6 +149,9 @@ absl::Status RaftReplica::Propose(std::span<log::Entry> batches) {
 }
 
 void RaftReplica::ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) {
+  if (waits_alone_) {
+    return dependencies_.loop->Post([done = std::move(done)]() mutable { done(absl::OkStatus()); });
+  }
   // A caller may find the replica before it is started.
   if (!Runs() || core_->state() != RaftState::kLeader) {
     dependencies_.loop->Post([status = failure_.ok() ? NotLeader() : failure_,

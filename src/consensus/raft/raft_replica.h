@@ -119,12 +119,18 @@ class RaftReplica final : public Replica,
   // Entries up to this index are committed, and final on this disk.
   Index committed_here() const { return std::min(commit_index_, persisted_); }
   ReplicaStatus Status() const;
+  // Status() for a caller whose ReadBarrier has just succeeded. It has the members even while a
+  // sole voter waits for disk space.
+  ReplicaStatus ConfirmedStatus() const { return waits_alone_ ? status_when_full_ : Status(); }
   // Any thread.
   bool is_leader() const { return is_leader_.load(std::memory_order_acquire); }
   NodeId leader() const { return NodeId(leader_.load(std::memory_order_acquire)); }
   Term published_term() const { return Term(term_.load(std::memory_order_acquire)); }
   // True if it leads and an entry of its term is committed, so it has all committed entries.
   bool serves() const { return serves_.load(std::memory_order_acquire); }
+  // True if it serves, or is a sole voter that waits for disk space: it then has all committed
+  // entries, too, and no other replica can commit more.
+  bool serves_reads() const { return serves() || waits_alone_.load(std::memory_order_acquire); }
   // The disk failed, and the log is not open again yet.
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   // True if a leader has told the commit index in this run, and this replica has reached it.
@@ -245,6 +251,8 @@ class RaftReplica final : public Replica,
   std::atomic<int32_t> term_{0};
   std::atomic<bool> serves_{false};
   std::atomic<bool> closed_{false};
+  std::atomic<bool> waits_alone_{false};
+  ReplicaStatus status_when_full_;  // valid while waits_alone_
   // True once a leader has told the end of the log in this run. All earlier commits are then
   // readable here.
   std::atomic<bool> end_heard_{false};

@@ -201,6 +201,7 @@ void RaftReplica::LetGo(ReplicaPhase phase, const absl::Status& why) {
   outboxes_.clear();
   is_leader_.store(false, std::memory_order_release);
   serves_.store(false, std::memory_order_release);
+  if (phase != ReplicaPhase::kFull) waits_alone_.store(false, std::memory_order_release);
   closed_.store(phase == ReplicaPhase::kClosed, std::memory_order_release);
   // Who votes alone leads again as soon as there is space, and knows meanwhile where its log ends.
   if (phase != ReplicaPhase::kFull) leader_.store(0, std::memory_order_release);
@@ -219,6 +220,12 @@ void RaftReplica::OnDiskError(const absl::Status& status) {
     // Nobody else has what was proposed, and the log is as before: the core forgets what it was
     // told, and begins again from the log when there is space.
     owner_.OnTruncated(log_->end_offset());
+    // The entry that makes it the sole voter may be the one that found no room.
+    if (core_->configuration_index() <= persisted_ && high_watermark_ == log_->end_offset()) {
+      status_when_full_ = Status();
+      status_when_full_.configuration_committed = true;
+      waits_alone_.store(true, std::memory_order_release);
+    }
     LetGo(stops ? ReplicaPhase::kStops : ReplicaPhase::kFull, DiskFull(status));
     if (!stops) WaitForSpace();
     return;
