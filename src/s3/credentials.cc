@@ -25,6 +25,15 @@ std::string Lower(std::string_view text) {
   return lower;
 }
 
+// A comment begins with '#' or ';' after white space, which no key contains.
+std::string_view WithoutTrailingComment(std::string_view line) {
+  for (size_t i = 1; i < line.size(); ++i) {
+    const bool follows_space = line[i - 1] == ' ' || line[i - 1] == '\t';
+    if (follows_space && (line[i] == '#' || line[i] == ';')) return line.substr(0, i);
+  }
+  return line;
+}
+
 absl::Status Unfit(std::string_view why) {
   return absl::InvalidArgumentError(base::StrCat("the credentials file ", why));
 }
@@ -63,7 +72,7 @@ absl::StatusOr<Credentials> ParseCredentials(std::string_view file, std::string_
     if (!here) continue;
     const std::string key = Lower(Trim(line.substr(0, equals)));
     for (const auto& [name, value] : fields) {
-      if (key == name) *value = Trim(line.substr(equals + 1));
+      if (key == name) *value = Trim(WithoutTrailingComment(Trim(line.substr(equals + 1))));
     }
   }
   if (!seen) return Unfit(base::StrCat("has no profile [", profile, "]"));

@@ -33,6 +33,14 @@ TEST(CredentialsTest, ReadsFilesAsPeopleSaveThem) {
   EXPECT_EQ(found->session_token, "T");
 }
 
+TEST(CredentialsTest, ACommentIsNoPartOfAKey) {
+  const auto read = ParseCredentials(
+      "[default]\naws_access_key_id = id ; old\naws_secret_access_key = a#b # May\n", "default");
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_EQ(read->access_key, "id");
+  EXPECT_EQ(read->secret_key, "a#b");
+}
+
 TEST(CredentialsTest, SaysWhatIsMissingAndShowsNoSecret) {
   const auto why = [](std::string_view file) {
     return std::string(ParseCredentials(file).status().message());

@@ -48,12 +48,11 @@ absl::StatusOr<std::string> ValueText(const YAML::Node& value, std::string_view 
   return At(file, value.Mark(), base::StrCat(key, " requires a value, not a mapping"));
 }
 
-absl::Status ApplyDocument(ServerConfig& config, const YAML::Node& document,
-                           std::string_view file) {
+absl::Status ApplyDocument(ServerConfig& config, const YAML::Node& document, std::string_view file,
+                           std::set<std::string_view>& seen) {
   if (document.IsNull()) return absl::OkStatus();  // an empty file
   if (!document.IsMap())
     return At(file, document.Mark(), "the file must consist of \"key: value\" lines");
-  std::set<std::string_view> seen;
   for (const auto& entry : document) {
     const YAML::Mark mark = entry.first.Mark();
     if (!entry.first.IsScalar()) return At(file, mark, "a key must be a name");
@@ -75,7 +74,14 @@ absl::Status ApplyDocument(ServerConfig& config, const YAML::Node& document,
 absl::Status ApplyConfigText(ServerConfig& config, std::string_view yaml, std::string_view file) {
   // yaml-cpp reports by exceptions, from parsing and from nearly every access.
   try {
-    return ApplyDocument(config, YAML::Load(std::string(yaml)), file);
+    // A file that was joined from parts has several documents. They count as one.
+    std::set<std::string_view> seen;
+    for (const YAML::Node& document : YAML::LoadAll(std::string(yaml))) {
+      if (absl::Status applied = ApplyDocument(config, document, file, seen); !applied.ok()) {
+        return applied;
+      }
+    }
+    return absl::OkStatus();
   } catch (const YAML::Exception& error) {
     return At(file, error.mark, error.msg);
   }

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <limits>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -31,8 +32,9 @@ absl::StatusOr<int64_t> ParseInteger(std::string_view text, int64_t least, int64
 }
 
 absl::StatusOr<bool> ParseBool(std::string_view text) {
-  if (text == "true" || text == "1" || text == "yes") return true;
-  if (text == "false" || text == "0" || text == "no") return false;
+  const std::string word = absl::AsciiStrToLower(base::AbslView(text));
+  if (word == "true" || word == "1" || word == "yes" || word == "on") return true;
+  if (word == "false" || word == "0" || word == "no" || word == "off") return false;
   return absl::InvalidArgumentError(base::StrCat("\"", text, "\" is neither true nor false"));
 }
 

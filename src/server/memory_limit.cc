@@ -40,6 +40,8 @@ uint64_t MemoryLimit(const std::string& cgroup_root, const std::string& own_grou
     if (memory != std::string::npos) memory_path = line.substr(memory + kMemory.size());
   }
   limit = LeastAbove(cgroup_root, path, "/memory.max", limit);
+  // Above this one, the kernel throttles the process.
+  limit = LeastAbove(cgroup_root, path, "/memory.high", limit);
   return LeastAbove(cgroup_root + "/memory", memory_path, "/memory.limit_in_bytes", limit);
 }
 

@@ -20,6 +20,8 @@ TEST(MemoryLimitTest, IsTheLeastOfTheMachineAndTheGroupsAbove) {
   EXPECT_EQ(MemoryLimit(directory.path(), directory.Join("self")), machine);
   std::ofstream(directory.Join("pod/memory.max")) << "50000000\n";
   EXPECT_EQ(MemoryLimit(directory.path(), directory.Join("self")), 50'000'000u);
+  std::ofstream(directory.Join("pod/container/memory.high")) << "40000000\n";
+  EXPECT_EQ(MemoryLimit(directory.path(), directory.Join("self")), 40'000'000u);
 }
 
 // The group's path is that of the machine, and the container sees only its own as the root.

@@ -201,6 +201,13 @@ TEST(ServerConfigTest, NamesLineAndKeyOfAWrongValue) {
   }
 }
 
+TEST(ServerConfigTest, ReadsEveryDocumentOfAFileAndBooleansInAnyCase) {
+  ServerConfig config;
+  ASSERT_TRUE(ApplyConfigText(config, "---\nnode_name: a\n---\npasswords: True\n", "f").ok());
+  EXPECT_TRUE(config.passwords);
+  EXPECT_FALSE(ApplyConfigText(config, "passwords: on\n---\npasswords: off\n", "f").ok());
+}
+
 TEST(ServerConfigTest, TakesAnEmptyFile) {
   ServerConfig config;
   EXPECT_TRUE(ApplyConfigText(config, "", "f").ok());

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "env/posix.h"
 #include "security/users/basic.h"
+#include "server/cpu_limit.h"
 
 namespace cairn::server {
 namespace {
@@ -25,7 +26,7 @@ constexpr std::array<std::string_view, 3> kResults = {"ok", "wrong", "refused"};
 ServerLogins::ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger)
     : files_(std::move(files)),
       log_(logger, monitoring::LogModule::kSecurity, "a login was refused") {
-  const size_t checks = std::clamp<size_t>(std::thread::hardware_concurrency() / 2, 1, kMostChecks);
+  const size_t checks = std::clamp<size_t>(CpuLimit() / 2, 1, kMostChecks);
   workers_.emplace("cairn-password", checks, security::kMaxQueuedPasswords);
   timers_.emplace("cairn-login");
   logins_ = std::make_shared<security::Logins>(

@@ -9,6 +9,7 @@
 #include "env/lmdb_store.h"
 #include "env/resolve.h"
 #include "monitoring/node_events.h"
+#include "server/cpu_limit.h"
 #include "server/kafka_gateway.h"
 #include "server/membership_options.h"
 #include "server/node_options.h"
@@ -76,8 +77,7 @@ absl::Status Server::Impl::OpenSecurity() {
 }
 
 absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> membership) {
-  const size_t count =
-      config_.shards != 0 ? config_.shards : std::max(1u, std::thread::hardware_concurrency());
+  const size_t count = config_.shards != 0 ? config_.shards : CpuLimit();
   std::vector<broker::ShardExecutors> executors;
   for (size_t i = 0; i < count; ++i) {
     shards_.push_back(std::make_unique<Shard>(i));

@@ -8,6 +8,7 @@
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"
 #include "rpc/limits.h"
+#include "server/cpu_limit.h"
 #include "server/membership_options.h"
 #include "server/memory_limit.h"
 #include "server/server_impl.h"
@@ -24,7 +25,7 @@ std::function<void(const std::string& peer, const absl::Status& why)> Server::Im
 
 void Server::Impl::StartServices() {
   rpc::ServicesOptions options;
-  options.reader_threads = std::max(2u, std::thread::hardware_concurrency());
+  options.reader_threads = std::max(2u, CpuLimit());
   options.crowded_bytes = config_.max_inflight_bytes / 2;
   options.access = security_->access();
   options.access_from_cluster = config_.acl_from_cluster;
@@ -90,7 +91,7 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
   kafka_rpc::KafkaServerOptions options;
   options.gateway = std::move(gateway);
   options.loops = shards_.size();
-  options.workers = std::max(2u, std::thread::hardware_concurrency());
+  options.workers = std::max(2u, CpuLimit());
   options.guards = {.access = security_->access(),
                     .tls = IsTls() ? security_->tls() : nullptr,
                     .logins = Logins()};

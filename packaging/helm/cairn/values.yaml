@@ -60,6 +60,7 @@ storage:
   className: ""  # default: that of the cluster
 
 # A node keeps below its memory, which should be 1 GiB at least; what it leaves caches files.
+# A node sees only its limit, so without limits.memory the request is the limit, too.
 resources:
   requests:
     cpu: 500m

@@ -162,6 +162,10 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   if (!conversion.empty() && flags.client.output == OutputFormat::kText) {
     std::cerr << "the input was read as text, " << conversion << '\n';
   }
+  if (source.first_kept_return() > 0 && flags.client.output == OutputFormat::kText) {
+    std::cerr << "warning: line " << source.first_kept_return()
+              << " ends with a carriage return, which was stored as part of the record\n";
+  }
   if (failure.ok()) {
     PrintSummary(flags, tally.acknowledged, bytes, watch.seconds());
     return failure;

@@ -73,6 +73,9 @@ absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
     CAIRN_ASSIGN_OR_RETURN(
         password, security::ReadPasswordFile(*env::NewPosixFileSystem(), flags.new_password_file));
   }
+  if (password.starts_with(' ') || password.ends_with(' ')) {
+    std::cerr << "warning: the password begins or ends with a space, which is part of it\n";
+  }
   std::vector<PasswordRecord> records;
   for (const security::ScramHash hash : security::kScramHashes) {
     records.push_back(

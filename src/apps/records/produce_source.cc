@@ -16,8 +16,15 @@ absl::StatusOr<bool> ProduceSource::NextPart(std::string_view& text) {
   if (options_.raw_bytes > 0) return true;
   ++bytes_;
   if (position_ == 1) CAIRN_RETURN_IF_ERROR(LookAtFirstLine(text));
+  // A byte order mark begins the next of several joined files, which has its own line ends.
+  constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
+  if (position_ > 1 && text.starts_with(kUtf8Mark)) {
+    text.remove_prefix(kUtf8Mark.size());
+    ends_lines_as_windows_ = ends_lines_as_windows_ || text.ends_with('\r');
+  }
   // To JSON it is white space in any case.
   if ((ends_lines_as_windows_ || options_.is_json()) && text.ends_with('\r')) text.remove_suffix(1);
+  if (first_kept_return_ == 0 && text.ends_with('\r')) first_kept_return_ = position_;
   return true;
 }
 

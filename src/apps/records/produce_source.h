@@ -48,6 +48,8 @@ class ProduceSource {
   // How the text differs from what is stored, for people who wonder: "UTF-16, with lines as Windows
   // ends them". "" when it does not, or only in white space around JSON.
   std::string Conversion() const;
+  // The first line whose record ends with a carriage return, or 0.
+  uint64_t first_kept_return() const { return first_kept_return_; }
 
  private:
   absl::StatusOr<bool> NextPart(std::string_view& text);
@@ -61,6 +63,7 @@ class ProduceSource {
   JsonRecord json_;
   uint64_t position_ = 0;
   uint64_t bytes_ = 0;
+  uint64_t first_kept_return_ = 0;
   // The first line ended so: the carriage return before a newline is no part of any record.
   bool ends_lines_as_windows_ = false;
 };

@@ -190,5 +190,12 @@ TEST(EncodingHintTest, KnowsTheUsualOnes) {
   EXPECT_THAT(EncodingHint(Wide("{\"a\":1}", 3, 0)), HasSubstr("UTF-32"));
 }
 
+TEST_F(ProduceSourceTest, AByteOrderMarkBeginsTheNextOfJoinedFiles) {
+  ProduceSource source = Open("a\nb\r\n\xef\xbb\xbfx\r\n");
+  ASSERT_TRUE(source.Skip(3).ok());
+  EXPECT_EQ(source.first_kept_return(), 2u);
+  EXPECT_NE(source.Conversion(), "");
+}
+
 }  // namespace
 }  // namespace cairn::apps

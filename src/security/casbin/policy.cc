@@ -76,6 +76,14 @@ class PolicyLoader {
                        "this is not UTF-8, but perhaps Latin-1 or Windows-1252: convert the file, "
                        "for example with `iconv -f WINDOWS-1252 -t UTF-8`"));
     }
+    for (const std::string& value : row.values) {
+      for (const std::string_view quote : {"\u201c", "\u201d", "\u201e", "\u2018", "\u2019"}) {
+        if (!value.starts_with(quote)) continue;
+        CAIRN_RETURN_IF_ERROR(NoteMisspelt(
+            line,
+            "a value begins with a typographic quote, which becomes part of it; use \" or none"));
+      }
+    }
     const std::string& kind = row.values[0];
     for (size_t i = 0; i < policy_.tables_.size(); ++i) {
       if (model_.names().policies[i].key == kind) return Rule(row, i, line);

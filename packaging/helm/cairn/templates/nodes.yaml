@@ -99,7 +99,9 @@ spec:
                         sleep 1
                       done' || true
           {{- end }}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          {{- $resources := deepCopy (.Values.resources | default dict) }}
+          {{- $memory := pick ($resources.requests | default dict) "memory" }}
+          resources: {{- toYaml (merge $resources (dict "limits" $memory)) | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
