@@ -15,7 +15,7 @@ cairn_layer(apps_core EXCEPTIONS JOINS server
 
 cairn_layer(apps_tools EXCEPTIONS JOINS client_tools
   SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/partition_backup.cc backup/partition_restore.cc
-          backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
+          backup/prune_copies.cc backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
           bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc bench/run.cc store_verify.cc workers.cc
   DEPENDS cairn::apps_core cairn::client_tools cairn::archive PkgConfig::rdkafka)
 

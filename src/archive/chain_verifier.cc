@@ -16,9 +16,9 @@ void ChainVerifier::TakeStart(const StartNote& note) {
 }
 
 std::optional<Offset> ChainVerifier::LatestStart(const std::string& chain_folder) const {
+  if (const auto noted = starts_.find(chain_folder); noted != starts_.end()) return noted->second;
   if (backups_.contains(chain_folder.substr(0, chain_folder.find('/')))) return Offset(0);
-  const auto noted = starts_.find(chain_folder);
-  return noted == starts_.end() ? std::nullopt : std::optional(noted->second);
+  return std::nullopt;
 }
 
 void ChainVerifier::Take(const env::ObjectInfo& object, const absl::StatusOr<ObjectTail>& tail) {

@@ -30,6 +30,8 @@ Json TopicJson(const ArchivedTopic& topic) {
                {"created_ms", topic.created_ms}};
   if (topic.deleted_ms) json["deleted_ms"] = *topic.deleted_ms;
   if (!topic.restored_from.empty()) json["restored_from"] = topic.restored_from;
+  if (!topic.kafka_settings.empty()) json["kafka_settings"] = topic.kafka_settings;
+  if (!topic.inherited.empty()) json["inherited"] = topic.inherited;
   return json;
 }
 
@@ -47,6 +49,20 @@ absl::StatusOr<ArchivedTopic> ReadTopic(const Json& json) {
                       .deleted_ms = reader.MaybeInteger<int64_t>("deleted_ms")};
   if (json.contains("restored_from")) topic.restored_from = reader.Text("restored_from");
   reader.Expect(topic.partition_count > 0, "partition_count");
+  if (const auto texts = json.find("kafka_settings"); texts != json.end()) {
+    reader.Expect(texts->is_object(), "kafka_settings");
+    for (const auto& [name, text] : texts->items()) {
+      reader.Expect(text.is_string(), "kafka_settings");
+      if (text.is_string()) topic.kafka_settings[name] = text.get<std::string>();
+    }
+  }
+  if (const auto names = json.find("inherited"); names != json.end()) {
+    reader.Expect(names->is_array(), "inherited");
+    for (const Json& name : *names) {
+      reader.Expect(name.is_string(), "inherited");
+      if (name.is_string()) topic.inherited.push_back(name.get<std::string>());
+    }
+  }
   const auto settings = json.find("settings");
   reader.Expect(settings != json.end() && settings->is_object(), "settings");
   CAIRN_RETURN_IF_ERROR(reader.status());

@@ -33,6 +33,8 @@ struct ArchivedTopic {
   std::optional<int64_t> deleted_ms = std::nullopt;
   // The folder of the topic that holds this topic's earlier records; "": there is none.
   std::string restored_from = {};
+  std::map<std::string, std::string> kafka_settings = {};  // as broker::TopicSettings::kept
+  std::vector<std::string> inherited = {};  // the settings that were not set for this topic
 
   // Where its partitions are below "CLUSTER/topics/".
   std::string folder() const;

@@ -26,6 +26,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
     : dependencies_(std::move(dependencies)),
       deleted_before_(dependencies_.deleted_before.value()),
       compacted_(IsCompacted(settings)),
+      may_lack_records_(MayLackRecords(settings)),
       settings_(WithoutKept(std::move(settings))),
       states_(std::move(producers.states)),
       states_end_(producers.end),
@@ -98,6 +99,7 @@ void ShardPartition::ChangeSettings(TopicSettings changed) {
     if (settings_ == settings) return;
     settings_ = settings;
     compacted_ = IsCompacted(settings);
+    may_lack_records_ = MayLackRecords(settings);
   }
   dependencies_.loop->Post([self = shared_from_this(), settings] {
     self->replica_->RunOnLog(

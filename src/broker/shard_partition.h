@@ -160,6 +160,7 @@ class ShardPartition final : public Partition,
   std::atomic<uint64_t> deleted_before_{0};
   std::atomic<uint64_t> deletions_before_{UINT64_MAX};
   std::atomic<bool> compacted_;
+  std::atomic<bool> may_lack_records_;
   PartitionCounters counters_;
 
   mutable base::Mutex mutex_;

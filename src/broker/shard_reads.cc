@@ -58,7 +58,7 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
   }
   if (result.entries.empty()) result.from = result.high_watermark;
   // Load this after the read, because a pass may have begun meanwhile.
-  if (is_compacted()) {
+  if (may_lack_records_.load(std::memory_order_relaxed)) {
     result.deletions_before = std::min(Offset(deletions_before_.load()), result.high_watermark);
   }
   return result;

@@ -8,7 +8,7 @@ cairn_layer(cluster
        membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
        metadata/controller.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/health_check.cc
        node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
-       node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
+       node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
        plan/known_by_all.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
        plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc

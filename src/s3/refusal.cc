@@ -34,6 +34,10 @@ constexpr std::array<std::string_view, 19> kPassing = {"RequestTimeout",
                                                        "LimitExceededException",
                                                        "BandwidthLimitExceeded"};
 
+// The upload was corrupted or truncated in transit; sending it again usually succeeds.
+constexpr std::array<std::string_view, 3> kCorruptUpload = {
+    "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody"};
+
 // 409: the name is being written.
 constexpr std::array<std::string_view, 2> kContended = {"ConditionalRequestConflict",
                                                         "OperationAborted"};
@@ -83,7 +87,9 @@ StatusCode CodeOf(long status, bool creates) {
 }  // namespace
 
 Refusal JudgeRefusal(long status, std::string_view code, bool creates) {
-  if (IsOneOf(code, kPassing)) return {StatusCode::kUnavailable, Passes::kWithTime};
+  if (IsOneOf(code, kPassing) || IsOneOf(code, kCorruptUpload)) {
+    return {StatusCode::kUnavailable, Passes::kWithTime};
+  }
   // The second is said of a bucket whose settings do not allow the request.
   if (IsOneOf(code, kContended) || (status == 409 && creates && code != "InvalidBucketState")) {
     return {creates ? StatusCode::kAlreadyExists : StatusCode::kUnavailable, Passes::kAtOnce};

@@ -330,5 +330,68 @@ TEST_F(BackupTest, ACompactedTopicComesBackWithItsLastValuesAtTheirOffsets) {
   Restore();
 }
 
+TEST_F(BackupTest, ARestoreAcceptsRecordsThatThePresentSettingsReject) {
+  Run(source_, {"topic", "create", "table"});
+  Run(source_, {"produce", "table"}, std::string(2'000, 'x') + "\n");
+  Run(source_,
+      {"topic", "alter", "table", "--cleanup-policy", "compact", "--max-record-bytes", "999"});
+  BackUp();
+  target_.Start();
+  Restore();
+  EXPECT_EQ(Records(target_, "table", 1), Records(source_, "table", 1));
+  EXPECT_THAT(Run(target_, {"topic", "describe", "table"}), HasSubstr("compact"));
+  EXPECT_THAT(Run(target_, {"topic", "describe", "table"}), HasSubstr(" 999 bytes"));
+}
+
+class CompactedBackupTest : public BackupTest {
+ protected:
+  CompactedBackupTest() {
+    Restart();
+    Run(source_,
+        {"topic", "create", "table", "--cleanup-policy", "compact", "--segment-ms", "100"});
+  }
+  void Restart() {
+    source_.Kill();
+    source_.Start({}, {"--retention-interval-ms", "50"});
+  }
+  // Overwrites the table, and waits until compaction has left two records.
+  void Overwrite(const std::string& mark) {
+    Run(source_, {"produce", "table", "--jsonl"}, TableRecords(mark));
+    ASSERT_TRUE(Await([&] { return Run(source_, {"consume", "table"}) == mark + "9\n\n"; }));
+  }
+};
+
+TEST_F(CompactedBackupTest, CountsRecordsAndRefusesATimeWhoseRecordsAreGone) {
+  Run(source_, {"produce", "table", "--key-separator", ":"}, "kept:good\n");
+  const Json good = Json::parse(Run(source_, {"consume", "table", "--format", "json"}));
+  Overwrite("bad-");
+  BackUp();
+  const auto refused =
+      RunCommand(At(source_, {"restore", "--from", place_, "--copy", "--topic", "table", "--as",
+                              "then", "--at", good["timestamp_ms"].dump() + "ms"}));
+  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_THAT(refused.out, HasSubstr("cannot be restored as it was at that time"));
+  EXPECT_THAT(
+      Run(source_, {"restore", "--from", place_, "--copy", "--topic", "table", "--as", "now"}),
+      HasSubstr("restored 2 records, 0 of them"));
+}
+
+TEST_F(CompactedBackupTest, KeepsAtMostTwoFullCopies) {
+  for (const std::string mark : {"a", "b", "c", "d"}) {
+    Overwrite(mark);
+    Restart();
+    BackUp({"--verify-all"});
+  }
+  size_t base_objects = 0;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(place_)) {
+    const bool of_base = entry.path().string().find("/bases/") != std::string::npos;
+    base_objects += of_base && entry.is_regular_file() ? 1 : 0;
+  }
+  EXPECT_EQ(base_objects, 4);  // two lists, each with one part
+  target_.Start();
+  Restore();
+  EXPECT_EQ(Records(target_, "table", 1), Records(source_, "table", 1));
+}
+
 }  // namespace
 }  // namespace cairn::testing

@@ -16,7 +16,10 @@ NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& n
 // were. Errors: as Admin::CreateTopic.
 absl::Status MakeTopic(Admin& admin, NewTopic wanted);
 
-// Whether no partition has a record.
-bool IsEmpty(const TopicInfo& topic);
+// The settings of a topic while its records are copied: it accepts every batch that a cluster may
+// once have accepted, and compacts nothing. Retention stays as in `settings`.
+TopicSettings SettingsWhileRestoring(TopicSettings settings);
+// Whether a topic has such settings, as after an interrupted restore.
+bool IsBeingRestored(const TopicSettings& settings);
 
 }  // namespace cairn::apps

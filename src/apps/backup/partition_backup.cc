@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "apps/backup/prune_copies.h"
 #include "apps/store_verify.h"
 #include "archive/batch_objects.h"
 #include "archive/chain_base.h"
@@ -27,6 +28,43 @@ constexpr int kMaxFruitlessTries = 5;
 // backup reads on until a round meets no gap, for this many rounds at most.
 constexpr int kMaxRounds = 5;
 
+// Detects that one pass over a partition has read a record, and then missed its tombstone because
+// compaction dropped it in between.
+class TombstoneWatch {
+ public:
+  // An earlier pass has seen gaps up to `clean`, so the records that those deleted are gone, too.
+  TombstoneWatch(int64_t delete_retention_ms, uint64_t clean)
+      // Half of the retention, because nodes measure the age of a tombstone coarsely.
+      : safe_ms_(delete_retention_ms / 2), clean_(clean), gaps_end_(clean) {}
+
+  // Takes each batch of the pass, in order.
+  void Note(const client::StoredBatch& batch) {
+    const bool is_first = !first_deletions_before_;
+    if (is_first) first_deletions_before_ = batch.deletions_before;
+    if (batch.removed_before == 0 && batch.batch.removed == 0) return;
+    const uint64_t gap_end = batch.batch.removed > 0 ? batch.end_offset() : batch.base_offset;
+    gaps_end_ = std::max(gaps_end_, gap_end);
+    const uint64_t gap_start = batch.base_offset - batch.removed_before;
+    if (is_first || gap_end <= clean_ || gap_start >= batch.deletions_before) return;
+    // A node that has just started reports its high watermark, so an unchanged value proves nothing
+    // once the pass has outlasted the retention.
+    const bool moved = std::min(gap_end, batch.deletions_before) > *first_deletions_before_;
+    const int64_t elapsed_ms = (env::SystemClock().MonotonicNs() - began_ns_) / 1'000'000;
+    missed_ = missed_ || moved || elapsed_ms >= safe_ms_;
+  }
+
+  bool missed() const { return missed_; }
+  uint64_t gaps_end() const { return gaps_end_; }
+
+ private:
+  const int64_t safe_ms_;
+  const uint64_t clean_;
+  const int64_t began_ns_ = env::SystemClock().MonotonicNs();
+  std::optional<uint64_t> first_deletions_before_;
+  uint64_t gaps_end_;
+  bool missed_ = false;
+};
+
 class PartitionCopy {
  public:
   PartitionCopy(std::shared_ptr<Client> client, const BackupTarget& target,
@@ -39,7 +77,13 @@ class PartitionCopy {
       met_gap_ = false;
       const absl::Status status = GoOn();
       if (status.ok() && met_gap_ && ++rounds < kMaxRounds) continue;
-      if (status.ok()) return done_;
+      if (status.ok()) {
+        // Only a chain with a skip has bases. This also completes an interrupted pruning.
+        if (end_.log_start != Offset()) {
+          done_.not_pruned = std::string(PruneCopies(*target_.store, target_.folder).message());
+        }
+        return done_;
+      }
       tries = done_.objects > objects ? 0 : tries + 1;
       const bool moved = absl::IsAlreadyExists(status) || absl::IsOutOfRange(status);
       if (!moved || tries >= kMaxFruitlessTries) return status;
@@ -63,7 +107,12 @@ class PartitionCopy {
       return Conflict(base::StrCat("ends at offset ", end_.offset.value(),
                                    ", but the partition ends at ", range.high_watermark));
     }
-    return Copy(range);
+    CAIRN_RETURN_IF_ERROR(Copy(range));
+    if (end_.offset.value() >= range.high_watermark) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        base::StrCat("the backup of ", chain_.topic, "/", partition(),
+                     " is incomplete: the read ended at offset ", end_.offset.value(),
+                     ", but the partition ends at ", range.high_watermark));
   }
 
   int32_t partition() const { return chain_.partition.value(); }
@@ -90,6 +139,7 @@ class PartitionCopy {
     const uint64_t start = std::max(range.log_start, end);
     if (start >= range.high_watermark)
       return start > end ? SkipTo(Offset(start)) : absl::OkStatus();
+    TombstoneWatch watch(target_.delete_retention_ms, 0);
     // Begin with the backup's last batch: the partition must have the same batch.
     const bool compares = end_.body_crc.has_value() && range.log_start < end;
     client::BatchReader reader(client_, chain_.topic, partition(), compares ? end - 1 : start,
@@ -112,13 +162,16 @@ class PartitionCopy {
       stored = reader.Next();
     }
     // Only a chain that has records can have keys whose deletions are gone.
-    const bool has_older = end > range.log_start;
+    const bool has_older = end > 0 && end >= range.log_start;
     std::optional<archive::BatchObjects> objects;
     for (; stored.ok() && *stored; stored = reader.Next()) {
       const client::StoredBatch& batch = **stored;
       const uint64_t first = batch.base_offset - batch.removed_before;
       const bool lacks = batch.removed_before > 0 || batch.batch.removed > 0;
-      if (lacks && has_older && first < batch.deletions_before) return CopyAnew(range);
+      watch.Note(batch);
+      if ((lacks && has_older && first < batch.deletions_before) || watch.missed()) {
+        return CopyAnew(range, watch.gaps_end());
+      }
       if (!objects) {
         // Retention removed the records in between. A log may begin within a batch, which is kept
         // whole.
@@ -138,7 +191,21 @@ class PartitionCopy {
 
   // The backup has keys whose deletions it has missed. The whole partition becomes a base, and the
   // chain goes on behind it.
-  absl::Status CopyAnew(const client::LogRange& range) {
+  absl::Status CopyAnew(const client::LogRange& range, uint64_t clean) {
+    for (int tries = 0; tries < kMaxFruitlessTries; ++tries) {
+      TombstoneWatch watch(target_.delete_retention_ms, clean);
+      CAIRN_RETURN_IF_ERROR(TryBase(range, watch));
+      if (!watch.missed()) return absl::OkStatus();
+      clean = watch.gaps_end();
+    }
+    return absl::FailedPreconditionError(
+        base::StrCat("the backup of ", chain_.topic, "/", partition(),
+                     " is incomplete: compaction keeps removing tombstones while the partition is "
+                     "copied; increase its delete.retention.ms"));
+  }
+
+  // Leaves no base if `watch` finds that a tombstone may be missing.
+  absl::Status TryBase(const client::LogRange& range, TombstoneWatch& watch) {
     client::BatchReader reader(client_, chain_.topic, partition(), range.log_start, range);
     env::Random& random = env::SystemRandom();
     auto base = archive::ChainBase::Begin(Offset(range.high_watermark),
@@ -149,6 +216,8 @@ class PartitionCopy {
     while (true) {
       CAIRN_ASSIGN_OR_RETURN(std::optional<client::StoredBatch> stored, reader.Next());
       if (!stored) break;
+      watch.Note(*stored);
+      if (watch.missed()) continue;  // the next try needs to know all gaps
       if (!objects) {
         const Offset first(stored->base_offset - stored->removed_before);
         objects.emplace(chain_, archive::ChainEnd{.offset = first}, Writer(),
@@ -158,6 +227,7 @@ class PartitionCopy {
       base.as_of_ms = std::max(base.as_of_ms, stored->batch.max_timestamp_ms);
       CAIRN_RETURN_IF_ERROR(Add(*std::move(stored), *objects, &base));
     }
+    if (watch.missed()) return DeleteParts(*target_.store, target_.folder, base);
     if (!objects) return absl::OutOfRangeError("retention removed all records during the backup");
     objects->Finish();
     CAIRN_RETURN_IF_ERROR(PutEnded(*objects, &base));

@@ -18,8 +18,9 @@ namespace cairn::apps {
 
 struct BackupTarget {
   env::ObjectStore* store;
-  std::string folder;   // archive::ChainFolder
-  bool verify = false;  // read each written object back
+  std::string folder;               // archive::ChainFolder
+  bool verify = false;              // read each written object back
+  int64_t delete_retention_ms = 0;  // of the topic
 };
 
 struct PartitionBackup {
@@ -30,6 +31,7 @@ struct PartitionBackup {
   uint64_t bytes = 0;
   uint64_t skipped = 0;      // offsets whose records were removed before there was a backup of them
   bool copied_anew = false;  // because compaction had dropped deletions that the backup lacked
+  std::string not_pruned = {};  // why superseded copies could not be deleted; empty otherwise
 };
 
 // Blocking. Thread-safe, for different partitions. Errors: FAILED_PRECONDITION when the backup has

@@ -1,6 +1,7 @@
 #include "apps/backup/partition_restore.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -104,11 +105,16 @@ class PartitionWriting {
     }
     if (status.ok()) status = writer.Flush();
     const uint64_t acknowledged = writer.acknowledged_end();
-    if (acknowledged > end_) {
-      written_ += acknowledged - end_;
-      position_ = acknowledged;
-    }
+    position_ = acknowledged > end_ ? acknowledged : position_;
+    CountAcknowledged(acknowledged);
+    sent_.clear();
     return status;
+  }
+
+  void CountAcknowledged(uint64_t end) {
+    for (; !sent_.empty() && sent_.front().end_offset <= end; sent_.pop_front()) {
+      written_ += sent_.front().records;
+    }
   }
 
   absl::Status WriteObject(const std::string& name, uint64_t from, client::BatchWriter& writer) {
@@ -137,6 +143,8 @@ class PartitionWriting {
       position_ = stored.end_offset();
     } else {
       const uint64_t offset = stored.base_offset;
+      CountAcknowledged(writer.acknowledged_end());
+      sent_.push_back({.end_offset = stored.end_offset(), .records = records});
       CAIRN_RETURN_IF_ERROR(writer.Append(std::move(stored.batch), offset));
     }
     progress_.records += records;
@@ -166,6 +174,11 @@ class PartitionWriting {
   uint64_t end_ = 0;   // of the partition, when it was last asked
   std::optional<client::BatchReader> reader_;
   std::optional<client::StoredBatch> here_;  // the last batch that was read from the partition
+  struct Sent {
+    uint64_t end_offset;
+    uint32_t records;
+  };
+  std::deque<Sent> sent_;  // not counted yet
   uint64_t written_ = 0;
   bool store_failed_ = false;  // the store has already retried
 };

@@ -89,6 +89,7 @@ absl::StatusOr<uint64_t> BatchHolding(env::ObjectStore& store, const std::string
 struct ObjectPart {
   uint64_t end_offset = 0;
   uint64_t records = 0;
+  bool has_gaps = false;  // in the part, or directly after it, where the times are unknown
 };
 absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string& name,
                                       int64_t until_ms) {
@@ -99,8 +100,10 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
     if (end || header.kind != log::EntryKind::kBatch) return;
     if (header.max_timestamp_ms > until_ms) {
       end = header.base_offset.value();
+      part.has_gaps = part.has_gaps || header.records_left() == 0;
     } else {
-      part.records += header.record_count;
+      part.records += header.records_left();
+      part.has_gaps = part.has_gaps || header.removed > 0;
     }
   });
   if (!tail.ok()) {
@@ -109,6 +112,48 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
   }
   part.end_offset = end.value_or(tail->summary.end.offset.value());
   return part;
+}
+
+// The records of an object from offset `from` on, without those that compaction has removed.
+absl::StatusOr<uint64_t> CountRecords(env::ObjectStore& store, const std::string& name,
+                                      uint64_t from, uint64_t to) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string content, env::GetObject(store, name));
+  uint64_t records = 0;
+  const auto tail = archive::CheckObject(content, [&](const log::EntryHeader& header, auto) {
+    const bool counts = header.end_offset().value() > from && header.base_offset.value() < to;
+    if (counts && header.kind == log::EntryKind::kBatch) records += header.records_left();
+  });
+  if (tail.ok()) return records;
+  return absl::Status(tail.status().code(),
+                      base::StrCat(name, ": ", base::StdView(tail.status().message())));
+}
+
+// Sets the exact count of a plan whose objects may have gaps. Reads only the objects that do.
+absl::Status CountPlan(env::ObjectStore& store, ChainPlan& plan) {
+  plan.records = 0;
+  uint64_t from = plan.first_offset;
+  for (size_t i = 0; i < plan.objects.size(); ++i) {
+    const uint64_t to = plan.object_ends[i];
+    if (to <= from) continue;
+    CAIRN_ASSIGN_OR_RETURN(const auto tail, ReadObject(store, plan.objects[i], /*deep=*/false));
+    uint64_t records = to - from;
+    if (tail.summary.end.lacks_before.value() > from) {
+      CAIRN_ASSIGN_OR_RETURN(records, CountRecords(store, plan.objects[i].name, from, to));
+    }
+    plan.records += records;
+    from = to;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CompactedBeforeCopy(const std::string& folder, int64_t copied_ms) {
+  return absl::FailedPreconditionError(
+      base::StrCat(folder,
+                   " cannot be restored as it was at that time: compaction had removed some of "
+                   "those records before they were copied; choose ",
+                   absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(copied_ms + 999),
+                                    absl::UTCTimeZone()),
+                   " or later"));
 }
 
 // The first objects may have records that a client has deleted. Batches are restored whole.
@@ -129,7 +174,12 @@ absl::Status LeaveOutDeleted(env::ObjectStore& store, uint64_t deleted_before, C
 // A backup has a gap where one of the `later` bases replaced records. The plan ends there.
 absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::ListedChain& chain,
                                       std::optional<int64_t> until_ms,
-                                      std::span<const archive::ChainBase> later) {
+                                      std::span<const archive::ChainBase> later, bool& has_gaps) {
+  // When the last object with gaps so far was written. The records that superseded the missing ones
+  // are older, so a plan that ends after this time has them.
+  int64_t gaps_ms = INT64_MIN;
+  int64_t written_ms = INT64_MIN;  // of the previous object
+  const std::string& folder = chain.parts.front().folder;
   archive::ChainVerifier verifier;
   ChainPlan plan;
   if (!chain.objects.empty()) {
@@ -146,10 +196,16 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
     }
     archive::ObjectSummary& summary = tail->summary;
     chain.Cut(listed, summary.end);
+    const bool lacks = summary.end.lacks_before > summary.first_offset;
+    has_gaps = has_gaps || lacks;
     if (until_ms && summary.max_timestamp_ms > *until_ms) {
       CAIRN_ASSIGN_OR_RETURN(const ObjectPart part, PartBefore(store, object.name, *until_ms));
       // Otherwise the later record is at the earlier cut of the chain.
       if (part.end_offset < summary.end.offset.value()) {
+        // A gap at the very start of an object is later than the previous object's copy.
+        const bool is_later = part.end_offset == plan.end_offset && *until_ms <= written_ms;
+        if (part.has_gaps && !is_later) gaps_ms = summary.written_ms;
+        if (gaps_ms > *until_ms) return CompactedBeforeCopy(folder, gaps_ms);
         plan.end_offset = part.end_offset;
         if (part.records == 0) return plan;
         plan.objects.push_back(object);
@@ -161,8 +217,12 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
     }
     if (summary.is_skip() &&
         std::ranges::find(later, summary.end.offset, &archive::ChainBase::end) != later.end()) {
-      return plan;
+      // The records between the previous copy and that base were never copied.
+      if (*until_ms <= written_ms) return plan;
+      return CompactedBeforeCopy(folder, later.front().as_of_ms);
     }
+    written_ms = summary.written_ms;
+    if (lacks) gaps_ms = summary.written_ms;
     plan.end_offset = summary.end.offset.value();
     if (summary.is_skip()) {
       const uint64_t left_out = plan.left_out + plan.records;
@@ -246,9 +306,11 @@ absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& 
     CAIRN_RETURN_IF_ERROR(CheckBase(store, folder, *base, /*deep=*/false));
     kept.chain.DropBefore(base->end);
   }
-  CAIRN_ASSIGN_OR_RETURN(ChainPlan plan, PlanObjects(store, kept.chain, until_ms, later));
+  bool has_gaps = base != nullptr;
+  CAIRN_ASSIGN_OR_RETURN(ChainPlan plan, PlanObjects(store, kept.chain, until_ms, later, has_gaps));
   if (base != nullptr) plan = JoinBase(folder, *base, std::move(plan));
   if (!behind_base) CAIRN_RETURN_IF_ERROR(LeaveOutDeleted(store, start.value(), plan));
+  if (has_gaps) CAIRN_RETURN_IF_ERROR(CountPlan(store, plan));
   return plan;
 }
 

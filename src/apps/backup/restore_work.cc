@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/topic.h"
+#include "client/client_impl.h"
 
 namespace cairn::apps {
 namespace {
@@ -97,23 +98,42 @@ absl::Status CheckExisting(const TopicInfo& here, const std::vector<const ChainP
   return absl::OkStatus();
 }
 
-// Creates the topic, or checks that the existing topic fits.
-absl::Status PrepareTopic(Admin& admin, const TopicWork& topic,
-                          const std::vector<PartitionWork*>& partitions, bool keep_all) {
+// Creates the topic, or checks that the existing topic fits. Returns the settings that it must get
+// after the copy; nullopt for a topic in use, whose settings stay.
+absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
+    const std::shared_ptr<Client>& client, const TopicWork& topic,
+    const std::vector<PartitionWork*>& partitions, bool keep_all) {
+  Admin admin(client);
   std::vector<const ChainPlan*> chains;
   chains.reserve(partitions.size());
   for (const PartitionWork* one : partitions) chains.push_back(&one->chain);
   NewTopic wanted = NewTopicOf(topic.archived, topic.name, keep_all);
   for (const ChainPlan* chain : chains) wanted.first_offsets.push_back(chain->first_offset);
-  absl::Status made = MakeTopic(admin, wanted);
+  const std::optional<TopicSettings> afterwards = wanted.settings;
+  wanted.settings = SettingsWhileRestoring(wanted.settings);
+  const absl::Status made = MakeTopic(admin, wanted);
+  if (made.ok()) return afterwards;
   if (!absl::IsAlreadyExists(made)) return made;
-  CAIRN_ASSIGN_OR_RETURN(const TopicInfo here, admin.DescribeTopic(topic.name));
+  CAIRN_ASSIGN_OR_RETURN(TopicInfo here, admin.DescribeTopic(topic.name));
+  const std::optional<TopicSettings> unchanged;
+  const bool interrupted = IsBeingRestored(here.settings);
   const bool nothing_to_write =
       std::ranges::all_of(chains, [](const ChainPlan* chain) { return chain->end_offset == 0; });
-  if (nothing_to_write) return absl::OkStatus();
+  if (nothing_to_write) return interrupted ? afterwards : unchanged;
+  bool is_empty = true;
+  for (PartitionInfo& partition : here.partitions) {
+    // Only the leader knows the offsets; other nodes may report an empty log.
+    CAIRN_ASSIGN_OR_RETURN(const client::LogRange range,
+                           client::DescribeRange(client->impl(), topic.name, partition.partition));
+    partition.log_start = range.log_start;
+    partition.high_watermark = range.high_watermark;
+    is_empty = is_empty && range.log_start == range.high_watermark;
+  }
   CAIRN_RETURN_IF_ERROR(CheckExisting(here, chains));
+  if (!is_empty) return interrupted ? afterwards : unchanged;
   // Every cluster has the topic `default`, with settings of its own.
-  return IsEmpty(here) ? admin.AlterTopic(topic.name, wanted.settings).status() : absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(admin.AlterTopic(topic.name, wanted.settings).status());
+  return afterwards;
 }
 
 absl::Status RestorePartitions(const std::shared_ptr<Client>& client, env::ObjectStore& store,
@@ -126,25 +146,32 @@ absl::Status RestorePartitions(const std::shared_ptr<Client>& client, env::Objec
     all_records += one.chain.records;
   }
   const auto is_finding = [](const absl::Status& status) {
-    return absl::IsDataLoss(status) || absl::IsAlreadyExists(status);
+    return ConcernsTopic(status) || absl::IsAlreadyExists(status) ||
+           absl::IsInvalidArgument(status) || absl::IsNotFound(status) ||
+           absl::IsOutOfRange(status) || absl::IsPermissionDenied(status);
   };
-  return CopyPartitions({.count = copies.size(),
-                         .copy = [&](size_t i, CopyProgress& progress) -> absl::Status {
-                           PartitionWork& one = *copies[i];
-                           const auto written =
-                               RestorePartition(client, store, one.target, one.chain, progress);
-                           // Offsets of removed records are written, too, and do not count.
-                           if (written.ok()) one.written = std::min(*written, one.chain.records);
-                           one.refused = is_finding(written.status());
-                           return written.status();
-                         },
-                         .is_finding = is_finding,
-                         .part =
-                             [all_records](const CopyProgress& progress) {
-                               return static_cast<double>(progress.records) /
-                                      static_cast<double>(std::max<uint64_t>(all_records, 1));
-                             }},
-                        work.findings);
+  return CopyPartitions(
+      {.count = copies.size(),
+       .copy = [&](size_t i, CopyProgress& progress) -> absl::Status {
+         PartitionWork& one = *copies[i];
+         const auto written = RestorePartition(client, store, one.target, one.chain, progress);
+         if (written.ok()) {
+           one.written = std::min(*written, one.chain.records);
+           return absl::OkStatus();
+         }
+         const absl::Status& error = written.status();
+         one.refused = is_finding(error);
+         if (!one.refused) return error;
+         return {error.code(), base::StrCat(one.target.topic, "/", one.target.partition, ": ",
+                                            base::StdView(error.message()))};
+       },
+       .is_finding = is_finding,
+       .part =
+           [all_records](const CopyProgress& progress) {
+             return static_cast<double>(progress.records) /
+                    static_cast<double>(std::max<uint64_t>(all_records, 1));
+           }},
+      work.findings);
 }
 
 }  // namespace
@@ -214,14 +241,31 @@ absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> unti
 
 absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore& store,
                         bool keep_all, RestoreWork& work) {
-  Admin admin(client);
+  std::map<size_t, TopicSettings> afterwards;
   for (size_t i = 0; i < work.topics.size(); ++i) {
     const TopicWork& topic = work.topics[i];
     if (topic.refused || topic.how != TopicWork::How::kCopy) continue;
-    const absl::Status made = PrepareTopic(admin, topic, work.PartitionsOf(i), keep_all);
-    if (!made.ok()) work.Refuse(i, made);
+    const auto settings = PrepareTopic(client, topic, work.PartitionsOf(i), keep_all);
+    if (!settings.ok()) {
+      work.Refuse(i, settings.status());
+    } else if (*settings) {
+      afterwards[i] = **settings;
+    }
   }
-  return RestorePartitions(client, store, work);
+  CAIRN_RETURN_IF_ERROR(RestorePartitions(client, store, work));
+  Admin admin(client);
+  for (const auto& [i, settings] : afterwards) {
+    const std::string& name = work.topics[i].name;
+    if (std::ranges::any_of(work.PartitionsOf(i), &PartitionWork::refused)) {
+      work.findings.push_back(
+          base::StrCat("the settings of topic '", name,
+                       "': they are applied once all its records are restored"));
+    } else if (const auto altered = admin.AlterTopic(name, settings); !altered.ok()) {
+      work.findings.push_back(base::StrCat("the settings of topic '", name,
+                                           "': ", base::StdView(altered.status().message())));
+    }
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::apps

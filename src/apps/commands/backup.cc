@@ -24,6 +24,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/compaction_settings.h"
 #include "broker/topic.h"
 #include "cairn/admin.h"
 #include "env/waiting.h"
@@ -50,6 +51,7 @@ struct PartitionRow {
   std::string topic;
   archive::ChainIdentity chain;
   std::string folder;
+  int64_t delete_retention_ms = 0;
   PartitionBackup done;
 };
 
@@ -147,6 +149,7 @@ std::vector<PartitionRow> RowsOf(const archive::TopicList& list, const base::Uui
                                 .topic_id = archived.id,
                                 .partition = partition},
                       .folder = archive::ChainFolder(cluster, archived.folder(), partition),
+                      .delete_retention_ms = broker::CompactionSettings().delete_retention_ms,
                       .done = {}});
     }
   }
@@ -160,10 +163,13 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
       {.count = count,
        .copy = [&](size_t i, CopyProgress& progress) -> absl::Status {
          PartitionRow& row = result.partitions[i];
-         CAIRN_ASSIGN_OR_RETURN(
-             row.done,
-             BackUpPartition(client, {.store = &store, .folder = row.folder, .verify = verify},
-                             row.chain, progress));
+         CAIRN_ASSIGN_OR_RETURN(row.done,
+                                BackUpPartition(client,
+                                                {.store = &store,
+                                                 .folder = row.folder,
+                                                 .verify = verify,
+                                                 .delete_retention_ms = row.delete_retention_ms},
+                                                row.chain, progress));
          return absl::OkStatus();
        },
        .is_finding =
@@ -199,6 +205,7 @@ void PrintJson(const base::Uuid& cluster, const BackupResult& result) {
                     {"bytes", row.done.bytes},
                     {"skipped", row.done.skipped},
                     {"copied_anew", row.done.copied_anew}});
+    if (!row.done.not_pruned.empty()) rows.back()["not_pruned"] = row.done.not_pruned;
   }
   std::cout << base::DumpJson(Json{{"cluster", cluster.ToString()},
                                    {"new", result.is_new},
@@ -217,6 +224,10 @@ void PrintText(const std::string& place, const BackupResult& result) {
     if (row.done.copied_anew) {
       std::cout << row.topic << '/' << row.chain.partition
                 << "  copied anew: compaction may have removed tombstones since the last backup\n";
+    }
+    if (!row.done.not_pruned.empty()) {
+      std::cout << row.topic << '/' << row.chain.partition
+                << "  superseded copies not deleted: " << Printable(row.done.not_pruned) << '\n';
     }
     if (row.done.skipped > 0) {
       std::cout << row.topic << '/' << row.chain.partition << "  " << WithCommas(row.done.skipped)

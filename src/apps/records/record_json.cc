@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <span>
 
@@ -193,6 +194,39 @@ absl::Status JsonRecord::TakeKcatHeaders(const Json& headers) {
   return absl::OkStatus();
 }
 
+namespace {
+
+// Returns the text of the number in the top-level field `name` of `line`, which is a valid JSON
+// object. As in the parser, the last of several fields with one name counts.
+std::string_view NumberAsWritten(std::string_view line, const std::string& name) {
+  std::string_view number;
+  std::string_view last_string;
+  int depth = 0;
+  for (size_t at = 0; at < line.size(); ++at) {
+    const char c = line[at];
+    if (c == '"') {
+      const size_t first = at++;
+      while (line[at] != '"') at += line[at] == '\\' ? 2 : 1;
+      last_string = line.substr(first, at + 1 - first);
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if (c == '}' || c == ']') {
+      --depth;
+    } else if (c == ':' && depth == 1 && base::ParseJson(last_string) == name) {
+      const std::string_view value = line.substr(line.find_first_not_of(" \t\r\n", at + 1));
+      number = value.substr(0, value.find_first_not_of("+-.0123456789Ee"));
+    }
+  }
+  return number;
+}
+
+bool HasRoundedInteger(const Json& json) {
+  if (json.is_structured()) return std::any_of(json.begin(), json.end(), HasRoundedInteger);
+  return json.is_number_float() && std::abs(json.get<double>()) >= 0x1p63;
+}
+
+}  // namespace
+
 absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& key_field) {
   const Json json = base::ParseJson(line);
   if (json.is_discarded()) {
@@ -206,8 +240,17 @@ absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& 
                                                      "\" to take the key from",
                                                      json.is_array() ? LayoutHint(line) : ""));
     }
-    // A number becomes the key as text.
-    key_ = key->is_string() ? key->get<std::string>() : key->dump();
+    if (key->is_string()) {
+      key_ = key->get<std::string>();
+    } else if (key->is_number_float()) {
+      // The parser has rounded it to a double, which different numbers can share.
+      key_ = std::string(NumberAsWritten(line, key_field));
+    } else if (HasRoundedInteger(*key)) {
+      return absl::InvalidArgumentError(base::StrCat(
+          "the field \"", key_field, "\" contains a number too large for a key; quote the number"));
+    } else {
+      key_ = key->dump();
+    }
   }
   record_ = {.key = key_, .value = line};
   return absl::OkStatus();

@@ -121,6 +121,14 @@ TEST(RecordJsonTest, AnUnknownFieldIsRefusedWithTheNearestKnownOne) {
   EXPECT_NE(refusal(R"({"headers":[{"nam":"n"}]})").find(R"("name")"), std::string::npos);
 }
 
+TEST(RecordJsonTest, ALongNumberKeepsAllItsDigitsAsAKey) {
+  JsonRecord parsed;
+  const std::string line = R"({"a":{"id":1},"b":"\"id\":2","id" : 89000000000000000011,"c":3})";
+  ASSERT_TRUE(parsed.ParseAsValue(line, "id").ok());
+  EXPECT_EQ(parsed.record().key, "89000000000000000011");
+  EXPECT_FALSE(parsed.ParseAsValue(R"({"id":[89000000000000000011]})", "id").ok());
+}
+
 TEST(RecordJsonTest, ALineOfOtherJsonIsAValueAndHoldsItsKey) {
   JsonRecord parsed;
   const std::string line = R"({"user": "alice", "id": 7})";

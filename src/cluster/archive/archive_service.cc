@@ -513,6 +513,7 @@ void ArchiveService::Count(const archive::ArchiverStatus& before,
 void ArchiveService::Publish() {
   totals_.lag_ms = totals_.failing_ms = 0;
   totals_.waiting_bytes = totals_.conflicts = totals_.missing = 0;
+  const bool could_remove = totals_.removal.ok();
   totals_.removal = topics_->removal();
   auto archived = std::make_shared<Archived>();
   std::map<GroupId, Offset> ends;
@@ -528,6 +529,10 @@ void ArchiveService::Publish() {
     }
     if (totals_.removal.ok()) totals_.removal = work.retention->removal();
     archived->emplace_hint(archived->end(), group, work.Range());
+  }
+  if (could_remove && !totals_.removal.ok()) {
+    Event(EventLevel::kWarn, "cannot delete expired objects from the archive",
+          {{"error", std::string(totals_.removal.message())}});
   }
   totals_.read_bytes = reads_->read_bytes();
   totals_.read_blocks = reads_->read_blocks();

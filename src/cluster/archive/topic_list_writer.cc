@@ -33,10 +33,12 @@ archive::ArchivedTopic ToArchived(const Topic& topic) {
                                   .replication_factor = topic.replication_factor,
                                   .settings = {},
                                   .created_ms = topic.created_ms,
-                                  .restored_from = topic.restored_from};
+                                  .restored_from = topic.restored_from,
+                                  .kafka_settings = topic.settings.kept};
   const broker::TopicSettings defaults;
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     const int64_t value = topic.settings.*setting.value;
+    if ((topic.settings.own & BitOf(setting)) == 0) archived.inherited.emplace_back(setting.name);
     if (!setting.from_the_beginning && value == defaults.*setting.value) continue;
     archived.settings[std::string(setting.name)] = value;
   }

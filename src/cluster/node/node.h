@@ -94,9 +94,7 @@ class Node final : public broker::Broker {
     topics_.DeleteTopic(std::move(name), std::move(done));
   }
   void AlterTopic(std::string name, broker::TopicSettingsChange settings,
-                  std::optional<int32_t> replication_factor, TopicCallback done) override {
-    topics_.AlterTopic(std::move(name), std::move(settings), replication_factor, std::move(done));
-  }
+                  std::optional<int32_t> replication_factor, TopicCallback done) override;
   absl::StatusOr<broker::TopicInfo> DescribeTopic(std::string_view name) const override {
     return topics_.DescribeTopic(name);
   }

@@ -42,9 +42,7 @@ std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
     const bool asked = std::find(sources.begin(), sources.end(), node) != sources.end();
     if (node.value() != 0 && node != core.id() && !asked) sources.push_back(node);
   }
-  // The archive has records that compaction has removed from all replicas.
-  if (group != kControllerGroup && !MayLackRecords(core, group) &&
-      core.archive_reads() != nullptr) {
+  if (group != kControllerGroup && core.archive_reads() != nullptr) {
     sources.push_back(Repairer::kArchive);
   }
   return sources;

@@ -12,6 +12,7 @@
 #include "cluster/replicas/compaction_state.h"
 #include "cluster/replicas/entries_codec.h"
 #include "log/segment_repair.h"
+#include "log/store_header.h"
 
 namespace cairn::cluster {
 namespace {
@@ -24,6 +25,19 @@ constexpr int64_t kFetchTimeoutNs = 10'000'000'000;
 constexpr int kMostPreparations = 1'000;
 
 using Progress = log::SegmentRepair::Progress;
+
+// True if the header on disk proves that compaction has removed no record of the target, here or on
+// the replica that sent its entries. The archived entries then equal the lost ones. Blocking.
+bool HasAllRecords(env::FileSystem& fs, const log::RepairTarget& target) {
+  const log::Segment& segment = *target.segment;
+  const auto file = fs.Open(segment.path(), env::OpenMode::kReadOnly);
+  if (!file.ok()) return false;
+  std::string block(log::kStoreHeaderBytes, '\0');
+  const auto read = (*file)->ReadAt(0, block);
+  if (!read.ok() || *read != block.size()) return false;
+  const auto header = log::DecodeStoreHeader(block);
+  return header.ok() && header->format < log::kCleanedStoreFormat;
+}
 
 }  // namespace
 
@@ -49,7 +63,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
         // The first source is the leader, if one is known. This replica may learn of it late.
         std::vector<NodeId>& sources = self->sources_;
         const auto is_no_member = [&](NodeId node) {
-          return !members.members().empty() && !members.Contains(node);
+          return node != kArchive && !members.members().empty() && !members.Contains(node);
         };
         sources.erase(std::remove_if(sources.begin() + 1, sources.end(), is_no_member),
                       sources.end());
@@ -87,6 +101,9 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
                                            patient_.log->generation());
     if (!state.ok()) return FinishFromReader(state.status());
     clean_ = state->clean;
+    // The target may also stand for lost files after it, so it must begin after the last pass.
+    archive_matches_ = sources_.back() == kArchive && target.header.base_offset >= clean_ &&
+                       HasAllRecords(*owner_->dependencies_.fs, target);
     auto begun = log::SegmentRepair::Begin(*owner_->dependencies_.fs, std::move(target));
     if (!begun.ok()) return FinishFromReader(begun.status());
     repair_ = *std::move(begun);
@@ -158,6 +175,11 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
 
   void Fetch() {
     if (sources_[source_] == kArchive) {
+      if (!archive_matches_ && owner_->dependencies_.may_lack_records(patient_.group)) {
+        return AskAnother(absl::FailedPreconditionError(
+            "it is not used, because compaction may have removed records from this segment, and "
+            "the archived ones could bring back deleted keys"));
+      }
       return owner_->dependencies_.read_archive(
           patient_.group,
           {.offset = repair_->next_offset(),
@@ -267,7 +289,8 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   const std::shared_ptr<Repairer> owner_;
   const Patient patient_;
   std::vector<NodeId> sources_;
-  Offset clean_;  // of the local log; a source must be clean that far
+  Offset clean_;                  // of the local log; a source must be clean that far
+  bool archive_matches_ = false;  // the segment under repair has lost no records to compaction
   size_t source_ = 0;
   int preparations_ = 0;
   std::string why_;  // the errors of the sources so far
