@@ -236,6 +236,12 @@ void ArchiveService::OnChecked(const std::vector<archive::CheckedRequest>& reque
         absl::Status(request.status.code(), base::StrCat("the store does not ", request.what, ": ",
                                                          base::StdView(request.status.message()))));
   }
+  // Retention would find this out only when the first object expires.
+  if (const absl::Status deletion = archive::DeletionOf(requests);
+      absl::IsPermissionDenied(deletion) && !stopped_) {
+    Event(EventLevel::kWarn, "cannot delete expired objects from the archive",
+          {{"error", std::string(deletion.message())}});
+  }
   Claim();
 }
 
