@@ -377,8 +377,8 @@ TEST_F(CompactedBackupTest, CountsRecordsAndRefusesATimeWhoseRecordsAreGone) {
 }
 
 TEST_F(CompactedBackupTest, KeepsAtMostTwoFullCopies) {
-  for (const std::string mark : {"a", "b", "c", "d"}) {
-    Overwrite(mark);
+  for (const char letter : {'a', 'b', 'c', 'd'}) {
+    Overwrite(std::string(1'000, letter));  // large enough to exceed the dirty ratio
     Restart();
     BackUp({"--verify-all"});
   }
