@@ -200,8 +200,8 @@ absl::StatusOr<client::ProducerIdentity> client::AllocateProducerId(const Client
 }
 
 absl::StatusOr<client::LogRange> client::DescribeRange(const Client::Impl& client,
-                                                       const std::string& topic,
-                                                       int32_t partition) {
+                                                       const std::string& topic, int32_t partition,
+                                                       RangeUse use) {
   v1::DescribeTopicRequest request;
   request.set_name(topic);
   const auto deadline =
@@ -227,7 +227,9 @@ absl::StatusOr<client::LogRange> client::DescribeRange(const Client::Impl& clien
         return LogRange{row.log_start(), row.high_watermark(), best.address};
       }
       // Nobody can say more about a partition that its leader cannot serve.
-      if (leads) return LogRange{row.log_start(), row.high_watermark(), best.address};
+      if (leads && use == RangeUse::kReadLimit) {
+        return LogRange{row.log_start(), row.high_watermark(), best.address};
+      }
       error = absl::UnavailableError(
           !row.error().empty() ? row.error()
           : row.leader() == 0

@@ -68,7 +68,8 @@ absl::StatusOr<std::optional<StoredBatch>> BatchReader::Next() {
                 .codec = static_cast<log::Codec>(from.codec()),
                 .base_timestamp_ms = from.base_timestamp_ms(),
                 .max_timestamp_ms = from.max_timestamp_ms(),
-                .records_crc = crc},
+                .records_crc = crc,
+                .append_time = from.append_time()},
       .base_offset = from.base_offset(),
       .removed_before = next_offset_ ? from.base_offset() - *next_offset_ : from.removed_before(),
       .deletions_before = response_->deletions_before()};

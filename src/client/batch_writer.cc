@@ -83,6 +83,7 @@ absl::Status BatchWriter::Append(log::Batch batch, uint64_t offset) {
   to.set_codec(static_cast<logapi::v1::Codec>(batch.codec));
   to.set_base_timestamp_ms(batch.base_timestamp_ms);
   to.set_max_timestamp_ms(batch.max_timestamp_ms);
+  to.set_append_time(batch.append_time);
   to.set_records_crc(batch.records_crc.value_or(0));
   to.set_records(std::move(batch.records));
   stream->Write(*request_);

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "cairn/client.h"
+#include "cairn/consumer.h"
 #include "client/brokers.h"
 #include "client/callback.h"
 
@@ -78,8 +79,17 @@ struct LogRange {
   uint64_t high_watermark = 0;
   std::string address;  // who said so
 };
+// A leader that cannot serve the partition reports meaningless offsets. That is an error for a
+// caller that relies on them (kOffsets). A caller that only bounds a read (kReadLimit) gets them
+// anyway, because the read fails with the precise error.
+enum class RangeUse : uint8_t { kOffsets, kReadLimit };
 absl::StatusOr<LogRange> DescribeRange(const Client::Impl& client, const std::string& topic,
-                                       int32_t partition);
+                                       int32_t partition, RangeUse use = RangeUse::kOffsets);
+
+// The use of the range by a reader that starts at `start`.
+inline RangeUse RangeUseFor(const StartAt& start) {
+  return start.kind == StartAt::Kind::kLatest ? RangeUse::kOffsets : RangeUse::kReadLimit;
+}
 
 // Whether trying again may help: the broker is away, busy or full, or does not lead.
 bool IsTransient(const absl::Status& status);

@@ -32,7 +32,8 @@ absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(std::shared_ptr<Clien
   client::LogRange range;
   if (options.start.kind == StartAt::Kind::kLatest || options.stop_at_end) {
     CAIRN_ASSIGN_OR_RETURN(range,
-                           client::DescribeRange(client->impl(), topic.name, options.partition));
+                           client::DescribeRange(client->impl(), topic.name, options.partition,
+                                                 client::RangeUseFor(options.start)));
   }
   if (options.start.kind == StartAt::Kind::kLatest) {
     options.start = StartAt::Offset(range.high_watermark);

@@ -184,7 +184,8 @@ class GroupConsumer::Impl {
                              .topic_id = place.topic_id});
     client::LogRange range;
     if (options.start.kind == StartAt::Kind::kLatest || options_.stop_at_end) {
-      CAIRN_ASSIGN_OR_RETURN(range, client::DescribeRange(client_->impl(), key.first, key.second));
+      CAIRN_ASSIGN_OR_RETURN(range, client::DescribeRange(client_->impl(), key.first, key.second,
+                                                          client::RangeUseFor(options.start)));
     }
     Reading reading;
     reading.done = committed;

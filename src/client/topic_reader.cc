@@ -82,7 +82,8 @@ class TopicReader::Impl {
       client::LogRange range;
       StartAt start = options_.start;
       if (start.kind == StartAt::Kind::kLatest || !options_.follow) {
-        CAIRN_ASSIGN_OR_RETURN(range, client::DescribeRange(client_->impl(), options_.topic, i));
+        CAIRN_ASSIGN_OR_RETURN(range, client::DescribeRange(client_->impl(), options_.topic, i,
+                                                            client::RangeUseFor(start)));
       }
       if (start.kind == StartAt::Kind::kLatest) start = StartAt::Offset(range.high_watermark);
       ConsumerOptions options =
