@@ -101,8 +101,9 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
                                            patient_.log->generation());
     if (!state.ok()) return FinishFromReader(state.status());
     clean_ = state->clean;
-    // The target may also stand for lost files after it, so it must begin after the last pass.
-    archive_matches_ = sources_.back() == kArchive && target.header.base_offset >= clean_ &&
+    // The target may also stand for lost files after it, so it must begin after the last pass,
+    // and no other replica may have sent this one compacted entries.
+    archive_matches_ = sources_ == std::vector{kArchive} && target.header.base_offset >= clean_ &&
                        HasAllRecords(*owner_->dependencies_.fs, target);
     auto begun = log::SegmentRepair::Begin(*owner_->dependencies_.fs, std::move(target));
     if (!begun.ok()) return FinishFromReader(begun.status());
