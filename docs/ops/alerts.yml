@@ -9,7 +9,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer scrapes"
+          summary: "{{ $labels.instance }} cannot be scraped"
           runbook: docs/ops/runbook.md#cairnnodedown
 
       - alert: CairnNotReady
@@ -17,7 +17,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} runs and does not serve"
+          summary: "{{ $labels.instance }} is running but not ready"
           runbook: docs/ops/runbook.md#cairnnotready
 
       - alert: CairnNoController
@@ -26,7 +26,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "no node knows a controller"
+          summary: "the cluster has no controller"
           runbook: docs/ops/runbook.md#cairnnocontroller
 
       - alert: CairnPartitionsWithoutLeader
@@ -34,7 +34,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} replicas on {{ $labels.instance }} know no leader"
+          summary: "{{ $value }} replicas on {{ $labels.instance }} have no leader"
           runbook: docs/ops/runbook.md#cairnpartitionswithoutleader
 
       - alert: CairnReplicasClosed
@@ -72,7 +72,7 @@ groups:
         expr: cairn_disk_writable == 0
         labels: { severity: critical }
         annotations:
-          summary: "the disk of {{ $labels.instance }} takes no writes"
+          summary: "the disk of {{ $labels.instance }} rejects writes"
           runbook: docs/ops/runbook.md#cairndiskfails
 
       - alert: CairnClockWrong
@@ -80,7 +80,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the clock of {{ $labels.instance }} may be wrong; it deletes no old records"
+          summary: "the clock of {{ $labels.instance }} may be wrong; time-based retention is suspended"
           runbook: docs/ops/runbook.md#cairnclockwrong
 
       - alert: CairnFollowerLags
@@ -96,7 +96,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "a consumer of {{ $labels.topic }}/{{ $labels.partition }} is {{ $value }} records behind, and more and more"
+          summary: "a consumer of {{ $labels.topic }}/{{ $labels.partition }} is {{ $value }} records behind, and its lag is growing"
           runbook: docs/ops/runbook.md#cairnconsumerlags
 
       - alert: CairnGroupFallsBehind
@@ -117,14 +117,14 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "the consumer group {{ $labels.group }} has stopped reading {{ $labels.topic }}: {{ $value }} records are left, and more come"
+          summary: "the consumer group {{ $labels.group }} has stopped reading {{ $labels.topic }}: {{ $value }} records are unread, and its lag is growing"
           runbook: docs/ops/runbook.md#cairngroupfallsbehind
 
       - alert: CairnElectionsRepeat
         expr: increase(cairn_raft_elections_total[10m]) > 3 * (1 + sum without (role) (cairn_replicas))
         labels: { severity: warning }
         annotations:
-          summary: "replicas on {{ $labels.instance }} stand for election again and again"
+          summary: "replicas on {{ $labels.instance }} start elections repeatedly"
           runbook: docs/ops/runbook.md#cairnelectionsrepeat
 
       - alert: CairnFsyncSlow
@@ -132,7 +132,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "one fdatasync in a hundred takes {{ $value }} s on {{ $labels.instance }}"
+          summary: "p99 fdatasync latency is {{ $value }} s on {{ $labels.instance }}"
           runbook: docs/ops/runbook.md#cairnfsyncslow
 
       - alert: CairnRpcErrors
@@ -143,7 +143,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "more than one RPC in twenty fails on {{ $labels.instance }}"
+          summary: "more than 5% of RPCs fail on {{ $labels.instance }}"
           runbook: docs/ops/runbook.md#cairnrpcerrors
 
       - alert: CairnMembersFailed
@@ -151,21 +151,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "gossip on {{ $labels.instance }} calls {{ $value }} nodes failed"
+          summary: "gossip on {{ $labels.instance }} reports {{ $value }} failed nodes"
           runbook: docs/ops/runbook.md#cairnmembersfailed
 
       - alert: CairnConnectionsRefused
         expr: increase(cairn_connections_refused_total{reason=~"limit|accept failed"}[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has no room for connections ({{ $labels.reason }})"
+          summary: "{{ $labels.instance }} rejects new connections ({{ $labels.reason }})"
           runbook: docs/ops/runbook.md#cairnconnectionsrefused
 
       - alert: CairnCertificateExpires
         expr: cairn_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/ops/runbook.md#cairncertificateexpires
 
       - alert: CairnRevocationListExpires
@@ -179,7 +179,7 @@ groups:
         expr: increase(cairn_security_reload_failures_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refused a changed certificate or policy"
+          summary: "{{ $labels.instance }} rejected a changed certificate or policy"
           runbook: docs/ops/runbook.md#cairnsecurityreloadfailed
 
       - alert: CairnAuditLost
@@ -193,7 +193,7 @@ groups:
         expr: increase(cairn_log_lines_dropped_total[15m]) > 0 or increase(cairn_log_failures_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} loses lines of its own log"
+          summary: "{{ $labels.instance }} drops log lines"
           runbook: docs/ops/runbook.md#cairnloglineslost
 
       - alert: CairnTelemetryLost
@@ -203,7 +203,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} loses traces, or metrics that it pushes"
+          summary: "{{ $labels.instance }} drops traces or pushed metrics"
           runbook: docs/ops/runbook.md#cairntelemetrylost
 
       - alert: CairnDescriptorsShort
@@ -211,7 +211,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has used seven tenths of its file descriptors"
+          summary: "{{ $labels.instance }} uses more than 70% of its file descriptors"
           runbook: docs/ops/runbook.md#cairndescriptorsshort
 
       - alert: CairnArchiveStopped
@@ -219,7 +219,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} archives nothing: its store cannot be used"
+          summary: "{{ $labels.instance }} cannot use its object storage, so archiving has stopped"
           runbook: docs/ops/runbook.md#cairnarchivestopped
 
       - alert: CairnArchiveLate
@@ -227,7 +227,7 @@ groups:
         expr: cairn_archive_lag_seconds > 3600
         labels: { severity: warning }
         annotations:
-          summary: "on {{ $labels.instance }} records wait for {{ $value | humanizeDuration }} to be archived"
+          summary: "records on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} to be archived"
           runbook: docs/ops/runbook.md#cairnarchivelate
 
       - alert: CairnArchiveConflict
@@ -235,7 +235,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "of {{ $value }} partitions on {{ $labels.instance }} the archive has other records"
+          summary: "the archive differs from the log for {{ $value }} partitions on {{ $labels.instance }}"
           runbook: docs/ops/runbook.md#cairnarchiveconflict
 
       - alert: CairnArchiveIncomplete
@@ -243,7 +243,7 @@ groups:
         for: 1h
         labels: { severity: critical }
         annotations:
-          summary: "of {{ $value }} partitions on {{ $labels.instance }} the archive has lost the oldest records"
+          summary: "the archive has lost the oldest records of {{ $value }} partitions on {{ $labels.instance }}"
           runbook: docs/ops/runbook.md#cairnarchiveincomplete
 
       - alert: CairnArchiveNotCleaned
@@ -251,7 +251,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "the archive of {{ $labels.instance }} keeps what retention lets go"
+          summary: "the archive of {{ $labels.instance }} cannot delete expired objects"
           runbook: docs/ops/runbook.md#cairnarchivenotcleaned
 
       - alert: CairnCompactionBehind

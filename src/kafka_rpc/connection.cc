@@ -75,7 +75,7 @@ Connection::Step Connection::TakeRequest() {
       HandOverToHttp();
       return Step::kWaits;
     }
-    Refuse("the client does not speak Kafka's protocol");
+    Refuse("the client does not use the Kafka protocol");
     return Step::kWaits;
   }
   if (bytes.size() < kafka::kLengthBytes) return Need(kBeginning);
@@ -163,11 +163,11 @@ void Connection::Begin(std::string frame) {
   const auto call = std::make_shared<Call>(std::move(frame), std::exchange(share_, {}),
                                            shared_from_this(), client_, context_.loop, now_ns());
   if (const absl::Status read = call->ReadHeader(); !read.ok()) {
-    return Refuse(base::StrCat("the header of a request: ", base::StdView(read.message())));
+    return Refuse(base::StrCat("invalid request header: ", base::StdView(read.message())));
   }
   if (client_->has_to_log_in() && !IsOfLogin(call->header().key)) {
     return Refuse(
-        "a client asks for something before it has logged in; it needs a user and a "
+        "the client sent a request before it authenticated; it needs a user name and "
         "password (SASL), or a certificate");
   }
   unanswered_.push_back(call);
@@ -315,9 +315,9 @@ void Connection::Look(int64_t now) {
     // Whoever waits for the memory of a frame that does not come would wait for ever.
     if (now - frame_began_ns_ > AllowedNs(share_.size_bytes()) &&
         context_.budget->short_of_bytes()) {
-      Refuse("a request does not come to its end, and others wait for its memory");
+      Refuse("timed out reading a request while other requests wait for its memory");
     } else if (now - read_ns_ > kIdleNs) {
-      Refuse("a request does not come to its end");
+      Refuse("timed out reading a request");
     }
   } else if (unanswered_.empty() && !waits_for_memory_ && now - read_ns_ > kIdleNs) {
     Close();

@@ -30,7 +30,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: cairn, namespace: sick }
             exp_annotations:
-              summary: no node knows a controller
+              summary: the cluster has no controller
               runbook: docs/ops/runbook.md#cairnnocontroller
 
   # Records come to all partitions of "orders". Of partition 0 and 1 "stuck" reads nothing, "slow" reads too little, and "idle"
@@ -64,7 +64,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: cairn, group: stuck, topic: orders }
             exp_annotations:
-              summary: "the consumer group stuck has stopped reading orders: 650 records are left, and more come"
+              summary: "the consumer group stuck has stopped reading orders: 650 records are unread, and its lag is growing"
               runbook: docs/ops/runbook.md#cairngroupfallsbehind
 
   # A group that reads is coordinated by another node from the 20th minute on.

@@ -76,14 +76,14 @@ absl::StatusOr<std::vector<groups::CommittedOffset>> ReadGroupOffsets(const Serv
       // It says what there is.
       CAIRN_RETURN_IF_ERROR(
           context.broker.FindPartition(one.topic(), PartitionId(one.partition())).status());
-      return absl::UnavailableError("the topic has just been made; try again");
+      return absl::UnavailableError("the topic has just been created; try again");
     }
     // The topic that it was read from is gone: there is nothing left to go on in.
     if (!one.topic_id().empty() && one.topic_id() != topic->id.ToString()) continue;
     if (!one.has_offset() || one.offset() > uint64_t{std::numeric_limits<int64_t>::max()}) {
-      return absl::InvalidArgumentError(
-          base::StrCat("the `offset` of ", one.topic(), "/", one.partition(),
-                       " is missing or too large; it is that of the record to read next"));
+      return absl::InvalidArgumentError(base::StrCat(
+          "the `offset` of ", one.topic(), "/", one.partition(),
+          " is missing or too large; it must be the offset of the next record to read"));
     }
     if (one.metadata().size() > groups::kMaxOffsetMetadataBytes) {
       return absl::InvalidArgumentError(base::StrCat(
