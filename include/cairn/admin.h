@@ -20,6 +20,7 @@ enum class CleanupPolicy {
   kDelete = 1,   // they go as the retention says
   kCompact = 2,  // the last one of each key is kept for ever; records need keys
   kCompactAndDelete = 3,
+  kNone = 4,  // all records are kept, whatever the retention says
 };
 
 // What is not set keeps the broker's default (CreateTopic) or the present value (AlterTopic).

@@ -20,6 +20,7 @@ inline constexpr std::pair<const char*, CleanupPolicy> kCleanupPolicies[] = {
     {"compact", CleanupPolicy::kCompact},
     {"compact,delete", CleanupPolicy::kCompactAndDelete},
     {"delete,compact", CleanupPolicy::kCompactAndDelete},
+    {"none", CleanupPolicy::kNone},
 };
 std::string_view ToText(CleanupPolicy policy);
 

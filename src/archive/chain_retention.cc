@@ -48,7 +48,10 @@ bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const Behind& beh
   const int64_t age_ms = *now_ms - oldest.written_ms;
   if (age_ms < dependencies_.least_age_ms && age_ms > -kMostAheadMs) return false;
   if (oldest.is_skip() || is_deleted) return true;
-  if (policy.ms >= 0 && oldest.max_timestamp_ms < *now_ms - policy.ms) return true;
+  // Records without timestamps expire by the time at which they were archived.
+  const bool lacks_timestamps = oldest.max_timestamp_ms.value_or(0) < 0;
+  const auto newest_ms = lacks_timestamps ? oldest.written_ms : oldest.max_timestamp_ms;
+  if (policy.ms >= 0 && newest_ms < *now_ms - policy.ms) return true;
   // The sizes are those since the chain began. Objects of an older program do not have them.
   if (policy.bytes < 0 || oldest.end.bytes == 0) return false;
   const uint64_t rest = behind.chain_bytes - oldest.end.bytes + behind.waiting_bytes;

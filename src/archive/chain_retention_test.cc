@@ -102,6 +102,23 @@ TEST_F(ChainRetentionTest, RemovesWhatIsTooOldButTheLastObject) {
   EXPECT_EQ(Apply({.ms = now_ms - 1'015}), Offset(40 - 10));
 }
 
+TEST_F(ChainRetentionTest, ObjectsWithoutTimestampsExpireByTheTimeOfArchiving) {
+  for (int i = 0; i < 2; ++i) {
+    log::BatchBuilder records;
+    records.Add("k", "v", log::kNoRecordTimestampMs);
+    ObjectBuilder builder(TestChain(), end_, end_.index, end_.term, {NodeId(1), clock_.WallMs()},
+                          std::make_unique<CountingTrail>(""));
+    ASSERT_TRUE(builder.Add(log::MakeBatchEntry(records.Take(), end_.index, Term(1), end_.offset)));
+    BuiltObject object = builder.Finish();
+    end_ = object.summary.end;
+    store_.Put(ObjectName(folder_, object.summary.first_offset), std::move(object.content),
+               env::PutMode::kCreate, [](const auto&) {});
+  }
+  EXPECT_EQ(Apply({.ms = 3'600'000}), Offset(40));
+  executor_.RunFor(3600 * kSecondNs);
+  EXPECT_EQ(Apply({.ms = 3'600'000}), Offset(41));
+}
+
 TEST_F(ChainRetentionTest, RemovesWhatAClientHasDeletedAndNotesTheRest) {
   EXPECT_EQ(Apply({.deleted_before = Offset(25)}), Offset(20));
   EXPECT_EQ(Names(StartFolder(folder_)),

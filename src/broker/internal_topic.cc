@@ -1,9 +1,11 @@
 #include "broker/internal_topic.h"
 
 #include <string_view>
+#include <tuple>
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "broker/batch_rules.h"
 #include "broker/topic_setting_table.h"
 
 namespace cairn::broker {
@@ -26,6 +28,13 @@ absl::Status CheckMayAlter(const TopicInfo& topic, const TopicSettingsChange& ch
     if (altered.*setting.value == topic.settings.*setting.value) continue;
     return InternalTopicError(
         base::StrCat(setting.name, " cannot be changed, only the replication factor can"));
+  }
+  const auto effect_of = [](const TopicSettings& settings) {
+    const BatchRules rules = BatchRulesOf(settings);
+    return std::tuple(rules.max_before_ms, rules.max_after_ms, rules.append_time, rules.codec);
+  };
+  if (effect_of(altered) != effect_of(topic.settings) || NeedsVersion4(altered)) {
+    return InternalTopicError("its timestamp and compression settings cannot be changed");
   }
   return absl::OkStatus();
 }

@@ -117,8 +117,7 @@ class Partition {
   // Appends `batch` and calls `done` once it is committed: on disk on a majority of the replicas.
   // Results of one caller's successive calls come in the order of the calls. `done` runs on the
   // shard's thread and must not block. With `expected_offset`, the batch is stored only if it gets
-  // exactly that offset. Errors: INVALID_ARGUMENT (faults that log::ValidateBatch finds, timestamps
-  // more than an hour ahead of the broker's clock, if that clock is known to be right);
+  // exactly that offset. Errors: INVALID_ARGUMENT (faults that AdmitBatch finds);
   // FAILED_PRECONDITION with reason UNEXPECTED_OFFSET and actual_offset; OUT_OF_ORDER_SEQUENCE or
   // STALE_PRODUCER_EPOCH; ALREADY_EXISTS with DUPLICATE_SEQUENCE for a retry older than the window;
   // RESOURCE_EXHAUSTED with DISK_FULL or OVERLOADED; NOT_FOUND when the topic was deleted;

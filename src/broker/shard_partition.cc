@@ -12,7 +12,7 @@
 namespace cairn::broker {
 namespace {
 
-// Drops the settings that have no effect, so that they are not copied for each request.
+// Drops the texts, which BatchRules and segment_ms have taken in.
 TopicSettings WithoutKept(TopicSettings settings) {
   settings.segment_ms = RollAfterMs(settings);
   settings.kept.clear();
@@ -27,6 +27,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
       deleted_before_(dependencies_.deleted_before.value()),
       compacted_(IsCompacted(settings)),
       may_lack_records_(MayLackRecords(settings)),
+      batch_rules_(BatchRulesOf(settings)),
       settings_(WithoutKept(std::move(settings))),
       states_(std::move(producers.states)),
       states_end_(producers.end),
@@ -47,6 +48,11 @@ void ShardPartition::SetReplica(std::shared_ptr<consensus::Replica> replica) {
 TopicSettings ShardPartition::settings() const {
   base::MutexLock lock(mutex_);
   return settings_;
+}
+
+BatchRules ShardPartition::batch_rules() const {
+  base::MutexLock lock(mutex_);
+  return batch_rules_;
 }
 
 absl::Status ShardPartition::CheckOpen() const {
@@ -93,9 +99,11 @@ void ShardPartition::OnLeader(NodeId leader) {
 }
 
 void ShardPartition::ChangeSettings(TopicSettings changed) {
+  const BatchRules rules = BatchRulesOf(changed);
   const TopicSettings settings = WithoutKept(std::move(changed));
   {
     base::MutexLock lock(mutex_);
+    batch_rules_ = rules;
     if (settings_ == settings) return;
     settings_ = settings;
     compacted_ = IsCompacted(settings);

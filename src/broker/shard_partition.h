@@ -17,6 +17,7 @@
 
 #include "base/lazy_deque.h"
 #include "base/mutex.h"
+#include "broker/batch_rules.h"
 #include "broker/node_counters.h"
 #include "broker/partition.h"
 #include "broker/producer_snapshot.h"
@@ -124,6 +125,7 @@ class ShardPartition final : public Partition,
     log::Batch batch;
     std::optional<Offset> expected_offset;
     Waiter waiter;
+    bool needs_append_time = false;  // the batch gets its timestamp with its offset
   };
 
   // Batches that are proposed in one call, and go to the disks together.
@@ -133,9 +135,9 @@ class ShardPartition final : public Partition,
     std::vector<log::Entry> batches;
   };
 
-  // Checks a batch and fills in its largest timestamp if that is unknown. `has_offset`: the caller
-  // expects a certain offset. Any thread.
-  absl::Status CheckRequest(log::Batch& batch, bool has_offset, int64_t now_ms) const;
+  // Admits the batch of a request (batch_rules.h). Any thread.
+  absl::Status CheckRequest(Request& request, int64_t now_ms) const;
+  BatchRules batch_rules() const;  // any thread
   TopicSettings settings() const;  // any thread
   // The readable range of the log.
   FetchResult Bounds() const;
@@ -164,6 +166,7 @@ class ShardPartition final : public Partition,
   PartitionCounters counters_;
 
   mutable base::Mutex mutex_;
+  BatchRules batch_rules_ CAIRN_GUARDED_BY(mutex_);
   TopicSettings settings_ CAIRN_GUARDED_BY(mutex_);
   absl::Status closed_ CAIRN_GUARDED_BY(mutex_);  // why new work is refused; OK while open
 

@@ -8,14 +8,10 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/shard_partition.h"
-#include "log/records.h"
 
 namespace cairn::broker {
 namespace {
 
-// How far a record's timestamp may lie ahead of the broker's clock. Retention by age would keep a
-// later record for that much longer. Correct clocks differ by less.
-constexpr int64_t kMaxTimestampAheadMs = 3'600'000;
 // The producer states are saved after this many bytes, which bounds the replay after a kill.
 constexpr uint64_t kSnapshotIntervalBytes = 64 << 20;
 
@@ -29,31 +25,14 @@ constexpr size_t kWaveRequests = 1024;
 
 }  // namespace
 
-absl::Status ShardPartition::CheckRequest(log::Batch& batch, bool has_offset,
-                                          int64_t now_ms) const {
-  const TopicSettings limits = settings();
-  log::BatchLimits batch_limits;
-  batch_limits.max_record_bytes = static_cast<uint64_t>(limits.max_record_bytes);
-  // A record of the largest size always fits into a batch of its own, however small the batch limit
-  // is.
-  batch_limits.max_batch_bytes =
-      std::max(static_cast<uint64_t>(limits.max_batch_bytes),
-               uint64_t{log::MaxEncodedRecordSize(batch_limits.max_record_bytes, 0)});
-  batch_limits.needs_keys = IsCompacted(limits);
-  // A restore keeps the offsets of a topic that is or was compacted.
-  batch_limits.may_lack_records = IsCompacted(limits) || has_offset;
-  CAIRN_RETURN_IF_ERROR(log::ValidateBatch(batch, batch_limits, &batch.max_timestamp_ms));
+absl::Status ShardPartition::CheckRequest(Request& request, int64_t now_ms) const {
+  const BatchRules rules = batch_rules();
+  log::Batch& batch = request.batch;
   // A clock that may be wrong must not refuse producers.
   const bool clock_is_right = dependencies_.clock->ExpiryMs().has_value();
-  if (clock_is_right && batch.max_timestamp_ms > now_ms + kMaxTimestampAheadMs) {
-    return base::MakeError(absl::StatusCode::kInvalidArgument,
-                           base::StrCat("timestamp ", batch.max_timestamp_ms,
-                                        " ms is more than an hour ahead of the "
-                                        "broker's clock, ",
-                                        now_ms, " ms; check the producer's clock"),
-                           base::reason::kMalformedBatch,
-                           {{"timestamp_ms", base::StrCat(batch.max_timestamp_ms)}});
-  }
+  CAIRN_RETURN_IF_ERROR(AdmitBatch(rules, request.expected_offset.has_value(),
+                                   clock_is_right ? std::optional(now_ms) : std::nullopt, batch));
+  request.needs_append_time = rules.append_time;
   const uint64_t inflight = dependencies_.counters->inflight_bytes.load(std::memory_order_relaxed);
   if (inflight + batch.records.size() > dependencies_.max_inflight_bytes) {
     return base::MakeError(
@@ -67,24 +46,26 @@ absl::Status ShardPartition::CheckRequest(log::Batch& batch, bool has_offset,
 
 void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_offset,
                              ProduceCallback done) {
-  Waiter waiter;
+  Request request;
+  request.batch = std::move(batch);
+  request.expected_offset = expected_offset;
+  Waiter& waiter = request.waiter;
   waiter.done = std::move(done);
   waiter.start_ns = dependencies_.clock->MonotonicNs();
-  waiter.records = batch.record_count;
+  waiter.records = request.batch.record_count;
   const int64_t now_ms = dependencies_.clock->WallMs();
   // The caller's thread checks the batch, so that the shard does only the work that needs order. An
   // error still passes through the shard, so that answers keep the order of the calls.
-  if (absl::Status status = CheckRequest(batch, expected_offset.has_value(), now_ms);
-      !status.ok()) {
+  if (absl::Status status = CheckRequest(request, now_ms); !status.ok()) {
     waiter.result = std::move(status);
   } else {
-    waiter.bytes = batch.records.size();
+    waiter.bytes = request.batch.records.size();
     dependencies_.counters->inflight_bytes.fetch_add(waiter.bytes, std::memory_order_relaxed);
     waiter.result = ProduceResult{Offset(), now_ms, false};
   }
   {
     const base::MutexLock lock(arrived_mutex_);
-    arrived_.push_back({std::move(batch), expected_offset, std::move(waiter)});
+    arrived_.push_back(std::move(request));
     // Requests that arrive before the loop takes them are proposed together.
     if (std::exchange(taking_arrived_, true)) return;
   }
@@ -163,7 +144,7 @@ void ShardPartition::Settle(Request& request, Wave& wave) {
 // Gives the batch a new offset, or finds the offset of its first try. Returns the offset that must
 // be committed before the answer.
 absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
-  auto& [batch, expected_offset, waiter] = request;
+  auto& [batch, expected_offset, waiter, needs_append_time] = request;
   CAIRN_RETURN_IF_ERROR(CheckOpen());
   // Check leadership before sequences and offsets. A follower may know too little of them, and its
   // entries may be replaced while the request waits.
@@ -185,6 +166,11 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
                            base::reason::kUnexpectedOffset,
                            {{"actual_offset", base::StrCat(wave.next.value())},
                             {"expected_offset", base::StrCat(expected_offset->value())}});
+  }
+  if (needs_append_time) {
+    // The clock is read here, so that timestamps have the order of the offsets.
+    waiter.result->timestamp_ms = dependencies_.clock->WallMs();
+    batch.base_timestamp_ms = batch.max_timestamp_ms = waiter.result->timestamp_ms;
   }
   if (batch.trace.sampled) TraceWait(batch.trace, waiter.start_ns);
   // The replica fills in the index and the term.

@@ -85,7 +85,7 @@ absl::Status CheckMayDeleteRecords(const TopicInfo& topic) {
         base::StrCat("\"", topic.name, "\" stores the consumer groups; delete the groups instead"),
         base::reason::kInvalidTopicName);
   }
-  if ((topic.settings.cleanup_policy & kCleanupDelete) != 0) return absl::OkStatus();
+  if (topic.settings.cleanup_policy != kCleanupCompact) return absl::OkStatus();
   return absl::FailedPreconditionError(
       base::StrCat("topic \"", topic.name,
                    "\" keeps the last record of each key, because its cleanup_policy is compact; "

@@ -31,12 +31,13 @@ inline constexpr int64_t kMaxTopicBatchBytes = 32 << 20;  // half of the largest
 // Bits of cleanup_policy, which decides the fate of old records.
 inline constexpr int64_t kCleanupDelete = 1;   // retention removes them
 inline constexpr int64_t kCleanupCompact = 2;  // the last record of each key stays
+inline constexpr int64_t kCleanupNone = 4;     // on its own: all records stay
 
 // A set of rows of topic_setting_table.h.
 using SettingSet = uint32_t;
 
-// Kafka settings that have no effect in cairn, as texts by Kafka's names. They are kept for tools
-// that read back the settings that they have set.
+// Kafka settings by their Kafka names, as they were written. Some have an effect (batch_rules.h,
+// compaction_settings.h); the others are kept for tools that read back what they have set.
 using KeptSettings = std::map<std::string, std::string>;
 inline constexpr size_t kMaxKeptSettings = 64;
 inline constexpr size_t kMaxKeptSettingBytes = 4096;  // name or text

@@ -106,7 +106,7 @@ inline constexpr std::array kTopicSettings = {
                  .change = &TopicSettingsChange::cleanup_policy,
                  .unit = SettingUnit::kPolicy,
                  .low = kCleanupDelete,
-                 .high = kCleanupDelete | kCleanupCompact,
+                 .high = kCleanupNone,
                  .from_the_beginning = false},
 };
 static_assert(kTopicSettings.size() <= 8 * sizeof(SettingSet));

@@ -30,7 +30,6 @@ constexpr int8_t kMagic = 2;
 
 // Bits of the attributes.
 constexpr uint16_t kCodecBits = 7;
-constexpr uint16_t kLogAppendTime = 1 << 3;
 constexpr uint16_t kTransactional = 1 << 4;
 
 constexpr int32_t kMaxRecords = 1 << 20;  // as log::BatchLimits
@@ -45,7 +44,7 @@ std::optional<Refusal> CheckAttributes(uint16_t attributes) {
     return Refusal{ErrorCode::kUnsupportedCompression,
                    base::StrCat("unknown compression ", attributes & kCodecBits)};
   }
-  if ((attributes & kLogAppendTime) != 0) {
+  if ((attributes & log::kAppendTimeAttribute) != 0) {
     return Refusal{ErrorCode::kInvalidTimestamp, "only the broker can set the log append time"};
   }
   if ((attributes & kTransactional) != 0) {
@@ -112,6 +111,7 @@ std::optional<Refusal> DecodeBatch(std::string_view bytes, log::Batch& batch) {
   }
   batch.records.assign(records);
   batch.records_crc = records_crc;
+  batch.from_kafka = true;
   return std::nullopt;
 }
 

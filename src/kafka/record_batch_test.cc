@@ -70,7 +70,9 @@ TEST(RecordBatchTest, ReadsWhatAnotherImplementationWrites) {
       EXPECT_EQ(record.headers.size(), i == 2 ? 1u : 0u);
     }
     // What is stored of it gives the same bytes again, but for the log's own fields.
-    ASSERT_TRUE(log::ValidateBatch(batch, {}, &batch.max_timestamp_ms).ok());
+    log::BatchFacts facts;
+    ASSERT_TRUE(log::ValidateBatch(batch, {}, &facts).ok());
+    batch.max_timestamp_ms = facts.max_timestamp_ms;
     std::string again = Encode(log::MakeBatchEntry(batch, Index(1), Term(-1), Offset(0)));
     EXPECT_EQ(absl::BytesToHexString(again.substr(17)), absl::BytesToHexString(bytes.substr(17)));
     ++batches;
@@ -102,7 +104,9 @@ TEST(RecordBatchTest, GivesBackWhatWasStored) {
     log::Batch read;
     const auto refusal = DecodeBatch(bytes, read);
     ASSERT_FALSE(refusal.has_value()) << refusal->why;
-    ASSERT_TRUE(log::ValidateBatch(read, {}, &read.max_timestamp_ms).ok());
+    log::BatchFacts facts;
+    ASSERT_TRUE(log::ValidateBatch(read, {}, &facts).ok());
+    read.max_timestamp_ms = facts.max_timestamp_ms;
     log::EntryHeader stored =
         log::MakeBatchEntry(read, Index(5), Term(3), entry.header.base_offset).header;
     EXPECT_EQ(stored, entry.header);

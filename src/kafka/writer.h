@@ -95,6 +95,8 @@ class Writer {
     std::memcpy(out_.Extend(value.bytes().size()), value.bytes().data(), value.bytes().size());
   }
   void Write(std::string_view value) {
+    // An error message may quote a text of the request that already had the largest length.
+    if (!flexible_) value = value.substr(0, std::numeric_limits<int16_t>::max());
     WriteLength<int16_t>(value.size());
     out_.Append(value);
   }

@@ -38,6 +38,7 @@ void Handle(const Services& /*services*/, const CallPtr& call, kafka::ApiVersion
     response.error = Code(kafka::ErrorCode::kInvalidRequest);
     return call->Answer(response);
   }
+  call->broker_view() = BrokerViewFor(request.software);
   call->Answer(List());
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "kafka_rpc/gateway.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -14,6 +15,11 @@ kafka::Refusal Refused(std::string why) {
 }
 
 }  // namespace
+
+bool NamesOnlyGateway(std::span<const int32_t> nodes) {
+  return !nodes.empty() &&
+         std::ranges::all_of(nodes, [](int32_t id) { return id == Gateway::kNodeId; });
+}
 
 std::optional<kafka::Refusal> ReadReplicas(const cluster::Metadata& metadata,
                                            std::span<const int32_t> nodes, size_t count,

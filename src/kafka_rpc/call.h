@@ -18,6 +18,7 @@
 #include "kafka/error_code.h"
 #include "kafka/messages.h"
 #include "kafka_rpc/client_identity.h"
+#include "kafka_rpc/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
 #include "kafka_rpc/refused_partitions.h"
 
@@ -46,6 +47,8 @@ class CallOwner {
   virtual void EndConnection() = 0;
   virtual RefusedPartitions& refused() = 0;  // any thread
   virtual KafkaObserver& observer() = 0;     // any thread
+
+  BrokerView broker_view = BrokerView::kEachNode;  // applies to clients of a gateway
 };
 
 // Belongs to the connection's loop but for what is marked.
@@ -112,6 +115,7 @@ class Call : public std::enable_shared_from_this<Call> {
 
   FetchWaits& fetch_waits() const { return owner_->fetch_waits(); }
   FetchedTopics& fetched_topics() const { return owner_->fetched_topics(); }
+  BrokerView& broker_view() const { return owner_->broker_view; }
   SaslLogin& login() const { return owner_->login(); }
   void LogIn(const security::Login& login) const { owner_->LogIn(login); }
   void EndConnection() const { owner_->EndConnection(); }

@@ -9,7 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/topic_configs.h"
 
@@ -53,7 +55,8 @@ class ConfigsAnswer {
   const DescribeConfigsResponse& response() const { return response_; }
 
  private:
-  std::string_view Keep(std::string text) { return texts_.emplace_back(std::move(text)); }
+  // Most topics have the same names and values, which are stored once.
+  std::string_view Keep(std::string text) { return *texts_.insert(std::move(text)).first; }
 
   std::optional<Refusal> Describe(const DescribeConfigsRequest::Resource& resource,
                                   DescribeConfigsResponse::Result& told) {
@@ -89,8 +92,8 @@ class ConfigsAnswer {
       if (config.own) {
         row.synonyms.push_back({row.name, row.value, static_cast<int8_t>(ConfigSource::kTopic)});
       }
-      if (!config.default_value.empty()) {
-        row.synonyms.push_back({row.name, Keep(std::move(config.default_value)),
+      if (config.default_value) {
+        row.synonyms.push_back({row.name, Keep(*std::move(config.default_value)),
                                 static_cast<int8_t>(ConfigSource::kDefault)});
       }
     }
@@ -103,8 +106,10 @@ class ConfigsAnswer {
       return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to describe the cluster"};
     }
     if (resource.name.empty()) return std::nullopt;  // what is set for all nodes: nothing
-    const std::string self =
-        base::StrCat(services_.gateway == nullptr ? services_.node.id().value() : Gateway::kNodeId);
+    // Every broker that a client of a gateway knows is at the address of this node.
+    const std::string self = services_.gateway != nullptr && IsBrokerId(resource.name)
+                                 ? std::string(resource.name)
+                                 : base::StrCat(services_.node.id().value());
     if (resource.name != self) {
       return Refusal{
           ErrorCode::kInvalidRequest,
@@ -132,9 +137,14 @@ class ConfigsAnswer {
         base::StrCat(services_.groups.options().offsets_retention_ms / 60'000), ConfigType::kInt32);
     // Kafka has other names for what a node gives its topics.
     constexpr std::pair<std::string_view, std::string_view> kOfTopics[] = {
-        {"log.cleanup.policy", "cleanup.policy"},   {"log.retention.bytes", "retention.bytes"},
-        {"log.retention.ms", "retention.ms"},       {"log.segment.bytes", "segment.bytes"},
-        {"message.max.bytes", "max.message.bytes"}, {"min.insync.replicas", "min.insync.replicas"},
+        {"log.cleanup.policy", "cleanup.policy"},
+        {"log.retention.bytes", "retention.bytes"},
+        {"log.retention.ms", "retention.ms"},
+        {"log.segment.bytes", "segment.bytes"},
+        {"message.max.bytes", "max.message.bytes"},
+        {"min.insync.replicas", "min.insync.replicas"},
+        {"compression.type", "compression.type"},
+        {"log.message.timestamp.type", "message.timestamp.type"},
     };
     const broker::TopicInfo usual{.replication_factor = cluster.default_replication_factor,
                                   .settings = options.default_settings};
@@ -144,6 +154,13 @@ class ConfigsAnswer {
       }
     }
     return std::nullopt;
+  }
+
+  bool IsBrokerId(std::string_view name) const {
+    int32_t id = 0;
+    if (!absl::SimpleAtoi(base::AbslView(name), &id) || name != base::StrCat(id)) return false;
+    return id == Gateway::kNodeId ||
+           services_.node.metadata()->metadata.FindNode(NodeId(id)) != nullptr;
   }
 
   // Of no names all: so do the clients that cannot say null.
@@ -156,7 +173,7 @@ class ConfigsAnswer {
   const Call& call_;
   const DescribeConfigsRequest& request_;
   DescribeConfigsResponse response_;
-  std::deque<std::string> texts_;
+  std::set<std::string> texts_;
 };
 
 // ---- alter ----
@@ -278,6 +295,11 @@ class Alteration : public std::enable_shared_from_this<Alteration<Response>> {
     if (auto refusal =
             change.Check(broker::Apply(topic->settings, FillResets(change.change(), defaults)))) {
       return refusal;
+    }
+    if (const absl::Status may =
+            broker::CheckMayAlter(*topic, FillResets(change.change(), defaults));
+        !may.ok()) {
+      return Refusal{CodeOf(may), std::string(base::StdView(may.message()))};
     }
     if (validate_only_) return std::nullopt;
     ++missing_;

@@ -56,7 +56,7 @@ TEST_F(ConfigsTest, TopicsTellTheirSettingsAndTakeOthers) {
       << "set, though equal to the default";
   EXPECT_EQ(Alter(client, "orders", "cleanup.policy", ConfigOperation::kAppend, "compact").first,
             ErrorCode::kNone);
-  EXPECT_EQ(Config(client, ResourceKind::kTopic, "orders", "cleanup.policy"), "compact,delete/1");
+  EXPECT_EQ(Config(client, ResourceKind::kTopic, "orders", "cleanup.policy"), "delete,compact/1");
   EXPECT_EQ(Alter(client, "orders", "retention.ms", ConfigOperation::kDelete, std::nullopt).first,
             ErrorCode::kNone);
   EXPECT_EQ(Config(client, ResourceKind::kTopic, "orders", "retention.ms"), "-1/5");

@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/pass_on.h"
+#include "kafka_rpc/repeats.h"
 #include "kafka_rpc/served.h"
 
 namespace cairn::kafka_rpc {
@@ -22,6 +23,7 @@ void DecodeAndHandle(const Services& services, const CallPtr& call) {
                                      call->header().version, ", field ",
                                      base::StdView(read.message())));
   }
+  DropRepeats(request);
   if constexpr (kIsPassedOn<Request>) {
     if (services.gateway != nullptr) {
       Route route = RouteOf(services, request);

@@ -13,6 +13,7 @@
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/target.h"
+#include "log/portable_frames.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -29,6 +30,24 @@ size_t BytesOf(const std::vector<log::Entry>& entries) {
     bytes += kafka::kBatchHeaderBytes + entry.header.body_bytes;
   }
   return bytes;
+}
+
+bool NeedsRecompression(const log::Entry& entry) {
+  return !log::HasPortableFrames(entry.header.codec(), entry.body());
+}
+
+// Earlier releases stored frames that some clients cannot read. Their replacements may be much
+// larger, so the batches that no longer fit into `room` are dropped, except the first.
+absl::Status RecompressWithin(size_t room, std::vector<log::Entry>& entries) {
+  size_t bytes = 0;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (NeedsRecompression(entries[i])) {
+      if (absl::Status status = log::MakeFramesPortable(entries[i]); !status.ok()) return status;
+    }
+    bytes += kafka::kBatchHeaderBytes + entries[i].header.body_bytes;
+    if (bytes > room) entries.resize(std::max<size_t>(i, 1));
+  }
+  return absl::OkStatus();
 }
 
 // One running request. It collects the available records. When they are not enough, it waits in its
@@ -167,6 +186,11 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       return true;
     }
     if (fetched->needs_disk) return false;
+    if (std::ranges::any_of(fetched->entries, NeedsRecompression)) {
+      if (source == broker::ReadSource::kMemory) return false;  // too slow for the loop
+      out.error = Code(CodeOf(RecompressWithin(room, fetched->entries)));
+      if (out.error != 0) return true;
+    }
     part.seen = fetched->entries.empty() ? fetched->from : fetched->high_watermark;
     SetEnds(fetched->log_start, fetched->high_watermark, out);
     const bool no_room =

@@ -2,12 +2,12 @@
 //
 // Kafka's clients go to the leader of each partition and to the coordinator of each group, at the
 // address that this node advertises. A forwarded port or a load balancer has one address only. So
-// clients of a gateway are told of one node, which is at that address, leads every partition and
-// coordinates every group. Whichever node they reach carries out what it can, and passes the rest
-// on (pass_on.h).
+// clients of a gateway are told that every broker is at that address. Whichever node they reach
+// carries out what it can, and passes the rest on (pass_on.h).
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "env/host_port.h"
 
@@ -15,9 +15,24 @@ namespace cairn::kafka_rpc {
 
 struct Services;
 
+// Which brokers a client of a gateway is told of (docs/adr/0033).
+enum class BrokerView : uint8_t {
+  kEachNode,   // the nodes, with their ids
+  kOneBroker,  // one broker that has every replica, leads and coordinates
+};
+
+// The view for a client that has sent ApiVersions with this software name, or with none. librdkafka
+// before 2.10 confuses brokers that share an address, and applications rename it; kafkajs lists
+// each group once for each broker.
+constexpr BrokerView BrokerViewFor(std::string_view software) {
+  const bool handles_shared_address =
+      software == "apache-kafka-java" || software == "sarama" || software == "kgo";
+  return handles_shared_address ? BrokerView::kEachNode : BrokerView::kOneBroker;
+}
+
 struct Gateway {
-  // The one node's id: the same from every node, because a load balancer may lead a client to any.
-  // Nodes of the cluster have ids from 1 on.
+  // The id of the one broker: the same from every node, because a load balancer may lead a client
+  // to any. Nodes of the cluster have ids from 1 on.
   static constexpr int32_t kNodeId = 0;
 
   env::HostPort advertised;

@@ -65,7 +65,7 @@ class CoordinatorSearch : public std::enable_shared_from_this<CoordinatorSearch>
     FindCoordinatorResponse::Coordinator& told = response_.coordinators[place];
     told.error = Code(found.error);
     if (found.error == ErrorCode::kNone && services_.gateway != nullptr) {
-      told.id = Gateway::kNodeId;
+      told.id = SeesOneBroker(services_, *call_) ? Gateway::kNodeId : found.node.value();
       told.host = services_.gateway->advertised.host;
       told.port = services_.gateway->advertised.port;
     } else if (auto address = env::ParseHostPort(found.address);

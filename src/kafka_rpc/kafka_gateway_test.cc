@@ -1,8 +1,11 @@
 // Kafka's clients that know one address: any node behind it answers for the whole cluster.
 #include "server/kafka_gateway.h"
 
+#include <algorithm>
+#include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "monitoring/group_client_testing.h"
 #include "server/cluster_testing.h"
@@ -48,33 +51,77 @@ class KafkaGatewayTest : public ClusterFixture {
   std::vector<std::string> gateways_;
 };
 
-TEST_F(KafkaGatewayTest, TellsOfOneNodeThatLeadsAllPartitionsAndGroups) {
+TEST_F(KafkaGatewayTest, EveryReplicaLeaderAndCoordinatorIsAListedBroker) {
   CreateTopic("orders", kPartitions);
   kafka::MetadataRequest request;
   request.topics = {{.name = "orders"}};
   kafka::FindCoordinatorRequest find;
   find.keys = {"readers"};
-  for (const std::string& gateway : gateways_) {
-    const auto answer =
-        Ask<kafka::MetadataResponse>(gateway, request, 9, [](const kafka::MetadataResponse& told) {
-          return told.topics.at(0).partitions.size() == kPartitions;
-        });
-    const kafka::MetadataResponse& told = answer->response;
-    ASSERT_EQ(told.nodes.size(), 1u);
-    EXPECT_EQ(told.nodes[0].host, "kafka.example");
-    EXPECT_EQ(told.nodes[0].port, 9092);
-    EXPECT_EQ(told.controller_id, told.nodes[0].id);
-    for (const auto& partition : told.topics[0].partitions) {
-      EXPECT_EQ(partition.leader_id, told.nodes[0].id);
-      EXPECT_EQ(partition.leader_epoch, kafka::kNoEpoch);
-      EXPECT_EQ(partition.replicas.size(), 3u) << "tools show how many there are";
+  for (const auto& [software, count] : {std::pair("apache-kafka-java", 3u), {"librdkafka", 1u}}) {
+    for (const std::string& gateway : gateways_) {
+      TestClient client(gateway);
+      client.Call<kafka::ApiVersionsResponse>(
+          kafka::ApiVersionsRequest{.software = software, .software_version = "1"}, 3);
+      std::unique_ptr<kafka_rpc::Answered<kafka::MetadataResponse>> answer;
+      ASSERT_TRUE(Await([&, brokers = count] {
+        answer = client.Call<kafka::MetadataResponse>(request, 9);
+        const auto& partitions = (*answer)->topics.at(0).partitions;
+        return (*answer)->nodes.size() == brokers && partitions.size() == kPartitions &&
+               std::ranges::all_of(partitions, [](const auto& one) { return one.error == 0; });
+      })) << software;
+      std::set<int32_t> listed;
+      for (const auto& node : (*answer)->nodes) {
+        EXPECT_EQ(node.host, "kafka.example");
+        EXPECT_EQ(node.port, 9092);
+        listed.insert(node.id);
+      }
+      EXPECT_TRUE(listed.contains((*answer)->controller_id));
+      for (const auto& partition : (*answer)->topics[0].partitions) {
+        EXPECT_TRUE(listed.contains(partition.leader_id));
+        EXPECT_EQ(partition.leader_epoch, kafka::kNoEpoch);
+        EXPECT_EQ(partition.replicas.size(), 3u);
+        EXPECT_EQ(std::set(partition.replicas.begin(), partition.replicas.end()), listed);
+      }
+      EXPECT_TRUE(Await([&] {
+        const auto found = client.Call<kafka::FindCoordinatorResponse>(find, 4);
+        const auto& one = (*found)->coordinators.at(0);
+        return one.error == 0 && listed.contains(one.id) && one.host == "kafka.example";
+      }));
     }
-    const auto found = Ask<kafka::FindCoordinatorResponse>(
-        gateway, find, 4,
-        [](const kafka::FindCoordinatorResponse& one) { return one.coordinators[0].error == 0; });
-    EXPECT_EQ(found->response.coordinators[0].id, told.nodes[0].id);
-    EXPECT_EQ(found->response.coordinators[0].host, "kafka.example");
   }
+}
+
+TEST_F(KafkaGatewayTest, AClientThatSeesOneBrokerGetsReplicatedTopics) {
+  TestClient client(gateways_[0]);
+  client.Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest(), 2);
+  kafka::CreateTopicsRequest request;
+  request.topics.push_back({.name = "schemas", .partition_count = 1, .replication_factor = 1});
+  request.topics.push_back({.name = "placed", .assignments = {{.partition = 0, .nodes = {0}}}});
+  const auto created = client.Call<kafka::CreateTopicsResponse>(request, 7);
+  ASSERT_EQ((*created)->topics.size(), 2u);
+  for (const auto& topic : (*created)->topics) EXPECT_EQ(topic.replication_factor, 3) << topic.name;
+}
+
+TEST_F(KafkaGatewayTest, TheReplicaListHasTheReplicationFactorWhileANodeIsAway) {
+  StopNode(2);
+  kafka::MetadataRequest request;
+  request.topics.emplace();
+  Ask<kafka::MetadataResponse>(gateways_[0], request, 9,
+                               [](const auto& told) { return told.nodes.size() == 2; });
+  kafka::CreateTopicsRequest create;
+  create.topics.push_back({.name = "orders", .partition_count = 1, .replication_factor = 3});
+  Ask<kafka::CreateTopicsResponse>(gateways_[0], create, 7, [](const auto& told) {
+    const auto error = static_cast<kafka::ErrorCode>(told.topics.at(0).error);
+    return error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicExists;
+  });
+  request.topics = {{.name = "orders"}};
+  const auto answer = Ask<kafka::MetadataResponse>(gateways_[0], request, 9, [](const auto& told) {
+    return !told.topics.at(0).partitions.empty();
+  });
+  const auto& partition = (*answer)->topics.at(0).partitions.at(0);
+  EXPECT_EQ(std::set(partition.replicas.begin(), partition.replicas.end()).size(), 3u);
+  EXPECT_EQ(partition.in_sync.size(), 2u);
+  EXPECT_EQ(partition.offline.size(), 1u);
 }
 
 TEST_F(KafkaGatewayTest, AnswersForPartitionsThatOtherNodesLead) {

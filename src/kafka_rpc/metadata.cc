@@ -1,12 +1,15 @@
 // Metadata: which nodes and topics there are, and who leads which partition.
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/topic.h"
+#include "cluster/plan/placement.h"
 #include "env/host_port.h"
 #include "groups/groups_topic.h"
 #include "kafka_rpc/handlers.h"
@@ -57,7 +60,8 @@ class MetadataAnswer {
       : services_(services),
         call_(call),
         view_(services.node.metadata()),
-        metadata_(view_->metadata) {}
+        metadata_(view_->metadata),
+        one_broker_(SeesOneBroker(services, call)) {}
 
   const cluster::Topic* Find(const MetadataRequest::Topic& asked) const {
     if (asked.name) return metadata_.FindTopic(*asked.name);
@@ -104,18 +108,45 @@ class MetadataAnswer {
     cluster_id_ = metadata_.cluster_id.ToString();
     response_.cluster_id = cluster_id_;
     // Any node carries out what clients ask a controller for.
-    const int32_t self =
-        services_.gateway == nullptr ? services_.node.id().value() : Gateway::kNodeId;
+    const int32_t self = services_.node.id().value();
     if (!response_.nodes.empty()) {
-      response_.controller_id = listed_.contains(self) ? self : response_.nodes.front().id;
+      // A load balancer may lead to any node, and all of them must name the same controller.
+      const bool names_self = services_.gateway == nullptr && listed_.contains(self);
+      response_.controller_id = names_self ? self : response_.nodes.front().id;
     }
   }
 
-  // Instead of the nodes, of which one is there.
   void AddGateway(const Gateway& gateway) {
-    if (response_.nodes.empty()) return;
-    response_.nodes = {
-        {.id = Gateway::kNodeId, .host = gateway.advertised.host, .port = gateway.advertised.port}};
+    if (one_broker_ && !response_.nodes.empty()) response_.nodes = {{.id = Gateway::kNodeId}};
+    for (MetadataResponse::Node& node : response_.nodes) {
+      node.host = gateway.advertised.host;
+      node.port = gateway.advertised.port;
+    }
+  }
+
+  int32_t BrokerId(NodeId node) const { return one_broker_ ? Gateway::kNodeId : node.value(); }
+
+  // Tools read the replication factor from the length of the replica list, and Terraform deletes a
+  // topic to correct it. So replicas that have no node yet are listed as out of sync, on the nodes
+  // that are most likely to get them: unavailable ones first, removed ones last.
+  void AddMissingReplicas(const std::vector<NodeId>& replicas, size_t factor,
+                          MetadataResponse::Partition& partition) {
+    if (replicas.size() >= factor) return;
+    if (stand_ins_.empty()) {
+      for (const auto& [id, node] : metadata_.nodes) stand_ins_.push_back(id);
+      std::ranges::stable_sort(stand_ins_, {}, [this](NodeId id) {
+        return std::pair(!metadata_.FindNode(id)->is_member(), listed_.contains(id.value()));
+      });
+    }
+    for (const NodeId node : stand_ins_) {
+      if (partition.replicas.size() == factor) break;
+      if (!cluster::Contains(replicas, node)) AddReplica(node, partition);
+    }
+  }
+
+  void AddReplica(NodeId node, MetadataResponse::Partition& partition) const {
+    partition.replicas.push_back(BrokerId(node));
+    if (!one_broker_ && !listed_.contains(node.value())) partition.offline.push_back(node.value());
   }
 
   void AddAsked(const MetadataRequest::Topic& asked, const MetadataRequest& request,
@@ -145,20 +176,21 @@ class MetadataAnswer {
     told.internal = topic.name == broker::kGroupsTopic;
     if (request.with_topic_operations) told.operations = OperationsOn(topic.name, call_.client());
     told.partitions.reserve(topic.partitions.size());
+    const auto factor = static_cast<size_t>(metadata_.ReplicationFactor(topic));
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       MetadataResponse::Partition& partition = told.partitions.emplace_back();
       partition.partition = static_cast<int32_t>(i);
       for (const NodeId replica : topic.partitions[i].replicas) {
-        partition.replicas.push_back(replica.value());
-        (listed_.contains(replica.value()) ? partition.in_sync : partition.offline)
-            .push_back(replica.value());
+        AddReplica(replica, partition);
+        if (listed_.contains(replica.value())) partition.in_sync.push_back(BrokerId(replica));
       }
+      AddMissingReplicas(topic.partitions[i].replicas, factor, partition);
       const cluster::GroupLeadership leads = services_.node.LeadershipOf(topic.group(i));
       // Clients of a gateway need no epochs: they come to the same address whoever leads.
       const bool is_direct = services_.gateway == nullptr;
       if (is_direct && leads.term.value() > 0) partition.leader_epoch = leads.term.value();
       if (listed_.contains(leads.leader.value())) {
-        partition.leader_id = is_direct ? leads.leader.value() : Gateway::kNodeId;
+        partition.leader_id = BrokerId(leads.leader);
       } else {
         partition.error = Code(ErrorCode::kLeaderNotAvailable);
       }
@@ -169,9 +201,11 @@ class MetadataAnswer {
   const Call& call_;
   const std::shared_ptr<const cluster::MetadataView> view_;  // shared with all who read it
   const cluster::Metadata& metadata_;
+  const bool one_broker_;
   std::deque<env::HostPort> addresses_;
   std::string cluster_id_;
   absl::flat_hash_set<int32_t> listed_;  // nodes that clients may go to
+  std::vector<NodeId> stand_ins_;        // see AddMissingReplicas
   MetadataResponse response_;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/topic.h"
 #include "groups/limits.h"
 #include "kafka/subscription.h"
 #include "kafka_rpc/group_rights.h"
@@ -123,12 +124,12 @@ class OffsetReading : public std::enable_shared_from_this<OffsetReading> {
                                       int32_t partition) const {
     OffsetFetchResponse::Partition told{.partition = partition, .metadata = ""};
     if (entry == nullptr) return told;
-    const auto offset = entry->offsets.find({std::string(topic), partition});
     const auto view = services_.node.metadata();
     const cluster::Topic* known = FindTopic(*view, topic, partition);
+    if (known == nullptr) return told;
+    const auto offset = entry->offsets.find({std::string(topic), partition});
     // A topic that was made again begins without offsets.
-    if (offset == entry->offsets.end() || known == nullptr || known->id != offset->second.topic_id)
-      return told;
+    if (offset == entry->offsets.end() || known->id != offset->second.topic_id) return told;
     told.offset = offset->second.offset;
     told.leader_epoch = offset->second.epoch;
     told.metadata = offset->second.metadata;
@@ -247,7 +248,10 @@ void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest r
       auto& told = response->topics.emplace_back();
       told.name = topic.name;
       const bool permitted = call->client().Check(security::Action::kConsume, topic.name);
+      // The name is copied for each partition, so its length must be bounded.
+      const bool too_long = topic.name.size() > broker::kMaxTopicNameBytes;
       const ErrorCode may = !permitted                        ? ErrorCode::kTopicNotPermitted
+                            : too_long                        ? ErrorCode::kUnknownTopicOrPartition
                             : subscribed.contains(topic.name) ? ErrorCode::kSubscribedTo
                                                               : ErrorCode::kNone;
       for (const OffsetDeleteRequest::Partition& partition : topic.partitions) {

@@ -1,4 +1,5 @@
 // CreatePartitions: more partitions for topics that exist.
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -49,6 +50,11 @@ std::optional<Refusal> Check(const Services& services, const Call& call,
     return Refusal{ErrorCode::kInvalidReplicaAssignment,
                    base::StrCat("there are ", added, " new partitions, but assignments for ",
                                 asked.assignments->size())};
+  }
+  if (SeesOneBroker(services, call) && std::ranges::all_of(*asked.assignments, [](const auto& one) {
+        return NamesOnlyGateway(one.nodes);
+      })) {
+    return std::nullopt;
   }
   const auto view = services.node.metadata();
   for (const CreatePartitionsRequest::Assignment& one : *asked.assignments) {

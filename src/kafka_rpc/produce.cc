@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "broker/batch_rules.h"
 #include "env/host_port.h"
 #include "kafka/record_batch.h"
 #include "kafka_rpc/handlers.h"
@@ -157,14 +158,15 @@ class Production : public std::enable_shared_from_this<Production> {
     target.partition->Produce(
         std::move(batch), std::nullopt,
         [self = shared_from_this(), place, target](absl::StatusOr<broker::ProduceResult> result) {
-          if (!target.leads.leads_here) self->call_->refused().EndPassing(target.group);
           if (result.ok()) {
             place.told->base_offset = static_cast<int64_t>(result->base_offset.value());
             place.told->log_start = self->LogStart(target);
+            if (target.append_time) place.told->append_time_ms = result->timestamp_ms;
             place.outcome->known.store(true, std::memory_order_release);
           } else {
             self->RefuseStored(target.group, result.status(), place);
           }
+          if (!target.leads.leads_here) self->call_->refused().EndPassing(target.group);
           self->CountDown();
         });
   }
@@ -244,8 +246,15 @@ class Production : public std::enable_shared_from_this<Production> {
   std::atomic<bool> ended_{false};
 };
 
+// Whether the node compresses what it stores in this topic.
+bool IsCompressedByNode(const Services& services, std::string_view name) {
+  const auto view = services.node.metadata();
+  const cluster::Topic* const topic = view->metadata.FindTopic(name);
+  return topic != nullptr && broker::BatchRulesOf(topic->settings).codec.has_value();
+}
+
 // Whether checking the batches takes longer than a loop has.
-bool TakesLong(const ProduceRequest& request) {
+bool TakesLong(const Services& services, const ProduceRequest& request) {
   constexpr size_t kCodecAt = 22;
   constexpr char kCodecBits = 7;
   size_t plain_bytes = 0;
@@ -257,7 +266,11 @@ bool TakesLong(const ProduceRequest& request) {
       (packed ? packed_bytes : plain_bytes) += records.size();
     }
   }
-  return plain_bytes > kMaxPlainBytesOnLoop || packed_bytes > kMaxPackedBytesOnLoop;
+  if (plain_bytes > kMaxPlainBytesOnLoop || packed_bytes > kMaxPackedBytesOnLoop) return true;
+  return plain_bytes > kMaxPackedBytesOnLoop &&
+         std::ranges::any_of(request.topics, [&](const ProduceRequest::Topic& topic) {
+           return IsCompressedByNode(services, topic.name);
+         });
 }
 
 }  // namespace
@@ -265,7 +278,7 @@ bool TakesLong(const ProduceRequest& request) {
 void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest request) {
   const bool transactional = request.transaction.has_value();
   const int16_t acks = request.acks;
-  const bool takes_long = TakesLong(request);
+  const bool takes_long = TakesLong(services, request);
   const auto production = std::make_shared<Production>(services, call, std::move(request));
   if (transactional) {
     return production->RefuseAll(ErrorCode::kTransactionNotPermitted,

@@ -31,7 +31,7 @@ class RefusedPartitions {
 
   void Add(GroupId partition) {
     const base::MutexLock lock(mutex_);
-    Find(partition);
+    if (Refusals* const known = Find(partition)) known->refused = true;
   }
   bool Has(GroupId partition) const {
     const base::MutexLock lock(mutex_);
@@ -43,6 +43,7 @@ class RefusedPartitions {
     const base::MutexLock lock(mutex_);
     Refusals* const known = Find(partition);
     if (known == nullptr) return false;
+    known->refused = true;
     const bool counts = batch.producer_id != log::kNoProducerId;
     const bool goes_on = known->since_ns >= 0 && now_ns - known->last_ns <= kBehindNs &&
                          known->producer_id == batch.producer_id;
@@ -65,7 +66,10 @@ class RefusedPartitions {
     const base::MutexLock lock(mutex_);
     Refusals* const known = Find(partition);
     if (known == nullptr) return;
-    *known = {.since_ns = now_ns, .last_ns = now_ns, .on_their_way = known->on_their_way};
+    *known = {.since_ns = now_ns,
+              .last_ns = now_ns,
+              .on_their_way = known->on_their_way,
+              .refused = true};
   }
   // A batch goes to another node, and its answer has come. A leader that is silent holds up its
   // batches, while those behind them reach the next leader.
@@ -76,7 +80,9 @@ class RefusedPartitions {
   void EndPassing(GroupId partition) {
     const base::MutexLock lock(mutex_);
     const auto known = partitions_.find(partition);
-    if (known != partitions_.end() && known->second.on_their_way > 0) --known->second.on_their_way;
+    if (known == partitions_.end() || known->second.on_their_way == 0) return;
+    // Batches that the leader has stored leave no trace, as on a connection to the leader.
+    if (--known->second.on_their_way == 0 && !known->second.refused) partitions_.erase(known);
   }
   // Whether a batch with a gap before it may be one of those that were sent behind a refused one,
   // or behind one that has no answer yet.
@@ -101,6 +107,7 @@ class RefusedPartitions {
     int32_t first_sequence = 0;
     bool passes = false;
     size_t on_their_way = 0;  // batches at other nodes
+    bool refused = false;
   };
 
   // Null: there are too many.

@@ -35,6 +35,11 @@ struct Services {
   const Gateway* gateway = nullptr;  // null: clients reach each node at its own address
 };
 
+// Whether the client is told of one broker in the place of the nodes. On the call's loop.
+inline bool SeesOneBroker(const Services& services, const Call& call) {
+  return services.gateway != nullptr && call.broker_view() == BrokerView::kOneBroker;
+}
+
 // Carries out a request whose header is read: answers or refuses the call, now or later. On the
 // loop of the call's connection.
 void Dispatch(const Services& services, const std::shared_ptr<Call>& call);

@@ -1,5 +1,6 @@
 #include "kafka_rpc/target.h"
 
+#include "broker/batch_rules.h"
 #include "groups/groups_topic.h"
 
 namespace cairn::kafka_rpc {
@@ -48,6 +49,7 @@ Target TargetFinder::Find(int32_t partition, int32_t epoch) const {
   }
   target.partition = *std::move(found);
   target.group = topic->group(static_cast<size_t>(partition));
+  target.append_time = broker::UsesAppendTime(topic->settings);
   target.leads = services_.node.LeadershipOf(target.group);
   target.error = CheckLeads(services_, target.leads, epoch);
   return target;

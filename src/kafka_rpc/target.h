@@ -20,6 +20,7 @@ struct Target {
   std::shared_ptr<broker::Partition>
       partition;  // null with an error of the topic; shared by readers
   GroupId group;
+  bool append_time = false;  // the topic has LogAppendTime
   cluster::GroupLeadership leads;
 
   // Who leads now, for the answer to a client that came to the wrong node.

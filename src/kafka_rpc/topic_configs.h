@@ -1,7 +1,7 @@
 // The settings of topics as Kafka's clients name them.
 //
-// Those that cairn has are the rows of broker/topic_setting_table.h. Others of Kafka's are checked,
-// kept and shown, and change nothing: no value of them can lose a record here.
+// Those that cairn has natively are the rows of broker/topic_setting_table.h. The others are in
+// topic_config_table.h. Every value reads back as it was written.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/topic.h"
+#include "broker/topic_setting_table.h"
 #include "kafka/error_code.h"
 #include "kafka/messages_configs.h"
 
@@ -20,12 +21,12 @@ namespace cairn::kafka_rpc {
 struct TopicConfig {
   std::string name;
   std::string value;
-  std::string default_value;  // "" for those that are only kept
+  std::optional<std::string> default_value;  // nullopt: Kafka 4 no longer has the setting
   kafka::ConfigType type = kafka::ConfigType::kText;
   bool own = false;  // set for this topic
 };
 
-// All settings that act, and those that were set and are kept. `defaults` are the node's.
+// All settings of Kafka 4, and older ones that were set. `defaults` are the node's.
 std::vector<TopicConfig> ConfigsOf(const broker::TopicInfo& topic,
                                    const broker::TopicSettings& defaults);
 
@@ -57,6 +58,8 @@ class TopicConfigChange {
   std::optional<kafka::Refusal> Check(const broker::TopicSettings& result) const;
 
  private:
+  std::optional<kafka::Refusal> SetNative(const broker::TopicSetting& setting,
+                                          std::string_view value);
   std::optional<kafka::Refusal> EditList(std::string_view name, std::string_view values, bool add);
 
   const Context context_;

@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
+#include <utility>
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -44,7 +46,7 @@ TEST(TopicConfigsTest, TakesTheSettingsThatProgramsGiveTheirTopics) {
 TEST(TopicConfigsTest, RefusesWhatItCannotDoByName) {
   EXPECT_THAT(WhyNot("cleanup.policy", "shred"),
               HasSubstr("cleanup.policy must be delete, compact"));
-  EXPECT_THAT(WhyNot("message.timestamp.type", "LogAppendTime"), HasSubstr("CreateTime"));
+  EXPECT_THAT(WhyNot("message.timestamp.type", "WallClock"), HasSubstr("CreateTime"));
   EXPECT_THAT(WhyNot("min.insync.replicas", "3"), HasSubstr("a majority"));
   EXPECT_THAT(WhyNot("min.insync.replicas", "2", 1), HasSubstr("a majority"));
   EXPECT_THAT(WhyNot("remote.storage.enable", "TRUE"), HasSubstr("--archive-url"));
@@ -82,8 +84,8 @@ TEST(TopicConfigsTest, AddsToListsAndTakesOut) {
   TopicConfigChange change({}, now);
   ASSERT_FALSE(change.Append("cleanup.policy", "compact"));
   EXPECT_EQ(change.change().cleanup_policy, kCleanupDelete | kCleanupCompact);
-  EXPECT_TRUE(change.Subtract("cleanup.policy", "delete").has_value())
-      << "the topic has only delete, and needs one";
+  ASSERT_FALSE(change.Subtract("cleanup.policy", "delete"));
+  EXPECT_EQ(change.change().cleanup_policy, broker::kCleanupNone) << "the topic has only delete";
   EXPECT_THAT(change.Append("retention.ms", "5")->why, HasSubstr("not a list"));
 }
 
@@ -99,6 +101,68 @@ TEST(TopicConfigsTest, ResetsWhatIsNotNamed) {
       broker::Apply(now, broker::FillResets(change.change(), broker::TopicSettings{}));
   EXPECT_EQ(after.retention_ms, -1);
   EXPECT_EQ(after.kept, (broker::KeptSettings{{"flush.ms", "2"}}));
+}
+
+broker::TopicSettings Changed(const broker::TopicSettings& now, const TopicConfigChange& change) {
+  broker::TopicSettingsChange wanted = change.change();
+  wanted.own = broker::SetBy(wanted);
+  return broker::Apply(now, broker::FillResets(wanted, {}));
+}
+
+broker::TopicSettings With(const broker::TopicSettings& now, const char* name, const char* value) {
+  TopicConfigChange change({.replicas = 3}, now);
+  EXPECT_FALSE(change.Set(name, value)) << name;
+  broker::TopicSettings result = Changed(now, change);
+  EXPECT_FALSE(change.Check(result)) << name;
+  return result;
+}
+
+std::map<std::string, std::string> Listed(const broker::TopicSettings& settings) {
+  std::map<std::string, std::string> values;
+  for (const TopicConfig& config : ConfigsOf({.replication_factor = 3, .settings = settings}, {})) {
+    EXPECT_TRUE(values.emplace(config.name, config.value).second) << config.name;
+  }
+  return values;
+}
+
+TEST(TopicConfigsTest, ValuesReadBackAsTheyWereWritten) {
+  for (const auto& [name, value] : {std::pair("cleanup.policy", "delete,compact"),
+                                    {"cleanup.policy", ""},
+                                    {"local.retention.ms", "-1"},
+                                    {"retention.bytes", "-5"},
+                                    {"max.message.bytes", "50000000"},
+                                    {"max.decompressed.message.bytes", "10000000"},
+                                    {"message.timestamp.type", "LogAppendTime"}}) {
+    EXPECT_EQ(Listed(With({}, name, value)).at(name), value);
+  }
+  broker::TopicSettings settings = With({}, "cleanup.policy", "delete,compact");
+  settings.cleanup_policy = kCleanupDelete;  // through gRPC
+  EXPECT_EQ(Listed(settings).at("cleanup.policy"), "delete");
+}
+
+TEST(TopicConfigsTest, WritingAllListedValuesBackChangesNothing) {
+  EXPECT_EQ(Listed({}).at("delete.retention.ms"), "86400000");
+  const broker::TopicSettings own_record_limit{
+      .max_record_bytes = 1000, .own = BitOf(*broker::FindTopicSetting("max_record_bytes"))};
+  for (const broker::TopicSettings& now :
+       {broker::TopicSettings(), own_record_limit, With({}, "max.message.bytes", "50000000")}) {
+    TopicConfigChange change({.replicas = 3}, now);
+    for (const auto& [name, value] : Listed(now)) ASSERT_FALSE(change.Set(name, value)) << name;
+    change.ResetOthers();
+    const broker::TopicSettings after = Changed(now, change);
+    EXPECT_FALSE(change.Check(after));
+    EXPECT_EQ(Listed(after), Listed(now));
+    EXPECT_EQ(after.max_record_bytes, now.max_record_bytes);
+  }
+}
+
+TEST(TopicConfigsTest, TheRecordLimitFollowsTheKafkaLimitUnlessAUserHasSetIt) {
+  const broker::TopicSettings first = With({}, "max.message.bytes", "2000000");
+  EXPECT_EQ(first.max_record_bytes, 2'000'000);
+  EXPECT_EQ(With(first, "max.message.bytes", "50000000").max_record_bytes, 32 << 20);
+  broker::TopicSettings own = first;
+  own.max_record_bytes = 1000;
+  EXPECT_EQ(With(own, "max.message.bytes", "3000000").max_record_bytes, 1000);
 }
 
 TEST(TopicConfigsTest, CompactedTopicsStayOnDisks) {

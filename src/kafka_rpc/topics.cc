@@ -77,6 +77,21 @@ std::optional<Refusal> ReadCounts(const cluster::Metadata& metadata,
   return std::nullopt;
 }
 
+// A client that sees one broker cannot choose nodes, and asks for one replica because it knows of
+// no room for more. Its topic gets the cluster's default replication factor.
+CreateTopicsRequest::Topic ForWholeCluster(CreateTopicsRequest::Topic topic) {
+  if (!topic.assignments.empty() && std::ranges::all_of(topic.assignments, [](const auto& one) {
+        return NamesOnlyGateway(one.nodes);
+      })) {
+    topic.partition_count = static_cast<int32_t>(topic.assignments.size());
+    topic.replication_factor = static_cast<int16_t>(
+        std::min<size_t>(topic.assignments[0].nodes.size(), cluster::kMaxReplicationFactor + 1));
+    topic.assignments.clear();
+  }
+  if (topic.replication_factor == 1) topic.replication_factor = -1;
+  return topic;
+}
+
 std::optional<Refusal> MakePlan(const Services& services, const Call& call,
                                 const CreateTopicsRequest::Topic& topic, Plan& plan) {
   if (!call.client().Check(security::Action::kCreate, topic.name)) {
@@ -197,6 +212,9 @@ class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRequest request) {
+  if (SeesOneBroker(services, *call)) {
+    for (auto& topic : request.topics) topic = ForWholeCluster(std::move(topic));
+  }
   std::make_shared<TopicCreation>(services, call, std::move(request))->Start();
 }
 

@@ -20,6 +20,11 @@ inline constexpr int32_t kNoSequence = -1;
 // Of Batch::max_timestamp_ms: not counted yet.
 inline constexpr int64_t kUnknownTimestampMs = std::numeric_limits<int64_t>::min();
 
+// Of a record whose producer has not set one.
+inline constexpr int64_t kNoRecordTimestampMs = -1;
+// Batch::append_time among the attributes of an entry, and of a Kafka record batch.
+inline constexpr uint16_t kAppendTimeAttribute = 1 << 3;
+
 // A batch that has no place in a log yet. `records` is the records section (records.h), compressed
 // as a whole by `codec`. Timestamps are milliseconds since the Unix epoch; each record's own is a
 // delta to base_timestamp_ms.
@@ -42,6 +47,10 @@ struct Batch {
   // A producer that the partition does not know may have sent other batches elsewhere: this one
   // need not be its first. Never stored.
   bool may_begin_anywhere = false;
+  // Sent by a Kafka client, for which the size limit has Kafka's meaning. Never stored.
+  bool from_kafka = false;
+  // The timestamp is a leader's, not the producer's (Kafka's LogAppendTime). All records have it.
+  bool append_time = false;
   // Whose work it is, when that is traced: sampled, or nothing. Never stored.
   base::TraceContext trace = {};
 };

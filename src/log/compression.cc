@@ -39,6 +39,7 @@ absl::Status NotOfCodec(Codec codec, std::string_view why) {
 absl::StatusOr<std::string> CompressLz4(std::string_view data) {
   LZ4F_preferences_t preferences = LZ4F_INIT_PREFERENCES;
   preferences.frameInfo.contentSize = data.size();
+  preferences.frameInfo.blockMode = LZ4F_blockIndependent;  // see portable_frames.h
   std::string out(LZ4F_compressFrameBound(data.size(), &preferences), '\0');
   const size_t size =
       LZ4F_compressFrame(out.data(), out.size(), data.data(), data.size(), &preferences);

@@ -142,6 +142,9 @@ Entry MakeBatchEntry(Batch batch, Index index, Term term, Offset base_offset) {
   header.body_bytes = static_cast<uint32_t>(batch.records.size());
   header.body_crc = batch.records_crc ? *batch.records_crc : base::Crc32c(batch.records);
   header.attributes = static_cast<uint16_t>(batch.codec);
+  if (batch.append_time && batch.removed < batch.record_count) {
+    header.attributes |= kAppendTimeAttribute;
+  }
   header.term = term;
   header.index = index;
   header.base_offset = base_offset;

@@ -44,6 +44,7 @@ struct EntryHeader {
   int32_t base_sequence = kNoSequence;  // of a run: how many entries it stands for
 
   Codec codec() const { return static_cast<Codec>(attributes & 7); }
+  bool append_time() const { return (attributes & kAppendTimeAttribute) != 0; }
   uint32_t records_left() const { return record_count - removed; }
   // A batch without a record: it has no body, and still takes its offsets.
   bool hollow() const { return kind == EntryKind::kBatch && removed == record_count; }

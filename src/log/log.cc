@@ -350,7 +350,11 @@ Offset Log::RetentionStart(const RetentionPolicy& policy, Offset limit) const {
   for (size_t i = 0; i + 1 < list.size() && list[i]->end_offset() <= limit; ++i) {
     const uint64_t size = list[i]->size_bytes();
     const bool too_much = policy.bytes >= 0 && total - size >= static_cast<uint64_t>(policy.bytes);
-    const bool too_old = policy.ms >= 0 && now && list[i]->max_timestamp_ms() < *now - policy.ms;
+    // Records without timestamps were written before the next segment was created.
+    const int64_t newest_ms = list[i]->max_timestamp_ms();
+    const bool lacks_timestamps = newest_ms < 0 && newest_ms != INT64_MIN;
+    const int64_t age_from_ms = lacks_timestamps ? list[i + 1]->header().created_ms : newest_ms;
+    const bool too_old = policy.ms >= 0 && now && age_from_ms < *now - policy.ms;
     if (!too_much && !too_old) break;
     total -= size;
     start = list[i]->end_offset();

@@ -50,6 +50,20 @@ TEST_F(LogTest, RetentionByAgeRollsAnIdleSegmentAndSurvivesAClockStepBack) {
   EXPECT_EQ(*Get(1), "new");
 }
 
+TEST_F(LogTest, RecordsWithoutTimestampsExpireByTheTimeOfWriting) {
+  options_.segment_ms = 1000;
+  Reopen();
+  const int64_t now_ms = clock_.now_ms.exchange(kNoRecordTimestampMs);
+  ASSERT_TRUE(Append("timeless").ok());
+  clock_.now_ms = now_ms + 2000;
+  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  ASSERT_EQ(log_->segment_count(), 2u);
+  EXPECT_EQ(log_->start_offset(), Offset(0));
+  clock_.now_ms += 6000;
+  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  EXPECT_EQ(log_->start_offset(), Offset(1));
+}
+
 TEST_F(LogTest, ALogSmallerThanASegmentLosesItsOldRecords) {
   options_.segment_bytes = 10 << 20;
   Reopen();

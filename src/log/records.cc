@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "log/compression.h"
+#include "log/portable_frames.h"
 
 namespace cairn::log {
 namespace {
@@ -37,6 +38,17 @@ void AppendNullable(std::string& out, const std::optional<std::string_view>& byt
   if (bytes) out.append(*bytes);
 }
 
+// Appends key, value and headers.
+void AppendContent(std::string& body, const RecordView& record) {
+  AppendNullable(body, record.key);
+  AppendNullable(body, record.value);
+  AppendVarint(body, static_cast<int64_t>(record.headers.size()));
+  for (const HeaderView& header : record.headers) {
+    AppendNullable(body, header.name);
+    AppendNullable(body, header.value);
+  }
+}
+
 // Grows by doubling, so that a caller who did not Reserve pays amortised constant time.
 void EnsureRoom(std::string& out, size_t more) {
   const size_t needed = out.size() + more;
@@ -52,6 +64,7 @@ struct RawRecord {
   std::optional<std::string_view> value;
   int64_t header_count = 0;
   std::string_view headers;
+  size_t size_bytes = 0;  // of the whole record
 };
 
 // Reads a nullable byte string from [from, end). Returns the first byte behind it, or nullptr.
@@ -84,7 +97,8 @@ inline bool TakeRecord(std::string_view& rest, RawRecord& record) {
   if ((at = DecodeVarint(at, end, record.header_count)) == nullptr) return false;
   if (record.header_count < 0) return false;
   record.headers = std::string_view(at, static_cast<size_t>(end - at));
-  rest.remove_prefix(static_cast<size_t>(end - rest.data()));
+  record.size_bytes = static_cast<size_t>(end - rest.data());
+  rest.remove_prefix(record.size_bytes);
   return true;
 }
 
@@ -130,9 +144,22 @@ bool FollowsWithGap(const RawRecord& record, int64_t next, const Batch& batch) {
          record.offset_delta < int64_t{batch.record_count};
 }
 
+// Whether a varint before the headers may be longer than five bytes although it has 32 bits.
+// `payload` is the size of key, value and headers.
+bool HasPaddedVarints(const RawRecord& record, uint64_t payload) {
+  constexpr size_t kLeastOverheadWithPadding = 12;  // six fields of one byte, and one of six
+  if (record.size_bytes - payload < kLeastOverheadWithPadding) [[likely]]
+    return false;
+  const size_t length =
+      1 + NullableSize(record.key) + NullableSize(record.value) + record.headers.size() +
+      static_cast<size_t>(VarintSize(record.timestamp_delta) + VarintSize(record.offset_delta) +
+                          VarintSize(record.header_count));
+  return record.size_bytes > length + static_cast<size_t>(VarintSize(static_cast<int64_t>(length)));
+}
+
 // One record against the limits; `index` is its place in the batch.
 absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch& batch,
-                            const BatchLimits& limits, int64_t& max_timestamp) {
+                            const BatchLimits& limits, BatchFacts& facts) {
   const auto malformed = [&](std::string_view why) {
     return Refuse(base::StrCat("record ", index, " of the batch: ", why),
                   base::reason::kMalformedBatch);
@@ -149,12 +176,21 @@ absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch
   if (__builtin_add_overflow(batch.base_timestamp_ms, record.timestamp_delta, &timestamp)) {
     return malformed("the timestamp overflows");
   }
-  max_timestamp = std::max(max_timestamp, timestamp);
+  facts.max_timestamp_ms = std::max(facts.max_timestamp_ms, timestamp);
+  if (timestamp != kNoRecordTimestampMs) {
+    facts.min_timestamp_ms = std::min(facts.min_timestamp_ms, timestamp);
+  }
+  facts.has_timestamp_deltas |= record.timestamp_delta != 0;
   const uint64_t size = (record.key ? record.key->size() : 0) +
                         (record.value ? record.value->size() : 0) + record.headers.size();
   if (size > limits.max_record_bytes) {
     return RefuseSize("a record", size, limits.max_record_bytes, base::reason::kRecordTooLarge);
   }
+  if (record.size_bytes > limits.max_decompressed_record_bytes && batch.codec != Codec::kNone) {
+    return RefuseSize("a decompressed record", record.size_bytes,
+                      limits.max_decompressed_record_bytes, base::reason::kMalformedBatch);
+  }
+  facts.has_padded_varints |= HasPaddedVarints(record, size);
   if (record.header_count > limits.max_headers_per_record) {
     return malformed(base::StrCat(record.header_count, " headers are over the limit of ",
                                   limits.max_headers_per_record));
@@ -162,7 +198,9 @@ absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch
   std::string_view headers = record.headers;
   HeaderView header;
   for (int64_t i = 0; i < record.header_count; ++i) {
+    const size_t before = headers.size();
     if (!TakeHeader(headers, header)) return malformed("a header is truncated");
+    facts.has_padded_varints |= before - headers.size() > EncodedHeaderSize(header);
   }
   if (!headers.empty()) return malformed("trailing bytes after the headers");
   return absl::OkStatus();
@@ -239,13 +277,7 @@ void BatchBuilder::Add(const RecordView& record) {
   batch_.max_timestamp_ms = std::max(batch_.max_timestamp_ms, record.timestamp_ms);
   AppendVarint(body, record.timestamp_ms - batch_.base_timestamp_ms);
   AppendVarint(body, batch_.record_count);
-  AppendNullable(body, record.key);
-  AppendNullable(body, record.value);
-  AppendVarint(body, static_cast<int64_t>(record.headers.size()));
-  for (const HeaderView& header : record.headers) {
-    AppendNullable(body, header.name);
-    AppendNullable(body, header.value);
-  }
+  AppendContent(body, record);
   EnsureRoom(batch_.records, body.size() + base::kMaxVarintBytes);
   AppendVarint(batch_.records, static_cast<int64_t>(body.size()));
   batch_.records.append(body);
@@ -296,8 +328,7 @@ absl::StatusOr<bool> RecordsReader::Next(RecordView& record) {
   return true;
 }
 
-absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
-                           int64_t* max_timestamp_ms) {
+absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits, BatchFacts* facts) {
   if (batch.record_count == 0) {
     return Refuse("the batch has no records; send at least one", base::reason::kEmptyBatch);
   }
@@ -315,21 +346,24 @@ absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
   }
   CAIRN_RETURN_IF_ERROR(ValidateProducer(batch));
   CAIRN_RETURN_IF_ERROR(ValidateRemoved(batch, limits));
-  std::string scratch;
+  BatchFacts found;
   std::string_view records = batch.records;
   if (batch.codec != Codec::kNone) {
-    auto plain = Decompress(batch.codec, batch.records, limits.max_batch_bytes);
+    auto plain = Decompress(batch.codec, batch.records,
+                            limits.max_decompressed_bytes.value_or(limits.max_batch_bytes));
     if (!plain.ok()) {
       const bool bomb = absl::IsResourceExhausted(plain.status());
       return Refuse(base::StdView(plain.status().message()),
                     bomb ? base::reason::kBatchTooLarge : base::reason::kMalformedBatch);
     }
-    scratch = *std::move(plain);
-    records = scratch;
+    found.plain = *std::move(plain);
+    records = found.plain;
+    found.has_portable_frames = batch.codec == Codec::kGzip
+                                    ? IsOneGzipMember(batch.records, records)
+                                    : HasPortableFrames(batch.codec, batch.records);
   }
   const size_t total = records.size();
   RawRecord record;
-  int64_t max_timestamp = std::numeric_limits<int64_t>::min();
   const uint32_t count = batch.record_count - batch.removed;
   uint32_t next = 0;  // the least offset delta that may follow
   for (uint32_t i = 0; i < count; ++i) {
@@ -339,7 +373,7 @@ absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
                                  " of the records section"),
                     base::reason::kMalformedBatch);
     }
-    CAIRN_RETURN_IF_ERROR(ValidateRecord(record, next, batch, limits, max_timestamp));
+    CAIRN_RETURN_IF_ERROR(ValidateRecord(record, next, batch, limits, found));
     next = static_cast<uint32_t>(record.offset_delta) + 1;
   }
   if (!records.empty()) {
@@ -347,17 +381,40 @@ absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
                   base::reason::kMalformedBatch);
   }
   // The record with the largest timestamp may be among the removed ones.
-  if (batch.removed > 0 && batch.max_timestamp_ms >= max_timestamp) return absl::OkStatus();
-  if (max_timestamp_ms != nullptr) {
-    *max_timestamp_ms = max_timestamp;
-    if (batch.max_timestamp_ms == kUnknownTimestampMs) return absl::OkStatus();
+  if (batch.removed > 0) {
+    found.max_timestamp_ms = std::max(found.max_timestamp_ms, batch.max_timestamp_ms);
   }
-  if (max_timestamp != batch.max_timestamp_ms) {
-    return Refuse(base::StrCat("the largest timestamp is ", max_timestamp, ", but the batch says ",
-                               batch.max_timestamp_ms),
+  const bool is_unknown = facts != nullptr && batch.max_timestamp_ms == kUnknownTimestampMs;
+  if (found.max_timestamp_ms != batch.max_timestamp_ms && !is_unknown) {
+    return Refuse(base::StrCat("the largest timestamp is ", found.max_timestamp_ms,
+                               ", but the batch says ", batch.max_timestamp_ms),
                   base::reason::kMalformedBatch);
   }
+  if (batch.append_time &&
+      (found.has_timestamp_deltas || batch.base_timestamp_ms != found.max_timestamp_ms)) {
+    return Refuse("all records of a batch with append_time must have the same timestamp",
+                  base::reason::kMalformedBatch);
+  }
+  if (facts != nullptr) *facts = std::move(found);
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> RewriteRecords(std::string_view records, TimestampDeltas deltas) {
+  std::string out;
+  out.reserve(records.size());
+  std::string body;
+  RecordsReader reader(records, 0);
+  RecordView record;
+  while (true) {
+    CAIRN_ASSIGN_OR_RETURN(const bool more, reader.Next(record));
+    if (!more) return out;
+    body.assign(1, '\0');  // attributes
+    AppendVarint(body, deltas == TimestampDeltas::kZero ? 0 : record.timestamp_ms);
+    AppendVarint(body, static_cast<int64_t>(reader.offset_delta()));
+    AppendContent(body, record);
+    AppendVarint(out, static_cast<int64_t>(body.size()));
+    out.append(body);
+  }
 }
 
 }  // namespace cairn::log

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -97,7 +98,11 @@ class RecordsReader {
 
 struct BatchLimits {
   uint64_t max_record_bytes = 1 << 20;  // key + value + headers of one record
-  uint64_t max_batch_bytes = 8 << 20;   // the records section as sent, and uncompressed
+  uint64_t max_batch_bytes = 8 << 20;   // the records section as sent
+  // The records section after decompression; nullopt: max_batch_bytes.
+  std::optional<uint64_t> max_decompressed_bytes = std::nullopt;
+  // One whole record of a compressed batch.
+  uint64_t max_decompressed_record_bytes = std::numeric_limits<uint64_t>::max();
   uint32_t max_records = 1 << 20;
   uint32_t max_headers_per_record = 1 << 10;
   bool needs_keys = false;  // as a topic does that keeps the last record of each key
@@ -105,13 +110,30 @@ struct BatchLimits {
   bool may_lack_records = false;
 };
 
+// What ValidateBatch has learnt from the records.
+struct BatchFacts {
+  // Records without a timestamp do not count for the minimum.
+  int64_t min_timestamp_ms = std::numeric_limits<int64_t>::max();
+  int64_t max_timestamp_ms = std::numeric_limits<int64_t>::min();
+  bool has_timestamp_deltas = false;
+  bool has_padded_varints = false;  // longer than five bytes, which the Java client rejects
+  bool has_portable_frames = true;  // see portable_frames.h
+  std::string plain;                // the records section, if the batch is compressed
+};
+
 // Whether `batch` may be stored: every byte of the (decompressed) section belongs to one of
 // record_count well-formed records with offset deltas 0, 1, 2, …, of which the removed ones are
 // left out; the timestamps agree with base and max; limits hold; producer fields are all set or
 // none. Errors: INVALID_ARGUMENT with reason EMPTY_BATCH, RECORD_WITHOUT_KEY, RECORD_TOO_LARGE,
 // BATCH_TOO_LARGE or MALFORMED_BATCH, naming limit and size or the position of the first bad byte.
-// With `max_timestamp_ms`, which gets what the records say, the batch's own may be unknown.
+// With `facts`, the batch's own largest timestamp may be unknown.
 absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
-                           int64_t* max_timestamp_ms = nullptr);
+                           BatchFacts* facts = nullptr);
+
+enum class TimestampDeltas : uint8_t { kKeep, kZero };
+
+// Encodes an uncompressed records section again, with the shortest varints. Errors: DATA_LOSS when
+// the bytes are not records.
+absl::StatusOr<std::string> RewriteRecords(std::string_view records, TimestampDeltas deltas);
 
 }  // namespace cairn::log

@@ -102,6 +102,7 @@ absl::StatusOr<log::Batch> TakeReadyBatch(ProduceRequest& request) {
   batch.removed = from.removed_records();
   batch.base_timestamp_ms = from.base_timestamp_ms();
   batch.max_timestamp_ms = from.max_timestamp_ms();
+  batch.append_time = from.append_time();
   return batch;
 }
 

@@ -40,6 +40,7 @@ void FillBatch(const log::EntryHeader& header, RecordBatch& batch) {
   batch.set_codec(static_cast<logapi::v1::Codec>(header.codec()));
   batch.set_base_timestamp_ms(header.base_timestamp_ms);
   batch.set_max_timestamp_ms(header.max_timestamp_ms);
+  batch.set_append_time(header.append_time());
   batch.set_base_offset(header.base_offset.value());
   batch.set_records_crc(header.body_crc);
 }
@@ -50,7 +51,7 @@ absl::Status MakeReadable(log::Entry& entry) {
   if (codec != log::Codec::kGzip && codec != log::Codec::kSnappy) return absl::OkStatus();
   auto plain = std::make_shared<std::string>();
   CAIRN_RETURN_IF_ERROR(log::UncompressedRecords(entry, *plain).status());
-  entry.header.attributes = static_cast<uint16_t>(log::Codec::kNone);
+  entry.header.attributes &= log::kAppendTimeAttribute;  // no codec
   entry.header.body_bytes = static_cast<uint32_t>(plain->size());
   entry.header.body_crc = base::Crc32c(*plain);
   entry.buffer = std::move(plain);

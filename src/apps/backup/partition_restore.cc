@@ -32,7 +32,8 @@ absl::StatusOr<client::StoredBatch> ToStored(const log::EntryHeader& header,
                                        .codec = header.codec(),
                                        .base_timestamp_ms = header.base_timestamp_ms,
                                        .max_timestamp_ms = header.max_timestamp_ms,
-                                       .records_crc = header.body_crc},
+                                       .records_crc = header.body_crc,
+                                       .append_time = header.append_time()},
                              .base_offset = header.base_offset.value()};
   if (header.codec() != log::Codec::kGzip && header.codec() != log::Codec::kSnappy) {
     stored.batch.records = body;

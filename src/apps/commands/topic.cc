@@ -57,7 +57,8 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
       .add_option(
           "--cleanup-policy", settings.cleanup_policy,
           "delete: remove old records according to the retention settings. compact: keep the "
-          "latest record for each key, and reject records without a key. compact,delete: do both")
+          "latest record for each key, and reject records without a key. compact,delete: do both. "
+          "none: keep all records")
       ->type_name("POLICY")
       ->transform(
           CLI::CheckedTransformer(std::map<std::string, CleanupPolicy>(std::begin(kCleanupPolicies),

@@ -156,6 +156,9 @@ void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_off
   const bool leads = local != nullptr && local->replica->is_leader();
   const bool may_forward = reads_ != ReadsFrom::kHere;
   if (!leads && may_forward && leader.value() != 0 && leader != core_.id()) {
+    if (!KnowsBatchFlags(core_.metadata()->metadata, leader)) {
+      batch.may_begin_anywhere = batch.from_kafka = batch.append_time = false;
+    }
     return routes_.Forward(leader, group_, std::move(batch), expected_offset, std::move(done));
   }
   if (local != nullptr) {

@@ -29,6 +29,11 @@ constexpr uint64_t kNoExpectedOffset = UINT64_MAX;
 // removed records (4) precedes them.
 constexpr uint8_t kTraced = 0x80;
 constexpr uint8_t kThinned = 0x40;
+// Members of log::Batch. Nodes before 0.4 reject these flags.
+constexpr uint8_t kMayBeginAnywhere = 0x20;
+constexpr uint8_t kFromKafka = 0x10;
+constexpr uint8_t kHasAppendTime = 0x08;
+constexpr uint8_t kCodecMask = 0x07;
 
 enum : size_t { kOffsetAt = 0, kTimestampAt = 8, kDuplicateAt = 16, kResultBytes = 17 };
 
@@ -50,7 +55,10 @@ std::string Encode(const ForwardedProduce& produce) {
   StoreLittleEndian<uint32_t>(to + kCountAt, batch.record_count);
   StoreLittleEndian<uint8_t>(
       to + kCodecAt, static_cast<uint8_t>(static_cast<uint8_t>(batch.codec) |
-                                          (traced ? kTraced : 0) | (thinned ? kThinned : 0)));
+                                          (traced ? kTraced : 0) | (thinned ? kThinned : 0) |
+                                          (batch.may_begin_anywhere ? kMayBeginAnywhere : 0) |
+                                          (batch.from_kafka ? kFromKafka : 0) |
+                                          (batch.append_time ? kHasAppendTime : 0)));
   StoreLittleEndian<int64_t>(to + kBaseTimestampAt, batch.base_timestamp_ms);
   StoreLittleEndian<int64_t>(to + kMaxTimestampAt, batch.max_timestamp_ms);
   StoreLittleEndian<int64_t>(to + kProducerIdAt, batch.producer_id);
@@ -77,7 +85,10 @@ absl::StatusOr<ForwardedProduce> DecodeForwardedProduce(std::string_view bytes) 
   const auto codec_and_flag = LoadLittleEndian<uint8_t>(from + kCodecAt);
   const bool traced = (codec_and_flag & kTraced) != 0;
   const bool thinned = (codec_and_flag & kThinned) != 0;
-  const auto codec = static_cast<uint8_t>(codec_and_flag & ~(kTraced | kThinned));
+  batch.may_begin_anywhere = (codec_and_flag & kMayBeginAnywhere) != 0;
+  batch.from_kafka = (codec_and_flag & kFromKafka) != 0;
+  batch.append_time = (codec_and_flag & kHasAppendTime) != 0;
+  const auto codec = static_cast<uint8_t>(codec_and_flag & kCodecMask);
   if (codec > static_cast<uint8_t>(log::Codec::kZstd)) {
     return absl::InvalidArgumentError(base::StrCat("unknown codec ", static_cast<int>(codec)));
   }

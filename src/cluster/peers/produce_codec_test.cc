@@ -53,6 +53,18 @@ TEST(ProduceCodecTest, EveryFieldSurvives) {
   }
 }
 
+TEST(ProduceCodecTest, TheLeaderLearnsHowToAdmitTheBatch) {
+  for (bool log::Batch::*flag :
+       {&log::Batch::may_begin_anywhere, &log::Batch::from_kafka, &log::Batch::append_time}) {
+    ForwardedProduce produce = Sample();
+    produce.batch.*flag = true;
+    const auto decoded = DecodeForwardedProduce(Encode(produce));
+    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    EXPECT_TRUE(decoded->batch.*flag);
+    EXPECT_EQ(Encode(*decoded), Encode(produce));
+  }
+}
+
 // Older nodes sent these bytes, and current nodes do so when nothing is traced.
 TEST(ProduceCodecTest, LooksAsItAlwaysDidWithoutATrace) {
   const std::string bytes = Encode(Sample());

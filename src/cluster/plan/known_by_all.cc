@@ -10,6 +10,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "broker/batch_rules.h"
 
 namespace cairn::cluster {
 namespace {
@@ -27,6 +28,8 @@ struct Version {
 constexpr Version kNewestSince = {0, 2};
 // The first release that compacts.
 constexpr Version kCompactsSince = {0, 3};
+// The first release that knows broker::BatchRules, and the flags of forwarded batches.
+constexpr Version kBatchRulesSince = {0, 4};
 
 // A program without a number was built by its user from newer sources than any release.
 Version VersionOf(const NodeInfo& node) {
@@ -55,9 +58,28 @@ absl::Status MixedVersions(const Metadata& metadata, const NodeInfo& older, std:
       base::reason::kMixedVersions, {{"node_id", base::StrCat(older.id.value())}});
 }
 
+bool SetsVersion4Settings(const Command& command) {
+  if (const auto* topic = std::get_if<CreateTopic>(&command)) {
+    return broker::NeedsVersion4(topic->settings);
+  }
+  const auto* change = std::get_if<AlterTopic>(&command);
+  return change != nullptr && broker::NeedsVersion4(broker::Apply({}, change->settings));
+}
+
 }  // namespace
 
+bool KnowsBatchFlags(const Metadata& metadata, NodeId node) {
+  const NodeInfo* const info = metadata.FindNode(node);
+  return info != nullptr && !(VersionOf(*info) < kBatchRulesSince);
+}
+
 absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
+  if (const NodeInfo* const before = FindOlderNode(metadata, kBatchRulesSince);
+      before != nullptr && SetsVersion4Settings(command)) {
+    return MixedVersions(
+        metadata, *before,
+        "LogAppendTime, max.decompressed.message.bytes or an empty cleanup policy");
+  }
   const NodeInfo* const older = FindOlderNode(metadata, kNewestSince);
   if (older == nullptr) return absl::OkStatus();
   if (auto* topic = std::get_if<CreateTopic>(&command)) {

@@ -22,4 +22,7 @@ bool KnowCompaction(const Metadata& metadata);
 // Whether every node can coordinate a consumer group that has members of both group protocols.
 bool KnowMixedGroups(const Metadata& metadata);
 
+// Whether the node accepts may_begin_anywhere, from_kafka and append_time in a forwarded batch.
+bool KnowsBatchFlags(const Metadata& metadata, NodeId node);
+
 }  // namespace cairn::cluster

@@ -30,6 +30,21 @@ CreateTopic Compacted() {
   return topic;
 }
 
+TEST(KnownByAllTest, AppendTimeAndAnEmptyCleanupPolicyWaitForVersion4) {
+  for (const broker::TopicSettingsChange& change :
+       {broker::TopicSettingsChange{.cleanup_policy = broker::kCleanupNone},
+        broker::TopicSettingsChange{.kept = {{"message.timestamp.type", "LogAppendTime"}}}}) {
+    CreateTopic create;
+    create.settings = broker::Apply({}, change);
+    AlterTopic alter;
+    alter.settings = change;
+    for (Command command : {Command(create), Command(alter)}) {
+      EXPECT_TRUE(absl::IsFailedPrecondition(FitToAllNodes(ClusterOf("0.4.0", "0.3.0"), command)));
+      EXPECT_TRUE(FitToAllNodes(ClusterOf("0.4.0", "0.4.0"), command).ok());
+    }
+  }
+}
+
 TEST(KnownByAllTest, LeavesCommandsAsTheyAreWhereAllNodesKnowThem) {
   for (const auto& [first, second] :
        {std::pair("0.2.0", "0.2.1"), {"0.10.0", "1.0.0"}, {"built-by-hand", "0.2.0"}}) {

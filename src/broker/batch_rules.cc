@@ -1,0 +1,177 @@
+#include "broker/batch_rules.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "broker/topic_setting_table.h"
+#include "log/compression.h"
+
+namespace cairn::broker {
+namespace {
+
+constexpr std::string_view kDecompressedLimit = "max.decompressed.message.bytes";
+
+// Returns "" if the topic does not have the setting.
+std::string_view KeptText(const TopicSettings& settings, std::string_view name) {
+  for (const auto& [key, text] : settings.kept) {
+    if (key == name) return text;
+  }
+  return {};
+}
+
+// The Kafka protocol has validated these texts.
+int64_t KeptNumber(const TopicSettings& settings, std::string_view name, int64_t fallback) {
+  int64_t number = 0;
+  return absl::SimpleAtoi(base::AbslView(KeptText(settings, name)), &number) ? number : fallback;
+}
+
+// Kafka 3 has one setting for both directions. It applies where the newer one has its default.
+int64_t TimestampBound(const TopicSettings& settings, std::string_view name, int64_t usual) {
+  const int64_t bound = KeptNumber(settings, name, usual);
+  return bound != usual ? bound
+                        : KeptNumber(settings, "message.timestamp.difference.max.ms", usual);
+}
+
+std::optional<log::Codec> TopicCodec(const TopicSettings& settings) {
+  const std::string_view name = KeptText(settings, "compression.type");
+  if (name == "uncompressed") return log::Codec::kNone;
+  for (const log::Codec codec :
+       {log::Codec::kGzip, log::Codec::kSnappy, log::Codec::kLz4, log::Codec::kZstd}) {
+    if (name == log::CodecName(codec)) return codec;
+  }
+  return std::nullopt;
+}
+
+bool HasKafkaLimit(const TopicSettings& settings) {
+  return !KeptText(settings, kKafkaBatchLimit).empty();
+}
+
+// A record of the largest size always fits into a batch of its own.
+uint64_t RoomForRecord(int64_t bytes) {
+  return log::MaxEncodedRecordSize(static_cast<size_t>(bytes), 0);
+}
+
+// A Kafka client is told one limit, that of the batch as it is sent.
+log::BatchLimits KafkaLimits(const TopicSettings& settings, log::BatchLimits limits) {
+  const bool set_by_user = (settings.own & BitOf(*FindTopicSetting("max_record_bytes"))) != 0 ||
+                           settings.max_record_bytes != TopicSettings().max_record_bytes;
+  if (!set_by_user || RecordLimitFollowsKafkaLimit(settings)) {
+    limits.max_record_bytes = kMaxTopicBatchBytes;
+  }
+  if (HasKafkaLimit(settings)) limits.max_batch_bytes = RoomForRecord(settings.max_batch_bytes);
+  limits.max_decompressed_bytes = RoomForRecord(kMaxTopicBatchBytes);
+  return limits;
+}
+
+absl::Status TimestampOutOfBounds(int64_t timestamp_ms, int64_t bound_ms, std::string_view side,
+                                  std::string_view setting, int64_t now_ms) {
+  return base::MakeError(absl::StatusCode::kInvalidArgument,
+                         base::StrCat("timestamp ", timestamp_ms, " ms is more than ", bound_ms,
+                                      " ms ", side, " the broker's clock, ", now_ms,
+                                      " ms; check the producer's clock, or raise ", setting),
+                         base::reason::kMalformedBatch,
+                         {{"timestamp_ms", base::StrCat(timestamp_ms)}});
+}
+
+// Whether `later` - `earlier` > `bound`, without overflow.
+bool FurtherApart(int64_t earlier, int64_t later, int64_t bound) {
+  return bound != kNoLimit && later > earlier &&
+         static_cast<uint64_t>(later) - static_cast<uint64_t>(earlier) >
+             static_cast<uint64_t>(bound);
+}
+
+absl::Status CheckTimestamps(const BatchRules& rules, const log::BatchFacts& facts,
+                             int64_t now_ms) {
+  if (FurtherApart(now_ms, facts.max_timestamp_ms, rules.max_after_ms)) {
+    return TimestampOutOfBounds(facts.max_timestamp_ms, rules.max_after_ms, "ahead of",
+                                "message.timestamp.after.max.ms", now_ms);
+  }
+  if (FurtherApart(facts.min_timestamp_ms, now_ms, rules.max_before_ms)) {
+    return TimestampOutOfBounds(facts.min_timestamp_ms, rules.max_before_ms, "behind",
+                                "message.timestamp.before.max.ms", now_ms);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Recode(log::Codec codec, log::BatchFacts& facts, log::TimestampDeltas deltas,
+                    log::Batch& batch) {
+  std::string plain = std::move(batch.codec == log::Codec::kNone ? batch.records : facts.plain);
+  if (facts.has_padded_varints || deltas == log::TimestampDeltas::kZero) {
+    CAIRN_ASSIGN_OR_RETURN(plain, log::RewriteRecords(plain, deltas));
+  }
+  batch.records_crc.reset();
+  if (codec != log::Codec::kNone) {
+    CAIRN_ASSIGN_OR_RETURN(batch.records, log::Compress(codec, plain));
+    batch.records.shrink_to_fit();  // the tail cache keeps it
+    batch.codec = codec;
+    // Incompressible data grows, and a restore must be able to send the batch again.
+    if (batch.records.size() <= RoomForRecord(kMaxTopicBatchBytes)) return absl::OkStatus();
+  }
+  batch.records = std::move(plain);
+  batch.codec = log::Codec::kNone;
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+bool UsesAppendTime(const TopicSettings& settings) {
+  return KeptText(settings, "message.timestamp.type") == "LogAppendTime";
+}
+
+bool RecordLimitFollowsKafkaLimit(const TopicSettings& settings) {
+  return HasKafkaLimit(settings) && settings.max_record_bytes == settings.max_batch_bytes;
+}
+
+bool NeedsVersion4(const TopicSettings& settings) {
+  constexpr int64_t kKafkaDefault = 2'147'483'639;
+  return settings.cleanup_policy == kCleanupNone || UsesAppendTime(settings) ||
+         KeptNumber(settings, kDecompressedLimit, kKafkaDefault) < kKafkaDefault;
+}
+
+BatchRules BatchRulesOf(const TopicSettings& settings) {
+  BatchRules rules;
+  log::BatchLimits& limits = rules.grpc_limits;
+  limits.max_record_bytes = static_cast<uint64_t>(settings.max_record_bytes);
+  limits.max_batch_bytes = std::max(static_cast<uint64_t>(settings.max_batch_bytes),
+                                    RoomForRecord(settings.max_record_bytes));
+  limits.max_decompressed_record_bytes =
+      static_cast<uint64_t>(KeptNumber(settings, kDecompressedLimit, kNoLimit));
+  limits.needs_keys = IsCompacted(settings);
+  limits.may_lack_records = IsCompacted(settings);
+  rules.kafka_limits = KafkaLimits(settings, limits);
+  rules.max_before_ms =
+      TimestampBound(settings, "message.timestamp.before.max.ms", rules.max_before_ms);
+  rules.max_after_ms =
+      TimestampBound(settings, "message.timestamp.after.max.ms", rules.max_after_ms);
+  rules.append_time = UsesAppendTime(settings);
+  rules.codec = TopicCodec(settings);
+  return rules;
+}
+
+absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<int64_t> now_ms,
+                        log::Batch& batch) {
+  log::BatchLimits limits = batch.from_kafka ? rules.kafka_limits : rules.grpc_limits;
+  // A restore keeps the offsets of a topic that is or was compacted.
+  limits.may_lack_records = limits.may_lack_records || has_offset;
+  log::BatchFacts facts;
+  CAIRN_RETURN_IF_ERROR(log::ValidateBatch(batch, limits, &facts));
+  batch.max_timestamp_ms = facts.max_timestamp_ms;
+  if (!rules.append_time && now_ms) CAIRN_RETURN_IF_ERROR(CheckTimestamps(rules, facts, *now_ms));
+  batch.append_time = batch.append_time || rules.append_time;
+  if (batch.removed == batch.record_count) return absl::OkStatus();  // it has no body
+  const log::Codec codec = rules.codec.value_or(batch.codec);
+  const bool zero_deltas = rules.append_time && facts.has_timestamp_deltas;
+  if (codec == batch.codec && facts.has_portable_frames && !facts.has_padded_varints &&
+      !zero_deltas) {
+    return absl::OkStatus();
+  }
+  return Recode(codec, facts,
+                zero_deltas ? log::TimestampDeltas::kZero : log::TimestampDeltas::kKeep, batch);
+}
+
+}  // namespace cairn::broker

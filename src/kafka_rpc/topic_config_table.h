@@ -1,0 +1,40 @@
+// The Kafka topic settings that cairn stores as texts (broker::TopicSettings::kept), with the
+// types, defaults and ranges of Apache Kafka 4.4. Any thread.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "kafka/error_code.h"
+#include "kafka/messages_configs.h"
+
+namespace cairn::kafka_rpc {
+
+inline constexpr std::string_view kMinInsyncReplicas = "min.insync.replicas";
+inline constexpr std::string_view kRemoteStorage = "remote.storage.enable";
+
+struct KeptConfig {
+  std::string_view name;
+  kafka::ConfigType type;
+  // nullopt: only Kafka 3 has the setting, so it is listed only when it is set.
+  std::optional<std::string_view> default_value;
+  double low = 0;
+  double high = std::numeric_limits<double>::infinity();
+  std::string_view allowed = {};  // for texts: these, separated by commas; empty: all
+};
+
+std::span<const KeptConfig> KeptConfigs();
+// Returns null for an unknown name.
+const KeptConfig* FindKept(std::string_view name);
+// Returns why `text` is not a value of the setting.
+std::optional<kafka::Refusal> CheckKept(const KeptConfig& config, std::string_view text);
+
+kafka::Refusal InvalidConfig(std::string why);
+bool IsTrue(std::string_view text);
+bool ParseWhole(std::string_view text, int64_t& number);
+
+}  // namespace cairn::kafka_rpc
