@@ -66,7 +66,7 @@ install_clients() {
         (cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts)
         ;;
       python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
-      go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama) ;;
+      go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance) ;;
       mvn | connect) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
       make)
         cp "$sources"/librdkafka/package*.json "$directory"

@@ -1,11 +1,13 @@
 // Data that earlier releases wrote is opened whole, and reads as it did then.
 //
-// data-format-2.tar.xz holds data directories of format 2: `one` of a node alone; `a`, `b` and `c`
-// of a cluster; and beside them what `cairn consume TOPIC --format json` printed at the time.
+// Each data-*.tar.xz holds the data directories of one release: `one` of a node alone; `a`, `b` and
+// `c` of a cluster; and beside them what `cairn consume TOPIC --format json` printed at the time.
+// Later samples also have a consumer group, an archive and a backup.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -29,18 +31,41 @@ std::vector<std::string> SortedLines(const std::string& text) {
 
 class StoredFormatsTest : public ::testing::Test {
  protected:
-  void SetUp() override {
-    const std::string sample = FORMATS_DIRECTORY "/data-format-2.tar.xz";
-    const FinishedProcess done = RunCommand({"tar", "-xJf", sample, "-C", data_.path()});
-    ASSERT_EQ(done.exit_code, 0) << done.err;
+  // Runs `check` on each sample in turn, because the clusters have the same ports.
+  template <typename Check>
+  void ForEachSample(Check check) {
+    for (const std::string release : {"format-2", "89a18b0", "0f2ad7f"}) {
+      SCOPED_TRACE(release);
+      for (const auto& old : std::filesystem::directory_iterator(data_.path())) {
+        std::filesystem::remove_all(old);
+      }
+      const std::string sample = FORMATS_DIRECTORY "/data-" + release + ".tar.xz";
+      const FinishedProcess done = RunCommand({"tar", "-xJf", sample, "-C", data_.path()});
+      ASSERT_EQ(done.exit_code, 0) << done.err;
+      ASSERT_NO_FATAL_FAILURE(check());
+    }
+  }
+
+  bool Has(const std::string& name) const { return std::filesystem::exists(data_ / name); }
+
+  void ExpectGroup(const std::string& prefix, const std::string& address) {
+    if (!Has(prefix + ".group.json")) return;
+    // The group had read all 12,000 records of its topic.
+    EXPECT_TRUE(Await([&] {
+      return RunCommand(Cairn({"group", "describe", "readers", "--addr", address}))
+                 .out.find("12000") != std::string::npos;
+    }));
   }
 
   // `prefix` names the files with what each topic held. A node that has just started does not know
   // yet how far the logs are committed, and shows less until it does.
   void ExpectAllTopics(const std::string& prefix, const std::string& address) {
-    for (const std::string topic : {"default", "plain", "zstd", "lz4"}) {
+    ASSERT_TRUE(Has(prefix + ".plain.jsonl"));
+    for (const std::string topic :
+         {"default", "plain", "zstd", "lz4", "kafka", "old", "table", "trimmed"}) {
       std::string name = prefix;
       name.append(".").append(topic).append(".jsonl");
+      if (!Has(name)) continue;  // the release did not have the feature
       const auto then = SortedLines(ReadWholeFile(data_ / name));
       ASSERT_FALSE(then.empty()) << topic;
       std::vector<std::string> now;
@@ -63,28 +88,54 @@ class StoredFormatsTest : public ::testing::Test {
   const ScratchDir data_;
 };
 
-TEST_F(StoredFormatsTest, ANodeAloneReadsWhatFormat2Holds) {
-  ServerProcess server(data_ / "one");
-  ASSERT_NO_FATAL_FAILURE(server.Start({}, {"--node-name", "one"}));
-  ExpectAllTopics("one", server.address());
-  server.Signal(SIGTERM);
-  EXPECT_EQ(server.Wait(), 0) << server.events();
-  ExpectIntact("one");
+TEST_F(StoredFormatsTest, ANodeAloneReadsWhatEachReleaseStored) {
+  ForEachSample([this] {
+    std::vector<std::string> flags = {"--node-name", "one"};
+    if (Has("one.archive")) {
+      flags.insert(flags.end(), {"--archive-url", "file://" + (data_ / "one.archive")});
+    }
+    ServerProcess server(data_ / "one");
+    ASSERT_NO_FATAL_FAILURE(server.Start({}, flags));
+    ExpectAllTopics("one", server.address());
+    ExpectGroup("one", server.address());
+    server.Signal(SIGTERM);
+    EXPECT_EQ(server.Wait(), 0) << server.events();
+    ExpectIntact("one");
+  });
+}
+
+TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
+  ForEachSample([this] {
+    if (!Has("one.backup")) return;
+    ServerProcess server(data_ / "fresh");
+    ASSERT_NO_FATAL_FAILURE(server.Start({}, {"--node-name", "fresh"}));
+    const FinishedProcess restored = RunCommand(
+        Cairn({"restore", "--copy", "--from", data_ / "one.backup", "--addr", server.address()}));
+    ASSERT_EQ(restored.exit_code, 0) << restored.err;
+    // The backup has the topics plain, kafka and table.
+    for (const std::string topic : {"default", "zstd", "lz4", "old", "trimmed"}) {
+      std::filesystem::remove(data_ / ("one." + topic + ".jsonl"));
+    }
+    ExpectAllTopics("one", server.address());
+  });
 }
 
 // At the addresses that they had, which the cluster knows them by.
-TEST_F(StoredFormatsTest, AClusterOfThreeReadsWhatFormat2Holds) {
-  ServerProcess a(data_ / "a", "127.0.0.1:29410");
-  ServerProcess b(data_ / "b", "127.0.0.1:29412");
-  ServerProcess c(data_ / "c", "127.0.0.1:29414");
-  ASSERT_NO_FATAL_FAILURE(a.Start({}, {"--node-name", "a", "--bind-addr", "127.0.0.1:29411"}));
-  ASSERT_NO_FATAL_FAILURE(b.Start({}, {"--node-name", "b", "--bind-addr", "127.0.0.1:29413",
-                                       "--start-join-addrs", "127.0.0.1:29411"}));
-  ASSERT_NO_FATAL_FAILURE(c.Start({}, {"--node-name", "c", "--bind-addr", "127.0.0.1:29415",
-                                       "--start-join-addrs", "127.0.0.1:29411"}));
-  for (const ServerProcess* node : {&a, &b, &c}) ExpectAllTopics("three", node->address());
-  for (ServerProcess* node : {&a, &b, &c}) node->Kill();
-  for (const char* directory : {"a", "b", "c"}) ExpectIntact(directory);
+TEST_F(StoredFormatsTest, AClusterOfThreeReadsWhatEachReleaseStored) {
+  ForEachSample([this] {
+    ServerProcess a(data_ / "a", "127.0.0.1:29410");
+    ServerProcess b(data_ / "b", "127.0.0.1:29412");
+    ServerProcess c(data_ / "c", "127.0.0.1:29414");
+    ASSERT_NO_FATAL_FAILURE(a.Start({}, {"--node-name", "a", "--bind-addr", "127.0.0.1:29411"}));
+    ASSERT_NO_FATAL_FAILURE(b.Start({}, {"--node-name", "b", "--bind-addr", "127.0.0.1:29413",
+                                         "--start-join-addrs", "127.0.0.1:29411"}));
+    ASSERT_NO_FATAL_FAILURE(c.Start({}, {"--node-name", "c", "--bind-addr", "127.0.0.1:29415",
+                                         "--start-join-addrs", "127.0.0.1:29411"}));
+    for (const ServerProcess* node : {&a, &b, &c}) ExpectAllTopics("three", node->address());
+    ExpectGroup("three", a.address());
+    for (ServerProcess* node : {&a, &b, &c}) node->Kill();
+    for (const char* directory : {"a", "b", "c"}) ExpectIntact(directory);
+  });
 }
 
 }  // namespace

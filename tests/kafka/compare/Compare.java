@@ -211,7 +211,7 @@ public class Compare {
     compare(api, 3, 11, "an unknown codec", v -> produce(-1, "new-2", 0, changed(records("a"), 22, 7)));
     compare(api, 3, 11, "two batches", v -> produce(-1, "new-2", 0, together(records("a"), records("b"))));
     compare(api, 3, 11, "a batch that is cut", v -> produce(-1, "new-2", 0, changed(records("a"), 11, 99)));
-    compare(api, 3, 11, "a record over the limit", v -> produce(-1, "new-2", 0, records("x".repeat(2 << 20))));
+    compare(api, 3, 11, "a record over the limit", v -> produce(-1, "new-2", 0, records("x".repeat(9 << 20))));
     compare(api, 3, 11, "an old format", v -> produce(-1, "new-2", 0, changed(records("a"), 16, 1)));
     compare(api, 3, 11, "no records", v -> produce(-1, "new-2", 0, MemoryRecords.EMPTY));
     compare(api, 3, 11, "a transaction", v -> produce(-1, "new-2", 0, records("a")).setTransactionalId("mine"));

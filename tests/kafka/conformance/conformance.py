@@ -1,0 +1,234 @@
+"""conformance.py CAIRN INSTALLED_CLIENTS SEED - crosses writers, codecs, what happens to the data, routes and readers.
+
+Each row of the table is a topic with three replicas on four nodes. Every reader reads every topic. A new feature adds
+a value to a column, or a column.
+"""
+import json
+import re
+import socket
+import sys
+import tarfile
+import tempfile
+import time
+from pathlib import Path
+
+from clients import CAIRN_CODECS, Clients, run
+from local_nodes import Node, wait_until
+from pairs import covering_rows
+
+COLUMNS = {
+    "writer": ["java", "librdkafka", "franz-go", "cairn"],
+    "codec": ["none", "gzip", "snappy", "lz4", "zstd"],
+    "batch_bytes": [4_000, 500_000],
+    "timestamps": ["CreateTime", "LogAppendTime"],
+    "event": ["nothing", "compaction", "delete_records", "archive_only", "restore_from_archive", "restore_from_backup",
+              "repair", "new_replica"],
+    "route": ["direct", "gateway", "no_replica"],
+}
+READERS = ["java", "librdkafka", "franz-go", "cairn"]
+RECORDS = 2000
+DELETED = 777  # within a batch
+# The last 100 records replace the first 100, so compaction rewrites a large batch.
+WRITTEN = [(f"key-{i % (RECORDS - 100)}", f"value {i} " + " ".join(str(i * n * 7919) for n in range(1, 15)))
+           for i in range(RECORDS)]
+
+
+def free_base_port():
+    """The first of 40 free ports below the range that the kernel hands out."""
+    for base in range(24_000, 29_000, 50):
+        try:
+            for port in range(base, base + 40):
+                socket.create_server(("127.0.0.1", port)).close()
+        except OSError:
+            continue
+        return base
+    sys.exit("FAILED: no free ports")
+
+
+class Run:
+    def __init__(self, cairn, clients, work):
+        self.program, self.clients, self.work = cairn, clients, work
+        base = free_base_port()
+        self.nodes = [Node(number, base, work) for number in range(4)]
+        self.ids = {}
+        self.began_ms = int(time.time() * 1000)
+
+    def cairn(self, *arguments, text=None):
+        return run(self.program, *arguments, "--addr", self.nodes[0].address, text=text)
+
+    def start(self, node):
+        node.start(self.program, "--kafka-gateway-addr", f"127.0.0.1:{node.port + 2}", "--archive-url", f"file://{self.work}/archive",
+                   "--archive-delay-ms", "200", "--retention-interval-ms", "300")
+
+    def await_settled(self):
+        wait_until(lambda: "all is as it should be" in self.cairn("cluster", "why"), "the cluster has not settled")
+
+    def start_cluster(self):
+        for number, node in enumerate(self.nodes, 1):
+            self.start(node)
+            self.ids[number] = node
+        self.await_settled()
+
+    def partition(self, topic):
+        described = json.loads(self.cairn("topic", "describe", topic, "--output", "json"))
+        return described["partitions"][0]
+
+    def files(self, topic, node="*"):
+        return sorted(self.work.glob(f"{node}/topics/{topic}~*/0/*.store"))
+
+    def address(self, row, client):
+        """The gateway is for Kafka clients; every node forwards for cairn's."""
+        partition = self.partition(row["topic"])
+        if row["route"] == "direct":
+            return self.ids.get(partition["leader"], self.nodes[0]).address
+        others = [number for number in self.ids if number != partition["leader"]]
+        wanted = [number for number in others if (number in partition["replicas"]) == (row["route"] == "gateway")]
+        node = self.ids[(wanted or others)[0]]
+        return node.address if client == "cairn" else f"127.0.0.1:{node.port + 2}"
+
+    def write(self, rows):
+        (self.work / "input").write_text("".join(f"{key}\t{value}\n" for key, value in WRITTEN))
+        jobs = []
+        for row in rows:
+            settings = {"message.timestamp.type": row["timestamps"]}
+            if row["writer"] == "cairn" and row["codec"] not in CAIRN_CODECS:
+                settings["compression.type"] = row["codec"]
+            if row["event"] == "compaction":
+                settings |= {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"}
+            if row["event"] in ("compaction", "archive_only", "repair"):
+                settings["segment.ms"] = "1000"
+            jobs.append(["create", self.nodes[0].address, row["topic"], 2 if row["event"] == "new_replica" else 3,
+                         *(f"{name}={value}" for name, value in settings.items())])
+        self.clients.work("java", jobs)
+        self.await_settled()
+        for writer in COLUMNS["writer"]:
+            self.clients.work(writer, [["write", self.address(row, writer), row["topic"], self.work / "input", row["codec"],
+                                        row["batch_bytes"]] for row in rows if row["writer"] == writer])
+
+    def read(self, reader, rows):
+        self.clients.work(reader, [["read", self.address(row, reader), row["topic"], self.work / f"{row['topic']}.read", RECORDS]
+                                   for row in rows])
+        return [[line.split("\t") for line in (self.work / f"{row['topic']}.read").read_text().splitlines()] for row in rows]
+
+    # ---- events: each gets its rows, and sets which offsets are left if some are removed ----
+
+    def nothing(self, rows):
+        pass
+
+    def compaction(self, rows):
+        for row in rows:
+            row["left"] = range(100, RECORDS)
+            wait_until(lambda row=row: self.cairn("consume", row["topic"]).count("\n") == RECORDS - 100, f"{row} is not compacted")
+
+    def delete_records(self, rows):
+        for row in rows:
+            row["left"] = range(DELETED, RECORDS)
+            self.cairn("topic", "delete-records", row["topic"], "--before", DELETED)
+
+    def archive_only(self, rows):
+        for row in rows:
+            self.cairn("topic", "alter", row["topic"], "--local-retention-ms", 1)
+        for row in rows:
+            wait_until(lambda row=row: all(int(file.stem) == RECORDS for file in self.files(row["topic"])), f"{row} is still on disk")
+
+    def restore(self, rows, source, *flags):
+        for row in rows:
+            self.cairn("restore", *flags, "--from", source, "--topic", row["topic"], "--as", row["topic"] + "-restored")
+            row["topic"] += "-restored"
+
+    def restore_from_archive(self, rows):
+        self.cairn("archive", "flush")
+        self.restore(rows, self.work / "archive")
+
+    def restore_from_backup(self, rows):
+        self.cairn("backup", self.work / "backup", *(row["topic"] for row in rows))
+        self.restore(rows, self.work / "backup", "--copy")
+
+    def repair(self, rows):
+        """Corrupts the first entry on one node, which then leads, so that readers get its repaired log."""
+        for number in (4, 3):
+            node = self.ids[number]
+            ours = [row for row in rows if "leader" not in row and number in self.partition(row["topic"])["replicas"]]
+            self.await_settled()
+            node.stop()
+            for row in ours:
+                with self.files(row["topic"], node.name)[0].open("r+b") as file:
+                    file.seek(1024 + 30)
+                    byte = file.read(1)[0]
+                    file.seek(1024 + 30)
+                    file.write(bytes([byte ^ 0xFF]))
+                row["leader"] = number
+            self.start(node)
+            log = self.work / f"{node.name}.log"
+            wait_until(lambda log=log, ours=ours: log.read_text().count("damaged log repaired") >= len(ours), f"{node.name} is not repaired")
+
+    def new_replica(self, rows):
+        for row in rows:
+            before = self.partition(row["topic"])["replicas"]
+            self.cairn("topic", "alter", row["topic"], "--replication-factor", 3)
+            wait_until(lambda row=row: len(self.partition(row["topic"])["replicas"]) == 3, f"{row} has no new replica")
+            [row["leader"]] = set(self.partition(row["topic"])["replicas"]) - set(before)
+
+    def cross(self, rows):
+        self.write(rows)
+        first_reads = self.read("java", rows)
+        for event in COLUMNS["event"]:
+            getattr(self, event)([row for row in rows if row["event"] == event])
+        self.await_settled()
+        failures = []
+        for reader in READERS:
+            for row in rows:
+                if "leader" in row:
+                    self.cairn("cluster", "transfer", row["topic"], 0, "--to", row["leader"])
+            for row, first, found in zip(rows, first_reads, self.read(reader, rows)):
+                times = {int(record[0]): record[1] for record in first}
+                expected = [[str(i), times.get(i), *WRITTEN[i], *[row["timestamps"]] * (reader == "java")]
+                            for i in row.get("left", range(RECORDS))]
+                if found != expected or min(map(int, times.values())) < self.began_ms:
+                    wrong = next((pair for pair in zip(found, expected) if pair[0] != pair[1]), None)
+                    failures.append(f"{reader} read {len(found)} of {len(expected)} records of {row}; found and expected: {wrong}")
+        return failures
+
+
+def linked_lz4_of_release(cairn, clients, work):
+    """Release 0.3 stored LZ4 frames with linked blocks: in `disk`, in the archive only for `archived`, and in a backup."""
+    with tarfile.open(Path(__file__).with_name("linked-lz4-0f2ad7f.tar.xz")) as sample:
+        sample.extractall(work)
+    node = Node(0, free_base_port(), work)
+    try:
+        node.start(cairn, "--archive-url", f"file://{work}/archive")
+        run(cairn, "restore", "--copy", "--from", work / "backup", "--topic", "disk", "--as", "restored", "--addr", node.address)
+        topics = ["disk", "archived", "restored"]
+        clients.work("java", [["read", node.address, topic, work / topic, RECORDS] for topic in topics])
+    finally:
+        node.process.kill()
+    expected = [f"line {i} of a batch that is larger than one block of an LZ4 frame" for i in range(RECORDS)]
+    return [f"Java read other records from `{topic}` of release 0.3" for topic in topics
+            if [line.split("\t")[3] for line in (work / topic).read_text().splitlines()] != expected]
+
+
+def main(cairn, installed, seed):
+    clients = Clients(cairn, installed)
+    rows = [row | {"topic": f"row-{number}"} for number, row in enumerate(covering_rows(COLUMNS, int(seed)))]
+    with tempfile.TemporaryDirectory() as work:
+        failures = linked_lz4_of_release(cairn, clients, Path(work))
+    with tempfile.TemporaryDirectory() as work:
+        test = Run(cairn, clients, Path(work))
+        try:
+            test.start_cluster()
+            failures += test.cross(rows)
+        except SystemExit:
+            for log in Path(work).glob("*.log"):
+                print(log.name, *re.findall(r".*(?i:warn|error).*", log.read_text())[-5:], sep="\n")
+            raise
+        finally:
+            for node in test.nodes:
+                if node.process:
+                    node.process.kill()
+                    node.process.wait()
+    print(*failures, f"seed {seed}: {len(rows)} rows, {len(READERS)} readers, {len(failures)} failures", sep="\n")
+    sys.exit(bool(failures))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
