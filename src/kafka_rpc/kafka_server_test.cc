@@ -279,7 +279,7 @@ TEST_F(KafkaServerTest, BadBatchesAreRefusedByTheirCodes) {
   bad.back() = static_cast<char>(bad.back() ^ 1);
   EXPECT_EQ(code(bad), Code(ErrorCode::kCorruptMessage));
   EXPECT_EQ(code(BatchOf({"x"}) + BatchOf({"y"})), Code(ErrorCode::kInvalidRecord));
-  EXPECT_EQ(code(BatchOf({std::string(2 << 20, 'x')})), Code(ErrorCode::kMessageTooLarge));
+  EXPECT_EQ(code(BatchOf({std::string(9 << 20, 'x')})), Code(ErrorCode::kMessageTooLarge));
   EXPECT_EQ(code(BatchOf({"x"}), "missing"), Code(ErrorCode::kUnknownTopicOrPartition));
   EXPECT_EQ(code(BatchOf({"x"})), 0);
 }
@@ -374,9 +374,9 @@ TEST_F(KafkaServerTest, RefusalsNameTheLogsBeginningAndAreReported) {
       << "without it, Java's producers send the same batch again until their time is up";
 
   const auto large = client.Call<kafka::ProduceResponse>(
-      ProduceOf("orders", BatchOf({std::string(2 << 20, 'x')})), 8);
+      ProduceOf("orders", BatchOf({std::string(9 << 20, 'x')})), 8);
   EXPECT_EQ((*large)->topics[0].partitions[0].error, Code(ErrorCode::kMessageTooLarge));
-  EXPECT_THAT(observer_.refused(), ElementsAre(HasSubstr("orders/0: a record of 2097152 bytes")));
+  EXPECT_THAT(observer_.refused(), ElementsAre(HasSubstr("orders/0: a batch of 94371")));
 }
 
 TEST_F(KafkaServerTest, MakesTopicsWithSettings) {

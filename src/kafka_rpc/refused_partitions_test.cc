@@ -57,11 +57,20 @@ TEST(RefusedPartitionsTest, KnowsWhichBatchesWereSentBehindOneThatASilentLeaderH
   RefusedPartitions refused;
   refused.BeginPassing(kPartition);  // to the old leader
   refused.BeginPassing(kPartition);  // to the new one, which misses the first
+  refused.Add(kPartition);           // and rejects the second
   refused.EndPassing(kPartition);
   EXPECT_TRUE(refused.IsBehindRefused(kPartition, 0));
   refused.EndPassing(kPartition);
   EXPECT_FALSE(refused.IsBehindRefused(kPartition, 0));
   EXPECT_TRUE(refused.Has(kPartition)) << "a batch with a gap must not become the first";
+}
+
+TEST(RefusedPartitionsTest, BatchesThatTheLeaderHasStoredLeaveNoTrace) {
+  RefusedPartitions refused;
+  refused.BeginPassing(kPartition);
+  EXPECT_TRUE(refused.Has(kPartition)) << "the next batch must not overtake it";
+  refused.EndPassing(kPartition);
+  EXPECT_FALSE(refused.Has(kPartition));
 }
 
 }  // namespace

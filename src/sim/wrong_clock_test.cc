@@ -36,7 +36,7 @@ TEST_F(WrongClockTest, TheMajorityKnowsBetterThanOneNode) {
   for (const int64_t error_ms : {400 * kDayMs, -3 * kHourMs}) {
     cluster_.machine(1).StepWallClock(error_ms);
     EXPECT_TRUE(RunUntil([&] { return Says(0, "its clock is ") && !Trusts(1); }));
-    EXPECT_TRUE(Says(2, error_ms > 0 ? "400 days ahead of the clocks" : "hours behind those"));
+    EXPECT_TRUE(Says(2, error_ms > 0 ? "400 days ahead of the clocks" : "hours behind the clocks"));
     EXPECT_TRUE(Trusts(0) && Trusts(2));
     // The node's writes have the right time.
     const int64_t apart_ms = cluster_.machine(1).node().clock().WallMs() - world_.clock.WallMs();

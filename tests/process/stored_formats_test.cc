@@ -50,11 +50,14 @@ class StoredFormatsTest : public ::testing::Test {
 
   void ExpectGroup(const std::string& prefix, const std::string& address) {
     if (!Has(prefix + ".group.json")) return;
-    // The group had read all 12,000 records of its topic.
+    const std::string then = ReadWholeFile(data_ / (prefix + ".group.json"));
+    std::string now;
     EXPECT_TRUE(Await([&] {
-      return RunCommand(Cairn({"group", "describe", "readers", "--addr", address}))
-                 .out.find("12000") != std::string::npos;
-    }));
+      now =
+          RunCommand(Cairn({"group", "describe", "readers", "--output", "json", "--addr", address}))
+              .out;
+      return now == then;
+    })) << now;
   }
 
   // `prefix` names the files with what each topic held. A node that has just started does not know
