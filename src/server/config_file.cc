@@ -1,7 +1,10 @@
+#include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
 #include <set>
+#include <sstream>
+#include <string>
 #include <vector>
 
 #include "absl/strings/escaping.h"
@@ -69,11 +72,42 @@ absl::Status ApplyDocument(ServerConfig& config, const YAML::Node& document, std
   return absl::OkStatus();
 }
 
+// Ignores everything but the position at which a document starts.
+struct DocumentStart final : YAML::EventHandler {
+  void OnDocumentStart(const YAML::Mark& at) override { mark = at; }
+  void OnDocumentEnd() override {}
+  void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
+  void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
+  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t,
+                const std::string&) override {}
+  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
+                       YAML::EmitterStyle::value) override {}
+  void OnSequenceEnd() override {}
+  void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
+                  YAML::EmitterStyle::value) override {}
+  void OnMapEnd() override {}
+
+  YAML::Mark mark;
+};
+
+// At a stray token such as a comma, yaml-cpp 0.7 yields empty documents forever, and YAML::LoadAll
+// runs out of memory. A real document has at least one byte.
+absl::Status CheckDocumentsEnd(std::string_view yaml, std::string_view file) {
+  std::istringstream input{std::string(yaml)};
+  YAML::Parser parser(input);
+  DocumentStart start;
+  for (size_t count = 0; parser.HandleNextDocument(start); ++count) {
+    if (count > yaml.size()) return At(file, start.mark, "unexpected punctuation");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status ApplyConfigText(ServerConfig& config, std::string_view yaml, std::string_view file) {
   // yaml-cpp reports by exceptions, from parsing and from nearly every access.
   try {
+    if (absl::Status ends = CheckDocumentsEnd(yaml, file); !ends.ok()) return ends;
     // A file that was joined from parts has several documents. They count as one.
     std::set<std::string_view> seen;
     for (const YAML::Node& document : YAML::LoadAll(std::string(yaml))) {

@@ -208,6 +208,12 @@ TEST(ServerConfigTest, ReadsEveryDocumentOfAFileAndBooleansInAnyCase) {
   EXPECT_FALSE(ApplyConfigText(config, "passwords: on\n---\npasswords: off\n", "f").ok());
 }
 
+TEST(ServerConfigTest, RejectsAStrayComma) {
+  ServerConfig config;
+  EXPECT_FALSE(ApplyConfigText(config, ",node_name: a\n", "f").ok());
+  EXPECT_FALSE(ApplyConfigText(config, "node_name: a\n---\n,\n", "f").ok());
+}
+
 TEST(ServerConfigTest, TakesAnEmptyFile) {
   ServerConfig config;
   EXPECT_TRUE(ApplyConfigText(config, "", "f").ok());
