@@ -44,7 +44,7 @@ class EventLoop final : public Executor, public Network {
   absl::StatusOr<std::unique_ptr<Connection>> Adopt(int descriptor, std::string peer_address);
 
   // Whether the caller is a task, timer or socket callback of this loop.
-  bool IsCurrent() const;
+  bool IsCurrent() const override;
 
  private:
   friend class LoopTurn;

@@ -31,6 +31,10 @@ class Executor {
   // Drops the timer if it has not run yet; without effect afterwards. From the executor's own tasks
   // the guarantee is exact; from another thread the task may be running.
   virtual void Cancel(TimerId timer) = 0;
+
+  // True if the caller is known to be a task of this executor, and so may skip a Post. An executor
+  // that does not track its running task returns false.
+  virtual bool IsCurrent() const { return false; }
 };
 
 }  // namespace cairn::env

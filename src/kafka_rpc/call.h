@@ -13,7 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/request_budget.h"
-#include "env/event_loop.h"
+#include "env/executor.h"
 #include "env/slice.h"
 #include "kafka/error_code.h"
 #include "kafka/messages.h"
@@ -56,7 +56,7 @@ class Call : public std::enable_shared_from_this<Call> {
  public:
   // `frame` begins with its length. Begin comes next.
   Call(std::string frame, base::RequestBudget::Share share, std::shared_ptr<CallOwner> owner,
-       std::shared_ptr<const ClientIdentity> client, env::EventLoop& loop, int64_t start_ns)
+       std::shared_ptr<const ClientIdentity> client, env::Executor& loop, int64_t start_ns)
       : frame_(std::move(frame)),
         share_(std::move(share)),
         owner_(std::move(owner)),
@@ -75,7 +75,7 @@ class Call : public std::enable_shared_from_this<Call> {
   // The message, behind the header.
   std::string_view body() const { return body_; }
   const ClientIdentity& client() const { return *client_; }
-  env::EventLoop& loop() const { return loop_; }
+  env::Executor& loop() const { return loop_; }
   int64_t start_ns() const { return start_ns_; }
   size_t size_bytes() const { return frame_.size(); }
   RefusedPartitions& refused() const { return owner_->refused(); }
@@ -155,7 +155,7 @@ class Call : public std::enable_shared_from_this<Call> {
   const base::RequestBudget::Share share_;  // of the frame
   const std::shared_ptr<CallOwner> owner_;  // the connection; it forgets its calls when it closes
   const std::shared_ptr<const ClientIdentity> client_;
-  env::EventLoop& loop_;
+  env::Executor& loop_;
   const int64_t start_ns_;
   kafka::RequestHeader header_;
   std::string_view body_;

@@ -306,7 +306,7 @@ class Alteration : public std::enable_shared_from_this<Alteration<Response>> {
     services_.node.AlterTopic(
         std::string(one.name), change.change(), std::nullopt,
         [self = this->shared_from_this(), place](const absl::StatusOr<broker::TopicInfo>& altered) {
-          env::EventLoop& loop = self->call_->loop();
+          env::Executor& loop = self->call_->loop();
           loop.Post([self, place, status = altered.status()] {
             if (!status.ok()) {
               self->Refuse(place, {CodeOf(status), std::string(base::StdView(status.message()))});

@@ -71,7 +71,7 @@ Connection::Step Connection::TakeRequest() {
   // Behind TLS nobody has looked at the first bytes yet.
   if (first_ && !bytes.empty() && bytes[0] != 0) {
     const bool is_method = bytes[0] >= 'A' && bytes[0] <= 'Z';
-    if (is_method && context_.services.on_http) {
+    if (is_method && context_.on_http) {
       HandOverToHttp();
       return Step::kWaits;
     }
@@ -130,7 +130,7 @@ bool Connection::TakeMemory(size_t frame_bytes) {
   if (share_.size_bytes() > 0) return true;
   share_ = context_.budget->Take(
       frame_bytes, [self = shared_from_this()](base::RequestBudget::Share share) mutable {
-        env::EventLoop& loop = self->context_.loop;
+        env::Executor& loop = self->context_.loop;
         loop.Post([self = std::move(self), share = std::move(share)]() mutable {
           if (self->socket_ == nullptr) return;
           self->waits_for_memory_ = false;
@@ -345,8 +345,7 @@ void Connection::HandOverToHttp() {
   // This may be a callback of the socket's.
   context_.loop.Post(
       [this, self, socket = std::move(socket_), received = std::string(unread())]() mutable {
-        context_.services.on_http(std::move(socket), context_.loop, std::move(received),
-                                  client_->subject());
+        context_.on_http(std::move(socket), std::move(received), client_->subject());
       });
   place_.reset();
   context_.on_closed(*self);

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/request_budget.h"
-#include "env/event_loop.h"
+#include "env/executor.h"
 #include "env/network.h"
 #include "kafka_rpc/call.h"
 #include "kafka_rpc/fetch_waits.h"
@@ -29,12 +29,17 @@ namespace cairn::kafka_rpc {
 
 class Connection final : public CallOwner, public std::enable_shared_from_this<Connection> {
  public:
+  // Takes over a client that turns out to use HTTP, on the loop. `received` was read already.
+  using HttpHandler = std::function<void(std::unique_ptr<env::Connection> socket,
+                                         std::string received, std::string subject)>;
+
   struct Context {
-    env::EventLoop& loop;
+    env::Executor& loop;
     const Services& services;
     const std::shared_ptr<base::RequestBudget>& budget;
     // Told once, when the connection has closed.
     std::function<void(const Connection&)> on_closed;
+    HttpHandler on_http;  // null: such clients are refused
   };
 
   // `context` outlives it. `place` is kept until the connection is closed.

@@ -6,13 +6,15 @@
 
 namespace cairn::kafka_rpc {
 
-Connections::Connections(env::EventLoop& loop, const Services& services,
-                         std::shared_ptr<base::RequestBudget> budget)
+Connections::Connections(env::Executor& loop, const Services& services,
+                         std::shared_ptr<base::RequestBudget> budget,
+                         Connection::HttpHandler on_http)
     : budget_(std::move(budget)),
       context_{.loop = loop,
                .services = services,
                .budget = budget_,
-               .on_closed = [this](const Connection& one) { open_.Forget(one); }},
+               .on_closed = [this](const Connection& one) { open_.Forget(one); },
+               .on_http = std::move(on_http)},
       open_(loop, services.clock, kLookNs) {}
 
 void Connections::Serve(std::unique_ptr<env::Connection> socket, ClientIdentity client,

@@ -7,7 +7,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/request_budget.h"
-#include "env/event_loop.h"
+#include "env/executor.h"
 #include "kafka_rpc/connection.h"
 #include "kafka_rpc/services.h"
 #include "port/open_clients.h"
@@ -18,8 +18,9 @@ namespace cairn::kafka_rpc {
 class Connections {
  public:
   // `loop` and `services` outlive it.
-  Connections(env::EventLoop& loop, const Services& services,
-              std::shared_ptr<base::RequestBudget> budget);
+  Connections(env::Executor& loop, const Services& services,
+              std::shared_ptr<base::RequestBudget> budget,
+              Connection::HttpHandler on_http = nullptr);
 
   // Serves a client of which `received` was read already. `place` is let go when it has left.
   void Serve(std::unique_ptr<env::Connection> socket, ClientIdentity client, std::string received,

@@ -42,7 +42,7 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
     }
     services_.node.topics().DeleteRecords(places_,
                                           [self = shared_from_this()](const absl::Status& status) {
-                                            env::EventLoop& loop = self->call_->loop();
+                                            env::Executor& loop = self->call_->loop();
                                             loop.Post([self, status] { self->Answer(status); });
                                           });
   }

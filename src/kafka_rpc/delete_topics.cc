@@ -49,7 +49,7 @@ class TopicDeletion : public std::enable_shared_from_this<TopicDeletion> {
     ++missing_;
     services_.node.DeleteTopic(std::string(*topic.name), [self = shared_from_this(), &topic](
                                                              const absl::Status& deleted) mutable {
-      env::EventLoop& loop = self->call_->loop();
+      env::Executor& loop = self->call_->loop();
       loop.Post([self = std::move(self), &topic, deleted] {
         topic.error = Code(CodeOf(deleted));
         if (!deleted.ok()) {

@@ -53,7 +53,7 @@ class CoordinatorSearch : public std::enable_shared_from_this<CoordinatorSearch>
       ++missing_;
       services_.groups.Locate(std::string(told.key), [self = shared_from_this(), place](
                                                          groups::CoordinatorAddress found) mutable {
-        env::EventLoop& loop = self->call_->loop();
+        env::Executor& loop = self->call_->loop();
         loop.Post([self = std::move(self), place, found = std::move(found)] {
           self->Tell(place, found);
         });

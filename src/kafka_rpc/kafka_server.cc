@@ -34,14 +34,22 @@ KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups, env:
             .workers = workers_,
             .observer = observer,
             .guards = options_.guards,
-            .auto_create = options_.auto_create,
-            .on_http = options_.on_http},
+            .auto_create = options_.auto_create},
       gateway_(GatewayOf(options_.gateway, here_)),
       services_(WithGateway(here_, gateway_)),
       loops_(LoopOptions()) {
   const auto budget = base::RequestBudget::New(kMaxRequestBytes);
   for (size_t i = 0; i < loops_.count(); ++i) {
-    connections_.push_back(std::make_unique<Connections>(loops_.loop(i), services_, budget));
+    env::EventLoop& loop = loops_.loop(i);
+    Connection::HttpHandler on_http;
+    if (options_.on_http) {
+      on_http = [this, &loop](std::unique_ptr<env::Connection> socket, std::string received,
+                              std::string subject) {
+        options_.on_http(std::move(socket), loop, std::move(received), std::move(subject));
+      };
+    }
+    connections_.push_back(
+        std::make_unique<Connections>(loop, services_, budget, std::move(on_http)));
   }
 }
 

@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "cluster/node/node.h"
 #include "env/clock.h"
+#include "env/event_loop.h"
 #include "env/host_port.h"
 #include "env/network.h"
 #include "env/worker_pool.h"

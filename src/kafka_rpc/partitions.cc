@@ -96,7 +96,7 @@ class PartitionCreation : public std::enable_shared_from_this<PartitionCreation>
     services_.node.topics().AddPartitions(
         std::string(topic.name), topic.count, std::move(assigned),
         [self = shared_from_this(), place](const absl::StatusOr<broker::TopicInfo>& topic_now) {
-          env::EventLoop& loop = self->call_->loop();
+          env::Executor& loop = self->call_->loop();
           loop.Post([self, place, status = topic_now.status()] {
             if (!status.ok()) {
               self->Refuse(place, {CodeOf(status), std::string(base::StdView(status.message()))});

@@ -77,7 +77,7 @@ class PassedOn : public std::enable_shared_from_this<PassedOn> {
     });
     for (const NodeId node : route_.nodes) {
       auto done = [self = shared_from_this()](absl::StatusOr<std::string> answer) {
-        env::EventLoop& loop = self->call_->loop();
+        env::Executor& loop = self->call_->loop();
         loop.Post([self, answer = std::move(answer)]() mutable { self->Take(std::move(answer)); });
       };
       if (node == services_.node.id()) {

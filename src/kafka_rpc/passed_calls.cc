@@ -16,7 +16,7 @@ namespace {
 // Stands for the connection, which the other node has. One call each.
 class PassedCall final : public CallOwner {
  public:
-  PassedCall(const Services& services, env::EventLoop& loop, std::string address, PassedDone done)
+  PassedCall(const Services& services, env::Executor& loop, std::string address, PassedDone done)
       : services_(services),
         done_(std::move(done)),
         login_(nullptr, std::move(address)),
@@ -59,7 +59,7 @@ class PassedCall final : public CallOwner {
 
 }  // namespace
 
-void AnswerPassed(const Services& services, env::EventLoop& loop, std::string payload,
+void AnswerPassed(const Services& services, env::Executor& loop, std::string payload,
                   PassedDone done) {
   loop.Post([&services, &loop, payload = std::move(payload), done = std::move(done)]() mutable {
     const auto request = kafka::DecodeFields<PassedRequest>(payload);

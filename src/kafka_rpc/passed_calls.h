@@ -10,7 +10,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "env/event_loop.h"
+#include "env/executor.h"
 #include "kafka/fields.h"
 #include "kafka_rpc/services.h"
 
@@ -34,7 +34,7 @@ using PassedDone = absl::AnyInvocable<void(absl::StatusOr<std::string> answer)>;
 // Carries out an encoded PassedRequest on `loop`, which outlives its answer, as `services` do. Any
 // thread; `done` runs on some thread. Errors: INVALID_ARGUMENT for a malformed request, for which a
 // client's connection is closed; UNAVAILABLE when this node stops.
-void AnswerPassed(const Services& services, env::EventLoop& loop, std::string payload,
+void AnswerPassed(const Services& services, env::Executor& loop, std::string payload,
                   PassedDone done);
 
 }  // namespace cairn::kafka_rpc

@@ -1,14 +1,10 @@
 // What the handlers of requests work with.
 #pragma once
 
-#include <functional>
 #include <memory>
-#include <string>
 
 #include "cluster/node/node.h"
 #include "env/clock.h"
-#include "env/event_loop.h"
-#include "env/network.h"
 #include "env/worker_pool.h"
 #include "groups/coordinators.h"
 #include "kafka_rpc/call.h"
@@ -24,14 +20,10 @@ struct Services {
   groups::Coordinators& groups;
   TopicIds& topic_ids;
   env::Clock& clock;
-  env::WorkerPool& workers;  // for what reads the disk or takes a millisecond
+  env::Workers& workers;  // for what reads the disk or takes a millisecond
   KafkaObserver& observer;
   Guards guards;
-  bool auto_create = true;  // clients may make topics by asking for them
-  // As of KafkaServerOptions.
-  std::function<void(std::unique_ptr<env::Connection> socket, env::EventLoop& loop,
-                     std::string received, std::string subject)>
-      on_http = nullptr;
+  bool auto_create = true;           // clients may make topics by asking for them
   const Gateway* gateway = nullptr;  // null: clients reach each node at its own address
 };
 

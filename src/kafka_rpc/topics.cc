@@ -156,7 +156,7 @@ class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
   void Create(size_t place, Plan plan) {
     ++missing_;
     auto tell = [self = shared_from_this(), place](absl::StatusOr<broker::TopicInfo> made) mutable {
-      env::EventLoop& loop = self->call_->loop();
+      env::Executor& loop = self->call_->loop();
       loop.Post([self = std::move(self), place, made = std::move(made)] {
         self->Tell(place, made);
         self->CountDown();

@@ -50,7 +50,9 @@ bool MachineExecutor::RunFirst(State& state) {
   Task task = std::move(state.tasks.front());
   state.tasks.pop_front();
   state.running = true;
+  const State* const outer = std::exchange(current_, &state);
   task();
+  current_ = outer;
   state.running = false;
   return true;
 }

@@ -28,6 +28,7 @@ class MachineExecutor final : public env::Executor {
   void Post(Task task) override;
   TimerId PostAfter(int64_t delay_ns, Task task) override;
   void Cancel(TimerId timer) override;
+  bool IsCurrent() const override { return current_ == state_.get(); }
 
   // The power is gone: nothing runs any more, and nothing is taken. From the executor's own tasks,
   // too.
@@ -50,6 +51,8 @@ class MachineExecutor final : public env::Executor {
   static void Schedule(const std::shared_ptr<State>& state);
   static void RunNext(const std::shared_ptr<State>& state);
   static bool RunFirst(State& state);
+
+  static inline thread_local const State* current_ = nullptr;  // of the innermost running task
 
   const std::shared_ptr<State> state_;  // shared with what is on its way in the fabric
 };
