@@ -19,6 +19,8 @@ if(NOT CAIRN_SANITIZE)
   cairn_script_test(house/layers-self-test COMMAND scripts/check-layers --self-test LABELS house TIMEOUT 60)
   cairn_script_test(house/format COMMAND scripts/format --check LABELS house TIMEOUT 120)
   cairn_script_test(house/comments COMMAND scripts/check-comments LABELS house TIMEOUT 60)
+  cairn_script_test(house/snapshots COMMAND scripts/check-snapshots LABELS house TIMEOUT 60)
+  cairn_script_test(house/snapshots-self-test COMMAND scripts/check-snapshots --self-test LABELS house TIMEOUT 60)
   if(CAIRN_WITH_GRPC)
     # One process per core.
     cairn_script_test(house/tidy COMMAND scripts/tidy --added --newest 10 LABELS house slow TIMEOUT 1800)

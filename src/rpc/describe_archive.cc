@@ -30,7 +30,8 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
 
   void Start(const ArchiveQuestion& question) {
     std::vector<NodeId> nodes;
-    for (const auto& [id, node] : context_.node.metadata()->metadata.nodes) {
+    const auto view = context_.node.metadata();
+    for (const auto& [id, node] : view->metadata.nodes) {
       if (node.is_member()) nodes.push_back(id);
     }
     {

@@ -146,7 +146,8 @@ void Commands::OnCommand(PeerRequest request) {
 }
 
 absl::Status Commands::Complete(Command& command) const {
-  const Metadata& metadata = core_.metadata()->metadata;
+  const auto view = core_.metadata();
+  const Metadata& metadata = view->metadata;
   const int64_t now = core_.dependencies.clock->WallMs();
   const auto answers = [this](NodeId node) {
     const auto& seen = core_.supervisor->observed().nodes;
