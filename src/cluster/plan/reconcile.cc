@@ -477,13 +477,20 @@ class Reconciler {
     return std::nullopt;
   }
 
+  // Metadata::ReplicasOn visits every partition, so each node is counted once in a round.
+  int64_t ReplicasOn(NodeId node) {
+    const auto [count, is_new] = replica_counts_.try_emplace(node);
+    if (is_new) count->second = metadata_.ReplicasOn(node);
+    return count->second;
+  }
+
   // Of more replicas than wanted: a silent one, else that of the fullest node; not the leader.
-  NodeId LeastNeeded(const PartitionInfo& partition, const GroupView& view) const {
+  NodeId LeastNeeded(const PartitionInfo& partition, const GroupView& view) {
     return *std::max_element(
         partition.replicas.begin(), partition.replicas.end(), [&](NodeId a, NodeId b) {
           const auto cost = [&](NodeId node) {
             return std::tuple(!IsReachable(node), node != view.leader,
-                              node != partition.replicas.front(), metadata_.ReplicasOn(node));
+                              node != partition.replicas.front(), ReplicasOn(node));
           };
           return cost(a) < cost(b);
         });
@@ -529,6 +536,7 @@ class Reconciler {
   std::set<GroupId> settled_;  // reported, and as the metadata wants them
   std::vector<Change> changes_;
   std::map<NodeId, uint64_t> promised_bytes_;  // for copies that are under way, or planned now
+  std::map<NodeId, int64_t> replica_counts_;   // see ReplicasOn
   size_t moving_ = 0;
   size_t deferred_ = 0;
   size_t unsaid_ = 0;

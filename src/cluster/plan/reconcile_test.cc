@@ -244,6 +244,33 @@ TEST(ReconcileTest, OnlySoManyPartitionsMoveAtOnce) {
   EXPECT_EQ(leaders, (std::map<NodeId, int>{{NodeId(1), 10}, {NodeId(2), 10}}));
 }
 
+TEST(ReconcileTest, ALowerReplicationFactorRelievesTheFullestNodeAmongTenThousandPartitions) {
+  Metadata metadata = TestCluster(3);
+  for (const char* name : {"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}) {
+    Create(metadata, name, std::vector(1'000, Ids({1, 2, 3})), 3);
+    Do(metadata, AlterTopic{.name = name, .replication_factor = 2});
+  }
+  Create(metadata, "single", {Ids({3})}, 1);
+  Observed observed;
+  for (const auto& [id, node] : metadata.nodes) observed.nodes[id] = {true, 1};
+  for (const auto& [number, topic] : metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      GroupView& view = observed.groups[topic.group(i)];
+      view.leader = topic.partitions[i].replicas.front();
+      view.reported_ms = 1;
+      for (const NodeId node : topic.partitions[i].replicas) {
+        view.configuration = view.configuration.With(node, consensus::MemberRole::kVoter);
+        view.members[node].reachable = true;
+      }
+    }
+  }
+  const ReconcilePlan plan = Reconcile(metadata, observed, 1);
+  ASSERT_EQ(plan.commands.size(), kMaxMoves);
+  for (const Command& command : plan.commands) {
+    EXPECT_EQ(std::get<SetReplicas>(command).replicas, Ids({1, 2}));
+  }
+}
+
 TEST(ReconcileTest, SaysThatThereAreTooFewNodes) {
   ToyCluster cluster = AtRest(3, 1, 3);
   cluster.Drain(NodeId(3));
