@@ -2,8 +2,9 @@
 // gRPC.
 //
 //   cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] [--faults LIST] [--for SECONDS]
-//               [--plant early-drop|half-pass|old-log] [--verbose]
+//               [--plant FAULT] [--verbose]
 //
+// FAULT is a name from planted_faults_testing.h.
 // Prints one JSON object for each seed. Exit 1 after a finding.
 #include <algorithm>
 #include <chrono>
@@ -13,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "sim/planted_faults_testing.h"
 #include "sim/sim_run.h"
 
 namespace cairn::sim {
@@ -47,8 +49,10 @@ int Main(int argc, char** argv) {
       options.duration_ms = static_cast<int64_t>(std::strtod(argv[i], nullptr) * 3'600'000);
     } else if (flag == "--for") {
       budget_s = std::strtod(argv[i], nullptr);
-    } else if (flag == "--plant" && std::ranges::count(kPlantedFaults, argv[i]) == 1) {
-      options.planted = argv[i];
+    } else if (flag == "--plant") {
+      const auto* fault = std::ranges::find(kPlantedFaults, argv[i], &PlantedFault::name);
+      if (fault == kPlantedFaults.end()) return Usage();
+      options.prepare = fault->plant;
     } else if (flag == "--faults") {
       const auto faults = FaultSet::Parse(argv[i]);
       if (!faults.ok()) {

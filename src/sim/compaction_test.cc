@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/last_values.h"
+#include "sim/planted_faults_testing.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {
@@ -152,7 +153,9 @@ TEST_F(CompactionTest, ADeletionWaitsForTheReplicaThatIsAway) {
 // The parameter says whether the rule about empty logs is on. Off, it is a planted fault.
 class OldLogTest : public CompactionTest, public testing::WithParamInterface<bool> {
  protected:
-  OldLogTest() { world_.guards.admits_empty_logs = GetParam(); }
+  OldLogTest() {
+    if (!GetParam()) PlantInCompaction<OldLog>(world_);
+  }
 };
 INSTANTIATE_TEST_SUITE_P(Rule, OldLogTest, testing::Bool());
 

@@ -172,7 +172,7 @@ void Machine::Boot() {
     for (const std::string& note : report.notes) world_.Note(log + note);
   };
   node.timeouts = options_.timeouts;
-  node.compaction.guards = world_.guards;
+  node.compaction.steps = world_.compaction_steps;
   node.metadata_log = options_.metadata_log;
   node.description = {.name = name(), .rpc_address = address(), .rack = "", .version = "sim"};
   if (founding_ != Founding::kNever) {

@@ -46,9 +46,7 @@ class Run {
         faults_(cluster_, options.faults),
         why_(cluster_, workload_) {
     world_.archives = options.faults.Has(Fault::kStore);
-    world_.guards = {.waits_for_mark = options.planted != kPlantedFaults[0],
-                     .adopts_every_file = options.planted != kPlantedFaults[1],
-                     .admits_empty_logs = options.planted != kPlantedFaults[2]};
+    if (options.prepare != nullptr) options.prepare(world_);
   }
 
   SimResult Go() {

@@ -1,27 +1,20 @@
 // One seed of the simulator: a cluster under load and faults, then healed and examined.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "sim/faults.h"
 
 namespace cairn::sim {
-
-// Faults of cairn's own that a run can plant, to show that the simulator finds them: a deletion is
-// dropped too early; half of the cleaned files are not taken in; a replica joins with an old log.
-inline constexpr std::array<std::string_view, 3> kPlantedFaults = {"early-drop", "half-pass",
-                                                                   "old-log"};
 
 struct SimOptions {
   uint64_t seed = 1;
   size_t nodes = 5;
   int64_t duration_ms = 60'000;  // of faults, in simulated time
   FaultSet faults;
-  std::string planted;   // one of kPlantedFaults; "": none
-  bool verbose = false;  // every event of note to stderr
+  void (*prepare)(World& world) = nullptr;  // runs before the first machine starts
+  bool verbose = false;                     // every event of note to stderr
 };
 
 struct SimResult {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "sim/planted_faults_testing.h"
 #include "sim/sim_cluster.h"
 #include "sim/sim_run.h"
 
@@ -72,12 +73,13 @@ TEST(SimTest, ClientsOfGrpcAreToldWhatIsTrue) {
 
 // The third planted fault needs a node that is taken again, which is rare: see OldLogTest.
 TEST(SimTest, FindsTheFaultsThatArePlantedInCompaction) {
-  for (const std::string_view planted : {kPlantedFaults[0], kPlantedFaults[1]}) {
+  for (const PlantedFault& planted : {kPlantedFaults[0], kPlantedFaults[1]}) {
     SimOptions options = Options(1, "crash,cut,drain", 120'000);
-    options.planted = planted;
+    options.prepare = planted.plant;
     std::string finding;
     for (; options.seed <= 40 && finding.empty(); ++options.seed) finding = RunSim(options).finding;
-    EXPECT_NE(finding.find(", and should be "), std::string::npos) << planted << ": " << finding;
+    EXPECT_NE(finding.find(", and should be "), std::string::npos)
+        << planted.name << ": " << finding;
   }
 }
 

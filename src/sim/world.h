@@ -89,8 +89,9 @@ class World {
   env::SimObjectStore store{fabric};
   bool archives = false;                // all machines archive there from their next start on
   telemetry::Tracer* tracer = nullptr;  // of all machines; null: they do not trace
-  cluster::CompactionGuards guards;     // of all machines from their next start on
   std::vector<std::string> callers;     // hosts of clients that call nodes over HTTP/2
+  // Of all machines from their next start on; null: the standard steps.
+  const cluster::CompactionSteps* compaction_steps = nullptr;
 
  private:
   const bool verbose_;

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "cluster/peers/peer_methods.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/replicas/compaction_steps.h"
 #include "kafka/field_codec.h"
 #include "log/log_cleaning.h"
 
@@ -33,6 +34,11 @@ constexpr int64_t kWaitingToldMs = 3'600'000;
 
 // A log of a few control entries brings no old record back.
 bool IsEmpty(const log::Log& log) { return log.end_offset() == log.first().offset; }
+
+const CompactionSteps& StepsOf(const CompactionLimits& limits) {
+  static const CompactionSteps kStandard;
+  return limits.steps != nullptr ? *limits.steps : kStandard;
+}
 
 }  // namespace
 
@@ -102,9 +108,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   }
 
   absl::Status Adopt(log::Log& log) {
-    const bool left_out =
-        !owner_->dependencies_.limits.guards.adopts_every_file && cleaning_->end().value() % 2 == 0;
-    return left_out ? absl::OkStatus() : log.AdoptCleaned(cleaning_->file());
+    return StepsOf(owner_->dependencies_.limits).Adopt(log, *cleaning_);
   }
 
   // From here on, peers get the cleaned entries. Only then is the leader told of the pass.
@@ -313,10 +317,11 @@ void Compactor::Report() {
     const NodeId leader = dependencies_.leader(group);
     if (!place.state || log == nullptr || leader.value() == 0) continue;
     reports[leader].logs.push_back(
-        {.group = static_cast<int64_t>(group.value()),
-         .clean = static_cast<int64_t>(place.state->clean.value()),
-         .empty = IsEmpty(*log) || !dependencies_.limits.guards.admits_empty_logs,
-         .configuration = place.configuration});
+        StepsOf(dependencies_.limits)
+            .Send({.group = static_cast<int64_t>(group.value()),
+                   .clean = static_cast<int64_t>(place.state->clean.value()),
+                   .empty = IsEmpty(*log),
+                   .configuration = place.configuration}));
   }
   for (const auto& [leader, report] : reports) {
     if (leader == dependencies_.self) {
@@ -339,10 +344,12 @@ void Compactor::Report() {
 
 void Compactor::TakeAnswer(const CleanAnswer& answer) {
   if (stopped_) return;
-  for (const CleanAnswer::Log& log : answer.logs) {
-    const GroupId group(static_cast<uint64_t>(log.group));
+  for (const CleanAnswer::Log& row : answer.logs) {
+    const GroupId group(static_cast<uint64_t>(row.group));
     const auto place = places_.find(group);
     if (place == places_.end() || !place->second.state) continue;
+    CompactionState& state = *place->second.state;
+    const CleanAnswer::Log log = StepsOf(dependencies_.limits).Receive(row, state.clean);
     const auto here = place->second.log.lock();
     // The next report must name this configuration, so send it at once.
     if (std::exchange(place->second.configuration, log.configuration) != log.configuration) {
@@ -350,15 +357,10 @@ void Compactor::TakeAnswer(const CleanAnswer& answer) {
     }
     place->second.archived = Offset(static_cast<uint64_t>(log.archived));
     if (!log.member) {
-      if (here != nullptr && !IsEmpty(*here) && dependencies_.limits.guards.admits_empty_logs) {
-        dependencies_.begin_anew(group);
-      }
+      if (here != nullptr && !IsEmpty(*here)) dependencies_.begin_anew(group);
       continue;
     }
-    CompactionState& state = *place->second.state;
-    const Offset mark = dependencies_.limits.guards.waits_for_mark
-                            ? Offset(static_cast<uint64_t>(log.mark))
-                            : state.clean;
+    const Offset mark(static_cast<uint64_t>(log.mark));
     state.NoteMark(mark, settings_[group].delete_retention_ms, looked_ms_ - NowMs());
   }
 }
