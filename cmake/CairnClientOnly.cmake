@@ -4,11 +4,11 @@
 set(BUILD_TESTING OFF)  # the tests need the whole tree
 
 add_subdirectory(src/base)
-cairn_layer(env SOURCES src/env/files.cc src/env/host_port.cc src/env/text_file.cc DEPENDS cairn::base)
-cairn_layer(log
+cairn_layer(env EXCEPTIONS SOURCES src/env/files.cc src/env/host_port.cc src/env/text_file.cc DEPENDS cairn::base)
+cairn_layer(log EXCEPTIONS
   SOURCES src/log/compression.cc src/log/entry.cc src/log/gzip.cc src/log/portable_frames.cc src/log/records.cc src/log/snappy_codec.cc
   DEPENDS cairn::base absl::str_format PkgConfig::zstd PkgConfig::lz4 PkgConfig::zlib PkgConfig::snappy)
-cairn_layer(security
+cairn_layer(security EXCEPTIONS
   SOURCES src/security/identity_error.cc src/security/tls/openssl.cc src/security/tls/peer_certificate.cc src/security/tls/refusal.cc
           src/security/tls/revocation_lists.cc src/security/tls/tls_context.cc
   DEPENDS cairn::env OpenSSL::SSL OpenSSL::Crypto)

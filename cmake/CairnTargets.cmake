@@ -13,7 +13,7 @@ set(CAIRN_WITHOUT_EXCEPTIONS -fno-exceptions "-DJSON_THROW_USER(e)=std::rethrow_
 
 # cairn_layer(NAME [EXCEPTIONS] [JOINS LAYER] SOURCES... [COLD...] DEPENDS...) — a static library of a folder of src/.
 #   COLD        lists the cold files.
-#   EXCEPTIONS  marks a layer that calls a library or a callback that throws.
+#   EXCEPTIONS  marks a layer that calls a library or a callback that throws, or that is part of the client library.
 #   JOINS       names an earlier layer with the same headers and options. With CAIRN_UNITY, both layers are one batch.
 function(cairn_layer name)
   cmake_parse_arguments(A "EXCEPTIONS" "JOINS" "SOURCES;COLD;DEPENDS" ${ARGN})
@@ -64,6 +64,20 @@ function(cairn_join_layer name host files depends)
     if(NOT library STREQUAL cairn_${host})
       target_link_libraries(cairn_${host} PUBLIC ${dependency})
     endif()
+  endforeach()
+endfunction()
+
+# Stops the configuration if one of the given targets, or a layer below it, is compiled without exceptions.
+function(cairn_require_exceptions)
+  set(layers ${ARGN})
+  list(FILTER layers INCLUDE REGEX "^cairn::")
+  foreach(layer IN LISTS layers)
+    get_target_property(options ${layer} CAIRN_OPTIONS)
+    if("-fno-exceptions" IN_LIST options)
+      message(FATAL_ERROR "${layer} is part of the client library, so it must be marked EXCEPTIONS")
+    endif()
+    get_target_property(below ${layer} LINK_LIBRARIES)
+    cairn_require_exceptions(${below})
   endforeach()
 endfunction()
 

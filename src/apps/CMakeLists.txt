@@ -1,38 +1,26 @@
 # The cairn program, its man page and its shell completions.
 #
-# Everything but main() is in libraries, so that the tests reach it. scripts/demo needs only apps_records and apps_core.
+# Everything but main() is in a library, so that the tests reach it.
 
-cairn_layer(apps_records EXCEPTIONS JOINS client
-  SOURCES consume_group.cc interrupt.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
-          records/produce_source.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
-          records/start_position.cc records/wanted_records.cc report.cc safe_output.cc stored_log.cc
-  DEPENDS cairn::client cairn::log cairn::env cairn::json absl::time absl::strings)
-
-cairn_layer(apps_core EXCEPTIONS JOINS server
-  COLD command.cc commands/consume.cc commands/log.cc commands/produce.cc commands/server.cc commands/topic.cc
-       cluster_json.cc number_flag.cc option_text.cc program.cc separator_flag.cc usage.cc
-  DEPENDS cairn::apps_records cairn::server cairn::security CLI11::CLI11)
-
-cairn_layer(apps_tools EXCEPTIONS JOINS client_tools
+cairn_layer(apps EXCEPTIONS
   SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/partition_backup.cc backup/partition_restore.cc
           backup/prune_copies.cc backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
           bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc bench/run.cc store_verify.cc workers.cc
-  DEPENDS cairn::apps_core cairn::client_tools cairn::archive PkgConfig::rdkafka)
-
-cairn_layer(apps EXCEPTIONS
-  COLD all_commands.cc certificate_files.cc cluster_view.cc command_page.cc commands/acl.cc
+          consume_group.cc interrupt.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
+          records/produce_source.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
+          records/start_position.cc records/wanted_records.cc report.cc safe_output.cc stored_log.cc
+  COLD certificate_files.cc cluster_json.cc cluster_view.cc command.cc command_page.cc commands/acl.cc
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
-       commands/certs.cc commands/cluster.cc commands/debug.cc commands/docs.cc commands/gossip.cc commands/group.cc
-       commands/recover.cc commands/restore.cc commands/sim.cc commands/top.cc commands/user.cc commands/version.cc
-       completion.cc kafka_acls.cc man_page.cc new_password.cc opened_store.cc policy_check.cc tar_writer.cc terminal.cc
-       top_screen.cc why_text.cc
-  DEPENDS cairn::apps_tools cairn::sim PkgConfig::libarchive)
+       commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc commands/docs.cc commands/gossip.cc
+       commands/group.cc commands/log.cc commands/produce.cc commands/recover.cc commands/restore.cc commands/server.cc
+       commands/sim.cc commands/top.cc commands/topic.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
+       man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc program.cc
+       separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc why_text.cc
+  DEPENDS cairn::server cairn::client_tools cairn::sim cairn::archive cairn::security cairn::json absl::time absl::strings
+          CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
 
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)
-
-add_executable(cairn-demo EXCLUDE_FROM_ALL demo_main.cc)
-target_link_libraries(cairn-demo PRIVATE cairn::apps_core)
 
 cairn_test(apps SOURCES tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
           top_screen_test.cc usage_test.cc why_text_test.cc records/produce_source_test.cc records/record_json_test.cc

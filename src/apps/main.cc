@@ -2,6 +2,4 @@
 
 #include "apps/program.h"
 
-int main(int argc, char** argv) {
-  return cairn::apps::RunProgram(cairn::apps::AllCommands(), argc, argv);
-}
+int main(int argc, char** argv) { return cairn::apps::RunProgram(argc, argv); }

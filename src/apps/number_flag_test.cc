@@ -105,7 +105,7 @@ void ForEachNumber(CLI::App& app, const std::function<void(CLI::Option&, std::st
 
 TEST(NumberFlagTest, EveryNumberOfTheCommandLineIsReadInTens) {
   Chosen chosen;
-  const auto app = MakeApp(AllCommands(), chosen);
+  const auto app = MakeApp(chosen);
   int seen = 0;
   ForEachNumber(*app, [&](CLI::Option& option, const std::string& name) {
     ++seen;

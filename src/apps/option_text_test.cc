@@ -45,7 +45,7 @@ TEST_F(OptionTextTest, NamesOptionsThatExcludeEachOther) {
 // Whatever is added to the program: nothing of CLI11's own words gets into the manual.
 TEST(CommandsPageTest, ExplainsEachOptionInWords) {
   Chosen chosen;
-  const auto app = MakeApp(AllCommands(), chosen);
+  const auto app = MakeApp(chosen);
   const std::string page = CommandsPage(*app);
   EXPECT_NE(page.find("\n### cairn topic create\n"), std::string::npos);
   EXPECT_NE(page.find("| `--partitions N` | "), std::string::npos);

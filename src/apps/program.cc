@@ -13,7 +13,7 @@
 
 namespace cairn::apps {
 
-std::unique_ptr<CLI::App> MakeApp(Commands commands, Chosen& chosen) {
+std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
   auto app = std::make_unique<CLI::App>(
       "A Kafka-compatible, Raft-replicated commit log in one binary", "cairn");
   app->formatter(std::make_shared<HelpFormatter>());  // subcommands inherit it
@@ -25,11 +25,18 @@ std::unique_ptr<CLI::App> MakeApp(Commands commands, Chosen& chosen) {
       "Exit codes: 0 success, 1 failure, 2 usage error, 3 denied (`acl check`). Logs and progress "
       "go to stderr.\n"
       "Run `cairn COMMAND --help` for help on a command.");
-  for (const AddCommand add : commands) add(*app, chosen);
+  // In the order of the help text.
+  for (const auto add :
+       {AddServerCommand, AddProduceCommand, AddConsumeCommand, AddTopicCommand, AddGroupCommand,
+        AddClusterCommand, AddBackupCommand, AddRestoreCommand, AddTopCommand, AddDebugCommand,
+        AddLogCommand, AddCertsCommand, AddArchiveCommand, AddAclCommand, AddUserCommand,
+        AddBenchCommand, AddSimCommand, AddDocsCommand, AddVersionCommand}) {
+    add(*app, chosen);
+  }
   return app;
 }
 
-int RunProgram(Commands commands, int argc, char** argv) {
+int RunProgram(int argc, char** argv) {
   base::TuneMalloc();
   // A closed pipe is a write error, not a reason to die silently.
   std::signal(SIGPIPE, SIG_IGN);
@@ -37,7 +44,7 @@ int RunProgram(Commands commands, int argc, char** argv) {
   otel::SetGrpcLogSink(nullptr);
 
   Chosen chosen;
-  const auto app = MakeApp(commands, chosen);
+  const auto app = MakeApp(chosen);
   const SafeOutput safe_output(std::cout);
   const SafeOutput safe_errors(std::cerr);
   // CLI11 reports errors by exceptions, which end here.

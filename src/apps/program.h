@@ -1,8 +1,7 @@
-// The commands of cairn, and the program that a list of commands makes.
+// The commands of cairn, and the program that runs them.
 #pragma once
 
 #include <memory>
-#include <span>
 
 namespace CLI {
 class App;
@@ -42,16 +41,10 @@ void AddSimCommand(CLI::App& app, Chosen& chosen);
 void AddDocsCommand(CLI::App& app, Chosen& chosen);
 void AddVersionCommand(CLI::App& app, Chosen& chosen);
 
-using AddCommand = void (*)(CLI::App& app, Chosen& chosen);
-using Commands = std::span<const AddCommand>;
-
-// The commands of the program `cairn`, in the order of its help.
-Commands AllCommands();
-
-// Returns the tree of `commands` and their flags.
-std::unique_ptr<CLI::App> MakeApp(Commands commands, Chosen& chosen);
+// Returns the tree of all commands and their flags.
+std::unique_ptr<CLI::App> MakeApp(Chosen& chosen);
 
 // Sets the process up, parses the command line and runs the chosen command. Returns the exit code.
-int RunProgram(Commands commands, int argc, char** argv);
+int RunProgram(int argc, char** argv);
 
 }  // namespace cairn::apps

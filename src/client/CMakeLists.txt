@@ -33,6 +33,8 @@ target_include_directories(cairn_client_shared
 target_link_libraries(cairn_client_shared
   PUBLIC absl::status absl::statusor
   PRIVATE $<BUILD_INTERFACE:cairn::log> $<BUILD_INTERFACE:cairn::api> $<BUILD_INTERFACE:cairn::security>)
+# Applications catch std::bad_alloc and continue, so destructors must run in every frame that it passes.
+cairn_require_exceptions(cairn::log cairn::api cairn::security)
 # What is linked in statically stays inside, and shared libraries that nothing here needs stay away.
 target_link_options(cairn_client_shared PRIVATE -Wl,--exclude-libs,ALL -Wl,--as-needed)
 

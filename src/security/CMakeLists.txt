@@ -1,4 +1,4 @@
-cairn_layer(security JOINS json
+cairn_layer(security EXCEPTIONS JOINS json
   SOURCES access.cc audit_log.cc identity_error.cc open_connections.cc
           casbin/bind.cc casbin/decision_cache.cc casbin/effect.cc casbin/enforcer.cc casbin/evaluator.cc casbin/function.cc
           casbin/glob.cc casbin/ip_address.cc casbin/key_pattern.cc casbin/lexer.cc casbin/model.cc casbin/model_file.cc

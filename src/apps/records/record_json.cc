@@ -17,8 +17,6 @@
 namespace cairn::apps {
 namespace {
 
-using Json = nlohmann::json;
-
 template <typename Number>
 void AppendNumber(Number number, std::string& out) {
   char text[24];
@@ -30,7 +28,7 @@ absl::Status WrongField(std::string_view name, std::string_view expected) {
 }
 
 // Reads `name` or `name`_base64 of `object` into `bytes`.
-absl::Status TakeBytes(const Json& object, const std::string& name,
+absl::Status TakeBytes(const nlohmann::json& object, const std::string& name,
                        std::optional<std::string>& bytes) {
   bytes.reset();
   if (const auto text = object.find(name); text != object.end() && !text->is_null()) {
@@ -56,7 +54,7 @@ constexpr std::array<std::string_view, 4> kHeaderFields = {"name", "value", "nam
 constexpr std::array<std::string_view, 9> kKcatFields = {
     "key", "payload", "headers", "ts", "tstype", "topic", "partition", "offset", "broker"};
 
-absl::Status CheckFields(const Json& object, std::span<const std::string_view> known) {
+absl::Status CheckFields(const nlohmann::json& object, std::span<const std::string_view> known) {
   for (const auto& [name, value] : object.items()) {
     if (std::find(known.begin(), known.end(), name) != known.end()) continue;
     return absl::InvalidArgumentError(base::StrCat(
@@ -67,7 +65,7 @@ absl::Status CheckFields(const Json& object, std::span<const std::string_view> k
 }
 
 // In milliseconds; 0 when `name` is absent.
-absl::StatusOr<int64_t> Timestamp(const Json& object, const std::string& name) {
+absl::StatusOr<int64_t> Timestamp(const nlohmann::json& object, const std::string& name) {
   const auto timestamp = object.find(name);
   if (timestamp == object.end() || timestamp->is_null()) return 0;
   if (!timestamp->is_number_integer()) return WrongField(name, "an integer");
@@ -130,7 +128,7 @@ void AppendJson(const ConsumedRecord& record, int32_t partition, std::string& ou
 }
 
 absl::Status JsonRecord::Parse(std::string_view line) {
-  const Json object = base::ParseJson(line);
+  const nlohmann::json object = base::ParseJson(line);
   if (!object.is_object()) {
     return absl::InvalidArgumentError(base::StrCat(
         R"(expected one JSON object, as in {"key":"k","value":"v"})", LayoutHint(line)));
@@ -157,9 +155,9 @@ absl::Status JsonRecord::Parse(std::string_view line) {
   return absl::OkStatus();
 }
 
-absl::Status JsonRecord::TakeHeaders(const Json& headers) {
+absl::Status JsonRecord::TakeHeaders(const nlohmann::json& headers) {
   if (headers.is_object()) return TakeNamedHeaders(headers);
-  for (const Json& item : headers) {
+  for (const nlohmann::json& item : headers) {
     if (!item.is_object()) return WrongField("headers", "an array of objects");
     CAIRN_RETURN_IF_ERROR(CheckFields(item, kHeaderFields));
     std::optional<std::string> name;
@@ -172,7 +170,7 @@ absl::Status JsonRecord::TakeHeaders(const Json& headers) {
   return absl::OkStatus();
 }
 
-absl::Status JsonRecord::TakeNamedHeaders(const Json& headers) {
+absl::Status JsonRecord::TakeNamedHeaders(const nlohmann::json& headers) {
   for (const auto& [name, value] : headers.items()) {
     if (!value.is_string() && !value.is_null())
       return WrongField("headers", "an object with string values");
@@ -182,7 +180,7 @@ absl::Status JsonRecord::TakeNamedHeaders(const Json& headers) {
   return absl::OkStatus();
 }
 
-absl::Status JsonRecord::TakeKcatHeaders(const Json& headers) {
+absl::Status JsonRecord::TakeKcatHeaders(const nlohmann::json& headers) {
   for (size_t i = 0; i < headers.size(); i += 2) {
     const bool whole = i + 1 < headers.size() && headers[i].is_string() &&
                        (headers[i + 1].is_string() || headers[i + 1].is_null());
@@ -220,7 +218,7 @@ std::string_view NumberAsWritten(std::string_view line, const std::string& name)
   return number;
 }
 
-bool HasRoundedInteger(const Json& json) {
+bool HasRoundedInteger(const nlohmann::json& json) {
   if (json.is_structured()) return std::any_of(json.begin(), json.end(), HasRoundedInteger);
   return json.is_number_float() && std::abs(json.get<double>()) >= 0x1p63;
 }
@@ -228,7 +226,7 @@ bool HasRoundedInteger(const Json& json) {
 }  // namespace
 
 absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& key_field) {
-  const Json json = base::ParseJson(line);
+  const nlohmann::json json = base::ParseJson(line);
   if (json.is_discarded()) {
     return absl::InvalidArgumentError(base::StrCat("this is not JSON", LayoutHint(line)));
   }
