@@ -24,7 +24,9 @@ class Verifier {
   absl::Status Run() {
     if (stored_.whole) CAIRN_RETURN_IF_ERROR(CheckStart());
     for (size_t i = 0; i < stored_.segments.size(); ++i) {
-      CAIRN_RETURN_IF_ERROR(CheckSegment(stored_.segments[i], i + 1 == stored_.segments.size()));
+      CAIRN_RETURN_IF_ERROR(CheckSegment(stored_.segments[i], i + 1 < stored_.segments.size()
+                                                                  ? &stored_.segments[i + 1]
+                                                                  : nullptr));
     }
     return absl::OkStatus();
   }
@@ -59,7 +61,8 @@ class Verifier {
     return absl::OkStatus();
   }
 
-  absl::Status CheckSegment(const StoredSegment& segment, bool is_last) {
+  // `successor` is null for the last segment.
+  absl::Status CheckSegment(const StoredSegment& segment, const StoredSegment* successor) {
     ++result_.files;
     auto store = OpenStoreFile(fs_, segment.path);
     if (!store.ok()) {
@@ -81,7 +84,7 @@ class Verifier {
     next_offset_ = store->header.base_offset;
     next_index_ = store->header.base_index;
     has_next_ = true;
-    return Walk(segment.path, *store, is_last);
+    return Walk(segment.path, *store, successor);
   }
 
   // Compares where something begins with where what came before it ended.
@@ -97,9 +100,19 @@ class Verifier {
     }
   }
 
+  // Whether the entries so far lead to `successor`. Its own check reports an unreadable header.
+  bool Reaches(const StoredSegment& successor) const {
+    if (!has_next_ || next_offset_ != successor.base_offset) return false;
+    const auto store = OpenStoreFile(fs_, successor.path);
+    return store.ok() && store->header.base_index == next_index_;
+  }
+
   // Judges as recovery does: in the last file, damage beyond the synced bytes is a torn write, and
-  // synced bytes that are missing are damage.
-  absl::Status Walk(const std::string& path, const OpenStore& store, bool is_last) {
+  // synced bytes that are missing are damage. In other files, the padding after all entries does
+  // not count.
+  absl::Status Walk(const std::string& path, const OpenStore& store,
+                    const StoredSegment* successor) {
+    const bool is_last = successor == nullptr;
     const std::string index_path = path.substr(0, path.rfind('.')) + ".index";
     CAIRN_ASSIGN_OR_RETURN(uint64_t durable, log::ReadSyncedBytes(fs_, index_path, store.header));
     // After the mark, because a running node may have appended meanwhile.
@@ -132,6 +145,10 @@ class Verifier {
                           .position = step.position,
                           .offset = next_offset_.value(),
                           .what = std::string(base::StdView(step.damage.message()))};
+          if (!is_last && step.next_position == size && Reaches(*successor)) {
+            result_.torn_tails.push_back(std::move(finding));
+            break;
+          }
           damages.push_back(std::move(finding));
           // What is behind it cannot be compared with what is before it, unless the header says.
           has_next_ = step.header_intact;

@@ -21,6 +21,8 @@ namespace {
 constexpr size_t kRunFields = 6;
 using RunFields = std::array<int64_t, kRunFields>;
 constexpr uint64_t kMaxRunBytes = kMaxRunEntries * kRunFields * base::kMaxVarintBytes;
+// A run names the sum of its records in 32 bits.
+constexpr uint32_t kMaxRunRecords = 1u << 30;
 
 RunFields FieldsOf(const EntryHeader& header, const EntryHeader& before) {
   return {header.record_count,
@@ -53,6 +55,36 @@ absl::Status WrongRun(const EntryHeader& run, std::string_view why) {
 
 bool FitsRun(const EntryHeader& header) {
   return header.hollow() || (header.kind == EntryKind::kBarrier && header.body_bytes == 0);
+}
+
+bool ContinuesRun(const std::vector<EntryHeader>& run, const EntryHeader& next) {
+  return !run.empty() && run.back().term == next.term && run.size() < kMaxRunEntries &&
+         next.end_offset() - run.front().base_offset < kMaxRunRecords;
+}
+
+std::vector<Entry> PackRuns(std::vector<Entry> entries, Index limit) {
+  // A run does not keep attributes.
+  const auto packs = [limit](const Entry& entry) {
+    return entry.header.hollow() && entry.header.attributes == 0 && entry.header.index < limit;
+  };
+  if (std::ranges::none_of(entries, packs)) return entries;
+  std::vector<Entry> packed;
+  std::vector<EntryHeader> run;
+  const auto end_run = [&] {
+    if (!run.empty()) packed.push_back(MakeRun(run));
+    run.clear();
+  };
+  for (Entry& entry : entries) {
+    if (!packs(entry)) {
+      end_run();
+      packed.push_back(std::move(entry));
+      continue;
+    }
+    if (!ContinuesRun(run, entry.header)) end_run();
+    run.push_back(entry.header);
+  }
+  end_run();
+  return packed;
 }
 
 Entry Bodiless(const EntryHeader& header) {

@@ -17,6 +17,14 @@ inline constexpr size_t kMaxRunEntries = 8192;
 // Whether the entry may stand in a run: it has no body, and is a batch or a barrier.
 bool FitsRun(const EntryHeader& header);
 
+// Whether `next`, which fits a run and follows the entries of `run`, may join them.
+bool ContinuesRun(const std::vector<EntryHeader>& run, const EntryHeader& next);
+
+// `entries`, which follow each other, with runs in the place of neighbouring batches that have no
+// records. Log::Write takes the result. Only entries before `limit` are packed: pass the end of
+// the committed entries, because a truncation within a run is not atomic.
+std::vector<Entry> PackRuns(std::vector<Entry> entries, Index limit);
+
 // The run of `headers`, of which each continues the one before it, in the same term. One alone is
 // returned as it is. At most kMaxRunEntries, at least one.
 Entry MakeRun(const std::vector<EntryHeader>& headers);

@@ -188,7 +188,7 @@ absl::Status Log::Write(std::span<const Entry> entries) {
     CAIRN_CHECK(entry.header.index == index && entry.header.base_offset == offset,
                 "entries continue the log");
     CAIRN_CHECK(entry.header.term >= term, "terms never go back");
-    index = entry.header.index + 1;
+    index = entry.header.end_index();
     offset = entry.header.end_offset();
     term = entry.header.term;
   }
@@ -196,7 +196,14 @@ absl::Status Log::Write(std::span<const Entry> entries) {
     if (!failed_ && !Rollback(entries.front().header.index).ok()) failed_ = true;
     return status;
   }
-  if (options_.tail_cache != nullptr) options_.tail_cache->Append(cache_id_, entries);
+  if (options_.tail_cache != nullptr) {
+    // The cache holds an entry for each index, so it takes only what follows the last run.
+    const auto run = std::find_if(entries.rbegin(), entries.rend(), [](const Entry& entry) {
+      return entry.header.kind == EntryKind::kRun;
+    });
+    options_.tail_cache->Append(cache_id_,
+                                entries.last(static_cast<size_t>(run - entries.rbegin())));
+  }
   PublishBounds();
   return absl::OkStatus();
 }

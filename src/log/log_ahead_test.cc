@@ -1,6 +1,7 @@
 // Zeros that are written ahead of small entries, so that an fdatasync has no new length to store.
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <string>
 
 #include "log/log_testing.h"
@@ -105,6 +106,29 @@ TEST_F(LogAheadTest, LostEntriesWithZerosInTheirPlaceAreDamage) {
   const auto log = Log::Open(disk_, clock_, options_, report_);
   ASSERT_TRUE(log.ok()) << log.status();
   EXPECT_FALSE(report_.damages.empty());
+}
+
+// A crash during a roll leaves the zeros in a segment that has a successor.
+TEST_F(LogTest, AFlippedBitInThePaddingOfASealedSegmentIsNoDamage) {
+  ASSERT_TRUE(Append("first").ok());
+  ASSERT_TRUE(log_->SealBefore(log_->end_offset()).ok());
+  ASSERT_TRUE(Append("second").ok());
+  const uint64_t end = std::filesystem::file_size(StorePath(0));
+  for (const uint64_t byte : {end, end + 2'000, end + 4'095}) {
+    std::filesystem::resize_file(StorePath(0), end + 4'096);
+    FlipBit(StorePath(0), static_cast<std::streamoff>(byte));
+    Reopen();
+    EXPECT_FALSE(log_->damaged());
+    EXPECT_FALSE(log_->sealed_segments().front()->damaged());
+    EXPECT_EQ(std::filesystem::file_size(StorePath(0)), end);
+    EXPECT_EQ(*Get(0), "first");
+    EXPECT_EQ(*Get(1), "second");
+  }
+  // The last entry is not padding.
+  std::filesystem::resize_file(StorePath(0), end + 4'096);
+  FlipBit(StorePath(0), static_cast<std::streamoff>(end - 1));
+  Reopen();
+  EXPECT_TRUE(log_->damaged());
 }
 
 }  // namespace

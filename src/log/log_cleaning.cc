@@ -15,8 +15,6 @@ namespace {
 constexpr size_t kCleaningStepBytes = 1 << 20;
 // Synced in pieces: one sync of a whole segment would delay the syncs of other groups.
 constexpr uint64_t kSyncCleanedBytes = 8 << 20;
-// A run names the sum of its records in 32 bits.
-constexpr uint32_t kMaxRunRecords = 1u << 30;
 
 }  // namespace
 
@@ -205,10 +203,7 @@ absl::Status LogCleaning::CopyEntries(const Sources& sources) {
             kept, Thin(entry, [this](const KeyedRecord& record) { return Stays(record); }));
         removed_records_ += entry.header.records_left() - kept.header.records_left();
       }
-      const bool continues = !run_.empty() && run_.back().term == kept.header.term &&
-                             run_.size() < kMaxRunEntries &&
-                             kept.header.end_offset() - run_.front().base_offset < kMaxRunRecords;
-      if (!FitsRun(kept.header) || !continues) TakeRun(entries);
+      if (!FitsRun(kept.header) || !ContinuesRun(run_, kept.header)) TakeRun(entries);
       if (FitsRun(kept.header)) {
         run_.push_back(kept.header);
       } else {

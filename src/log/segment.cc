@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/entry_run.h"
 
 namespace cairn::log {
 namespace {
@@ -35,6 +36,28 @@ constexpr uint64_t kAheadPart = 8;
 // node's clock.
 int64_t RecordTimeOf(const EntryHeader& header) {
   return header.record_count > 0 ? header.max_timestamp_ms : INT64_MIN;
+}
+
+// Cuts off a run, and writes its entries before `from` again. Runs hold committed entries, so this
+// happens only after a forced recovery of the group. A crash in between leaves a shorter log.
+absl::Status TruncateRun(Segment& segment, const EntryHeader& run, Index from) {
+  const size_t count = from - run.index;
+  std::vector<Entry> entries;
+  CAIRN_RETURN_IF_ERROR(segment.Read({.from_offset = std::nullopt,
+                                      .from_index = run.index,
+                                      .limit_offset = run.end_offset(),
+                                      .max_bytes = count * kEntryHeaderBytes},
+                                     entries));
+  CAIRN_CHECK(entries.size() == count, "an intact run has all its entries");
+  std::vector<EntryHeader> kept;
+  kept.reserve(count);
+  for (const Entry& entry : entries) kept.push_back(entry.header);
+  const Entry shorter = MakeRun(kept);
+  CAIRN_RETURN_IF_ERROR(segment.TruncateSuffix(run.index));
+  CAIRN_RETURN_IF_ERROR(segment.Write({&shorter, 1}));
+  CAIRN_RETURN_IF_ERROR(segment.store_file().Sync());
+  segment.MarkDurable();
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -271,6 +294,7 @@ absl::Status Segment::TruncateSuffix(Index from) {
     }
     CAIRN_ASSIGN_OR_RETURN(const EntryHeader header,
                            DecodeEntryHeader({bytes, got}, header_.SeedAt(position)));
+    if (header.end_index() > from) return TruncateRun(*this, header, from);
     position += kEntryHeaderBytes + header.body_bytes;
     cut_offset = header.end_offset();
     max_timestamp = std::max(max_timestamp, RecordTimeOf(header));

@@ -31,6 +31,11 @@ absl::StatusOr<bool> HeldEntries(env::FileSystem& fs, const std::string& index_p
   return mark && mark->store_bytes > kStoreHeaderBytes;
 }
 
+// Whether the entries before the damage lead to the next segment, so that it hides none.
+bool FollowsAllEntries(const Damage& damage, const Segment::OpenOptions::End& next) {
+  return damage.first_index == next.index && damage.first_offset == next.offset;
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<Segment>> Segment::Open(env::FileSystem& fs,
@@ -87,7 +92,20 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Open(env::FileSystem& fs,
   if (!segment->TrustCloseMark(file_size)) {
     CAIRN_RETURN_IF_ERROR(segment->Recover(file_size, !options.next, report));
   }
-  if (options.next) segment->ReachNext(*options.next, report);
+  if (!options.next) return segment;
+  if (segment->damaged_tail_ && FollowsAllEntries(report.damages.back(), *options.next)) {
+    // Row "damaged padding". A repair would find every entry intact, and change nothing.
+    const uint64_t end = report.damages.back().position;
+    report.damages.pop_back();
+    report.notes.push_back(
+        base::StrCat(path, ": cut ", file_size - end, " bytes of damaged padding at ", end));
+    CAIRN_RETURN_IF_ERROR(segment->store_->Truncate(end));
+    CAIRN_RETURN_IF_ERROR(segment->store_->Sync());
+    segment->size_ = segment->durable_ = segment->file_bytes_ = end;
+    segment->damaged_tail_ = false;
+    segment->damaged_ = !report.damages.empty() && report.damages.back().file == path;
+  }
+  segment->ReachNext(*options.next, report);
   return segment;
 }
 

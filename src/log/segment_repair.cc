@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/entry_run.h"
 
 namespace cairn::log {
 namespace {
@@ -92,7 +93,10 @@ absl::StatusOr<SegmentRepair::Progress> SegmentRepair::Step() {
     return Progress::kMore;
   }
   if (entries.empty()) return Progress::kEntries;
-  CAIRN_RETURN_IF_ERROR(Append(entries));
+  // A file that compaction has made holds only committed entries.
+  const bool committed =
+      target_.segment->header().cleaned_end >= entries.back().header.end_offset();
+  CAIRN_RETURN_IF_ERROR(Append(PackRuns(entries, committed ? target_.end_index : Index())));
   return Progress::kMore;
 }
 
@@ -182,7 +186,8 @@ absl::Status SegmentRepair::Take(std::span<const Entry> entries, Term term_befor
     return status;
   }
   fetched_entries_ += wanted;
-  return Append(entries.first(wanted));
+  const std::span<const Entry> taken = entries.first(wanted);
+  return Append(PackRuns({taken.begin(), taken.end()}, target_.end_index));
 }
 
 // Of entries that follow.
@@ -195,7 +200,7 @@ absl::Status SegmentRepair::Append(std::span<const Entry> entries) {
       CAIRN_RETURN_IF_ERROR(Roll());
     }
     CAIRN_RETURN_IF_ERROR(made_.back()->Write({&entry, 1}));
-    next_index_ = entry.header.index + 1;
+    next_index_ = entry.header.end_index();
     next_offset_ = entry.header.end_offset();
     last_term_ = entry.header.term;
     unsynced_bytes_ += entry.size_bytes();

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "consensus/raft/core_state.h"
 #include "consensus/raft/raft_replica.h"
+#include "log/entry_run.h"
 
 namespace cairn::consensus {
 namespace {
@@ -139,6 +140,8 @@ LogWork RaftReplica::TakePending() {
   }
   LogWork work = std::exchange(pending_, {});
   work.uses_reserve = options_.uses_reserve;
+  // A follower of a compacted log gets an entry for every batch that was ever written.
+  work.entries = log::PackRuns(std::move(work.entries), commit_index_ + 1);
   traces_.OnTaken();
   taken_.push_back(work.reset ? Index() : work.truncate_from);
   return work;
@@ -159,7 +162,7 @@ void RaftReplica::OnPersisted(const LogWork& work, const absl::Status& status) {
       core_->OnLogReset(persisted_, NowMs());
     }
     if (!work.entries.empty()) {
-      Index durable = work.entries.back().header.index;
+      Index durable = work.entries.back().header.end_index() - 1;
       // What a later piece of work cuts is not kept.
       if (pending_.truncate_from) durable = std::min(durable, *pending_.truncate_from - 1);
       for (const auto& cut : taken_) {
