@@ -35,6 +35,13 @@ struct TopicSettings {
   std::optional<int64_t> local_retention_bytes = {};
   std::optional<int64_t> local_retention_ms = {};
   std::optional<CleanupPolicy> cleanup_policy = {};
+  // Kafka topic configs by their Kafka names, such as delete.retention.ms. If both a config and the
+  // member above that it corresponds to are set, the member decides. A server before 0.4 applies
+  // only the members above, and the call returns UNIMPLEMENTED.
+  std::map<std::string, std::string> kafka_configs = {};
+  // Member names and Kafka names of settings that return to their defaults, unless they are given
+  // another value here. Empty in a TopicInfo. Requires a server of 0.4, too.
+  std::vector<std::string> use_default = {};
 };
 
 struct PartitionInfo {
@@ -56,6 +63,8 @@ struct TopicInfo {
   std::vector<PartitionInfo> partitions = {};  // DescribeTopic only
   // Of a restored topic: the folder in the archive of the one whose records come before its own.
   std::string restored_from = {};
+  // The members of `settings` that were not set for this topic, and came from the node's defaults.
+  std::vector<std::string> inherited_settings = {};
 };
 
 // What `cairn restore` says of a topic whose older records stay in the archive.

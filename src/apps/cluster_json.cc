@@ -103,6 +103,9 @@ Json ToJson(const TopicInfo& topic) {
   if (topic.settings.cleanup_policy) {
     settings["cleanup_policy"] = ToText(*topic.settings.cleanup_policy);
   }
+  if (!topic.settings.kafka_configs.empty()) {
+    settings["kafka_configs"] = topic.settings.kafka_configs;
+  }
   Json json = {{"name", topic.name},
                {"id", topic.id},
                {"partition_count", topic.partition_count},

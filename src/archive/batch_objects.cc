@@ -51,14 +51,16 @@ absl::Status BatchObjects::Append(log::Entry batch) {
   next_offset_ = batch.header.end_offset();
   if (builder_ != nullptr) {
     batch.header.index = builder_->next();
-    if (builder_->Add(batch)) return absl::OkStatus();
-    Finish();
+    if (!builder_->Add(batch)) Finish();
   }
-  CAIRN_ASSIGN_OR_RETURN(auto producers, producers_(""));
-  builder_ = std::make_unique<ObjectBuilder>(chain_, end_, end_.index, end_.term, writer_,
-                                             std::move(producers));
-  batch.header.index = builder_->next();
-  builder_->Add(batch);  // an empty object takes any batch
+  if (builder_ == nullptr) {
+    CAIRN_ASSIGN_OR_RETURN(auto producers, producers_(""));
+    builder_ = std::make_unique<ObjectBuilder>(chain_, end_, end_.index, end_.term, writer_,
+                                               std::move(producers));
+    batch.header.index = builder_->next();
+    builder_->Add(batch);  // an empty object takes any batch
+  }
+  if (batch.header.removed > 0) builder_->NoteCompleteAt(partition_end_);
   return absl::OkStatus();
 }
 

@@ -25,6 +25,10 @@ class BatchObjects {
   // The offset behind the added batches.
   Offset next_offset() const { return next_offset_; }
 
+  // The partition ended at `end` when the batches that are added next were read. Objects with gaps
+  // carry this as ObjectSummary::complete_at.
+  void NotePartitionEnd(Offset end) { partition_end_ = end; }
+
   // Takes a batch that begins at next_offset(), or later: then the records in between are gone.
   // Errors: of `producers`.
   absl::Status Add(log::Entry batch);
@@ -43,6 +47,7 @@ class BatchObjects {
   const ProducerSource producers_;
   ChainEnd end_;  // of the last object that was ended
   Offset next_offset_;
+  Offset partition_end_;
   std::unique_ptr<ObjectBuilder> builder_;
   std::vector<BuiltObject> ended_;
 };

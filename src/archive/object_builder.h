@@ -4,6 +4,7 @@
 // Thread-compatible.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -54,6 +55,9 @@ class ObjectBuilder {
 
   // Takes the next entry of the log. False when the object is full: the entry is for the next one.
   bool Add(const log::Entry& entry);
+
+  // See ObjectSummary::complete_at. The highest offset counts.
+  void NoteCompleteAt(Offset end) { summary_.complete_at = std::max(summary_.complete_at, end); }
 
   // The next entry that it takes.
   Index next() const { return next_; }

@@ -51,6 +51,10 @@ struct ObjectSummary {
   NodeId written_by;                        // 0: `cairn restore`
   // If not empty, the folder of another chain that holds the records of this range.
   std::string origin = {};
+  // The records that superseded those which this object lacks are before this offset. A copy of the
+  // partition that ends earlier may lack keys. 0: the object has no gaps, or its writer did not
+  // say.
+  Offset complete_at = {};
 
   bool has_entries() const { return records > 0; }
   // Retention removed these records before they were archived.

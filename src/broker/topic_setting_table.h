@@ -133,4 +133,12 @@ constexpr const TopicSetting* FindTopicSetting(std::string_view name) {
   return nullptr;
 }
 
+// Returns nullptr if no row has this Kafka name.
+constexpr const TopicSetting* FindByKafkaName(std::string_view name) {
+  for (const TopicSetting& setting : kTopicSettings) {
+    if (!name.empty() && setting.kafka_name == name) return &setting;
+  }
+  return nullptr;
+}
+
 }  // namespace cairn::broker

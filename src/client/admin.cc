@@ -60,6 +60,8 @@ void ToProto(const TopicSettings& from, v1::TopicSettings& to) {
   if (from.cleanup_policy) {
     to.set_cleanup_policy(static_cast<v1::CleanupPolicy>(*from.cleanup_policy));
   }
+  to.mutable_kafka_configs()->insert(from.kafka_configs.begin(), from.kafka_configs.end());
+  for (const std::string& name : from.use_default) to.add_use_default(name);
 }
 
 TopicInfo FromProto(const v1::Topic& from) {
@@ -88,6 +90,11 @@ TopicInfo FromProto(const v1::Topic& from) {
   if (settings.has_cleanup_policy()) {
     topic.settings.cleanup_policy = static_cast<CleanupPolicy>(settings.cleanup_policy());
   }
+  for (const auto& config : settings.kafka_configs()) {
+    topic.settings.kafka_configs[config.first] = config.second;
+  }
+  topic.inherited_settings.assign(from.inherited_settings().begin(),
+                                  from.inherited_settings().end());
   for (const v1::Partition& partition : from.partitions()) {
     topic.partitions.push_back(
         {.partition = partition.partition(),
@@ -98,6 +105,16 @@ TopicInfo FromProto(const v1::Topic& from) {
          .replicas = {partition.replicas().begin(), partition.replicas().end()}});
   }
   return topic;
+}
+
+// The topic after a request with `requested`. An older server ignores the fields it does not know.
+absl::StatusOr<TopicInfo> ChangedTopic(const v1::Topic& topic, const TopicSettings& requested) {
+  const bool needs_support = !requested.kafka_configs.empty() || !requested.use_default.empty();
+  if (!needs_support || topic.supports_kafka_configs()) return FromProto(topic);
+  return absl::UnimplementedError(
+      "the server is too old to set Kafka configs or reset settings; it has applied the rest of "
+      "the "
+      "request");
 }
 
 }  // namespace
@@ -120,7 +137,7 @@ absl::StatusOr<TopicInfo> Admin::CreateTopic(const NewTopic& topic) {
                                        topic.past->deleted_before.end());
   }
   CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::CreateTopic, request));
-  return FromProto(response.topic());
+  return ChangedTopic(response.topic(), topic.settings);
 }
 
 absl::StatusOr<std::vector<TopicInfo>> Admin::ListTopics() {
@@ -147,7 +164,7 @@ absl::StatusOr<TopicInfo> Admin::AlterTopic(const std::string& name, const Topic
   ToProto(change, *request.mutable_settings());
   if (replication_factor) request.set_replication_factor(*replication_factor);
   CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::AlterTopic, request));
-  return FromProto(response.topic());
+  return ChangedTopic(response.topic(), change);
 }
 
 absl::StatusOr<TopicInfo> Admin::AddPartitions(const std::string& name, int32_t partition_count) {

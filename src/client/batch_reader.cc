@@ -72,7 +72,8 @@ absl::StatusOr<std::optional<StoredBatch>> BatchReader::Next() {
                 .append_time = from.append_time()},
       .base_offset = from.base_offset(),
       .removed_before = next_offset_ ? from.base_offset() - *next_offset_ : from.removed_before(),
-      .deletions_before = response_->deletions_before()};
+      .deletions_before = response_->deletions_before(),
+      .high_watermark = response_->high_watermark()};
   next_offset_ = stored.end_offset();
   return stored;
 }

@@ -19,6 +19,7 @@ struct StoredBatch {
   uint64_t base_offset = 0;
   uint64_t removed_before = 0;    // how many offsets before the batch have lost their records
   uint64_t deletions_before = 0;  // as in ConsumeResponse
+  uint64_t high_watermark = 0;    // when the batch was read
 
   uint64_t end_offset() const { return base_offset + batch.record_count; }
 };

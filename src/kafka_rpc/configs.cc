@@ -12,8 +12,8 @@
 #include "absl/strings/numbers.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
+#include "broker/topic_configs.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/topic_configs.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -80,8 +80,8 @@ class ConfigsAnswer {
     if (!topic.ok()) {
       return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
     }
-    for (TopicConfig& config :
-         ConfigsOf(*topic, services_.node.broker_options().default_settings)) {
+    for (broker::TopicConfig& config :
+         broker::ConfigsOf(*topic, services_.node.broker_options().default_settings)) {
       if (!IsWanted(resource, config.name)) continue;
       DescribeConfigsResponse::Config& row = told.configs.emplace_back();
       row.name = Keep(std::move(config.name));
@@ -148,7 +148,7 @@ class ConfigsAnswer {
     };
     const broker::TopicInfo usual{.replication_factor = cluster.default_replication_factor,
                                   .settings = options.default_settings};
-    for (TopicConfig& config : ConfigsOf(usual, options.default_settings)) {
+    for (broker::TopicConfig& config : broker::ConfigsOf(usual, options.default_settings)) {
       for (const auto& [name, of_topic] : kOfTopics) {
         if (of_topic == config.name) add(name, std::move(config.value), config.type);
       }
@@ -192,7 +192,7 @@ struct Wanted {
   bool resets_others = false;  // settings that are not named get their defaults
 };
 
-std::optional<Refusal> Take(const Edit& edit, TopicConfigChange& change) {
+std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change) {
   if (edit.operation == ConfigOperation::kDelete) {
     change.Reset(edit.name);
     return std::nullopt;
@@ -284,16 +284,16 @@ class Alteration : public std::enable_shared_from_this<Alteration<Response>> {
     if (!topic.ok()) {
       return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
     }
-    TopicConfigChange change({.replicas = topic->replication_factor,
-                              .has_archive = services_.node.archive_reads() != nullptr},
-                             topic->settings);
+    broker::TopicConfigChange change({.replicas = topic->replication_factor,
+                                      .has_archive = services_.node.archive_reads() != nullptr},
+                                     topic->settings);
     for (const Edit& edit : one.edits) {
       if (auto refusal = Take(edit, change)) return refusal;
     }
     if (one.resets_others) change.ResetOthers();
     const broker::TopicSettings& defaults = services_.node.broker_options().default_settings;
-    if (auto refusal =
-            change.Check(broker::Apply(topic->settings, FillResets(change.change(), defaults)))) {
+    if (auto refusal = broker::CheckConfigs(
+            broker::Apply(topic->settings, FillResets(change.change(), defaults)))) {
       return refusal;
     }
     if (const absl::Status may =

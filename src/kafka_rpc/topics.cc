@@ -10,10 +10,10 @@
 
 #include "base/strings.h"
 #include "broker/topic.h"
+#include "broker/topic_configs.h"
 #include "groups/groups_topic.h"
 #include "kafka_rpc/assignment.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/topic_configs.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -113,7 +113,7 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
     return refusal;
   }
   const broker::TopicSettings& defaults = services.node.broker_options().default_settings;
-  TopicConfigChange change(
+  broker::TopicConfigChange change(
       {.replicas = plan.replicas, .has_archive = services.node.archive_reads() != nullptr},
       defaults);
   for (const CreateTopicsRequest::Config& config : topic.configs) {
@@ -123,7 +123,7 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
     if (auto refusal = change.Set(config.name, *config.value)) return refusal;
   }
   plan.settings = change.change();
-  return change.Check(broker::NewTopicSettings(defaults, plan.settings));
+  return broker::CheckConfigs(broker::NewTopicSettings(defaults, plan.settings));
 }
 
 // One running request. Belongs to the call's loop.
@@ -182,7 +182,8 @@ class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
     told.partition_count = made->partition_count;
     told.replication_factor = static_cast<int16_t>(made->replication_factor);
     told.configs.emplace();
-    for (TopicConfig& config : ConfigsOf(*made, services_.node.broker_options().default_settings)) {
+    for (broker::TopicConfig& config :
+         broker::ConfigsOf(*made, services_.node.broker_options().default_settings)) {
       told.configs->push_back(
           {.name = texts_.emplace_back(std::move(config.name)),
            .value = texts_.emplace_back(std::move(config.value)),

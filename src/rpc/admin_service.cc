@@ -103,8 +103,13 @@ void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* re
     StartRestoreTopic(context_, *request, AnswerWithTopic(call, response));
     return;
   }
+  auto settings = ReadTopicSettings(context_.node, *request);
+  if (!settings.ok()) {
+    call->End(settings.status());
+    return;
+  }
   context_.broker.CreateTopic(request->name(), request->partition_count(),
-                              request->replication_factor(), ReadTopicSettings(request->settings()),
+                              request->replication_factor(), *std::move(settings),
                               AnswerWithTopic(call, response));
 }
 
@@ -153,10 +158,15 @@ void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* requ
   if (!call->MayUse(security::Action::kAlter, request->name())) return;
   std::optional<int32_t> replication_factor;
   if (request->has_replication_factor()) replication_factor = request->replication_factor();
+  auto settings = ReadTopicSettings(context_.node, *request);
+  if (!settings.ok()) {
+    call->End(settings.status());
+    return;
+  }
   auto answer = AnswerWithTopic(call, response);
   if (!request->has_partition_count()) {
-    context_.broker.AlterTopic(request->name(), ReadTopicSettings(request->settings()),
-                               replication_factor, std::move(answer));
+    context_.broker.AlterTopic(request->name(), *std::move(settings), replication_factor,
+                               std::move(answer));
     return;
   }
   if (absl::Status may = groups::CheckIsNotGroupsTopic(request->name()); !may.ok()) {
@@ -166,8 +176,7 @@ void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* requ
   // The settings come last: an error of the partitions leaves the topic as it was.
   context_.node.topics().AddPartitions(
       request->name(), request->partition_count(), {},
-      [this, name = request->name(), change = ReadTopicSettings(request->settings()),
-       replication_factor,
+      [this, name = request->name(), change = *std::move(settings), replication_factor,
        answer = std::move(answer)](absl::StatusOr<broker::TopicInfo> topic) mutable {
         const bool done = !replication_factor && change == broker::TopicSettingsChange();
         if (!topic.ok() || done) return answer(std::move(topic));

@@ -13,8 +13,10 @@ namespace {
 
 void Restore(const ServiceContext& context, const v1::CreateTopicRequest& request,
              broker::TopicPast past, broker::Broker::TopicCallback done) {
+  auto settings = ReadTopicSettings(context.node, request);
+  if (!settings.ok()) return done(settings.status());
   context.broker.RestoreTopic(request.name(), std::move(past), request.replication_factor(),
-                              ReadTopicSettings(request.settings()), std::move(done));
+                              *std::move(settings), std::move(done));
 }
 
 }  // namespace

@@ -12,6 +12,10 @@
 #include <utility>
 #include <vector>
 
+#include "archive/batch_objects.h"
+#include "archive/object_check.h"
+#include "archive/object_names.h"
+#include "broker/producer_trail.h"
 #include "cairn/admin.h"
 #include "process/await.h"
 #include "process/server_process.h"
@@ -343,6 +347,70 @@ TEST_F(BackupTest, ARestoreAcceptsRecordsThatThePresentSettingsReject) {
   EXPECT_THAT(Run(target_, {"topic", "describe", "table"}), HasSubstr(" 999 bytes"));
 }
 
+TEST_F(BackupTest, KafkaConfigsAndInheritedSettingsComeBack) {
+  Run(source_, {"topic", "create", "table", "--cleanup-policy", "compact", "--config",
+                "min.compaction.lag.ms=2592000000", "--config", "max.message.bytes=5000",
+                "--config", "message.timestamp.after.max.ms=9000000000000"});
+  // The default rejects this timestamp, and LogAppendTime would replace it.
+  Run(source_, {"produce", "table", "--jsonl"},
+      R"({"timestamp_ms":4000000000000,"key":"k","value":"v"})"
+      "\n");
+  Run(source_, {"topic", "alter", "table", "--config", "message.timestamp.type=LogAppendTime",
+                "--delete-config", "message.timestamp.after.max.ms"});
+  BackUp();
+  target_.Start();
+  Restore();
+  EXPECT_EQ(Records(target_, "table", 1), Records(source_, "table", 1));
+  const auto original = Admin(source_.NewClient()).DescribeTopic("table");
+  const auto restored = Admin(target_.NewClient()).DescribeTopic("table");
+  ASSERT_TRUE(original.ok() && restored.ok());
+  EXPECT_EQ(original->settings.kafka_configs.size(), 3);
+  EXPECT_EQ(restored->settings.kafka_configs, original->settings.kafka_configs);
+  EXPECT_EQ(restored->settings.max_batch_bytes, 5'000);
+  EXPECT_THAT(original->inherited_settings, ::testing::Contains("segment_ms"));
+  EXPECT_EQ(restored->inherited_settings, original->inherited_settings);
+  EXPECT_THAT(Run(target_, {"topic", "describe", "table"}),
+              HasSubstr("message.timestamp.type=LogAppendTime"));
+}
+
+TEST_F(BackupTest, AnInheritedSettingKeepsItsValueOnANodeWithAnotherDefault) {
+  Fill(source_, "orders", 1);
+  BackUp();
+  target_.Start({}, {"--default-retention-ms", "1000"});
+  Restore();
+  EXPECT_EQ(Admin(target_.NewClient()).DescribeTopic("orders")->settings.retention_ms, -1);
+}
+
+TEST_F(BackupTest, AConfigThatTheClusterCannotSatisfyIsReportedAndTheRestIsRestored) {
+  ServerProcess tiered(scratch_ / "tiered");
+  tiered.Start({}, {"--archive-url", "file://" + (scratch_ / "archive")});
+  Run(tiered, {"topic", "create", "orders", "--config", "remote.storage.enable=true", "--config",
+               "compression.type=zstd"});
+  Run(tiered, {"backup", place_});
+  EXPECT_THAT(Run(source_, {"restore", "--from", place_, "--copy"}),
+              HasSubstr("orders  remote.storage.enable=true not applied: "));
+  EXPECT_THAT(Run(source_, {"topic", "describe", "orders"}), HasSubstr("compression.type=zstd"));
+}
+
+TEST_F(BackupTest, TheTopicCommandRejectsInvalidConfigs) {
+  const auto fails = [&](std::vector<std::string> arguments, const std::string& why) {
+    arguments.insert(arguments.begin(), {"topic", "alter", "default"});
+    const auto done = RunCommand(At(source_, std::move(arguments)));
+    EXPECT_EQ(done.exit_code, 2) << done.out;
+    EXPECT_THAT(done.err, HasSubstr(why));
+  };
+  fails({"--config", "delete.retention.ms"}, "is not KEY=VALUE");
+  fails({"--config", "delete.retention.ms=soon"}, "must be a number");
+  fails({"--config", "colour=red"}, "unknown setting colour");
+  fails({"--delete-config", "colour"}, "unknown setting colour");
+  fails({"--config", "flush.ms=1", "--config", "flush.ms=2"}, "is given twice");
+  fails({"--config", "retention.ms=1", "--retention-ms", "2"}, "also set by --retention-ms");
+  EXPECT_THAT(Run(source_, {"topic", "alter", "default", "--config", "retention.ms=77777"}),
+              HasSubstr("77,777 ms"));
+  EXPECT_THAT(Run(source_, {"topic", "alter", "default", "--delete-config", "retention.ms"}),
+              ::testing::Not(HasSubstr("77,777 ms")));
+}
+
 class CompactedBackupTest : public BackupTest {
  protected:
   CompactedBackupTest() {
@@ -391,6 +459,74 @@ TEST_F(CompactedBackupTest, KeepsAtMostTwoFullCopies) {
   target_.Start();
   Restore();
   EXPECT_EQ(Records(target_, "table", 1), Records(source_, "table", 1));
+}
+
+TEST_F(CompactedBackupTest, AKeyStaysDeletedWhenTheTopicIsNoLongerCompacted) {
+  Run(source_, {"topic", "alter", "table", "--config", "delete.retention.ms=100", "--config",
+                "min.cleanable.dirty.ratio=0"});
+  Run(source_, {"produce", "table", "--key-separator", ":"}, "gone:secret\n");
+  BackUp();
+  Run(source_, {"produce", "table", "--jsonl"},
+      R"({"key":"gone","value":null})"
+      "\n");
+  const auto has_key = [](const ServerProcess& server) {
+    return Records(server, "table", 1).find("gone") != std::string::npos;
+  };
+  ASSERT_TRUE(Await(
+      [&] {
+        Run(source_, {"produce", "table", "--key-separator", ":"}, "other:value\n");
+        return !has_key(source_);
+      },
+      std::chrono::minutes(1)));
+  Run(source_, {"topic", "alter", "table", "--cleanup-policy", "delete"});
+  BackUp({"--verify-all"});
+  target_.Start();
+  Restore();
+  EXPECT_FALSE(has_key(target_));
+}
+
+TEST_F(CompactedBackupTest, ARestoreRefusesAnInterruptedBackupThatMayLackKeys) {
+  Overwrite("first-");
+  BackUp();
+  ASSERT_EQ(Objects().size(), 1);
+  const std::string first = Objects().front();
+  const auto tail = archive::CheckObject(ReadWholeFile(first), [](const auto&, auto) {});
+  ASSERT_TRUE(tail.ok()) << tail.status();
+  EXPECT_EQ(tail->summary.complete_at, Offset(21));
+
+  // The next run is interrupted after an object whose records were superseded by later ones.
+  Overwrite(std::string(1'000, 's'));
+  archive::BatchObjects objects(tail->summary.chain, tail->summary.end, {},
+                                broker::ContinueProducers);
+  objects.NotePartitionEnd(Offset(42));
+  ASSERT_TRUE(objects.AddGap(Offset(31), 0).ok());
+  objects.Finish();
+  const std::vector<archive::BuiltObject> ended = objects.TakeEnded();
+  std::string content;
+  for (const env::Slice& slice : ended.front().content) content += slice.view();
+  WriteWholeFile(archive::ObjectName(first.substr(0, first.rfind('/') + 1), Offset(21)), content);
+
+  target_.Start();
+  const auto refused = RunCommand(At(target_, {"restore", "--from", place_, "--copy"}));
+  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_THAT(refused.out, HasSubstr("table/0 may lack keys"));
+  EXPECT_THAT(Restore({"--topic", "table", "--as", "part", "--allow-incomplete"}),
+              HasSubstr("part/0  may lack keys"));
+  EXPECT_EQ(Run(target_, {"consume", "part"}), "first-9\n\n");
+}
+
+TEST_F(CompactedBackupTest, OnlyARestoredCopyOfACompactedTopicCanHaveLocalRetention) {
+  const auto refused = [&](std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), {"topic", "alter", "table", "--local-retention-ms", "1d"});
+    EXPECT_THAT(RunCommand(At(source_, std::move(arguments))).err,
+                HasSubstr("has been compacted cannot have local retention"));
+  };
+  refused({"--cleanup-policy", "delete"});
+  Run(source_, {"topic", "alter", "table", "--cleanup-policy", "delete"});
+  refused({});
+  BackUp();
+  Run(source_, {"restore", "--from", place_, "--copy", "--topic", "table", "--as", "copy"});
+  Run(source_, {"topic", "alter", "copy", "--local-retention-ms", "1d"});
 }
 
 }  // namespace

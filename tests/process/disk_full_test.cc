@@ -6,7 +6,10 @@
 
 #include <chrono>
 #include <filesystem>
+#include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "cairn/admin.h"
 #include "cairn/error.h"
@@ -78,6 +81,27 @@ TEST(DiskFullTest, RefusesWritesServesReadsAndRecovers) {
   EXPECT_THAT(Health(server), ::testing::HasSubstr("[+]disk ok"));
   EXPECT_EQ(server.Metric("cairn_disk_full"), 0);
   ExpectExactlyOnce(server.NewClient(), "t", acknowledged.offsets());
+}
+
+TEST(DiskFullTest, ABackupOfACompactedTopicHasAllRecords) {
+  const ScratchDir scratch;
+  const SmallDisk disk(scratch / "disk", kDiskBytes);
+  if (!disk.mounted()) GTEST_SKIP() << "mounting a tmpfs needs root";
+  ServerProcess server(scratch / "disk/data");
+  server.Start();
+  const auto run = [&](std::vector<std::string> arguments, const std::string& input = "") {
+    arguments.insert(arguments.end(), {"--addr", server.address()});
+    return RunCommand(Cairn(std::move(arguments)), input);
+  };
+  ASSERT_EQ(run({"topic", "create", "t", "--cleanup-policy", "compact"}).exit_code, 0);
+  ASSERT_EQ(run({"produce", "t", "--key-separator", ":"}, "a:1\nb:2\n").exit_code, 0);
+  const uint64_t free = std::filesystem::space(scratch / "disk").available;
+  WriteWholeFile(scratch / "disk/ballast", std::string(free - (3 << 20), 'x'));
+  ASSERT_NE(run({"produce", "t", "--key-separator", ":", "--timeout", "1"}, "c:3\n").exit_code, 0);
+
+  const FinishedProcess done = run({"backup", scratch / "backup", "t", "--verify-all"});
+  EXPECT_EQ(done.exit_code, 0) << done.err;
+  EXPECT_THAT(done.out, ::testing::HasSubstr("backed up 2 new records"));
 }
 
 }  // namespace

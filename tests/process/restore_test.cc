@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -257,6 +258,48 @@ TEST_F(RestoreTest, ACompactedTopicIsCopiedAndCompactedAgain) {
   Restore(second_);
   EXPECT_TRUE(Await([&] { return Records(second_, "table") == records; }));
   EXPECT_THAT(Run(second_, {"topic", "describe", "table"}), HasSubstr("offsets [0, 21)"));
+}
+
+TEST_F(RestoreTest, LinkedAndCopiedTopicsKeepTheirKafkaConfigs) {
+  Start(first_);
+  Run(first_, {"topic", "create", "linked", "--config", "message.timestamp.type=LogAppendTime"});
+  Run(first_, {"topic", "create", "copied", "--cleanup-policy", "compact", "--config",
+               "min.compaction.lag.ms=2592000000"});
+  std::vector<Json> settings;
+  const auto settings_of = [](const ServerProcess& server, const std::string& topic) {
+    return Json::parse(Run(server, {"topic", "describe", topic, "--output", "json"}))["settings"];
+  };
+  for (const std::string topic : {"linked", "copied"}) {
+    Run(first_, {"produce", topic, "--key-separator", ":"}, "k:v\n");
+    settings.push_back(settings_of(first_, topic));
+    ASSERT_EQ(settings.back()["kafka_configs"].size(), 1);
+  }
+  Lose(first_);
+  Start(second_);
+  Restore(second_);
+  EXPECT_EQ(settings_of(second_, "linked"), settings[0]);
+  EXPECT_EQ(settings_of(second_, "copied"), settings[1]);
+}
+
+TEST_F(RestoreTest, ASoleReplicaOfACompactedTopicIsRepairedFromTheArchive) {
+  Start(first_);
+  Run(first_, {"topic", "create", "table", "--cleanup-policy", "compact"});
+  for (const std::string line : {"a:1\n", "b:needle\n", "c:3\n"}) {
+    Run(first_, {"produce", "table", "--key-separator", ":"}, line);
+  }
+  Run(first_, {"archive", "flush"});
+  first_.Signal(SIGTERM);
+  ASSERT_EQ(first_.Wait(), 0);
+  const auto damaged = RunCommand(
+      {"sh", "-c", "sed -i s/needle/neddle/ " + first_.data_dir() + "/topics/table~*/0/*.store"});
+  ASSERT_EQ(damaged.exit_code, 0) << damaged.err;
+  Start(first_);
+  EXPECT_TRUE(Await(
+      [&] {
+        return Try(first_, {"consume", "table"}).out == "1\nneedle\n3\n";
+      },
+      std::chrono::minutes(1)))
+      << first_.events();
 }
 
 }  // namespace

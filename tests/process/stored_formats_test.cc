@@ -107,6 +107,24 @@ TEST_F(StoredFormatsTest, ANodeAloneReadsWhatEachReleaseStored) {
   });
 }
 
+// Release 0.1 did not note in the metadata that a topic has had local retention.
+TEST_F(StoredFormatsTest, ATopicWhoseOldRecordsAreOnlyInTheArchiveCannotBeCompacted) {
+  const std::string sample = FORMATS_DIRECTORY "/data-89a18b0.tar.xz";
+  ASSERT_EQ(RunCommand({"tar", "-xJf", sample, "-C", data_.path()}).exit_code, 0);
+  ServerProcess server(data_ / "one");
+  ASSERT_NO_FATAL_FAILURE(server.Start(
+      {}, {"--node-name", "one", "--archive-url", "file://" + (data_ / "one.archive")}));
+  // The message is that of the leaders' check, which does not depend on the note.
+  FinishedProcess done;
+  ASSERT_TRUE(Await([&] {
+    done = RunCommand(Cairn({"topic", "alter", "old", "--local-retention-bytes", "-1",
+                             "--cleanup-policy", "compact", "--addr", server.address()}));
+    return done.exit_code == 0 || done.err.find("try again") == std::string::npos;
+  }));
+  EXPECT_NE(done.err.find("old/0 before offset"), std::string::npos) << done.err;
+  ExpectAllTopics("one", server.address());
+}
+
 TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
   ForEachSample([this] {
     if (!Has("one.backup")) return;

@@ -1,9 +1,89 @@
 #include "apps/backup/new_topic.h"
 
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "absl/time/clock.h"
 #include "apps/backup/topic_settings.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
 #include "broker/topic.h"
+#include "broker/topic_config_table.h"
+#include "broker/topic_setting_table.h"
 
 namespace cairn::apps {
+namespace {
+
+using Configs = std::map<std::string, std::string>;
+
+constexpr std::string_view kFutureLimit = "message.timestamp.after.max.ms";
+// A leader that could not read the archive tries again after a minute.
+constexpr absl::Duration kAlterTime = absl::Seconds(90);
+constexpr absl::Duration kAlterPause = absl::Milliseconds(250);
+
+// A server before 0.4 applies a request without its Kafka configs and resets.
+absl::Status UnlessTooOld(const absl::Status& status) {
+  return absl::IsUnimplemented(status) ? absl::OkStatus() : status;
+}
+
+absl::Status CreateWithAvailableReplicas(Admin& admin, NewTopic wanted) {
+  absl::Status made = admin.CreateTopic(wanted).status();
+  if (!absl::IsInvalidArgument(made) || wanted.replication_factor == 0) return made;
+  wanted.replication_factor = 0;
+  return admin.CreateTopic(wanted).status();
+}
+
+// Repeats the change while it is unavailable. Before a topic becomes compacted, its leaders must
+// have looked at the archive, which takes a moment for a new topic.
+absl::Status AlterWithRetries(Admin& admin, const std::string& topic, const TopicSettings& change) {
+  const absl::Time deadline = absl::Now() + kAlterTime;
+  while (true) {
+    absl::Status altered = admin.AlterTopic(topic, change).status();
+    if (!absl::IsUnavailable(altered) || absl::Now() > deadline) return altered;
+    absl::SleepFor(kAlterPause);
+  }
+}
+
+// Removes the configs that make demands on the cluster. They have no effect on the records.
+Configs TakeClusterConfigs(TopicSettings& settings) {
+  Configs taken;
+  for (const std::string_view name : {broker::kMinInsyncReplicas, broker::kRemoteStorage}) {
+    taken.insert(settings.kafka_configs.extract(std::string(name)));
+  }
+  return taken;
+}
+
+absl::Status ApplyClusterConfigs(Admin& admin, const std::string& topic, const Configs& configs,
+                                 std::vector<std::string>& notes) {
+  for (const auto& config : configs) {
+    absl::Status applied = AlterWithRetries(admin, topic, {.kafka_configs = {config}});
+    if (applied.ok()) continue;
+    if (!absl::IsInvalidArgument(applied) && !absl::IsUnimplemented(applied) &&
+        !absl::IsPermissionDenied(applied)) {
+      return applied;
+    }
+    notes.push_back(base::StrCat(topic, "  ", config.first, "=", config.second,
+                                 " not applied: ", base::StdView(applied.message())));
+  }
+  return absl::OkStatus();
+}
+
+TopicSettings SettingsWhileRestoring(TopicSettings settings) {
+  const auto policy =
+      static_cast<int64_t>(settings.cleanup_policy.value_or(CleanupPolicy::kDelete));
+  if ((policy & broker::kCleanupDelete) == 0) settings.retention_ms = settings.retention_bytes = -1;
+  settings.cleanup_policy = CleanupPolicy::kDelete;
+  settings.max_record_bytes = settings.max_batch_bytes = broker::kMaxTopicBatchBytes;
+  settings.kafka_configs = {{std::string(kFutureLimit), base::StrCat(broker::kNoLimit)}};
+  // An existing topic may have these, which reject or rewrite batches.
+  settings.use_default = {"compression.type", "max.decompressed.message.bytes",
+                          "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms",
+                          "message.timestamp.type"};
+  return settings;
+}
+
+}  // namespace
 
 NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& name,
                     bool keep_all) {
@@ -14,6 +94,11 @@ NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& n
   // The topic list of an archive leaves out these settings when they have their built-in defaults.
   TopicSettings& settings = wanted.settings;
   settings.cleanup_policy = settings.cleanup_policy.value_or(CleanupPolicy::kDelete);
+  settings.kafka_configs = archived.kafka_settings;
+  for (const std::string& inherited : archived.inherited) {
+    // A newer release may have more settings.
+    if (broker::FindTopicSetting(inherited) != nullptr) settings.use_default.push_back(inherited);
+  }
   if (archived.MayLackRecords()) {
     settings.local_retention_bytes = settings.local_retention_bytes.value_or(-1);
     settings.local_retention_ms = settings.local_retention_ms.value_or(-1);
@@ -22,20 +107,37 @@ NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& n
   return wanted;
 }
 
-absl::Status MakeTopic(Admin& admin, NewTopic wanted) {
-  absl::Status made = admin.CreateTopic(wanted).status();
-  if (!absl::IsInvalidArgument(made) || wanted.replication_factor == 0) return made;
-  wanted.replication_factor = 0;
-  return admin.CreateTopic(wanted).status();
+absl::Status MakeTopic(Admin& admin, NewTopic wanted, std::vector<std::string>& notes) {
+  const Configs of_cluster = TakeClusterConfigs(wanted.settings);
+  const absl::Status made = CreateWithAvailableReplicas(admin, wanted);
+  CAIRN_RETURN_IF_ERROR(wanted.settings.kafka_configs.empty() ? UnlessTooOld(made) : made);
+  return ApplyClusterConfigs(admin, wanted.name, of_cluster, notes);
 }
 
-TopicSettings SettingsWhileRestoring(TopicSettings settings) {
-  const auto policy =
-      static_cast<int64_t>(settings.cleanup_policy.value_or(CleanupPolicy::kDelete));
-  if ((policy & broker::kCleanupDelete) == 0) settings.retention_ms = settings.retention_bytes = -1;
-  settings.cleanup_policy = CleanupPolicy::kDelete;
-  settings.max_record_bytes = settings.max_batch_bytes = broker::kMaxTopicBatchBytes;
-  return settings;
+absl::Status FinishRestoring(Admin& admin, const std::string& topic, TopicSettings settings,
+                             std::vector<std::string>& notes) {
+  CAIRN_RETURN_IF_ERROR(ApplyClusterConfigs(admin, topic, TakeClusterConfigs(settings), notes));
+  // The configs come first, so that a server that ignores them does not begin to compact records
+  // that they protect. The text of a native setting would also change its value.
+  TopicSettings configs{.kafka_configs = settings.kafka_configs};
+  std::erase_if(configs.kafka_configs, [](const auto& config) {
+    return broker::FindByKafkaName(config.first) != nullptr;
+  });
+  if (!configs.kafka_configs.empty()) {
+    CAIRN_RETURN_IF_ERROR(AlterWithRetries(admin, topic, configs));
+  }
+  settings.use_default.emplace_back(kFutureLimit);
+  return UnlessTooOld(AlterWithRetries(admin, topic, settings));
+}
+
+absl::Status MakeTopicForRestoring(Admin& admin, NewTopic wanted) {
+  wanted.settings = SettingsWhileRestoring(std::move(wanted.settings));
+  return UnlessTooOld(CreateWithAvailableReplicas(admin, std::move(wanted)));
+}
+
+absl::Status BeginRestoring(Admin& admin, const NewTopic& wanted) {
+  return UnlessTooOld(
+      admin.AlterTopic(wanted.name, SettingsWhileRestoring(wanted.settings)).status());
 }
 
 bool IsBeingRestored(const TopicSettings& settings) {

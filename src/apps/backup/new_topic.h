@@ -1,7 +1,8 @@
-// Making topics as they were.
+// Creates topics as they were, and gives them their settings.
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "archive/topic_list.h"
@@ -12,13 +13,25 @@ namespace cairn::apps {
 // All but where its partitions begin. With `keep_all` retention is switched off.
 NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& name, bool keep_all);
 
-// Creates it, with the cluster's default number of replicas when there are fewer nodes than there
-// were. Errors: as Admin::CreateTopic.
-absl::Status MakeTopic(Admin& admin, NewTopic wanted);
+// The functions below leave out a Kafka config that this cluster cannot satisfy, such as a
+// min.insync.replicas above its majority, and add a line to `notes`.
 
-// The settings of a topic while its records are copied: it accepts every batch that a cluster may
-// once have accepted, and compacts nothing. Retention stays as in `settings`.
-TopicSettings SettingsWhileRestoring(TopicSettings settings);
+// Creates the topic with its final settings. It gets the cluster's default number of replicas when
+// there are fewer nodes than there were. Errors: as Admin::CreateTopic.
+absl::Status MakeTopic(Admin& admin, NewTopic wanted, std::vector<std::string>& notes);
+
+// Gives a topic whose records are copied its final settings. Errors: as Admin::AlterTopic; the
+// topic then is still being restored.
+absl::Status FinishRestoring(Admin& admin, const std::string& topic, TopicSettings settings,
+                             std::vector<std::string>& notes);
+
+// While its records are copied, a topic accepts and stores unchanged every batch that a cluster may
+// once have accepted, and compacts nothing. Retention stays as in `wanted`.
+
+// Creates such a topic. Errors: as MakeTopic.
+absl::Status MakeTopicForRestoring(Admin& admin, NewTopic wanted);
+// Turns an existing topic into one. Errors: as Admin::AlterTopic.
+absl::Status BeginRestoring(Admin& admin, const NewTopic& wanted);
 // Whether a topic has such settings, as after an interrupted restore.
 bool IsBeingRestored(const TopicSettings& settings);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "apps/backup/prune_copies.h"
+#include "apps/backup/tombstone_watch.h"
 #include "apps/store_verify.h"
 #include "archive/batch_objects.h"
 #include "archive/chain_base.h"
@@ -25,45 +26,8 @@ namespace {
 // same cluster may run, and retention may remove the next records.
 constexpr int kMaxFruitlessTries = 5;
 // The successor of a record that compaction has removed may lie behind the last record read. So the
-// backup reads on until a round meets no gap, for this many rounds at most.
+// backup reads on until it has all successors, for this many rounds at most.
 constexpr int kMaxRounds = 5;
-
-// Detects that one pass over a partition has read a record, and then missed its tombstone because
-// compaction dropped it in between.
-class TombstoneWatch {
- public:
-  // An earlier pass has seen gaps up to `clean`, so the records that those deleted are gone, too.
-  TombstoneWatch(int64_t delete_retention_ms, uint64_t clean)
-      // Half of the retention, because nodes measure the age of a tombstone coarsely.
-      : safe_ms_(delete_retention_ms / 2), clean_(clean), gaps_end_(clean) {}
-
-  // Takes each batch of the pass, in order.
-  void Note(const client::StoredBatch& batch) {
-    const bool is_first = !first_deletions_before_;
-    if (is_first) first_deletions_before_ = batch.deletions_before;
-    if (batch.removed_before == 0 && batch.batch.removed == 0) return;
-    const uint64_t gap_end = batch.batch.removed > 0 ? batch.end_offset() : batch.base_offset;
-    gaps_end_ = std::max(gaps_end_, gap_end);
-    const uint64_t gap_start = batch.base_offset - batch.removed_before;
-    if (is_first || gap_end <= clean_ || gap_start >= batch.deletions_before) return;
-    // A node that has just started reports its high watermark, so an unchanged value proves nothing
-    // once the pass has outlasted the retention.
-    const bool moved = std::min(gap_end, batch.deletions_before) > *first_deletions_before_;
-    const int64_t elapsed_ms = (env::SystemClock().MonotonicNs() - began_ns_) / 1'000'000;
-    missed_ = missed_ || moved || elapsed_ms >= safe_ms_;
-  }
-
-  bool missed() const { return missed_; }
-  uint64_t gaps_end() const { return gaps_end_; }
-
- private:
-  const int64_t safe_ms_;
-  const uint64_t clean_;
-  const int64_t began_ns_ = env::SystemClock().MonotonicNs();
-  std::optional<uint64_t> first_deletions_before_;
-  uint64_t gaps_end_;
-  bool missed_ = false;
-};
 
 class PartitionCopy {
  public:
@@ -74,9 +38,14 @@ class PartitionCopy {
   absl::StatusOr<PartitionBackup> Run() {
     for (int tries = 0, rounds = 0;;) {
       const uint64_t objects = done_.objects;
-      met_gap_ = false;
       const absl::Status status = GoOn();
-      if (status.ok() && met_gap_ && ++rounds < kMaxRounds) continue;
+      if (status.ok() && end_.offset < complete_at_) {
+        if (++rounds < kMaxRounds) continue;
+        return absl::FailedPreconditionError(
+            base::StrCat("the backup of ", chain_.topic, "/", partition(),
+                         " is incomplete: compaction keeps removing records before they are "
+                         "copied; increase its min.compaction.lag.ms"));
+      }
       if (status.ok()) {
         // Only a chain with a skip has bases. This also completes an interrupted pruning.
         if (end_.log_start != Offset()) {
@@ -139,7 +108,7 @@ class PartitionCopy {
     const uint64_t start = std::max(range.log_start, end);
     if (start >= range.high_watermark)
       return start > end ? SkipTo(Offset(start)) : absl::OkStatus();
-    TombstoneWatch watch(target_.delete_retention_ms, 0);
+    TombstoneWatch watch(env::SystemClock(), target_.delete_retention_ms, 0);
     // Begin with the backup's last batch: the partition must have the same batch.
     const bool compares = end_.body_crc.has_value() && range.log_start < end;
     client::BatchReader reader(client_, chain_.topic, partition(), compares ? end - 1 : start,
@@ -193,7 +162,7 @@ class PartitionCopy {
   // chain goes on behind it.
   absl::Status CopyAnew(const client::LogRange& range, uint64_t clean) {
     for (int tries = 0; tries < kMaxFruitlessTries; ++tries) {
-      TombstoneWatch watch(target_.delete_retention_ms, clean);
+      TombstoneWatch watch(env::SystemClock(), target_.delete_retention_ms, clean);
       CAIRN_RETURN_IF_ERROR(TryBase(range, watch));
       if (!watch.missed()) return absl::OkStatus();
       clean = watch.gaps_end();
@@ -244,7 +213,7 @@ class PartitionCopy {
   absl::Status Add(client::StoredBatch stored, archive::BatchObjects& objects,
                    archive::ChainBase* base) {
     const uint32_t records = stored.batch.record_count - stored.batch.removed;
-    met_gap_ = met_gap_ || stored.removed_before > 0 || stored.batch.removed > 0;
+    objects.NotePartitionEnd(Offset(stored.high_watermark));
     progress_.records += records;
     progress_.bytes += stored.batch.records.size();
     CAIRN_RETURN_IF_ERROR(objects.Add(
@@ -287,6 +256,7 @@ class PartitionCopy {
                          std::move(done));
     });
     CAIRN_RETURN_IF_ERROR(put.status());
+    complete_at_ = std::max(complete_at_, object.summary.complete_at);
     done_.records += std::exchange(records_under_way_, 0);
     done_.bytes += object.size_bytes;
     ++done_.objects;
@@ -307,7 +277,7 @@ class PartitionCopy {
   CopyProgress& progress_;
   archive::ChainEnd end_;
   uint64_t records_under_way_ = 0;  // in the object that is being built
-  bool met_gap_ = false;            // in this round
+  Offset complete_at_;              // the highest of the objects that this run has written
   PartitionBackup done_;
 };
 

@@ -128,7 +128,8 @@ absl::StatusOr<uint64_t> CountRecords(env::ObjectStore& store, const std::string
                       base::StrCat(name, ": ", base::StdView(tail.status().message())));
 }
 
-// Sets the exact count of a plan whose objects may have gaps. Reads only the objects that do.
+// Sets the exact count and `may_lack_keys` of a plan whose objects may have gaps. Reads only the
+// objects that do.
 absl::Status CountPlan(env::ObjectStore& store, ChainPlan& plan) {
   plan.records = 0;
   uint64_t from = plan.first_offset;
@@ -141,6 +142,9 @@ absl::Status CountPlan(env::ObjectStore& store, ChainPlan& plan) {
       CAIRN_ASSIGN_OR_RETURN(records, CountRecords(store, plan.objects[i].name, from, to));
     }
     plan.records += records;
+    if (records < to - from && tail.summary.complete_at.value() > plan.end_offset) {
+      plan.may_lack_keys = true;
+    }
     from = to;
   }
   return absl::OkStatus();

@@ -38,6 +38,9 @@ struct ChainPlan {
   uint64_t records = 0;
   uint64_t bytes = 0;
   uint64_t left_out = 0;  // records before the gap
+  // Compaction had removed records whose successors are not in the plan, as after an interrupted
+  // backup.
+  bool may_lack_keys = false;
 };
 
 // A compacted partition begins with its newest base. Records that a client has deleted are left

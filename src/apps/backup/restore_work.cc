@@ -57,6 +57,14 @@ bool ConcernsTopic(const absl::Status& status) {
   return absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
 }
 
+absl::Status IncompleteBackup(std::string_view partition) {
+  return absl::FailedPreconditionError(base::StrCat(
+      partition,
+      " may lack keys, because its last backup did not finish and compaction had removed their "
+      "older values; run the backup again, choose an earlier time with --at, or restore what there "
+      "is with --allow-incomplete"));
+}
+
 absl::Status PlanPartition(env::ObjectStore& store, const std::string& folder, bool link,
                            std::optional<int64_t> until_ms, PartitionWork& partition) {
   if (!link) {
@@ -109,9 +117,8 @@ absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
   for (const PartitionWork* one : partitions) chains.push_back(&one->chain);
   NewTopic wanted = NewTopicOf(topic.archived, topic.name, keep_all);
   for (const ChainPlan* chain : chains) wanted.first_offsets.push_back(chain->first_offset);
-  const std::optional<TopicSettings> afterwards = wanted.settings;
-  wanted.settings = SettingsWhileRestoring(wanted.settings);
-  const absl::Status made = MakeTopic(admin, wanted);
+  std::optional<TopicSettings> afterwards = wanted.settings;
+  const absl::Status made = MakeTopicForRestoring(admin, wanted);
   if (made.ok()) return afterwards;
   if (!absl::IsAlreadyExists(made)) return made;
   CAIRN_ASSIGN_OR_RETURN(TopicInfo here, admin.DescribeTopic(topic.name));
@@ -132,7 +139,9 @@ absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
   CAIRN_RETURN_IF_ERROR(CheckExisting(here, chains));
   if (!is_empty) return interrupted ? afterwards : unchanged;
   // Every cluster has the topic `default`, with settings of its own.
-  CAIRN_RETURN_IF_ERROR(admin.AlterTopic(topic.name, wanted.settings).status());
+  CAIRN_RETURN_IF_ERROR(BeginRestoring(admin, wanted));
+  // Backups of releases before 0.4 have no Kafka configs, so the user may have set them here.
+  if (!interrupted) afterwards->kafka_configs.merge(here.settings.kafka_configs);
   return afterwards;
 }
 
@@ -199,7 +208,7 @@ absl::StatusOr<RestoreWork> ChooseTopics(env::ObjectStore& store, const RestoreC
   return work;
 }
 
-absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> until_ms,
+absl::Status PlanPartitions(env::ObjectStore& store, const RestoreChoice& choice,
                             RestoreWork& work) {
   for (size_t i = 0; i < work.topics.size(); ++i) {
     const TopicWork& topic = work.topics[i];
@@ -217,7 +226,7 @@ absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> unti
     planned[i] = PlanPartition(store,
                                archive::ChainFolder(work.cluster, topic.archived.folder(),
                                                     PartitionId(one.target.partition)),
-                               topic.how != TopicWork::How::kCopy, until_ms, one);
+                               topic.how != TopicWork::How::kCopy, choice.until_ms, one);
     ++done;
     return planned[i].ok() || ConcernsTopic(planned[i]);
   };
@@ -233,6 +242,13 @@ absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> unti
       refused.emplace(work.partitions[i].topic, planned[i]);
     } else if (!planned[i].ok()) {
       return planned[i];
+    } else if (const PartitionWork& one = work.partitions[i]; one.chain.may_lack_keys) {
+      const std::string name = base::StrCat(one.target.topic, "/", one.target.partition);
+      if (choice.allow_incomplete) {
+        work.notes.push_back(base::StrCat(name, "  may lack keys: its backup is incomplete"));
+      } else {
+        refused.emplace(one.topic, IncompleteBackup(name));
+      }
     }
   }
   for (const auto& [topic, why] : refused) work.Refuse(topic, why);
@@ -260,9 +276,10 @@ absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore&
       work.findings.push_back(
           base::StrCat("the settings of topic '", name,
                        "': they are applied once all its records are restored"));
-    } else if (const auto altered = admin.AlterTopic(name, settings); !altered.ok()) {
-      work.findings.push_back(base::StrCat("the settings of topic '", name,
-                                           "': ", base::StdView(altered.status().message())));
+    } else if (const absl::Status altered = FinishRestoring(admin, name, settings, work.notes);
+               !altered.ok()) {
+      work.findings.push_back(
+          base::StrCat("the settings of topic '", name, "': ", base::StdView(altered.message())));
     }
   }
   return absl::OkStatus();

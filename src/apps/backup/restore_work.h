@@ -48,6 +48,7 @@ struct RestoreWork {
   std::vector<TopicWork> topics;
   std::vector<PartitionWork> partitions;
   std::vector<std::string> findings;  // what was not restored, which did not stop the others
+  std::vector<std::string> notes;     // what the user should know of the topics that were restored
 
   // By partition.
   std::vector<PartitionWork*> PartitionsOf(size_t topic);
@@ -60,6 +61,7 @@ struct RestoreChoice {
   std::vector<std::string> topics;  // none: all that exist
   std::string as;                   // "": their names
   std::optional<int64_t> until_ms;  // as they were then
+  bool allow_incomplete = false;    // also compacted topics that may lack keys
 };
 
 // What follows waits for the store, and for the cluster, and has their errors. What concerns one
@@ -68,7 +70,7 @@ struct RestoreChoice {
 absl::StatusOr<RestoreWork> ChooseTopics(env::ObjectStore& store, const RestoreChoice& choice);
 
 // Finds out what there is to restore of each partition.
-absl::Status PlanPartitions(env::ObjectStore& store, std::optional<int64_t> until_ms,
+absl::Status PlanPartitions(env::ObjectStore& store, const RestoreChoice& choice,
                             RestoreWork& work);
 
 // Makes the topics that are copied, and writes their records. With `keep_all` their retention is

@@ -92,7 +92,7 @@ class Linking {
         wanted.past->deleted_before.push_back(one->cut.deleted_before.value());
       }
     }
-    return MakeTopic(admin_, std::move(wanted));
+    return MakeTopic(admin_, std::move(wanted), work_.notes);
   }
 
   Admin& admin_;

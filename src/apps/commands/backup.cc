@@ -85,7 +85,9 @@ absl::StatusOr<archive::ArchivedTopic> ToArchived(const TopicInfo& topic) {
                                 .id = id,
                                 .partition_count = topic.partition_count,
                                 .settings = SettingsByName(topic.settings),
-                                .created_ms = topic.created_ms};
+                                .created_ms = topic.created_ms,
+                                .kafka_settings = topic.settings.kafka_configs,
+                                .inherited = topic.inherited_settings};
 }
 
 // Marks the store as a backup, unless it is one. Returns true when it had no backup of this
@@ -141,6 +143,8 @@ std::vector<PartitionRow> RowsOf(const archive::TopicList& list, const base::Uui
   std::vector<PartitionRow> rows;
   for (const TopicInfo& topic : topics) {
     const archive::ArchivedTopic& archived = *list.Find(topic.name);
+    const broker::CompactionSettings compaction =
+        broker::CompactionOf({.kept = topic.settings.kafka_configs});
     for (int32_t i = 0; i < topic.partition_count; ++i) {
       const PartitionId partition(i);
       rows.push_back({.topic = topic.name,
@@ -149,7 +153,7 @@ std::vector<PartitionRow> RowsOf(const archive::TopicList& list, const base::Uui
                                 .topic_id = archived.id,
                                 .partition = partition},
                       .folder = archive::ChainFolder(cluster, archived.folder(), partition),
-                      .delete_retention_ms = broker::CompactionSettings().delete_retention_ms,
+                      .delete_retention_ms = compaction.delete_retention_ms,
                       .done = {}});
     }
   }

@@ -55,7 +55,8 @@ void PrintJson(const RestoreWork& work, bool dry_run) {
   }
   std::cout << base::DumpJson(Json{{"dry_run", dry_run},
                                    {"partitions", std::move(rows)},
-                                   {"findings", work.findings}})
+                                   {"findings", work.findings},
+                                   {"notes", work.notes}})
             << '\n';
 }
 
@@ -77,6 +78,7 @@ void PrintText(const RestoreWork& work, bool dry_run) {
                 << " records skipped: they precede a gap, and a log must be contiguous\n";
     }
   }
+  for (const std::string& note : work.notes) std::cout << Printable(note) << '\n';
   for (const std::string& finding : work.findings) {
     std::cout << "NOT RESTORED  " << Printable(finding) << '\n';
   }
@@ -136,7 +138,7 @@ absl::StatusOr<RestoreWork> PlanOnly(env::ObjectStore& store, const RestoreFlags
       if (is_archive && !topic.archived.MayLackRecords()) topic.how = TopicWork::How::kLink;
     }
   }
-  CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice.until_ms, work));
+  CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
   return work;
 }
 
@@ -156,7 +158,7 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
     CAIRN_RETURN_IF_ERROR(CheckIsShared(store, flags.choice.into));
     CAIRN_RETURN_IF_ERROR(ChooseLinked(admin, work));
   }
-  CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice.until_ms, work));
+  CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
   CAIRN_RETURN_IF_ERROR(LinkTopics(admin, store, flags.keep_all, flags.choice.into, work));
   CAIRN_RETURN_IF_ERROR(CopyTopics(client, store, flags.keep_all, work));
   return work;
@@ -233,6 +235,9 @@ void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
   restore->add_flag(
       "--keep-all", flags->keep_all,
       "Disable retention on the restored topics, so that old records are not deleted again");
+  restore->add_flag(
+      "--allow-incomplete", flags->choice.allow_incomplete,
+      "Restore a compacted topic even if its last backup did not finish, so that it may lack keys");
   AddStoreFlags(*restore, flags->store);
   AddClientFlags(*restore, flags->client);
   OnChosen(*restore, chosen, flags->client.output,

@@ -1,6 +1,7 @@
 // cairn topic create|list|describe|alter|delete|delete-records
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -14,6 +15,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/topic_setting_table.h"
 #include "cairn/admin.h"
 
 namespace cairn::apps {
@@ -29,6 +31,25 @@ struct TopicFlags {
   std::vector<int32_t> partitions = {};            // of delete-records
   std::string before = {};                         // of delete-records
 };
+
+// Takes one argument of --config. Throws CLI::ValidationError.
+void TakeConfig(const CLI::App& command, std::string_view argument, TopicSettings& settings) {
+  const size_t equals = argument.find('=');
+  const std::string name(base::Trim(argument.substr(0, equals)));
+  if (equals == std::string_view::npos || name.empty()) {
+    throw CLI::ValidationError("--config", base::StrCat("'", argument, "' is not KEY=VALUE"));
+  }
+  if (const broker::TopicSetting* const setting = broker::FindByKafkaName(name)) {
+    std::string flag = base::StrCat("--", setting->name);
+    std::ranges::replace(flag, '_', '-');
+    if (command.count(flag) > 0) {
+      throw CLI::ValidationError("--config", base::StrCat(name, " is also set by ", flag));
+    }
+  }
+  if (!settings.kafka_configs.emplace(name, argument.substr(equals + 1)).second) {
+    throw CLI::ValidationError("--config", base::StrCat(name, " is given twice"));
+  }
+}
 
 void AddSettings(CLI::App& command, TopicSettings& settings) {
   const auto time = [&](const char* name, std::optional<int64_t>& value, const char* what) {
@@ -65,6 +86,15 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
                                                                        std::end(kCleanupPolicies)),
                                   CLI::ignore_case)
               .description(""));
+  command
+      .add_option_function<std::vector<std::string>>(
+          "--config",
+          [&command, &settings](const std::vector<std::string>& arguments) {
+            for (const std::string& argument : arguments) TakeConfig(command, argument, settings);
+          },
+          "Set a Kafka topic config, such as delete.retention.ms=3600000; may be repeated")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false);
 }
 
 std::string Limit(const std::optional<int64_t>& value, const char* unit) {
@@ -89,6 +119,9 @@ void PrintText(const TopicInfo& topic) {
             << Limit(topic.settings.segment_ms, " ms") << "\n  largest record    "
             << Limit(topic.settings.max_record_bytes, " bytes") << "\n  largest batch     "
             << Limit(topic.settings.max_batch_bytes, " bytes") << '\n';
+  for (const auto& [name, value] : topic.settings.kafka_configs) {
+    std::cout << "  config            " << Printable(name) << '=' << Printable(value) << '\n';
+  }
   for (const PartitionInfo& partition : topic.partitions) {
     std::cout << "  partition " << partition.partition << ": offsets [" << partition.log_start
               << ", " << partition.high_watermark << ")";
@@ -221,6 +254,11 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
       ->type_name("N")
       ->check(CLI::Range(2, 10'000));
   AddSettings(*alter, alter_flags->topic.settings);
+  alter
+      ->add_option("--delete-config", alter_flags->topic.settings.use_default,
+                   "Reset a Kafka topic config to its default; may be repeated")
+      ->type_name("KEY")
+      ->allow_extra_args(false);
 
   auto [remove, delete_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "delete", "Delete a topic and its records",

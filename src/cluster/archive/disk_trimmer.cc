@@ -21,7 +21,8 @@ void DiskTrimmer::Look() {
   for (const auto& hosted : dependencies_.node->host().All()) {
     if (hosted->replica == nullptr) continue;
     const Topic* const topic = view->metadata.FindTopic(TopicOf(hosted->spec.group));
-    if (topic == nullptr) continue;
+    // Release 0.3 let a topic that had been compacted have local retention.
+    if (topic == nullptr || broker::MayLackRecords(topic->settings)) continue;
     const log::RetentionPolicy policy{.bytes = topic->settings.local_retention_bytes,
                                       .ms = topic->settings.local_retention_ms};
     if (policy.bytes < 0 && policy.ms < 0) continue;

@@ -48,6 +48,18 @@ absl::Status CheckAllOnDisk(const absl::StatusOr<std::string>& answer,
   return absl::OkStatus();
 }
 
+// The archive of a topic that was compacted has records whose tombstones the disks have dropped,
+// and its bases replace old objects. So readers cannot be served from it.
+absl::Status CheckMayTrim(const broker::TopicSettings& before, const broker::TopicSettings& after) {
+  const bool begins = broker::HasLocalRetention(after) && !broker::HasLocalRetention(before);
+  if (!begins || !broker::MayLackRecords(before) || broker::IsCompacted(after)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "a topic that has been compacted cannot have local retention, because readers of its archive "
+      "could see deleted keys; use `cairn restore --copy --as` to create a topic that can");
+}
+
 // Asks one leader after the other.
 void AskLeadersToCompact(Reports& reports, PartitionsByLeader leaders,
                          absl::AnyInvocable<void(absl::Status)> done) {
@@ -69,6 +81,11 @@ void Node::AlterTopic(std::string name, broker::TopicSettingsChange settings,
                       std::optional<int32_t> replication_factor, TopicCallback done) {
   const auto view = metadata();
   const Topic* const topic = view->metadata.FindTopic(name);
+  if (topic != nullptr) {
+    const auto filled = broker::FillResets(settings, broker_options().default_settings);
+    absl::Status may = CheckMayTrim(topic->settings, broker::Apply(topic->settings, filled));
+    if (!may.ok()) return done(std::move(may));
+  }
   PartitionsByLeader leaders;
   // Disks are trimmed only once the cluster has named its store.
   if (topic != nullptr && !view->metadata.archive_store.is_nil() &&

@@ -1,4 +1,4 @@
-// The Kafka topic settings that cairn stores as texts (broker::TopicSettings::kept), with the
+// The Kafka topic settings that cairn stores as texts (TopicSettings::kept), with the
 // types, defaults and ranges of Apache Kafka 4.4. Any thread.
 #pragma once
 
@@ -12,7 +12,7 @@
 #include "kafka/error_code.h"
 #include "kafka/messages_configs.h"
 
-namespace cairn::kafka_rpc {
+namespace cairn::broker {
 
 inline constexpr std::string_view kMinInsyncReplicas = "min.insync.replicas";
 inline constexpr std::string_view kRemoteStorage = "remote.storage.enable";
@@ -37,4 +37,4 @@ kafka::Refusal InvalidConfig(std::string why);
 bool IsTrue(std::string_view text);
 bool ParseWhole(std::string_view text, int64_t& number);
 
-}  // namespace cairn::kafka_rpc
+}  // namespace cairn::broker

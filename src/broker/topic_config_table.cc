@@ -1,4 +1,4 @@
-#include "kafka_rpc/topic_config_table.h"
+#include "broker/topic_config_table.h"
 
 #include <algorithm>
 #include <charconv>
@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "broker/topic.h"
 
-namespace cairn::kafka_rpc {
+namespace cairn::broker {
 namespace {
 
 using kafka::ConfigType;
@@ -84,9 +84,9 @@ const KeptConfig* FindKept(std::string_view name) {
 }
 
 std::optional<Refusal> CheckKept(const KeptConfig& config, std::string_view text) {
-  if (text.size() > broker::kMaxKeptSettingBytes) {
+  if (text.size() > kMaxKeptSettingBytes) {
     return InvalidConfig(base::StrCat(config.name, " has ", text.size(), " bytes; ",
-                                      broker::kMaxKeptSettingBytes, " are allowed"));
+                                      kMaxKeptSettingBytes, " are allowed"));
   }
   switch (config.type) {
     case ConfigType::kInt32:
@@ -119,4 +119,4 @@ bool ParseWhole(std::string_view text, int64_t& number) {
   return error == std::errc() && end == text.data() + text.size();
 }
 
-}  // namespace cairn::kafka_rpc
+}  // namespace cairn::broker

@@ -15,7 +15,7 @@
 #include "kafka/error_code.h"
 #include "kafka/messages_configs.h"
 
-namespace cairn::kafka_rpc {
+namespace cairn::broker {
 
 // One setting of a topic, in words.
 struct TopicConfig {
@@ -27,8 +27,13 @@ struct TopicConfig {
 };
 
 // All settings of Kafka 4, and older ones that were set. `defaults` are the node's.
-std::vector<TopicConfig> ConfigsOf(const broker::TopicInfo& topic,
-                                   const broker::TopicSettings& defaults);
+std::vector<TopicConfig> ConfigsOf(const TopicInfo& topic, const TopicSettings& defaults);
+
+// The settings that the topic stores as texts, with their present values.
+KeptSettings WrittenConfigs(const TopicSettings& settings);
+
+// Whether a topic can have these settings together; for new topics and old ones.
+std::optional<kafka::Refusal> CheckConfigs(const TopicSettings& result);
 
 // A change of a topic's settings that grows name by name.
 class TopicConfigChange {
@@ -39,8 +44,7 @@ class TopicConfigChange {
   };
 
   // `now` has the settings that the change is made to; for a new topic, the node's defaults.
-  TopicConfigChange(Context context, broker::TopicSettings now)
-      : context_(context), now_(std::move(now)) {}
+  TopicConfigChange(Context context, TopicSettings now) : context_(context), now_(std::move(now)) {}
 
   // A refusal names what is wrong with the value, or that there is no such setting.
   std::optional<kafka::Refusal> Set(std::string_view name, std::string_view value);
@@ -53,18 +57,15 @@ class TopicConfigChange {
   // Everything that was set for the topic, but for the names that this change has set.
   void ResetOthers();
 
-  const broker::TopicSettingsChange& change() const { return change_; }
-  // Whether a topic can have these settings together; for new topics and old ones.
-  std::optional<kafka::Refusal> Check(const broker::TopicSettings& result) const;
+  const TopicSettingsChange& change() const { return change_; }
 
  private:
-  std::optional<kafka::Refusal> SetNative(const broker::TopicSetting& setting,
-                                          std::string_view value);
+  std::optional<kafka::Refusal> SetNative(const TopicSetting& setting, std::string_view value);
   std::optional<kafka::Refusal> EditList(std::string_view name, std::string_view values, bool add);
 
   const Context context_;
-  const broker::TopicSettings now_;
-  broker::TopicSettingsChange change_;
+  const TopicSettings now_;
+  TopicSettingsChange change_;
 };
 
-}  // namespace cairn::kafka_rpc
+}  // namespace cairn::broker

@@ -1,4 +1,4 @@
-#include "kafka_rpc/topic_configs.h"
+#include "broker/topic_configs.h"
 
 #include <algorithm>
 #include <limits>
@@ -7,23 +7,16 @@
 #include "base/items.h"
 #include "base/strings.h"
 #include "broker/batch_rules.h"
+#include "broker/topic_config_table.h"
 #include "broker/topic_setting_table.h"
-#include "kafka_rpc/topic_config_table.h"
 
-namespace cairn::kafka_rpc {
+namespace cairn::broker {
 namespace {
 
-using broker::SettingUnit;
-using broker::TopicSetting;
 using kafka::ConfigType;
 using kafka::Refusal;
 
 constexpr int32_t kUsualReplicas = 3;  // of a cluster that has the nodes
-
-const TopicSetting* FindSetting(std::string_view name) {
-  const auto found = std::ranges::find(broker::kTopicSettings, name, &TopicSetting::kafka_name);
-  return name.empty() || found == broker::kTopicSettings.end() ? nullptr : &*found;
-}
 
 ConfigType TypeOf(const TopicSetting& setting) {
   if (setting.unit == SettingUnit::kPolicy) return ConfigType::kList;
@@ -40,20 +33,20 @@ std::optional<int64_t> ParseCleanupPolicy(std::string_view text) {
   int64_t policy = 0;
   for (const std::string_view item : ItemsOf(text)) {
     if (item == "delete") {
-      policy |= broker::kCleanupDelete;
+      policy |= kCleanupDelete;
     } else if (item == "compact") {
-      policy |= broker::kCleanupCompact;
+      policy |= kCleanupCompact;
     } else {
       return std::nullopt;
     }
   }
-  return policy == 0 ? broker::kCleanupNone : policy;
+  return policy == 0 ? kCleanupNone : policy;
 }
 
 std::string CleanupPolicyText(int64_t policy) {
-  if (policy == broker::kCleanupNone) return "";
-  if (policy == broker::kCleanupDelete) return "delete";
-  return policy == broker::kCleanupCompact ? "compact" : "compact,delete";
+  if (policy == kCleanupNone) return "";
+  if (policy == kCleanupDelete) return "delete";
+  return policy == kCleanupCompact ? "compact" : "compact,delete";
 }
 
 std::string TextOf(const TopicSetting& setting, int64_t value) {
@@ -61,9 +54,7 @@ std::string TextOf(const TopicSetting& setting, int64_t value) {
   return base::StrCat(setting.keeps_all && value == -1 ? setting.kafka_all : value);
 }
 
-bool IsBatchLimit(const TopicSetting& setting) {
-  return setting.kafka_name == broker::kKafkaBatchLimit;
-}
+bool IsBatchLimit(const TopicSetting& setting) { return setting.kafka_name == kKafkaBatchLimit; }
 
 // The native value for a text. Several texts may have the same value.
 std::optional<int64_t> ValueOf(const TopicSetting& setting, std::string_view text) {
@@ -80,7 +71,7 @@ std::optional<int64_t> ValueOf(const TopicSetting& setting, std::string_view tex
 }
 
 // The text that a Kafka client wrote, unless the value has been changed in another way since.
-std::string WrittenText(const TopicSetting& setting, const broker::TopicSettings& settings) {
+std::string WrittenText(const TopicSetting& setting, const TopicSettings& settings) {
   const int64_t value = settings.*setting.value;
   const auto written = settings.kept.find(std::string(setting.kafka_name));
   const bool is_current =
@@ -88,11 +79,11 @@ std::string WrittenText(const TopicSetting& setting, const broker::TopicSettings
   return is_current ? written->second : TextOf(setting, value);
 }
 
-const TopicSetting& RecordLimit() { return *broker::FindTopicSetting("max_record_bytes"); }
+const TopicSetting& RecordLimit() { return *FindTopicSetting("max_record_bytes"); }
 
 // Whether max_record_bytes changes together with max.message.bytes, so that gRPC clients can send
 // what Kafka clients can. It does not if a user has given it a value of its own.
-bool RecordLimitFollows(const broker::TopicSettings& settings) {
+bool RecordLimitFollows(const TopicSettings& settings) {
   return (settings.own & BitOf(RecordLimit())) == 0 ||
          settings.max_record_bytes == settings.max_batch_bytes;
 }
@@ -101,10 +92,9 @@ int32_t MajorityOf(int32_t replicas) { return replicas / 2 + 1; }
 
 }  // namespace
 
-std::vector<TopicConfig> ConfigsOf(const broker::TopicInfo& topic,
-                                   const broker::TopicSettings& defaults) {
+std::vector<TopicConfig> ConfigsOf(const TopicInfo& topic, const TopicSettings& defaults) {
   std::vector<TopicConfig> configs;
-  for (const TopicSetting& setting : broker::kTopicSettings) {
+  for (const TopicSetting& setting : kTopicSettings) {
     if (setting.kafka_name.empty()) continue;
     const int64_t value = topic.settings.*setting.value;
     const int64_t usual = defaults.*setting.value;
@@ -129,6 +119,15 @@ std::vector<TopicConfig> ConfigsOf(const broker::TopicInfo& topic,
   }
   std::ranges::sort(configs, {}, &TopicConfig::name);
   return configs;
+}
+
+KeptSettings WrittenConfigs(const TopicSettings& settings) {
+  KeptSettings written = settings.kept;
+  for (auto& [name, text] : written) {
+    if (const TopicSetting* const setting = FindByKafkaName(name))
+      text = WrittenText(*setting, settings);
+  }
+  return written;
 }
 
 std::optional<Refusal> TopicConfigChange::SetNative(const TopicSetting& setting,
@@ -159,7 +158,7 @@ std::optional<Refusal> TopicConfigChange::SetNative(const TopicSetting& setting,
 
 std::optional<Refusal> TopicConfigChange::Set(std::string_view name, std::string_view value) {
   value = base::Trim(value);
-  if (const TopicSetting* const setting = FindSetting(name)) return SetNative(*setting, value);
+  if (const TopicSetting* const setting = FindByKafkaName(name)) return SetNative(*setting, value);
   const KeptConfig* const kept = FindKept(name);
   if (kept == nullptr) return InvalidConfig(base::StrCat("unknown setting ", name));
   if (auto refusal = CheckKept(*kept, value)) return refusal;
@@ -184,7 +183,7 @@ std::optional<Refusal> TopicConfigChange::Set(std::string_view name, std::string
 }
 
 void TopicConfigChange::Reset(std::string_view name) {
-  if (const TopicSetting* const setting = FindSetting(name)) {
+  if (const TopicSetting* const setting = FindByKafkaName(name)) {
     (change_.*setting->change).reset();
     change_.reset |= BitOf(*setting);
     if (IsBatchLimit(*setting) && now_.max_record_bytes == now_.max_batch_bytes) {
@@ -204,7 +203,7 @@ std::optional<Refusal> TopicConfigChange::Subtract(std::string_view name, std::s
 
 std::optional<Refusal> TopicConfigChange::EditList(std::string_view name, std::string_view values,
                                                    bool add) {
-  const TopicSetting* const setting = FindSetting(name);
+  const TopicSetting* const setting = FindByKafkaName(name);
   const KeptConfig* const kept = FindKept(name);
   std::string before;
   if (setting != nullptr && TypeOf(*setting) == ConfigType::kList) {
@@ -216,7 +215,7 @@ std::optional<Refusal> TopicConfigChange::EditList(std::string_view name, std::s
     return InvalidConfig(
         base::StrCat(name, " is not a list, so it does not support append or subtract"));
   }
-  if (values.size() > broker::kMaxKeptSettingBytes) return Set(name, values);  // rejects them
+  if (values.size() > kMaxKeptSettingBytes) return Set(name, values);  // rejects them
   std::vector<std::string_view> items = ItemsOf(before);
   for (const std::string_view item : ItemsOf(values)) {
     if (!add) std::erase(items, item);
@@ -226,22 +225,22 @@ std::optional<Refusal> TopicConfigChange::EditList(std::string_view name, std::s
 }
 
 void TopicConfigChange::ResetOthers() {
-  for (const TopicSetting& setting : broker::kTopicSettings) {
+  for (const TopicSetting& setting : kTopicSettings) {
     // Kafka clients cannot read the settings without a Kafka name, so they cannot repeat them.
     if (!setting.kafka_name.empty() && !(change_.*setting.change)) Reset(setting.kafka_name);
   }
   for (const auto& [name, text] : now_.kept) change_.kept.try_emplace(name, std::nullopt);
 }
 
-std::optional<Refusal> TopicConfigChange::Check(const broker::TopicSettings& result) const {
-  if (const absl::Status valid = broker::ValidateTopicSettings(result); !valid.ok()) {
+std::optional<Refusal> CheckConfigs(const TopicSettings& result) {
+  if (const absl::Status valid = ValidateTopicSettings(result); !valid.ok()) {
     return InvalidConfig(std::string(base::StdView(valid.message())));
   }
   const auto remote = result.kept.find(std::string(kRemoteStorage));
-  if (broker::IsCompacted(result) && remote != result.kept.end() && IsTrue(remote->second)) {
+  if (IsCompacted(result) && remote != result.kept.end() && IsTrue(remote->second)) {
     return InvalidConfig("a compacted topic must stay on local disk: omit remote.storage.enable");
   }
   return std::nullopt;
 }
 
-}  // namespace cairn::kafka_rpc
+}  // namespace cairn::broker

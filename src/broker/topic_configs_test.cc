@@ -1,4 +1,4 @@
-#include "kafka_rpc/topic_configs.h"
+#include "broker/topic_configs.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,11 +8,9 @@
 #include <string>
 #include <utility>
 
-namespace cairn::kafka_rpc {
+namespace cairn::broker {
 namespace {
 
-using broker::kCleanupCompact;
-using broker::kCleanupDelete;
 using kafka::ErrorCode;
 using testing::HasSubstr;
 
@@ -60,11 +58,11 @@ TEST(TopicConfigsTest, ShowsWhatWasSetForTheTopic) {
   TopicConfigChange change({.replicas = 3}, {});
   ASSERT_FALSE(change.Set("cleanup.policy", "compact,delete"));
   ASSERT_FALSE(change.Set("compression.type", "zstd"));
-  broker::TopicSettingsChange wanted = change.change();
+  TopicSettingsChange wanted = change.change();
   wanted.retention_ms = -1;  // which is the default, too
   wanted.own = 1 << 1;       // retention_ms, the second row
-  const broker::TopicInfo topic{
-      .name = "t", .replication_factor = 5, .settings = broker::NewTopicSettings({}, wanted)};
+  const TopicInfo topic{
+      .name = "t", .replication_factor = 5, .settings = NewTopicSettings({}, wanted)};
   const auto configs = ConfigsOf(topic, {});
   const auto find = [&](std::string_view name) {
     return *std::ranges::find(configs, name, &TopicConfig::name);
@@ -80,44 +78,43 @@ TEST(TopicConfigsTest, ShowsWhatWasSetForTheTopic) {
 }
 
 TEST(TopicConfigsTest, AddsToListsAndTakesOut) {
-  const broker::TopicSettings now;
+  const TopicSettings now;
   TopicConfigChange change({}, now);
   ASSERT_FALSE(change.Append("cleanup.policy", "compact"));
   EXPECT_EQ(change.change().cleanup_policy, kCleanupDelete | kCleanupCompact);
   ASSERT_FALSE(change.Subtract("cleanup.policy", "delete"));
-  EXPECT_EQ(change.change().cleanup_policy, broker::kCleanupNone) << "the topic has only delete";
+  EXPECT_EQ(change.change().cleanup_policy, kCleanupNone) << "the topic has only delete";
   EXPECT_THAT(change.Append("retention.ms", "5")->why, HasSubstr("not a list"));
 }
 
 TEST(TopicConfigsTest, ResetsWhatIsNotNamed) {
-  broker::TopicSettings now;
+  TopicSettings now;
   now.retention_ms = 5;
   now.kept = {{"compression.type", "lz4"}, {"flush.ms", "1"}};
   TopicConfigChange change({}, now);
   ASSERT_FALSE(change.Set("flush.ms", "2"));
   change.Reset("a.setting.that.nobody.knows");
   change.ResetOthers();
-  const broker::TopicSettings after =
-      broker::Apply(now, broker::FillResets(change.change(), broker::TopicSettings{}));
+  const TopicSettings after = Apply(now, FillResets(change.change(), TopicSettings{}));
   EXPECT_EQ(after.retention_ms, -1);
-  EXPECT_EQ(after.kept, (broker::KeptSettings{{"flush.ms", "2"}}));
+  EXPECT_EQ(after.kept, (KeptSettings{{"flush.ms", "2"}}));
 }
 
-broker::TopicSettings Changed(const broker::TopicSettings& now, const TopicConfigChange& change) {
-  broker::TopicSettingsChange wanted = change.change();
-  wanted.own = broker::SetBy(wanted);
-  return broker::Apply(now, broker::FillResets(wanted, {}));
+TopicSettings Changed(const TopicSettings& now, const TopicConfigChange& change) {
+  TopicSettingsChange wanted = change.change();
+  wanted.own = SetBy(wanted);
+  return Apply(now, FillResets(wanted, {}));
 }
 
-broker::TopicSettings With(const broker::TopicSettings& now, const char* name, const char* value) {
+TopicSettings With(const TopicSettings& now, const char* name, const char* value) {
   TopicConfigChange change({.replicas = 3}, now);
   EXPECT_FALSE(change.Set(name, value)) << name;
-  broker::TopicSettings result = Changed(now, change);
-  EXPECT_FALSE(change.Check(result)) << name;
+  TopicSettings result = Changed(now, change);
+  EXPECT_FALSE(CheckConfigs(result)) << name;
   return result;
 }
 
-std::map<std::string, std::string> Listed(const broker::TopicSettings& settings) {
+std::map<std::string, std::string> Listed(const TopicSettings& settings) {
   std::map<std::string, std::string> values;
   for (const TopicConfig& config : ConfigsOf({.replication_factor = 3, .settings = settings}, {})) {
     EXPECT_TRUE(values.emplace(config.name, config.value).second) << config.name;
@@ -135,47 +132,47 @@ TEST(TopicConfigsTest, ValuesReadBackAsTheyWereWritten) {
                                     {"message.timestamp.type", "LogAppendTime"}}) {
     EXPECT_EQ(Listed(With({}, name, value)).at(name), value);
   }
-  broker::TopicSettings settings = With({}, "cleanup.policy", "delete,compact");
+  TopicSettings settings = With({}, "cleanup.policy", "delete,compact");
   settings.cleanup_policy = kCleanupDelete;  // through gRPC
   EXPECT_EQ(Listed(settings).at("cleanup.policy"), "delete");
 }
 
 TEST(TopicConfigsTest, WritingAllListedValuesBackChangesNothing) {
   EXPECT_EQ(Listed({}).at("delete.retention.ms"), "86400000");
-  const broker::TopicSettings own_record_limit{
-      .max_record_bytes = 1000, .own = BitOf(*broker::FindTopicSetting("max_record_bytes"))};
-  for (const broker::TopicSettings& now :
-       {broker::TopicSettings(), own_record_limit, With({}, "max.message.bytes", "50000000")}) {
+  const TopicSettings own_record_limit{.max_record_bytes = 1000,
+                                       .own = BitOf(*FindTopicSetting("max_record_bytes"))};
+  for (const TopicSettings& now :
+       {TopicSettings(), own_record_limit, With({}, "max.message.bytes", "50000000")}) {
     TopicConfigChange change({.replicas = 3}, now);
     for (const auto& [name, value] : Listed(now)) ASSERT_FALSE(change.Set(name, value)) << name;
     change.ResetOthers();
-    const broker::TopicSettings after = Changed(now, change);
-    EXPECT_FALSE(change.Check(after));
+    const TopicSettings after = Changed(now, change);
+    EXPECT_FALSE(CheckConfigs(after));
     EXPECT_EQ(Listed(after), Listed(now));
     EXPECT_EQ(after.max_record_bytes, now.max_record_bytes);
   }
 }
 
 TEST(TopicConfigsTest, TheRecordLimitFollowsTheKafkaLimitUnlessAUserHasSetIt) {
-  const broker::TopicSettings first = With({}, "max.message.bytes", "2000000");
+  const TopicSettings first = With({}, "max.message.bytes", "2000000");
   EXPECT_EQ(first.max_record_bytes, 2'000'000);
   EXPECT_EQ(With(first, "max.message.bytes", "50000000").max_record_bytes, 32 << 20);
-  broker::TopicSettings own = first;
+  TopicSettings own = first;
   own.max_record_bytes = 1000;
   EXPECT_EQ(With(own, "max.message.bytes", "3000000").max_record_bytes, 1000);
 }
 
 TEST(TopicConfigsTest, CompactedTopicsStayOnDisks) {
-  broker::TopicSettings settings;
+  TopicSettings settings;
   settings.cleanup_policy = kCleanupCompact;
   settings.local_retention_ms = 1000;
-  EXPECT_THAT(TopicConfigChange({}, {}).Check(settings)->why, HasSubstr("local_retention_ms"));
+  EXPECT_THAT(CheckConfigs(settings)->why, HasSubstr("local_retention_ms"));
   // The node's own default does not stand in the way.
-  broker::TopicSettings defaults;
+  TopicSettings defaults;
   defaults.local_retention_ms = 1000;
-  const auto made = broker::NewTopicSettings(defaults, {.cleanup_policy = kCleanupCompact});
-  EXPECT_FALSE(TopicConfigChange({}, {}).Check(made).has_value());
+  const auto made = NewTopicSettings(defaults, {.cleanup_policy = kCleanupCompact});
+  EXPECT_FALSE(CheckConfigs(made).has_value());
 }
 
 }  // namespace
-}  // namespace cairn::kafka_rpc
+}  // namespace cairn::broker
