@@ -42,7 +42,9 @@ class Client : public std::enable_shared_from_this<Client> {
   // From now on it calls nodes over HTTP/2, from a host of its own, and not within the process.
   void UseHttp();
   // Before the network ends.
-  void LeaveNetwork() { http_.reset(); }
+  virtual void LeaveNetwork() { http_.reset(); }
+  // What the client must still achieve after the workload has stopped; empty: nothing.
+  virtual std::string Unfinished() const { return ""; }
 
  protected:
   // Acts again in `low` to `high` ms.

@@ -14,8 +14,6 @@ namespace {
 
 constexpr int kTableKeys = 50;
 constexpr int kTableWriters = 2;
-// A replica knows the age of a deletion to a second.
-constexpr int64_t kLongestReadMs = kTableDeleteMs / 2;
 constexpr size_t kTableReadBytes = 32 << 10;
 
 std::string TextOf(const LastValues::Value& value) {
@@ -115,7 +113,7 @@ class TableReader final : public Client {
 
  private:
   void GoOn() {
-    if (!IsValid(*access_) || world_.now_ms() - began_ms_ >= kLongestReadMs) return Restart();
+    if (!IsValid(*access_) || world_.now_ms() - began_ms_ >= kLongestTableReadMs) return Restart();
     if (waits_ != nullptr && *waits_) return Again(1, 20);
     Machine& machine = cluster_.machine(access_->machine);
     const Machine::Calm calm(machine);

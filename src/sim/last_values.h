@@ -24,6 +24,8 @@ inline constexpr std::string_view kTableTopic = "table";
 inline constexpr int32_t kTablePartitions = 2;
 // How long deletions stay. Readers that take longer may miss them.
 inline constexpr int64_t kTableDeleteMs = 3'000;
+// A replica knows the age of a deletion to a second.
+inline constexpr int64_t kLongestTableReadMs = kTableDeleteMs / 2;
 
 broker::TopicSettingsChange TableSettings();
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/kafka_port.h"
+
 namespace cairn::sim {
 namespace {
 
@@ -11,6 +13,7 @@ constexpr uint64_t kRoomyDisk = uint64_t{1} << 40;
 constexpr uint64_t kNoRoomBytes = 128;
 constexpr char kPeerByte = 1;
 constexpr char kHttp2Byte = 'P';
+constexpr char kKafkaByte = 0;
 // As in the server: how long a node listens for an existing cluster before it founds one.
 constexpr int64_t kFoundAfterMs = 1'500;
 // Short, so that a short run has many objects.
@@ -162,6 +165,16 @@ void Machine::Boot() {
   dependencies.on_end = [this, boot = boot_number_](cluster::NodeEnd end) {
     world_.fabric.Post([this, boot, end] { OnEnd(boot, end); });
   };
+  dependencies.add_methods = [this](cluster::PeerMethods& methods) {
+    methods.Add(cluster::PeerMethod::kKafka, cluster::PeerMethods::Callers::kMembers,
+                [this](cluster::PeerRequest request) {
+                  boot_->kafka->AnswerPassed(std::move(request.payload),
+                                             [responder = std::move(request.responder)](
+                                                 absl::StatusOr<std::string> answer) mutable {
+                                               responder.Respond(std::move(answer));
+                                             });
+                });
+  };
   cluster::NodeOptions node;
   if ((!options_.founds || founded_) && founding_ != Founding::kAlone) node.join_addresses = join_;
   node.broker = options_.broker;
@@ -200,6 +213,13 @@ void Machine::Boot() {
                                                                   .clock = boot_->node->clock(),
                                                                   .loop = boot_->http_loop,
                                                                   .reader = boot_->reader});
+  boot_->kafka = std::make_unique<KafkaPort>(KafkaPort::Dependencies{.world = world_,
+                                                                     .host = host_,
+                                                                     .network = *boot_->network,
+                                                                     .node = *boot_->node,
+                                                                     .groups = groups(),
+                                                                     .loop = boot_->http_loop,
+                                                                     .reader = boot_->reader});
   AcceptNext();
   if (world_.archives && has_archive_) StartArchive();
 }
@@ -253,6 +273,7 @@ void Machine::AcceptNext() {
     (*connection)->Read(*first, [this, connection, first](absl::StatusOr<size_t> size) {
       if (!size.ok() || *size != 1) return;
       if (first->front() == kHttp2Byte) return boot_->http->Serve(std::move(*connection), *first);
+      if (first->front() == kKafkaByte) return boot_->kafka->Serve(std::move(*connection), *first);
       if (first->front() == kPeerByte) node().Accept(std::move(*connection), *first);
     });
     AcceptNext();
@@ -306,7 +327,8 @@ void Machine::Bury() {
   world_.network.Kill(host_,
                       silent_ ? env::SimNetwork::Death::kSilent : env::SimNetwork::Death::kReset);
   boot_->ForEachExecutor([](MachineExecutor& one) { one.Clear(); });
-  if (boot_->http != nullptr) boot_->http->Bury();
+  if (boot_->kafka != nullptr) boot_->kafka->Bury();
+  if (boot_->http != nullptr) boot_->http->Bury();  // runs the loop of both ports out
   boot_->held.clear();
   boot_->store.reset();
   boot_->archive.reset();

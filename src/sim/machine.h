@@ -2,7 +2,7 @@
 // host on the network; and its possible faults.
 //
 //   loop, disk, reader, io    MachineExecutors: the node's threads; disk and reader take time
-//   http_loop                 that of clients which call by HTTP/2
+//   http_loop                 that of clients which call by HTTP/2 or the Kafka protocol
 //
 // A crash leaves the machine's disk as a power cut would, destroys the node without Stop, and drops
 // the tasks of its threads. The stable store is durable at once, unless it is wiped.
@@ -34,6 +34,8 @@
 #include "sim/world.h"
 
 namespace cairn::sim {
+
+class KafkaPort;
 
 // A good disk: up to 0.4 ms for a write with its sync.
 inline constexpr int64_t kUsualDiskNs = 400'000;
@@ -194,6 +196,7 @@ class Machine {
     std::unique_ptr<groups::Coordinators> groups;
     MachineExecutor http_loop;
     std::unique_ptr<HttpPort> http;
+    std::unique_ptr<KafkaPort> kafka;
     MachineExecutor archive_loop;
     std::unique_ptr<archive::StoreGate> store;
     std::shared_ptr<cluster::ArchiveService> archive;  // null: it does not archive

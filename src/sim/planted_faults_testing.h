@@ -4,9 +4,17 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
 
+#include "base/check.h"
 #include "cluster/replicas/compaction_steps.h"
+#include "kafka/message_codec.h"
+#include "kafka/record_batch.h"
+#include "log/records.h"
+#include "sim/kafka_batches.h"
+#include "sim/last_values.h"
 #include "sim/world.h"
 
 namespace cairn::sim {
@@ -54,6 +62,60 @@ void PlantInCompaction(World& world) {
   world.compaction_steps = &kSteps;
 }
 
+// A Produce request loses its producer id, so a retry is not recognized.
+inline void DropProducerId(kafka::ProduceRequest& request, std::string& storage) {
+  auto& records = request.topics[0].partitions[0].records;
+  log::Batch batch;
+  if (request.topics[0].name == kTableTopic || kafka::DecodeBatch(records->view, batch)) return;
+  batch.producer_id = log::kNoProducerId;
+  storage = EncodeKafkaBatch(batch);
+  records = kafka::Bytes{storage};
+}
+
+// Fetch reads the default topic a little after the requested offset.
+inline void SkipRecords(kafka::FetchRequest& request, std::string& /*storage*/) {
+  const std::string_view topic = request.topics[0].name;
+  if (topic == broker::kDefaultTopic) request.topics[0].partitions[0].offset += 5;
+}
+
+// A tombstone in a Produce request becomes a record with an empty value.
+inline void LoseTombstones(kafka::ProduceRequest& request, std::string& storage) {
+  auto& records = request.topics[0].partitions[0].records;
+  log::Batch batch;
+  if (kafka::DecodeBatch(records->view, batch)) return;
+  log::RecordsReader reader(batch.records, batch.base_timestamp_ms);
+  log::BatchBuilder builder;
+  for (log::RecordView record; reader.Next(record).value();) {
+    builder.Add(record.key, record.value.value_or(""), record.timestamp_ms);
+  }
+  batch.records = builder.Take().records;
+  storage = EncodeKafkaBatch(batch);
+  records = kafka::Bytes{storage};
+}
+
+template <typename Request>
+void RewriteRequest(std::string& frame, void (*change)(Request& request, std::string& storage)) {
+  std::string_view body = std::string_view(frame).substr(kafka::kLengthBytes);
+  const kafka::RequestHeader header = kafka::TakeRequestHeader(body).value();
+  if (header.key != static_cast<int16_t>(Request::kApi)) return;
+  Request request;
+  CAIRN_CHECK(kafka::Decode(body, header.version, request).ok(), "clients send valid requests");
+  std::string storage;  // what the changed request borrows
+  change(request, storage);
+  env::SliceBuffer encoded;
+  kafka::Encode(request, header.version, encoded);
+  std::string changed;
+  for (const env::Slice& slice : kafka::FrameRequest(header, std::move(encoded))) {
+    changed += slice.view();
+  }
+  frame = std::move(changed);
+}
+
+template <auto kChange>
+void PlantInKafka(World& world) {
+  world.kafka_proxy = [](std::string& frame) { RewriteRequest(frame, kChange); };
+}
+
 struct PlantedFault {
   std::string_view name;
   void (*plant)(World& world);
@@ -63,6 +125,9 @@ inline constexpr std::array kPlantedFaults = {
     PlantedFault{"early-drop", PlantInCompaction<EarlyDrop>},
     PlantedFault{"half-pass", PlantInCompaction<HalfPass>},
     PlantedFault{"old-log", PlantInCompaction<OldLog>},
+    PlantedFault{"no-producer-id", PlantInKafka<DropProducerId>},
+    PlantedFault{"skipped-records", PlantInKafka<SkipRecords>},
+    PlantedFault{"lost-tombstones", PlantInKafka<LoseTombstones>},
 };
 
 }  // namespace cairn::sim

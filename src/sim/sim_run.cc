@@ -59,6 +59,8 @@ class Run {
     result.reads = workload_.reads();
     result.streamed = workload_.streamed();
     result.archived = workload_.archived();
+    result.kafka_direct = workload_.kafka(KafkaRoute::kDirect);
+    result.kafka_gateway = workload_.kafka(KafkaRoute::kGateway);
     result.restored = restored_;
     result.tables = workload_.last_values().compared();
     result.group_commits = workload_.group().commits();
@@ -80,6 +82,7 @@ class Run {
     Form();
     if (world_.failed()) return;
     workload_.Start();
+    workload_.StartKafka();
     if (options_.faults.Has(Fault::kClient)) workload_.StartHttp();
     faults_.Start();
     WatchTable();
@@ -234,6 +237,12 @@ class Run {
   int64_t settled_ms_ = 0;
 };
 
+nlohmann::ordered_json KafkaJson(const KafkaCounts& counts) {
+  return {{"produced", counts.produced}, {"pipelined", counts.pipelined},
+          {"retried", counts.retried},   {"fetched", counts.fetched},
+          {"tables", counts.tables},     {"offsets", counts.offsets}};
+}
+
 }  // namespace
 
 SimResult RunSim(const SimOptions& options) { return Run(options).Go(); }
@@ -263,6 +272,8 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
                                  {"restored", result.restored},
                                  {"group_commits", result.group_commits},
                                  {"generations", result.generations},
+                                 {"kafka_direct", KafkaJson(result.kafka_direct)},
+                                 {"kafka_gateway", KafkaJson(result.kafka_gateway)},
                                  {"faults", faults},
                                  {"flips", result.flips},
                                  {"repairs", result.repairs},

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "sim/faults.h"
+#include "sim/kafka_counts.h"
 
 namespace cairn::sim {
 
@@ -32,6 +33,8 @@ struct SimResult {
   uint64_t generations = 0;    // of the consumer group
   uint64_t flips = 0;          // bits on disks
   uint64_t repairs = 0;        // of logs, from other replicas
+  KafkaCounts kafka_direct;
+  KafkaCounts kafka_gateway;
   int64_t simulated_ms = 0;
   int64_t served_ms = 0;   // from healing until every partition took a write
   int64_t settled_ms = 0;  // and until all replicas were in place

@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "sim/client.h"
 #include "sim/group_member.h"
+#include "sim/kafka_client.h"
 #include "sim/last_values.h"
 
 namespace cairn::sim {
@@ -115,6 +116,21 @@ void Workload::StartHttp() {
   }
 }
 
+void Workload::StartKafka() {
+  for (const KafkaRoute route : {KafkaRoute::kDirect, KafkaRoute::kGateway}) {
+    const auto start = [&](auto make, std::string_view role) {
+      const char* const suffix = route == KafkaRoute::kDirect ? "" : "-via-gateway";
+      clients_.push_back(make(cluster_, *this, base::StrCat("kafka-", role, suffix), route));
+      clients_.back()->Act();
+    };
+    start(NewKafkaProducer, "producer");
+    start(NewKafkaConsumer, "consumer");
+    start(NewKafkaTableWriter, "table-writer");
+    start(NewKafkaTableReader, "table-reader");
+    start(NewKafkaCommitter, "committer");
+  }
+}
+
 void Workload::Stop() { stopped_ = true; }
 
 void Workload::NoteProduce(GroupId group, bool answered) {
@@ -136,6 +152,9 @@ std::string Workload::Probes() {
   if (probes_.empty()) StartProbes();
   for (const auto& probe : probes_) {
     if (!probe->done()) return probe->Describe();
+  }
+  for (const auto& client : clients_) {
+    if (std::string unfinished = client->Unfinished(); !unfinished.empty()) return unfinished;
   }
   if (!group_facts_->probed()) return "nobody coordinates the group";
   if (!reader_facts_->probed()) return "a new member of a group does not get all partitions";

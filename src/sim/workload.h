@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/partition.h"
+#include "sim/kafka_counts.h"
 #include "sim/sim_cluster.h"
 
 namespace cairn::sim {
@@ -35,6 +36,8 @@ class Workload {
   void Start();
   // More of them, which call nodes over HTTP/2.
   void StartHttp();
+  // More of them, which use the Kafka protocol, directly and through gateways.
+  void StartKafka();
   // No new requests but those of Probe.
   void Stop();
   bool stopped() const { return stopped_; }
@@ -55,6 +58,7 @@ class Workload {
   uint64_t archived() const { return archived_; }
   const GroupFacts& group() const { return *group_facts_; }
   LastValues& last_values() { return *last_values_; }
+  KafkaCounts& kafka(KafkaRoute route) { return kafka_[route]; }
   void CountRead() { ++reads_; }
   void CountStreamed() { ++streamed_; }
   void CountArchived() { ++archived_; }
@@ -67,6 +71,7 @@ class Workload {
   uint64_t reads_ = 0;
   uint64_t streamed_ = 0;
   uint64_t archived_ = 0;
+  std::map<KafkaRoute, KafkaCounts> kafka_;
   struct Vain {
     int64_t since_ms;
     int64_t last_ms;

@@ -89,9 +89,11 @@ class World {
   env::SimObjectStore store{fabric};
   bool archives = false;                // all machines archive there from their next start on
   telemetry::Tracer* tracer = nullptr;  // of all machines; null: they do not trace
-  std::vector<std::string> callers;     // hosts of clients that call nodes over HTTP/2
+  std::vector<std::string> callers;     // hosts of clients that use the network
   // Of all machines from their next start on; null: the standard steps.
   const cluster::CompactionSteps* compaction_steps = nullptr;
+  // May change each Kafka request, with its length, on its way to a node; null: there is no proxy.
+  void (*kafka_proxy)(std::string& frame) = nullptr;
 
  private:
   const bool verbose_;

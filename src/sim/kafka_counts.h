@@ -1,0 +1,19 @@
+// What the simulated Kafka clients have achieved, for each way to the cluster.
+#pragma once
+
+#include <cstdint>
+
+namespace cairn::sim {
+
+enum class KafkaRoute : uint8_t { kDirect, kGateway };
+
+struct KafkaCounts {
+  uint64_t produced = 0;   // acknowledged batches
+  uint64_t pipelined = 0;  // batches that were sent while another was in flight
+  uint64_t retried = 0;    // batches that were sent again
+  uint64_t fetched = 0;    // batches
+  uint64_t tables = 0;     // complete reads of a compacted partition
+  uint64_t offsets = 0;    // committed offsets that were read back
+};
+
+}  // namespace cairn::sim

@@ -1,0 +1,57 @@
+// The Kafka clients of the simulator do real work, and their checks find planted faults.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "sim/planted_faults_testing.h"
+#include "sim/sim_run.h"
+
+namespace cairn::sim {
+namespace {
+
+SimOptions KafkaOptions(uint64_t seed, const std::string& faults) {
+  return {.seed = seed, .duration_ms = 30'000, .faults = FaultSet::Parse(faults).value()};
+}
+
+std::string FirstFinding(void (*plant)(World& world), const std::string& faults) {
+  std::string finding;
+  for (uint64_t seed = 1; seed <= 20 && finding.empty(); ++seed) {
+    SimOptions options = KafkaOptions(seed, faults);
+    options.prepare = plant;
+    finding = RunSim(options).finding;
+  }
+  return finding;
+}
+
+TEST(KafkaSimTest, ClientsProduceAndConsumeDirectlyAndThroughGatewaysUnderFaults) {
+  const SimOptions options = KafkaOptions(1, "client,crash,cluster-crash,reset");
+  const SimResult result = RunSim(options);
+  EXPECT_EQ(result.finding, "") << "replay: " << ReplayCommand(options);
+  for (const KafkaCounts& counts : {result.kafka_direct, result.kafka_gateway}) {
+    EXPECT_GT(counts.produced, 50U);
+    EXPECT_GT(counts.pipelined, 10U);
+    EXPECT_GT(counts.retried, 0U);
+    EXPECT_GT(counts.fetched, 50U);
+    EXPECT_GT(counts.tables, 0U);
+    EXPECT_GT(counts.offsets, 0U);
+  }
+}
+
+TEST(KafkaSimTest, FindsARetryThatIsStoredTwice) {
+  EXPECT_THAT(FirstFinding(PlantInKafka<DropProducerId>, "client,crash,pause"),
+              testing::ContainsRegex("holds kafka-.*, too|kafka-.* before its predecessor"));
+}
+
+TEST(KafkaSimTest, FindsRecordsThatAConsumerNeverGets) {
+  EXPECT_THAT(FirstFinding(PlantInKafka<SkipRecords>, "none"),
+              testing::HasSubstr("skipped to offset"));
+}
+
+TEST(KafkaSimTest, FindsADeletedKeyInACompactedTopic) {
+  EXPECT_THAT(FirstFinding(PlantInKafka<LoseTombstones>, "none"),
+              testing::ContainsRegex("kafka-table-writer.* should be deleted"));
+}
+
+}  // namespace
+}  // namespace cairn::sim
