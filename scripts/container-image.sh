@@ -1,5 +1,6 @@
 # What builds the container image of a node; sourced behind common.sh, never run.
 # shellcheck shell=bash
+# shellcheck disable=SC2154 # common.sh sets root
 source "$root/scripts/debian-root.sh"
 
 # use_podman FOLDER — podman keeps images and containers there.

@@ -7,6 +7,7 @@ import asyncio
 import itertools
 import os
 import sys
+from pathlib import Path
 
 port_file, targets_file = sys.argv[1:]
 turns = itertools.count()
@@ -24,8 +25,7 @@ async def copy(reader, writer):
 
 
 async def serve(reader, writer):
-    with open(targets_file) as file:
-        targets = file.read().split()
+    targets = Path(targets_file).read_text().split()
     first = next(turns)
     for i in range(len(targets)):
         host, port = targets[(first + i) % len(targets)].rsplit(":", 1)
@@ -42,8 +42,7 @@ async def serve(reader, writer):
 
 async def main():
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
-    with open(port_file + ".new", "w") as file:
-        print(server.sockets[0].getsockname()[1], file=file)
+    Path(port_file + ".new").write_text(f"{server.sockets[0].getsockname()[1]}\n")
     os.rename(port_file + ".new", port_file)
     await server.serve_forever()
 

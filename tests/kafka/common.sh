@@ -38,6 +38,7 @@ start_node() {
     kill -0 "${servers[-1]}" 2>/dev/null || { cat "$log" >&2 && fail "the server ended"; }
     sleep 0.05
   done
+  # shellcheck disable=SC2034 # for the caller
   gossip=$(sed -n '/"msg":"serving"/ s/.*"gossip_address":"\([^"]*\)".*/\1/p' "$log")
 }
 

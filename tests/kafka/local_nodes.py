@@ -36,7 +36,8 @@ class Node:
                  "--bind-addr", f"127.0.0.1:{self.port + 1}", *join, *flags], stdout=log, stderr=log)
         wait_until(lambda: self.process.poll() is not None or self.is_ready(), f"{self.name} is not ready")
         if self.process.poll() is not None:
-            sys.exit(f"FAILED: {self.name} ended; see its log:\n{open(log.name).read()[-3000:]}")
+            with open(log.name) as written:
+                sys.exit(f"FAILED: {self.name} ended; see its log:\n{written.read()[-3000:]}")
 
     def is_ready(self):
         try:

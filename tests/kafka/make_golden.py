@@ -22,12 +22,13 @@ import sys
 import typing
 import uuid
 
-from kafka import protocol  # noqa: F401  (loads the classes below)
 from kafka.protocol import admin, consumer, metadata, producer, sasl
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from kio.schema.errors import ErrorCode
 from kio.serial import entity_writer
 from kio.static.primitive import i32Timedelta
+
+from kafka import protocol  # noqa: F401  (loads the classes below)
 
 VERSIONS = {
     "Produce": (producer, 3, 11),

@@ -57,6 +57,7 @@ carry() {
   "$cairn" topic create "$topic" --partitions 6 >/dev/null
   $4 >"$seen" 2>"$seen.log" &
   group=$!
+  # shellcheck disable=SC2206 # a list of process ids
   servers+=($group)
   numbers_when_read "$count" "$seen" | $3 >"$work/sent" 2>&1 &
   producer=$!

@@ -6,7 +6,6 @@ import time
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-
 from local_nodes import Node, wait_until
 
 NODES = 3

@@ -1,9 +1,8 @@
 """Members of a group whose coordinator assigns the partitions: confluent-kafka with group.protocol=consumer."""
 import sys
 
-from confluent_kafka import Consumer
-
 import common
+from confluent_kafka import Consumer
 
 address, topic = sys.argv[1:]
 read = {}

@@ -1,9 +1,8 @@
 """confluent-kafka, which is librdkafka."""
 import sys
 
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
-
 import common
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 what, address, topic = sys.argv[1:]
 if what == "produce":

@@ -1,9 +1,9 @@
 """kafka-python."""
 import sys
 
-from kafka import KafkaConsumer, KafkaProducer, TopicPartition
-
 import common
+
+from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 
 what, address, topic = sys.argv[1:]
 if what == "produce":
