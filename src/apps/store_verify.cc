@@ -90,33 +90,24 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
   archive::ChainVerifier verifier;
   std::set<std::string> base_lists;
   std::map<std::string, env::ObjectInfo> highest_notes;  // by chain
-  std::string after;
-  while (true) {
-    using Objects = std::vector<env::ObjectInfo>;
-    CAIRN_ASSIGN_OR_RETURN(const Objects objects,
-                           env::Await<absl::StatusOr<Objects>>([&](auto done) {
-                             store.List(prefix, after, env::kMaxListedObjects, std::move(done));
-                           }));
-    for (const env::ObjectInfo& object : objects) {
-      if (const auto note = archive::ParseStartNote(object.name)) {
-        verifier.TakeStart(*note);
-        if (IsOfTopic(note->chain_folder, topic)) highest_notes[note->chain_folder] = object;
-      }
-      if (const std::string chain = archive::ChainOfBaseList(object.name);
-          !chain.empty() && IsOfTopic(chain, topic)) {
-        base_lists.insert(object.name);
-        CAIRN_RETURN_IF_ERROR(VerifyBase(store, object.name, deep, verifier));
-      }
-      if (object.name.ends_with(kOwnerName)) {
-        CAIRN_RETURN_IF_ERROR(TakeOwner(store, object.name, verifier));
-      }
-      // The cluster has a few other objects beside the chains.
-      if (object.name.find("/topics/") == std::string::npos) continue;
-      if (!IsOfTopic(object.name, topic)) continue;
-      verifier.Take(object, ReadObject(store, object, deep));
+  CAIRN_ASSIGN_OR_RETURN(const auto objects, env::ListObjects(store, prefix, ""));
+  for (const env::ObjectInfo& object : objects) {
+    if (const auto note = archive::ParseStartNote(object.name)) {
+      verifier.TakeStart(*note);
+      if (IsOfTopic(note->chain_folder, topic)) highest_notes[note->chain_folder] = object;
     }
-    if (objects.size() < env::kMaxListedObjects) break;
-    after = objects.back().name;
+    if (const std::string chain = archive::ChainOfBaseList(object.name);
+        !chain.empty() && IsOfTopic(chain, topic)) {
+      base_lists.insert(object.name);
+      CAIRN_RETURN_IF_ERROR(VerifyBase(store, object.name, deep, verifier));
+    }
+    if (object.name.ends_with(kOwnerName)) {
+      CAIRN_RETURN_IF_ERROR(TakeOwner(store, object.name, verifier));
+    }
+    // The cluster has a few other objects beside the chains.
+    if (object.name.find("/topics/") == std::string::npos) continue;
+    if (!IsOfTopic(object.name, topic)) continue;
+    verifier.Take(object, ReadObject(store, object, deep));
   }
   for (const auto& [chain, note] : highest_notes) {
     const std::string list =

@@ -19,8 +19,6 @@ namespace {
 constexpr size_t kKeptProducersBytes = 64 << 10;
 // The pause after a failure doubles each time, to spare the store. A minute is little beside the
 // delay that records have anyway.
-constexpr int64_t kFirstPauseMs = 1'000;
-constexpr int64_t kLongestPauseMs = 60'000;
 
 std::optional<std::string> KeepIfSmall(std::string producers) {
   if (producers.size() > kKeptProducersBytes) return std::nullopt;
@@ -237,7 +235,7 @@ void Archiver::OnPut(const Next& next, const absl::Status& status) {
   more_ = next.more;
   waiting_since_ms_ = built_ms_;
   waiting_from_bytes_ = built_bytes_;
-  pause_ms_ = 0;
+  backoff_ms_.Reset();
   conflict_ = false;
   trouble_ = absl::OkStatus();
   Finish();
@@ -259,15 +257,12 @@ void Archiver::Repair(Offset first, absl::AnyInvocable<void(absl::Status)> done)
                });
 }
 
-void Archiver::Pause() {
-  pause_ms_ = std::clamp(pause_ms_ * 2, kFirstPauseMs, kLongestPauseMs);
-  next_try_ms_ = NowMs() + pause_ms_;
-}
+void Archiver::Pause() { next_try_ms_ = NowMs() + backoff_ms_.Next(); }
 
 void Archiver::Fail(const absl::Status& why) {
   const auto info = base::GetErrorInfo(why);
   conflict_ = info && info->reason == kConflictReason;
-  if (conflict_) pause_ms_ = kLongestPauseMs;
+  if (conflict_) backoff_ms_.Saturate();
   trouble_ = why;
   last_.reset();
   Pause();

@@ -26,6 +26,7 @@
 #include "archive/log_object.h"
 #include "archive/object_builder.h"
 #include "archive/object_tail.h"
+#include "base/backoff.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/object_store.h"
@@ -154,7 +155,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   uint64_t built_bytes_ = 0;
   bool more_ = false;
   int64_t next_try_ms_ = 0;
-  int64_t pause_ms_ = 0;
+  base::Backoff backoff_ms_{1'000, 60'000};
   uint64_t objects_ = 0;
   uint64_t bytes_ = 0;
   bool conflict_ = false;

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/list_all.h"
 
 namespace cairn::archive {
 namespace {
@@ -23,17 +24,15 @@ class BaseSearch : public std::enable_shared_from_this<BaseSearch> {
              absl::AnyInvocable<void(absl::StatusOr<FoundBases>)> done)
       : store_(store), folder_(std::move(folder)), done_(std::move(done)) {}
 
-  void List(std::string after) {
-    store_.List(
-        folder_, std::move(after), env::kMaxListedObjects,
-        [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) {
-          if (!listed.ok()) return self->done_(listed.status());
-          for (const env::ObjectInfo& object : *listed) {
-            const bool is_list = ParseObjectName(self->folder_, object.name).has_value();
-            (is_list ? self->lists_ : self->parts_).push_back(object.name);
-          }
-          if (listed->size() >= env::kMaxListedObjects) return self->List(listed->back().name);
-          self->ReadList(0);
+  void List() {
+    env::ListAll(
+        store_, folder_, "",
+        [this](const env::ObjectInfo& object) {
+          (ParseObjectName(folder_, object.name) ? lists_ : parts_).push_back(object.name);
+          return true;
+        },
+        [self = shared_from_this()](const absl::Status& listed) {
+          listed.ok() ? self->ReadList(0) : self->done_(listed);
         });
   }
 
@@ -169,7 +168,7 @@ void PutBase(env::ObjectStore& store, std::string_view chain_folder, const Chain
 
 void FindBases(env::ObjectStore& store, std::string_view chain_folder,
                absl::AnyInvocable<void(absl::StatusOr<FoundBases>)> done) {
-  std::make_shared<BaseSearch>(store, BaseFolder(chain_folder), std::move(done))->List("");
+  std::make_shared<BaseSearch>(store, BaseFolder(chain_folder), std::move(done))->List();
 }
 
 }  // namespace cairn::archive

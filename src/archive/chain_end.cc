@@ -7,6 +7,7 @@
 
 #include "archive/object_names.h"
 #include "base/strings.h"
+#include "env/list_all.h"
 
 namespace cairn::archive {
 namespace {
@@ -49,40 +50,6 @@ void ReadTailOnce(env::ObjectStore& store, const env::ObjectInfo& object, TailDo
             });
 }
 
-// Pages through a folder until its last name.
-class EndSearch : public std::enable_shared_from_this<EndSearch> {
- public:
-  EndSearch(env::ObjectStore& store, std::string folder, LastInfoDone done)
-      : store_(store), folder_(std::move(folder)), done_(std::move(done)) {}
-
-  // `from_beginning`: there is nothing before `after`.
-  void List(std::string after, bool from_beginning) {
-    store_.List(folder_, std::move(after), env::kMaxListedObjects,
-                [self = shared_from_this(),
-                 from_beginning](absl::StatusOr<std::vector<env::ObjectInfo>> listed) {
-                  if (!listed.ok()) return self->done_(listed.status());
-                  self->Take(*listed, from_beginning);
-                });
-  }
-
- private:
-  void Take(const std::vector<env::ObjectInfo>& listed, bool from_beginning) {
-    for (const env::ObjectInfo& object : listed) {
-      if (ParseObjectName(folder_, object.name)) last_ = object;
-    }
-    if (listed.size() >= env::kMaxListedObjects) return List(listed.back().name, from_beginning);
-    if (last_.name.empty()) {
-      return from_beginning ? done_(std::nullopt) : List("", /*from_beginning=*/true);
-    }
-    done_(std::move(last_));
-  }
-
-  env::ObjectStore& store_;
-  const std::string folder_;
-  LastInfoDone done_;
-  env::ObjectInfo last_;
-};
-
 }  // namespace
 
 // What is damaged is read twice: it may have been on the way.
@@ -94,21 +61,31 @@ void ReadTail(env::ObjectStore& store, const env::ObjectInfo& object, TailDone d
                });
 }
 
-void FindLastInfo(env::ObjectStore& store, std::string folder, Offset hint, LastInfoDone done) {
-  std::string after = hint == Offset(0) ? "" : ObjectName(folder, hint - 1);
-  std::make_shared<EndSearch>(store, std::move(folder), std::move(done))
-      ->List(std::move(after), hint == Offset(0));
+void FindLastInfo(env::ObjectStore& store, const std::string& folder, Offset hint,
+                  LastInfoDone done) {
+  const auto last = std::make_shared<std::optional<env::ObjectInfo>>();
+  env::ListAll(
+      store, folder, hint == Offset(0) ? "" : ObjectName(folder, hint - 1),
+      [folder, last](const env::ObjectInfo& object) {
+        if (ParseObjectName(folder, object.name)) *last = object;
+        return true;
+      },
+      [&store, folder, hint, last, then = std::move(done)](const absl::Status& listed) mutable {
+        if (!listed.ok()) return then(listed);
+        if (*last || hint == Offset(0)) return then(std::move(*last));
+        FindLastInfo(store, folder, Offset(0), std::move(then));
+      });
 }
 
-void FindLastObject(env::ObjectStore& store, std::string folder, Offset hint, LastObjectDone done) {
+void FindLastObject(env::ObjectStore& store, const std::string& folder, Offset hint,
+                    LastObjectDone done) {
   auto on_found = [&store, folder, done = std::move(done)](
                       absl::StatusOr<std::optional<env::ObjectInfo>> found) mutable {
     if (!found.ok()) return done(found.status());
     if (!*found) return done(std::nullopt);
     const env::ObjectInfo last = **std::move(found);
     ReadTail(store, last,
-             [last, folder = std::move(folder),
-              done = std::move(done)](absl::StatusOr<ObjectTail> tail) mutable {
+             [last, folder, done = std::move(done)](absl::StatusOr<ObjectTail> tail) mutable {
                if (!tail.ok()) return done(tail.status());
                if (ObjectName(folder, tail->summary.first_offset) != last.name) {
                  return done(absl::DataLossError(
@@ -118,7 +95,7 @@ void FindLastObject(env::ObjectStore& store, std::string folder, Offset hint, La
                done(LastObject{last, *std::move(tail)});
              });
   };
-  FindLastInfo(store, std::move(folder), hint, std::move(on_found));
+  FindLastInfo(store, folder, hint, std::move(on_found));
 }
 
 }  // namespace cairn::archive

@@ -21,7 +21,8 @@ void ReadTail(env::ObjectStore& store, const env::ObjectInfo& object, TailDone d
 // Finds the last object in `folder` that is named by a number, as ObjectName names them; nullopt
 // when there is none. Looks behind `hint` first. Errors: of the store.
 using LastInfoDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<env::ObjectInfo>>)>;
-void FindLastInfo(env::ObjectStore& store, std::string folder, Offset hint, LastInfoDone done);
+void FindLastInfo(env::ObjectStore& store, const std::string& folder, Offset hint,
+                  LastInfoDone done);
 
 struct LastObject {
   env::ObjectInfo info;
@@ -31,6 +32,7 @@ struct LastObject {
 // Looks behind `hint` first, an offset that the chain has probably passed: a long chain then takes
 // one list. Errors: as ReadTail.
 using LastObjectDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<LastObject>>)>;
-void FindLastObject(env::ObjectStore& store, std::string folder, Offset hint, LastObjectDone done);
+void FindLastObject(env::ObjectStore& store, const std::string& folder, Offset hint,
+                    LastObjectDone done);
 
 }  // namespace cairn::archive

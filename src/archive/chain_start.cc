@@ -1,41 +1,15 @@
 #include "archive/chain_start.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "archive/object_names.h"
 #include "base/strings.h"
+#include "env/list_all.h"
 
 namespace cairn::archive {
-namespace {
-
-class StartSearch : public std::enable_shared_from_this<StartSearch> {
- public:
-  StartSearch(env::ObjectStore& store, std::string folder, StartDone done)
-      : store_(store), folder_(std::move(folder)), done_(std::move(done)) {}
-
-  void List(std::string after) {
-    store_.List(
-        folder_, std::move(after), env::kMaxListedObjects,
-        [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) {
-          if (!listed.ok()) return self->done_(listed.status());
-          for (const env::ObjectInfo& object : *listed) {
-            self->start_ = std::max(self->start_, ParseObjectName(self->folder_, object.name));
-          }
-          if (listed->size() >= env::kMaxListedObjects) return self->List(listed->back().name);
-          self->done_(self->start_);
-        });
-  }
-
- private:
-  env::ObjectStore& store_;
-  const std::string folder_;
-  StartDone done_;
-  std::optional<Offset> start_;
-};
-
-}  // namespace
 
 std::string StartFolder(std::string_view chain_folder) {
   return MovedName(chain_folder, kChainsFolder, kStartsFolder);
@@ -51,7 +25,17 @@ std::optional<StartNote> ParseStartNote(std::string_view name) {
 }
 
 void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDone done) {
-  std::make_shared<StartSearch>(store, StartFolder(chain_folder), std::move(done))->List("");
+  const std::string folder = StartFolder(chain_folder);
+  const auto start = std::make_shared<std::optional<Offset>>();
+  env::ListAll(
+      store, folder, "",
+      [folder, start](const env::ObjectInfo& object) {
+        *start = std::max(*start, ParseObjectName(folder, object.name));
+        return true;
+      },
+      [start, then = std::move(done)](const absl::Status& listed) mutable {
+        listed.ok() ? then(*start) : then(listed);
+      });
 }
 
 void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset start,

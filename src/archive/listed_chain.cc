@@ -7,6 +7,7 @@
 #include "archive/chain_end.h"
 #include "archive/object_names.h"
 #include "base/strings.h"
+#include "env/list_all.h"
 
 namespace cairn::archive {
 namespace {
@@ -18,20 +19,16 @@ class Listing : public std::enable_shared_from_this<Listing> {
     chain_.parts.push_back({.folder = std::move(folder)});
   }
 
-  void List(std::string after) {
-    store_.List(
-        folder(), std::move(after), env::kMaxListedObjects,
-        [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) {
-          if (!listed.ok()) return self->done_(listed.status());
-          for (const env::ObjectInfo& object : *listed) {
-            if (const auto first = ParseObjectName(self->folder(), object.name)) {
-              self->chain_.objects.push_back({.first = *first, .size_bytes = object.size_bytes});
-            }
-          }
-          if (listed->size() >= env::kMaxListedObjects) {
-            return self->List(listed->back().name);
-          }
-          self->LookForLink();
+  void List() {
+    env::ListAll(
+        store_, folder(), "",
+        [this](const env::ObjectInfo& object) {
+          const auto first = ParseObjectName(folder(), object.name);
+          if (first) chain_.objects.push_back({.first = *first, .size_bytes = object.size_bytes});
+          return true;
+        },
+        [self = shared_from_this()](const absl::Status& listed) {
+          listed.ok() ? self->LookForLink() : self->done_(listed);
         });
   }
 
@@ -66,7 +63,7 @@ class Listing : public std::enable_shared_from_this<Listing> {
           if (!origin.ok()) return self->done_(origin.status());
           self->Join(link, summary, *std::move(origin));
         });
-    listing->List("");
+    listing->List();
   }
 
   // The objects of the origin take the place of the link.
@@ -116,7 +113,7 @@ void ListedChain::Cut(const Object& object, ChainEnd& end) const {
 }
 
 void ListChain(env::ObjectStore& store, std::string folder, ListedChainDone done) {
-  std::make_shared<Listing>(store, std::move(folder), 0, std::move(done))->List("");
+  std::make_shared<Listing>(store, std::move(folder), 0, std::move(done))->List();
 }
 
 void FindLink(env::ObjectStore& store, const std::string& folder, LinkDone done) {

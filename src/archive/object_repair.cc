@@ -9,6 +9,7 @@
 #include "archive/object_names.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/list_all.h"
 
 namespace cairn::archive {
 namespace {
@@ -18,31 +19,31 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
   Repairing(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done)
       : repair_(std::move(repair)), done_(std::move(done)), chain_end_(repair_.chain_end) {}
 
-  // Looks for the object before it and the one behind it, page by page.
-  void List(std::string after) {
-    store().List(folder(), std::move(after), env::kMaxListedObjects,
-                 [self = shared_from_this()](const auto& listed) {
-                   if (!listed.ok()) return self->done_(listed.status());
-                   self->TakePage(*listed);
-                 });
+  // Looks for the objects before and after the damaged one.
+  void List() {
+    env::ListAll(
+        store(), folder(), "", [this](const env::ObjectInfo& object) { return Take(object); },
+        [self = shared_from_this()](const absl::Status& listed) {
+          listed.ok() ? self->OnListed() : self->done_(listed);
+        });
   }
 
  private:
   env::ObjectStore& store() const { return *repair_.dependencies.store; }
   const std::string& folder() const { return repair_.options.folder; }
 
-  void TakePage(const std::vector<env::ObjectInfo>& listed) {
-    for (const env::ObjectInfo& object : listed) {
-      const auto offset = ParseObjectName(folder(), object.name);
-      if (!offset) continue;
-      if (*offset > repair_.first) {
-        next_ = *offset;
-        return ReadBefore();
-      }
+  bool Take(const env::ObjectInfo& object) {
+    const auto offset = ParseObjectName(folder(), object.name);
+    if (offset > repair_.first) {
+      next_ = offset;
+    } else if (offset) {
       (*offset == repair_.first ? damaged_ : before_) = object;
     }
-    if (listed.size() >= env::kMaxListedObjects) return List(listed.back().name);
-    if (chain_end_ || !damaged_) return ReadBefore();
+    return !next_;
+  }
+
+  void OnListed() {
+    if (next_ || chain_end_ || !damaged_) return ReadBefore();
     // While the object's tail is readable, an archiver may write the next object behind it at any
     // time. So the new object must end at the same offset. No archiver goes on behind an unreadable
     // tail.
@@ -172,7 +173,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
 }  // namespace
 
 void RepairObject(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done) {
-  std::make_shared<Repairing>(std::move(repair), std::move(done))->List("");
+  std::make_shared<Repairing>(std::move(repair), std::move(done))->List();
 }
 
 }  // namespace cairn::archive

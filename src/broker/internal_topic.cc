@@ -14,7 +14,7 @@ namespace {
 absl::Status InternalTopicError(std::string_view consequence) {
   return base::MakeError(
       absl::StatusCode::kInvalidArgument,
-      base::StrCat("topic \"", kGroupsTopic,
+      base::StrCat("topic \"", kGroupsTopic.name,
                    "\" is internal and stores the consumer groups: ", consequence),
       base::reason::kInvalidTopicName);
 }
@@ -22,7 +22,7 @@ absl::Status InternalTopicError(std::string_view consequence) {
 }  // namespace
 
 absl::Status CheckMayAlter(const TopicInfo& topic, const TopicSettingsChange& change) {
-  if (!HoldsGroups(topic)) return absl::OkStatus();
+  if (!IsInternal(topic)) return absl::OkStatus();
   const TopicSettings altered = Apply(topic.settings, change);
   for (const TopicSetting& setting : kTopicSettings) {
     if (altered.*setting.value == topic.settings.*setting.value) continue;
@@ -40,7 +40,7 @@ absl::Status CheckMayAlter(const TopicInfo& topic, const TopicSettingsChange& ch
 }
 
 absl::Status CheckMayDelete(const TopicInfo& topic) {
-  if (!HoldsGroups(topic)) return absl::OkStatus();
+  if (!IsInternal(topic)) return absl::OkStatus();
   return InternalTopicError("it cannot be deleted; delete a group with: cairn group delete NAME");
 }
 

@@ -1,20 +1,39 @@
-// Protects the internal topic of consumer groups from changes that would stop the groups or erase
-// their offsets. Pure functions.
+// The internal topics, and their protection from changes that would stop their coordinators or
+// erase their state. Pure functions.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
+#include "base/crc32c.h"
 #include "broker/topic.h"
 
 namespace cairn::broker {
 
-inline constexpr int32_t kGroupsPartitions = 16;
+// A topic that only the nodes write to. Clients may read it.
+struct InternalTopic {
+  std::string_view name;
+  int32_t partitions;
 
-// True for the topic that stores consumer groups. A user's topic that had this name before consumer
-// groups existed is an ordinary topic.
-inline bool HoldsGroups(const TopicInfo& topic) {
-  return topic.name == kGroupsTopic && topic.partition_count == kGroupsPartitions;
+  // Part of the stored format: it says where a key's state is.
+  int32_t PartitionOf(std::string_view key) const {
+    return static_cast<int32_t>(base::Crc32c(key) % static_cast<uint32_t>(partitions));
+  }
+};
+inline constexpr InternalTopic kGroupsTopic{"__groups", 16};
+inline constexpr std::array kInternalTopics = {kGroupsTopic};
+
+inline bool IsInternalName(std::string_view name) {
+  return std::ranges::count(kInternalTopics, name, &InternalTopic::name) > 0;
+}
+// A user's topic that had such a name before the name was reserved is an ordinary topic.
+inline bool IsInternal(const TopicInfo& topic) {
+  return std::ranges::any_of(kInternalTopics, [&](const InternalTopic& internal) {
+    return topic.name == internal.name && topic.partition_count == internal.partitions;
+  });
 }
 
 // A change that leaves all values as they are is accepted, so that tools can write back what they

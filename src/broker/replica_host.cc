@@ -9,25 +9,22 @@
 #include "broker/wait_group.h"
 #include "env/by_executor.h"
 #include "env/files.h"
+#include "env/scope.h"
 
 namespace cairn::broker {
 namespace {
 
-// How long a stop waits for other nodes to take over this node's leads: 200 times 5 ms.
-constexpr int kHandOverPolls = 200;
-constexpr int64_t kHandOverPollNs = 5'000'000;
+// How long a stop waits for other nodes to take over this node's leads.
+constexpr env::Polling kHandOverPolling{.interval_ns = 5'000'000, .timeout_ns = 1'000'000'000};
 // Replicas that a loop is asked about in one task: some tens of microseconds.
 constexpr size_t kStatusesAtOnce = 32;
 
-// On the replica's loop.
-void HandOverAndWait(const std::shared_ptr<const HostedReplica>& hosted, int polls,
-                     WaitGroup& running) {
-  if (polls == 0 || !hosted->replica->is_leader()) return running.Arrive();
+// Returns true when there is nothing left to wait for. On the replica's loop.
+bool TryHandOver(consensus::RaftReplica& replica) {
+  if (!replica.is_leader()) return true;
   // ABORTED means that a transfer is under way already. That transfer may still fail.
-  const absl::Status begun = hosted->replica->Transfer(NodeId());
-  if (!begun.ok() && !absl::IsAborted(begun)) return running.Arrive();
-  hosted->loop->PostAfter(
-      kHandOverPollNs, [hosted, polls, &running] { HandOverAndWait(hosted, polls - 1, running); });
+  const absl::Status begun = replica.Transfer(NodeId());
+  return !begun.ok() && !absl::IsAborted(begun);
 }
 
 // Neighbouring partitions of a topic, and neighbouring topics, go to different executors.
@@ -281,7 +278,11 @@ void ReplicaHost::HandOver() {
   if (led.empty()) return;
   WaitGroup running(led.size());
   for (const auto& hosted : led) {
-    hosted->loop->Post([hosted, &running] { HandOverAndWait(hosted, kHandOverPolls, running); });
+    hosted->loop->Post([hosted, &running] {
+      env::WaitUntil(
+          *hosted->loop, kHandOverPolling, [hosted] { return TryHandOver(*hosted->replica); },
+          [&running](bool /*moved*/) { running.Arrive(); });
+    });
   }
   running.Wait();
 }

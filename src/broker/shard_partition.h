@@ -153,7 +153,7 @@ class ShardPartition final : public Partition,
   void Count(const Waiter& waiter, int64_t now_ns);
   void EndReadersLater();
   consensus::Replica::LogOperation SnapshotProducers(Offset end) const;
-  void LookForEnd(int looks, Ready ready);
+  void LookForEnd(Ready ready);
   void MaybeSnapshotProducers(bool now);
 
   const Dependencies dependencies_;

@@ -6,14 +6,14 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "broker/shard_partition.h"
+#include "env/scope.h"
 
 namespace cairn::broker {
 namespace {
 
 // An election takes about a second. The wait stays below three seconds, because clients take a
 // longer stream for a working connection and would retry for ever.
-constexpr int64_t kEndLookNs = 20'000'000;
-constexpr int kEndLooks = 100;
+constexpr env::Polling kEndPolling{.interval_ns = 20'000'000, .timeout_ns = 2'000'000'000};
 
 // How long a reader at the tail waits on a replica that hears no leader: a few elections. Clients
 // must take this wait for a working connection, so that they keep following a partition without a
@@ -130,18 +130,19 @@ void ShardPartition::AwaitPlace(LogPlace /*place*/, EndIs end, Ready ready) {
     return ready(absl::OkStatus());
   }
   dependencies_.loop->Post([self = shared_from_this(), end, ready = std::move(ready)]() mutable {
-    if (end == EndIs::kKnown) return self->LookForEnd(kEndLooks, std::move(ready));
+    if (end == EndIs::kKnown) return self->LookForEnd(std::move(ready));
     if (absl::Status status = self->CheckOpen(); !status.ok()) return ready(std::move(status));
     self->replica_->ReadBarrier(std::move(ready));
   });
 }
 
-void ShardPartition::LookForEnd(int looks, Ready ready) {
-  const absl::Status known = Find(LogPlace::End()).status();
-  if (known.ok() || looks == 0 || !CheckOpen().ok()) return ready(known);
-  dependencies_.loop->PostAfter(
-      kEndLookNs, [self = shared_from_this(), looks, ready = std::move(ready)]() mutable {
-        self->LookForEnd(looks - 1, std::move(ready));
+void ShardPartition::LookForEnd(Ready ready) {
+  const auto self = shared_from_this();
+  env::WaitUntil(
+      *dependencies_.loop, kEndPolling,
+      [self] { return self->Find(LogPlace::End()).ok() || !self->CheckOpen().ok(); },
+      [self, then = std::move(ready)](bool /*known*/) mutable {
+        then(self->Find(LogPlace::End()).status());
       });
 }
 

@@ -8,6 +8,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "broker/topic_setting_table.h"
 #include "log/entry.h"
 
@@ -79,7 +80,7 @@ log::RetentionPolicy RetentionOf(const TopicSettings& settings) {
 }
 
 absl::Status CheckMayDeleteRecords(const TopicInfo& topic) {
-  if (topic.name == kGroupsTopic) {
+  if (IsInternalName(topic.name)) {
     return base::MakeError(
         absl::StatusCode::kInvalidArgument,
         base::StrCat("\"", topic.name, "\" stores the consumer groups; delete the groups instead"),

@@ -20,8 +20,6 @@ namespace cairn::broker {
 
 // The topic a request without a name means; created when a data directory is first opened.
 inline constexpr std::string_view kDefaultTopic = "default";
-// The topic that stores consumer groups. Clients may read it; only the nodes write to it.
-inline constexpr std::string_view kGroupsTopic = "__groups";
 inline constexpr size_t kMaxTopicNameBytes =
     249;  // as in Kafka: a file name with room for a suffix
 inline constexpr int32_t kMaxPartitionsPerTopic = 10'000;

@@ -1,6 +1,6 @@
 cairn_layer(cluster
   SOURCES archive/archive_reads.cc archive/archive_service.cc node/node.cc node/node_core.cc node/node_partition.cc
-          node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peer_methods.cc peers/peer_span.cc
+          node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
           peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
           replicas/entries_codec.cc replicas/repairer.cc
@@ -10,7 +10,7 @@ cairn_layer(cluster
        node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
        node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
-       plan/known_by_all.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
+       plan/features.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
        plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
@@ -18,7 +18,7 @@ cairn_test(cluster
   SOURCES archive/archive_report_test.cc archive/archive_status_test.cc archive/topic_list_writer_test.cc replicas/compaction_marks_test.cc replicas/compaction_state_test.cc replicas/entries_codec_test.cc
           membership/gossip_files_test.cc membership/gossip_loss_test.cc membership/gossip_membership_test.cc membership/join_schedule_test.cc
           metadata/metadata_snapshot_test.cc node/node_crash_test.cc node/node_disk_test.cc node/node_test.cc
-          peers/peer_methods_test.cc peers/peer_span_test.cc peers/produce_codec_test.cc reads/remote_log_test.cc plan/apply_test.cc plan/clock_judgement_test.cc plan/cluster_report_test.cc
-          plan/codec_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/known_by_all_test.cc plan/network_faults_test.cc plan/next_step_test.cc
+          peers/peers_test.cc peers/peer_span_test.cc peers/produce_codec_test.cc reads/remote_log_test.cc plan/apply_test.cc plan/clock_judgement_test.cc plan/cluster_report_test.cc
+          plan/codec_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/features_test.cc plan/network_faults_test.cc plan/next_step_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/user_commands_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})

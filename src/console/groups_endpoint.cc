@@ -48,13 +48,9 @@ absl::StatusOr<std::string> GroupsEndpoint::Admit(const http::Request& request) 
 }
 
 absl::StatusOr<NodeId> GroupsEndpoint::CoordinatorOf(const std::string& group) const {
-  const auto view = dependencies_.node->metadata();
-  const cluster::Topic* topic = view->metadata.FindTopic(broker::kGroupsTopic);
-  const auto partition = static_cast<size_t>(groups::PartitionOfGroup(group));
-  if (topic == nullptr || partition >= topic->partitions.size()) {
+  if (!dependencies_.groups->exists())
     return absl::NotFoundError("there is no such consumer group");
-  }
-  const NodeId leader = dependencies_.node->LeaderOf(topic->group(partition));
+  const NodeId leader = dependencies_.groups->LeaderOf(group);
   if (leader.value() != 0) return leader;
   return base::MakeError(absl::StatusCode::kUnavailable, "this group currently has no coordinator",
                          base::reason::kNotLeader);

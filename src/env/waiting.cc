@@ -1,8 +1,7 @@
 #include "env/waiting.h"
 
-#include <iterator>
-
 #include "base/status_macros.h"
+#include "env/list_all.h"
 
 namespace cairn::env {
 
@@ -13,19 +12,14 @@ absl::StatusOr<std::string> GetObject(ObjectStore& store, const std::string& nam
 
 absl::StatusOr<std::vector<ObjectInfo>> ListObjects(ObjectStore& store, const std::string& prefix,
                                                     const std::string& after) {
-  using Objects = std::vector<ObjectInfo>;
-  Objects all;
-  std::string last = after;
-  while (true) {
-    CAIRN_ASSIGN_OR_RETURN(Objects page, Await<absl::StatusOr<Objects>>([&](auto done) {
-                             store.List(prefix, last, kMaxListedObjects, std::move(done));
-                           }));
-    const bool more = page.size() >= kMaxListedObjects;
-    if (more) last = page.back().name;
-    all.insert(all.end(), std::make_move_iterator(page.begin()),
-               std::make_move_iterator(page.end()));
-    if (!more) return all;
-  }
+  std::vector<ObjectInfo> all;
+  const auto add = [&all](const ObjectInfo& object) {
+    all.push_back(object);
+    return true;
+  };
+  CAIRN_RETURN_IF_ERROR(
+      Await<absl::Status>([&](auto done) { ListAll(store, prefix, after, add, std::move(done)); }));
+  return all;
 }
 
 }  // namespace cairn::env

@@ -3,6 +3,6 @@ cairn_layer(groups JOINS cluster
           group_survey.cc group_table.cc groups_topic.cc member_session.cc shared_topics.cc uniform_assignor.cc
   DEPENDS cairn::base cairn::env cairn::log cairn::kafka cairn::broker cairn::cluster)
 cairn_test(groups
-  SOURCES consumer_group_test.cc group_calls_test.cc group_records_test.cc group_table_test.cc group_test.cc
+  SOURCES consumer_group_test.cc coordinator_test.cc group_calls_test.cc group_records_test.cc group_table_test.cc group_test.cc
           member_session_test.cc shared_topics_test.cc uniform_assignor_test.cc
   DEPENDS cairn::env_testing)

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/gather.h"
 #include "base/strings.h"
 
 namespace cairn::groups {
@@ -131,28 +132,19 @@ void CallDesk::Answer(std::string_view call, CallDone done) {
 }
 
 void CallDesk::List(CallDone done) {
-  // Assembled on the thread of the coordinators. The last holder sends the answer.
-  struct Parts {
-    explicit Parts(CallDone to) : done(std::move(to)) {}
-    ~Parts() { done(EncodeFields(answer)); }
-    Parts(const Parts&) = delete;
-    Parts& operator=(const Parts&) = delete;
-    CallDone done;
-    ListAnswer answer;
-  };
-  coordinators_.WithEach([parts = std::make_shared<Parts>(std::move(done))](
-                             Coordinator* coordinator, ErrorCode error) {
-    if (coordinator == nullptr) {
-      parts->answer.error = error;
-      return;
-    }
+  const base::Gather<ListAnswer> answer(Encoding<ListAnswer>(std::move(done)));
+  const auto add = [](ListAnswer& all, Coordinator* coordinator, ErrorCode error) {
+    if (coordinator == nullptr) return void(all.error = error);
     for (Coordinator::Description& one : coordinator->List()) {
-      parts->answer.groups.push_back({.id = std::move(one.group.id),
-                                      .state = std::move(one.state),
-                                      .protocol_type = std::move(one.group.protocol_type),
-                                      .members = static_cast<int32_t>(one.group.members.size())});
+      all.groups.push_back({.id = std::move(one.group.id),
+                            .state = std::move(one.state),
+                            .protocol_type = std::move(one.group.protocol_type),
+                            .members = static_cast<int32_t>(one.group.members.size())});
     }
-  });
+  };
+  for (const int32_t partition : coordinators_.LedPartitions()) {
+    coordinators_.WithPartition(partition, answer.Part(add));
+  }
 }
 
 void CallDesk::FindOffsets(std::string_view fields, CallDone done) {

@@ -31,19 +31,20 @@ Coordinator::Coordinator(const Dependencies& dependencies, const CoordinatorOpti
 // ---- the beginning and the end ----
 
 void Coordinator::Start() {
-  load_timer_ = dependencies_.executor.PostAfter(kLoadNs, [self = shared_from_this()] {
-    if (self->state_ != State::kLoading) return;
-    for (Task& task : std::exchange(self->waiting_, {}))
-      task(nullptr, ErrorCode::kCoordinatorLoading);
+  scope_.Every(kLoadNs, [this] {
+    for (Task& task : std::exchange(waiting_, {})) task(nullptr, ErrorCode::kCoordinatorLoading);
+    return state_ == State::kLoading;
   });
   log_.Start(weak_from_this(), Encode(leads_), [this] { BecomeReady(); });
 }
 
 void Coordinator::BecomeReady() {
   state_ = State::kReady;
-  dependencies_.executor.Cancel(load_timer_);
   for (const auto& [id, entry] : table_.entries()) OpenStored(id, entry);
-  ExpireLater();
+  scope_.Every(kExpiryNs, [this] {
+    Expire();
+    return true;
+  });
   for (Task& task : std::exchange(waiting_, {})) task(this, ErrorCode::kNone);
 }
 
@@ -63,8 +64,7 @@ void Coordinator::OnLost(const absl::Status& why) {
 void Coordinator::End(ErrorCode error) {
   if (std::exchange(state_, State::kEnded) == State::kEnded) return;
   ended_with_ = error;
-  dependencies_.executor.Cancel(load_timer_);
-  dependencies_.executor.Cancel(expiry_timer_);
+  scope_.Stop();
   for (const auto& [id, live] : live_) {
     dependencies_.executor.Cancel(live->timer);
     std::visit([&](auto& group) { group.Dismiss(error); }, live->group);
@@ -147,14 +147,6 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
     live_.erase(group);
   }
   Write({Encode(GoneRecord{.group = group, .offsets = std::move(offsets)})}, std::move(done));
-}
-
-void Coordinator::ExpireLater() {
-  expiry_timer_ = dependencies_.executor.PostAfter(kExpiryNs, [self = shared_from_this()] {
-    if (self->ended()) return;
-    self->Expire();
-    self->ExpireLater();
-  });
 }
 
 void Coordinator::Expire() {

@@ -21,6 +21,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/random.h"
+#include "env/scope.h"
 #include "groups/consumer_group.h"
 #include "groups/group.h"
 #include "groups/group_table.h"
@@ -142,7 +143,6 @@ class Coordinator final : public GroupStore,
   bool HasRoomFor(size_t bytes) const;
   // Calls `done` when the records are applied.
   void Write(std::vector<std::string> records, Done done);
-  void ExpireLater();
   void Expire();
 
   const Dependencies dependencies_;
@@ -151,8 +151,7 @@ class Coordinator final : public GroupStore,
   State state_ = State::kLoading;
   ErrorCode ended_with_ = ErrorCode::kNone;
   std::vector<Task> waiting_;  // until the log is read
-  env::Executor::TimerId load_timer_ = 0;
-  env::Executor::TimerId expiry_timer_ = 0;
+  env::Scope scope_{dependencies_.executor};
 
   GroupTable table_;  // the committed state
   broker::StateLog log_;

@@ -1,30 +1,17 @@
-// Coordinators: finds the node that coordinates a consumer group, and does so for those of this
-// node.
-//
-// Groups live in the topic `__groups`, which the first question for a coordinator makes; a group's
-// name says in which of its partitions. The leader of that partition coordinates the group.
+// Coordinators: the coordinators of consumer groups, in the topic `__groups`. The keys are the
+// groups' names.
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <memory>
-#include <string>
-#include <string_view>
-#include <vector>
+#include <functional>
 
-#include "cluster/node/node.h"
+#include "groups/coordinated_topic.h"
 #include "groups/coordinator.h"
 
 namespace cairn::groups {
 
-struct CoordinatorAddress {
-  ErrorCode error = ErrorCode::kNone;
-  NodeId node;
-  std::string address;  // "host:port"
-};
-
 // Thread-safe.
-class Coordinators {
+class Coordinators : public CoordinatedTopic<Coordinator> {
  public:
   // All of it outlives the coordinators.
   struct Dependencies {
@@ -39,23 +26,10 @@ class Coordinators {
 
   Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options);
 
-  const CoordinatorOptions& options() const;
-
-  // `done` runs on some thread.
-  void Locate(const std::string& group, absl::AnyInvocable<void(CoordinatorAddress)> done);
-
-  // Runs `task` on the executor, with the coordinator of the group when this is its node; without,
-  // and with an error, when it is not.
-  void With(const std::string& group, Coordinator::Task task);
-  // The same for each partition of the topic that this node leads.
-  void WithEach(std::function<void(Coordinator* coordinator, ErrorCode error)> task);
-
-  // Answers everybody who waits, and nobody any more. Not from the executor's thread. Blocking.
-  void Stop();
+  const CoordinatorOptions& options() const { return options_; }
 
  private:
-  struct Shared;
-  const std::shared_ptr<Shared> shared_;  // shared with what is posted
+  const CoordinatorOptions options_;
 };
 
 }  // namespace cairn::groups

@@ -1,13 +1,14 @@
 #include "groups/group_client.h"
 
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/error_info.h"
-#include "base/mutex.h"
+#include "base/gather.h"
 #include "base/strings.h"
+#include "cluster/peers/peer_calls.h"
 #include "groups/group_errors.h"
-#include "groups/groups_topic.h"
 
 namespace cairn::groups {
 namespace {
@@ -15,32 +16,6 @@ namespace {
 absl::Status TryAgain(std::string_view why) {
   return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
 }
-
-// Gathers the answers of several nodes. The last holder delivers the result. Thread-safe.
-template <typename Result>
-class Gathering {
- public:
-  using Done = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
-  explicit Gathering(Done done, Result begin = {})
-      : done_(std::move(done)), result_(std::move(begin)) {}
-  ~Gathering() { done_(status_.ok() ? absl::StatusOr<Result>(std::move(result_)) : status_); }
-  Gathering(const Gathering&) = delete;
-  Gathering& operator=(const Gathering&) = delete;
-
-  // `take` adds a part to the result, or returns an error.
-  template <typename Take>
-  void Add(Take take) {
-    const base::MutexLock lock(mutex_);
-    absl::Status taken = take(result_);
-    if (status_.ok()) status_ = std::move(taken);
-  }
-
- private:
-  base::Mutex mutex_;
-  Done done_;
-  Result result_;
-  absl::Status status_;
-};
 
 }  // namespace
 
@@ -60,13 +35,14 @@ std::shared_ptr<MemberSession> GroupClient::NewMember(MemberOptions options) {
 }
 
 void GroupClient::CarryTo(NodeId node, std::string call, int64_t timeout_ns, CallDone done) {
-  if (node == node_.id()) return desk_.Answer(call, std::move(done));
-  node_.CallPeer(node, cluster::PeerMethod::kGroups, std::move(call), timeout_ns,
-                 [name = node_.metadata()->metadata.NodeText(node),
-                  done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-                   if (!answer.ok()) return done(Unanswered(name, answer.status()));
-                   done(std::move(answer));
-                 });
+  node_.CallPeer<cluster::calls::Groups>(
+      node, std::move(call),
+      [name = node_.metadata()->metadata.NodeText(node),
+       done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
+        if (!answer.ok()) return done(Unanswered(name, answer.status()));
+        done(std::move(answer));
+      },
+      timeout_ns);
 }
 
 void GroupClient::Carry(const std::string& group, std::string call, int64_t timeout_ns,
@@ -80,27 +56,20 @@ void GroupClient::Carry(const std::string& group, std::string call, int64_t time
 
 void GroupClient::List(ListDone done) {
   using Groups = std::map<std::string, ListedGroup>;
-  const auto view = node_.metadata();
-  const cluster::Topic* topic = view->metadata.FindTopic(broker::kGroupsTopic);
-  if (topic == nullptr) return done(Groups());
-  std::map<NodeId, bool> leaders;
-  for (size_t i = 0; i < topic->partitions.size(); ++i) {
-    const NodeId leader = node_.LeaderOf(topic->group(i));
-    if (leader.value() == 0) {
-      return done(TryAgain("some consumer groups currently have no coordinator; try again"));
-    }
-    leaders[leader] = true;
+  if (!coordinators_.exists()) return done(Groups());
+  const std::set<NodeId> leaders = coordinators_.Leaders();
+  if (leaders.contains(NodeId())) {
+    return done(TryAgain("some consumer groups currently have no coordinator; try again"));
   }
-  const auto gathering = std::make_shared<Gathering<Groups>>(std::move(done));
-  for (const auto& [leader, leads] : leaders) {
-    CarryTo(leader, EncodeCall(ListCall()), kCallNs,
-            Decoding<ListCall>([gathering](absl::StatusOr<ListAnswer> answer) {
-              gathering->Add([&](Groups& all) {
-                if (!answer.ok()) return answer.status();
-                for (ListedGroup& one : answer->groups) all.emplace(one.id, std::move(one));
-                return StatusOf(answer->error, "");
-              });
-            }));
+  const base::Gather<absl::StatusOr<Groups>> groups(std::move(done), Groups());
+  const auto add = [](absl::StatusOr<Groups>& all, absl::StatusOr<ListAnswer> answer) {
+    if (!all.ok()) return;
+    const absl::Status status = answer.ok() ? StatusOf(answer->error, "") : answer.status();
+    if (!status.ok()) return void(all = status);
+    for (ListedGroup& one : answer->groups) all->emplace(one.id, std::move(one));
+  };
+  for (const NodeId leader : leaders) {
+    CarryTo(leader, EncodeCall(ListCall()), kCallNs, Decoding<ListCall>(groups.Part(add)));
   }
 }
 
@@ -128,26 +97,23 @@ void GroupClient::FindOffsets(const std::vector<FindOffsetsCall::Place>& places,
     part.at.push_back(i);
   }
   using Found = std::vector<FoundOffset>;
-  const auto gathering = std::make_shared<Gathering<Found>>(std::move(done), Found(places.size()));
+  const base::Gather<absl::StatusOr<Found>> offsets(std::move(done), Found(places.size()));
   for (auto& [leader, part] : parts) {
-    const auto take = [gathering, part = part](absl::StatusOr<FoundOffsets> answer) {
-      gathering->Add([&](Found& all) {
-        if (!answer.ok()) return answer.status();
-        if (answer->found.size() != part.at.size())
-          return absl::InternalError("a node returned fewer offsets than requested");
-        for (size_t i = 0; i < part.at.size(); ++i) {
-          const FoundOffset& found = answer->found[i];
-          const FindOffsetsCall::Place& place = part.call.places[i];
-          if (found.error != ErrorCode::kNone) {
-            return TryAgain(base::StrCat("the leader of ", place.topic, "/", place.partition,
-                                         " cannot report its end offset yet; try again"));
-          }
-          all[part.at[i]] = found;
-        }
-        return absl::OkStatus();
-      });
+    const auto add = [asked = part](absl::StatusOr<Found>& all,
+                                    const absl::StatusOr<FoundOffsets>& answer) {
+      if (all.ok() && !answer.ok()) all = answer.status();
+      if (all.ok() && answer->found.size() != asked.at.size()) {
+        all = absl::InternalError("a node returned fewer offsets than requested");
+      }
+      for (size_t i = 0; all.ok() && i < asked.at.size(); ++i) {
+        (*all)[asked.at[i]] = answer->found[i];
+        if (answer->found[i].error == ErrorCode::kNone) continue;
+        const FindOffsetsCall::Place& place = asked.call.places[i];
+        all = TryAgain(base::StrCat("the leader of ", place.topic, "/", place.partition,
+                                    " cannot report its end offset yet; try again"));
+      }
     };
-    CarryTo(leader, EncodeCall(part.call), kCallNs, Decoding<FindOffsetsCall>(take));
+    CarryTo(leader, EncodeCall(part.call), kCallNs, Decoding<FindOffsetsCall>(offsets.Part(add)));
   }
 }
 

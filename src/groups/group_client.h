@@ -14,7 +14,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cluster/node/node.h"
-#include "groups/call_desk.h"
 #include "groups/coordinators.h"
 #include "groups/group_calls.h"
 #include "groups/member_session.h"
@@ -28,9 +27,8 @@ inline constexpr int64_t kCallNs = 10'000'000'000;
 class GroupClient final : public CallRoute {
  public:
   // The referents outlive whoever waits for an answer. Sessions live on `executor`.
-  GroupClient(cluster::Node& node, Coordinators& coordinators, CallDesk& desk,
-              env::Executor& executor)
-      : node_(node), coordinators_(coordinators), desk_(desk), executor_(executor) {}
+  GroupClient(cluster::Node& node, Coordinators& coordinators, env::Executor& executor)
+      : node_(node), coordinators_(coordinators), executor_(executor) {}
 
   // A member that this node speaks for; to be started.
   std::shared_ptr<MemberSession> NewMember(MemberOptions options);
@@ -55,7 +53,6 @@ class GroupClient final : public CallRoute {
 
   cluster::Node& node_;
   Coordinators& coordinators_;
-  CallDesk& desk_;
   env::Executor& executor_;
 };
 

@@ -3,19 +3,10 @@
 #include <memory>
 #include <utility>
 
-#include "base/strings.h"
-#include "groups/groups_topic.h"
+#include "base/gather.h"
 
 namespace cairn::groups {
 namespace {
-
-// A name that a group in this partition could have: coordinators are found by the names of groups.
-std::string NameIn(int32_t partition) {
-  for (int number = 0;; ++number) {
-    std::string name = base::StrCat(number);
-    if (PartitionOfGroup(name) == partition) return name;
-  }
-}
 
 std::vector<CommittedOffset> OffsetsOf(const GroupTable::Entry& entry) {
   std::vector<CommittedOffset> offsets;
@@ -27,58 +18,39 @@ std::vector<CommittedOffset> OffsetsOf(const GroupTable::Entry& entry) {
   return offsets;
 }
 
-// Groups whose offsets are being read. Belongs to the coordinators' executor.
-class Survey : public std::enable_shared_from_this<Survey> {
- public:
-  Survey(size_t max_offsets, absl::AnyInvocable<void(GroupsSurvey)> done)
-      : room_(max_offsets), done_(std::move(done)) {}
-
-  void Start(Coordinator& coordinator) {
-    for (const Coordinator::Description& one : coordinator.List()) {
-      found_.groups.push_back(
-          {.id = one.group.id, .state = one.state, .members = one.group.members.size()});
-    }
-    missing_ = found_.groups.size();
-    if (missing_ == 0) return done_(std::move(found_));
-    for (size_t i = 0; i < found_.groups.size(); ++i) {
-      coordinator.ReadOffsets(
-          found_.groups[i].id,
-          [self = shared_from_this(), i](const GroupTable::Entry* entry, ErrorCode error) {
-            self->Take(i, entry, error);
-          });
-    }
+void Survey(Coordinator& coordinator, size_t max_offsets,
+            absl::AnyInvocable<void(GroupsSurvey)> done) {
+  const base::Gather<GroupsSurvey> survey([then = std::move(done)](GroupsSurvey found) mutable {
+    if (found.error != ErrorCode::kNone) found.groups.clear();
+    then(std::move(found));
+  });
+  for (const Coordinator::Description& one : coordinator.List()) {
+    survey->groups.push_back(
+        {.id = one.group.id, .state = one.state, .members = one.group.members.size()});
   }
-
- private:
-  void Take(size_t place, const GroupTable::Entry* entry, ErrorCode error) {
-    if (error != ErrorCode::kNone) found_.error = error;
-    if (entry != nullptr) {
-      GroupSummary& group = found_.groups[place];
-      group.partitions = entry->offsets.size();
-      if (group.partitions <= room_) {
-        room_ -= group.partitions;
-        group.offsets = OffsetsOf(*entry);
-      }
-    }
-    if (--missing_ > 0) return;
-    if (found_.error != ErrorCode::kNone) found_.groups.clear();
-    done_(std::move(found_));
+  const auto room = std::make_shared<size_t>(max_offsets);
+  for (GroupSummary& group : survey->groups) {
+    coordinator.ReadOffsets(
+        group.id, survey.Part([&group, room](GroupsSurvey& found, const GroupTable::Entry* entry,
+                                             ErrorCode error) {
+          if (error != ErrorCode::kNone) found.error = error;
+          if (entry == nullptr) return;
+          group.partitions = entry->offsets.size();
+          if (group.partitions > *room) return;
+          *room -= group.partitions;
+          group.offsets = OffsetsOf(*entry);
+        }));
   }
-
-  size_t room_;  // for offsets
-  absl::AnyInvocable<void(GroupsSurvey)> done_;
-  GroupsSurvey found_;
-  size_t missing_ = 0;  // groups
-};
+}
 
 }  // namespace
 
 void SurveyGroups(Coordinators& coordinators, int32_t partition, size_t max_offsets,
                   absl::AnyInvocable<void(GroupsSurvey)> done) {
-  coordinators.With(NameIn(partition), [max_offsets, done = std::move(done)](
-                                           Coordinator* coordinator, ErrorCode error) mutable {
+  coordinators.WithPartition(partition, [max_offsets, done = std::move(done)](
+                                            Coordinator* coordinator, ErrorCode error) mutable {
     if (coordinator == nullptr) return done({.error = error});
-    std::make_shared<Survey>(max_offsets, std::move(done))->Start(*coordinator);
+    Survey(*coordinator, max_offsets, std::move(done));
   });
 }
 

@@ -6,7 +6,7 @@
 namespace cairn::groups {
 
 absl::Status CheckIsNotGroupsTopic(std::string_view topic) {
-  if (topic != broker::kGroupsTopic) return absl::OkStatus();
+  if (!broker::IsInternalName(topic)) return absl::OkStatus();
   return base::MakeError(absl::StatusCode::kInvalidArgument,
                          base::StrCat("the topic ", topic,
                                       " stores consumer groups; only the servers can write to it"),
@@ -14,9 +14,9 @@ absl::Status CheckIsNotGroupsTopic(std::string_view topic) {
 }
 
 absl::Status CheckMayWrite(const broker::Broker& broker, std::string_view topic) {
-  if (topic != broker::kGroupsTopic) return absl::OkStatus();
+  if (!broker::IsInternalName(topic)) return absl::OkStatus();
   const auto known = broker.DescribeTopic(topic);
-  return known.ok() && HoldsGroups(*known) ? CheckIsNotGroupsTopic(topic) : absl::OkStatus();
+  return known.ok() && IsInternal(*known) ? CheckIsNotGroupsTopic(topic) : absl::OkStatus();
 }
 
 absl::Status CheckMayCreate(std::string_view topic) {

@@ -5,14 +5,13 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "base/crc32c.h"
 #include "broker/broker.h"
 #include "broker/internal_topic.h"
 #include "broker/topic.h"
 
 namespace cairn::groups {
 
-using broker::kGroupsPartitions;
+using broker::kGroupsTopic;
 
 // Coordinators write all that counts anew before the log has grown by 64 MiB, twice the most that
 // counts, and are done with it 64 MiB later: so nothing is needed that lies further back than 128
@@ -25,11 +24,6 @@ inline broker::TopicSettingsChange GroupsTopicSettings() {
           .max_record_bytes = 6 << 20,
           .max_batch_bytes = 16 << 20,
           .cleanup_policy = broker::kCleanupDelete};
-}
-
-// For ever: where a group lives follows from it.
-inline int32_t PartitionOfGroup(std::string_view group) {
-  return static_cast<int32_t>(base::Crc32c(group) % kGroupsPartitions);
 }
 
 // Only the nodes write to the topic of consumer groups. A user's topic that had this name before

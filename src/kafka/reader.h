@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/strong_int.h"
 #include "base/uuid.h"
 #include "kafka/big_endian.h"
 #include "kafka/fields.h"
@@ -110,6 +111,12 @@ class Reader {
     std::underlying_type_t<T> number = 0;
     Read(number);
     value = static_cast<T>(number);
+  }
+  template <typename Tag, typename Rep>
+  void Read(base::StrongInt<Tag, Rep>& value) {
+    Rep number = 0;
+    Read(number);
+    value = base::StrongInt<Tag, Rep>(number);
   }
   void Read(base::Uuid& value) {
     const std::string_view bytes = Take(16, "a UUID");

@@ -11,6 +11,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "base/strong_int.h"
 #include "base/uuid.h"
 #include "env/slice.h"
 #include "kafka/big_endian.h"
@@ -91,6 +92,10 @@ class Writer {
   template <typename T>
   requires std::is_enum_v<T>
   void Write(T value) { Write(static_cast<std::underlying_type_t<T>>(value)); }
+  template <typename Tag, typename Rep>
+  void Write(const base::StrongInt<Tag, Rep>& value) {
+    Write(value.value());
+  }
   void Write(const base::Uuid& value) {
     std::memcpy(out_.Extend(value.bytes().size()), value.bytes().data(), value.bytes().size());
   }

@@ -1,8 +1,6 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs: the settings of topics, and what a
 // node was started with.
 #include <algorithm>
-#include <deque>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -214,128 +212,78 @@ std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change)
                  base::StrCat("unknown operation ", static_cast<int>(edit.operation))};
 }
 
-// One request on its way. Belongs to the call's loop.
+std::optional<Refusal> CheckNodeEdits(const Call& call, const Wanted& one) {
+  if (!call.client().Check(security::Action::kAlter, security::kNoTopic)) {
+    return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
+  }
+  const bool only_deletes = std::ranges::all_of(
+      one.edits, [](const Edit& edit) { return edit.operation == ConfigOperation::kDelete; });
+  if (only_deletes) return std::nullopt;
+  return Refusal{
+      ErrorCode::kInvalidRequest,
+      "node settings are flags of `cairn server` and cannot be changed through the Kafka API"};
+}
+
+// Checks the edits, and sets `planned` if they change a topic.
+std::optional<Refusal> PlanEdits(const Services& services, const Call& call, const Wanted& one,
+                                 std::optional<broker::TopicSettingsChange>& planned) {
+  std::set<std::string_view> names;
+  for (const Edit& edit : one.edits) {
+    if (names.insert(edit.name).second) continue;
+    return Refusal{ErrorCode::kInvalidRequest, base::StrCat(edit.name, " is named twice")};
+  }
+  const auto kind = static_cast<ResourceKind>(one.kind);
+  if (kind == ResourceKind::kNode) return CheckNodeEdits(call, one);
+  if (kind != ResourceKind::kTopic) return UnknownKind(one.kind);
+  if (!call.client().Check(security::Action::kAlter, one.name)) {
+    return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
+  }
+  const auto topic = services.node.DescribeTopic(one.name);
+  if (!topic.ok()) {
+    return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
+  }
+  broker::TopicConfigChange change({.replicas = topic->replication_factor,
+                                    .has_archive = services.node.archive_reads() != nullptr},
+                                   topic->settings);
+  for (const Edit& edit : one.edits) {
+    if (auto refusal = Take(edit, change)) return refusal;
+  }
+  if (one.resets_others) change.ResetOthers();
+  const broker::TopicSettingsChange filled =
+      FillResets(change.change(), services.node.broker_options().default_settings);
+  if (auto refusal = broker::CheckConfigs(broker::Apply(topic->settings, filled))) return refusal;
+  if (const absl::Status may = broker::CheckMayAlter(*topic, filled); !may.ok()) {
+    return Refusal{CodeOf(may), std::string(base::StdView(may.message()))};
+  }
+  planned = change.change();
+  return std::nullopt;
+}
+
 template <typename Response>
-class Alteration : public std::enable_shared_from_this<Alteration<Response>> {
- public:
-  Alteration(const Services& services, CallPtr call, std::vector<Wanted> wanted, bool validate_only)
-      : services_(services),
-        call_(std::move(call)),
-        wanted_(std::move(wanted)),
-        validate_only_(validate_only) {}
-
-  void Start() {
-    std::set<std::pair<int8_t, std::string_view>> seen;
-    for (const Wanted& one : wanted_) {
-      response_.results.push_back({.kind = one.kind, .name = one.name});
+void AlterResources(const Services& services, const CallPtr& call,
+                    const std::vector<Wanted>& wanted, bool validate_only) {
+  const Reply<Response> reply(call);
+  auto& rows = reply->response.results;
+  for (const Wanted& one : wanted) rows.push_back({.kind = one.kind, .name = one.name});
+  std::set<std::pair<int8_t, std::string_view>> seen;
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    kafka::AlteredResource& row = rows[i];
+    std::optional<broker::TopicSettingsChange> planned;
+    if (i >= kMaxAltered) {
+      reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many resources in one request"});
+    } else if (!seen.insert({row.kind, row.name}).second) {
+      reply->Refuse(row, {ErrorCode::kInvalidRequest, "the resource is named twice"});
+    } else if (auto refusal = PlanEdits(services, *call, wanted[i], planned)) {
+      reply->Refuse(row, *std::move(refusal));
+    } else if (planned && !validate_only) {
+      services.node.AlterTopic(
+          std::string(row.name), *std::move(planned), std::nullopt,
+          reply.Part([&row](auto& draft, const absl::StatusOr<broker::TopicInfo>& altered) {
+            if (!altered.ok()) draft.Refuse(row, altered.status());
+          }));
     }
-    for (size_t i = 0; i < wanted_.size(); ++i) {
-      const Wanted& one = wanted_[i];
-      std::optional<Refusal> refusal;
-      if (i >= kMaxAltered) {
-        refusal = {ErrorCode::kRequestTimedOut, "too many resources in one request"};
-      } else if (!seen.insert({one.kind, one.name}).second) {
-        refusal = {ErrorCode::kInvalidRequest, "the resource is named twice"};
-      } else {
-        refusal = Alter(i);
-      }
-      if (refusal) Refuse(i, *std::move(refusal));
-    }
-    CountDown();
   }
-
- private:
-  std::optional<Refusal> Alter(size_t place) {
-    const Wanted& one = wanted_[place];
-    std::set<std::string_view> names;
-    for (const Edit& edit : one.edits) {
-      if (names.insert(edit.name).second) continue;
-      return Refusal{ErrorCode::kInvalidRequest, base::StrCat(edit.name, " is named twice")};
-    }
-    switch (static_cast<ResourceKind>(one.kind)) {
-      case ResourceKind::kTopic:
-        return AlterTopic(place);
-      case ResourceKind::kNode:
-        return AlterNode(one);
-      case ResourceKind::kGroup:
-        break;
-    }
-    return UnknownKind(one.kind);
-  }
-
-  std::optional<Refusal> AlterNode(const Wanted& one) const {
-    if (!call_->client().Check(security::Action::kAlter, security::kNoTopic)) {
-      return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
-    }
-    const bool only_deletes = std::ranges::all_of(
-        one.edits, [](const Edit& edit) { return edit.operation == ConfigOperation::kDelete; });
-    if (only_deletes) return std::nullopt;
-    return Refusal{
-        ErrorCode::kInvalidRequest,
-        "node settings are flags of `cairn server` and cannot be changed through the Kafka API"};
-  }
-
-  std::optional<Refusal> AlterTopic(size_t place) {
-    const Wanted& one = wanted_[place];
-    if (!call_->client().Check(security::Action::kAlter, one.name)) {
-      return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
-    }
-    const auto topic = services_.node.DescribeTopic(one.name);
-    if (!topic.ok()) {
-      return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
-    }
-    broker::TopicConfigChange change({.replicas = topic->replication_factor,
-                                      .has_archive = services_.node.archive_reads() != nullptr},
-                                     topic->settings);
-    for (const Edit& edit : one.edits) {
-      if (auto refusal = Take(edit, change)) return refusal;
-    }
-    if (one.resets_others) change.ResetOthers();
-    const broker::TopicSettings& defaults = services_.node.broker_options().default_settings;
-    if (auto refusal = broker::CheckConfigs(
-            broker::Apply(topic->settings, FillResets(change.change(), defaults)))) {
-      return refusal;
-    }
-    if (const absl::Status may =
-            broker::CheckMayAlter(*topic, FillResets(change.change(), defaults));
-        !may.ok()) {
-      return Refusal{CodeOf(may), std::string(base::StdView(may.message()))};
-    }
-    if (validate_only_) return std::nullopt;
-    ++missing_;
-    services_.node.AlterTopic(
-        std::string(one.name), change.change(), std::nullopt,
-        [self = this->shared_from_this(), place](const absl::StatusOr<broker::TopicInfo>& altered) {
-          env::Executor& loop = self->call_->loop();
-          loop.Post([self, place, status = altered.status()] {
-            if (!status.ok()) {
-              self->Refuse(place, {CodeOf(status), std::string(base::StdView(status.message()))});
-            }
-            self->CountDown();
-          });
-        });
-    return std::nullopt;
-  }
-
-  void Refuse(size_t place, Refusal refusal) {
-    kafka::AlteredResource& told = response_.results[place];
-    call_->NoteRefused(told.name, refusal);
-    told.error = Code(refusal.code);
-    told.error_text = texts_.emplace_back(std::move(refusal.why));
-  }
-
-  void CountDown() {
-    if (--missing_ == 0) call_->Answer(response_);
-  }
-
-  const Services& services_;
-  const CallPtr call_;
-  const std::vector<Wanted> wanted_;
-  const bool validate_only_;
-  Response response_;
-  std::deque<std::string> texts_;  // what the response borrows
-  size_t missing_ = 1;             // resources; one is Start's
-};
+}
 
 }  // namespace
 
@@ -356,9 +304,7 @@ void Handle(const Services& services, const CallPtr& call,
       one.edits.push_back({config.name, ConfigOperation::kSet, config.value});
     }
   }
-  std::make_shared<Alteration<kafka::AlterConfigsResponse>>(services, call, std::move(wanted),
-                                                            request.validate_only)
-      ->Start();
+  AlterResources<kafka::AlterConfigsResponse>(services, call, wanted, request.validate_only);
 }
 
 void Handle(const Services& services, const CallPtr& call,
@@ -373,9 +319,8 @@ void Handle(const Services& services, const CallPtr& call,
           {config.name, static_cast<ConfigOperation>(config.operation), config.value});
     }
   }
-  std::make_shared<Alteration<kafka::IncrementalAlterConfigsResponse>>(
-      services, call, std::move(wanted), request.validate_only)
-      ->Start();
+  AlterResources<kafka::IncrementalAlterConfigsResponse>(services, call, wanted,
+                                                         request.validate_only);
 }
 
 }  // namespace cairn::kafka_rpc

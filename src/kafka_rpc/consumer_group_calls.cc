@@ -109,7 +109,7 @@ std::vector<std::string> Match(const cluster::Node& node, const Call& call,
   std::vector<std::string> matched;
   const auto view = node.metadata();
   for (const auto& [name, number] : view->metadata.topic_names) {
-    if (name != broker::kGroupsTopic && RE2::FullMatch(name, parsed) &&
+    if (!broker::IsInternalName(name) && RE2::FullMatch(name, parsed) &&
         call.client().May(security::Action::kConsume, name)) {
       matched.push_back(name);
     }

@@ -23,81 +23,33 @@ using kafka::FindCoordinatorResponse;
 
 constexpr int8_t kGroups = 0;  // transactions have coordinators, too
 
-// One request on its way. Belongs to the call's loop.
-class CoordinatorSearch : public std::enable_shared_from_this<CoordinatorSearch> {
- public:
-  CoordinatorSearch(const Services& services, CallPtr call, FindCoordinatorRequest request)
-      : services_(services), call_(std::move(call)), request_(std::move(request)) {
-    if (call_->header().version < 4) request_.keys = {request_.key};
-    response_.coordinators.resize(request_.keys.size());
-    hosts_.resize(request_.keys.size());
-  }
+void FindCoordinator(const Services& services, const Reply<FindCoordinatorResponse>& reply,
+                     FindCoordinatorResponse::Coordinator& row) {
+  const auto fill = [&row, gateway = services.gateway,
+                     one_broker = SeesOneBroker(services, *reply->call)](
+                        auto& draft, const groups::CoordinatorAddress& found) {
+    row.error = Code(found.error);
+    if (found.error != ErrorCode::kNone) return;
+    auto address = gateway != nullptr ? gateway->advertised : env::ParseHostPort(found.address);
+    if (!address.ok()) return;
+    row.id = one_broker ? Gateway::kNodeId : found.node.value();
+    row.host = draft.Keep(address->host);
+    row.port = address->port;
+  };
+  services.groups.Locate(row.key, reply.Part(fill));
+}
 
-  void Start() {
-    for (size_t i = 0; i < request_.keys.size(); ++i) Find(i);
-    CountDown();
-  }
-
- private:
-  void Find(size_t place) {
-    FindCoordinatorResponse::Coordinator& told = response_.coordinators[place];
-    told.key = request_.keys[place];
-    if (request_.type != kGroups) {
-      told.error = Code(ErrorCode::kTransactionNotPermitted);
-      told.error_text = "transactions are not supported";
-    } else if (told.key.empty()) {
-      told.error = Code(ErrorCode::kInvalidGroupId);
-    } else if (!MaySeeGroup(*call_, told.key)) {
-      told.error = Code(ErrorCode::kGroupNotPermitted);
-    } else {
-      ++missing_;
-      services_.groups.Locate(std::string(told.key), [self = shared_from_this(), place](
-                                                         groups::CoordinatorAddress found) mutable {
-        env::Executor& loop = self->call_->loop();
-        loop.Post([self = std::move(self), place, found = std::move(found)] {
-          self->Tell(place, found);
-        });
-      });
-    }
-  }
-
-  void Tell(size_t place, const groups::CoordinatorAddress& found) {
-    FindCoordinatorResponse::Coordinator& told = response_.coordinators[place];
-    told.error = Code(found.error);
-    if (found.error == ErrorCode::kNone && services_.gateway != nullptr) {
-      told.id = SeesOneBroker(services_, *call_) ? Gateway::kNodeId : found.node.value();
-      told.host = services_.gateway->advertised.host;
-      told.port = services_.gateway->advertised.port;
-    } else if (auto address = env::ParseHostPort(found.address);
-               found.error == ErrorCode::kNone && address.ok()) {
-      hosts_[place] = std::move(address->host);
-      told.id = found.node.value();
-      told.host = hosts_[place];
-      told.port = address->port;
-    }
-    CountDown();
-  }
-
-  void CountDown() {
-    if (--missing_ > 0) return;
-    if (call_->header().version < 4) {
-      const FindCoordinatorResponse::Coordinator& only = response_.coordinators.front();
-      response_.error = only.error;
-      response_.error_text = only.error_text;
-      response_.id = only.id;
-      response_.host = only.host;
-      response_.port = only.port;
-    }
-    call_->Answer(response_);
-  }
-
-  const Services& services_;
-  const CallPtr call_;
-  FindCoordinatorRequest request_;
-  FindCoordinatorResponse response_;
-  std::vector<std::string> hosts_;  // what the response borrows
-  size_t missing_ = 1;              // coordinators; one is Start's
-};
+// Before version 4, a request has one key, and its answer is at the top of the response.
+void FlattenCoordinator(Draft<FindCoordinatorResponse>& draft) {
+  if (draft.call->header().version >= 4) return;
+  FindCoordinatorResponse& response = draft.response;
+  const FindCoordinatorResponse::Coordinator& only = response.coordinators.front();
+  response.error = only.error;
+  response.error_text = only.error_text;
+  response.id = only.id;
+  response.host = only.host;
+  response.port = only.port;
+}
 
 template <typename Request>
 MemberRef RefOf(const Request& request) {
@@ -153,7 +105,22 @@ ErrorCode CheckJoin(const CallPtr& call, const kafka::JoinGroupRequest& request)
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, FindCoordinatorRequest request) {
-  std::make_shared<CoordinatorSearch>(services, call, std::move(request))->Start();
+  if (call->header().version < 4) request.keys = {request.key};
+  const Reply<FindCoordinatorResponse> reply(call, FlattenCoordinator);
+  for (const std::string_view key : request.keys)
+    reply->response.coordinators.emplace_back().key = key;
+  for (auto& row : reply->response.coordinators) {
+    if (request.type != kGroups) {
+      row.error = Code(ErrorCode::kTransactionNotPermitted);
+      row.error_text = "transactions are not supported";
+    } else if (row.key.empty()) {
+      row.error = Code(ErrorCode::kInvalidGroupId);
+    } else if (!MaySeeGroup(*call, row.key)) {
+      row.error = Code(ErrorCode::kGroupNotPermitted);
+    } else {
+      FindCoordinator(services, reply, row);
+    }
+  }
 }
 
 void Handle(const Services& services, const CallPtr& call, const kafka::JoinGroupRequest& request) {

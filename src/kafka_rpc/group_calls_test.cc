@@ -197,7 +197,8 @@ TEST_F(GroupCallsTest, OnlyTheServersWriteWhereGroupsLive) {
   TestClient client(address_);
   kafka::ProduceRequest request;
   request.acks = -1;
-  request.topics = {{.name = broker::kGroupsTopic, .partitions = {{.records = kafka::Bytes{"x"}}}}};
+  request.topics = {
+      {.name = broker::kGroupsTopic.name, .partitions = {{.records = kafka::Bytes{"x"}}}}};
   EXPECT_EQ((*client.Call<kafka::ProduceResponse>(request, 9))->topics[0].partitions[0].error,
             Code(ErrorCode::kInvalidTopic));
 }

@@ -1,7 +1,5 @@
 // What tools ask about consumer groups: which there are, who is in them, and to delete them.
 #include <algorithm>
-#include <deque>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,20 +16,6 @@ using kafka::DescribeGroupsResponse;
 using kafka::ErrorCode;
 using kafka::ListGroupsRequest;
 using kafka::ListGroupsResponse;
-
-// An answer that is put together on the thread of the coordinators, part by part. Whoever holds it
-// last sends it.
-template <typename Response>
-struct Parts {
-  explicit Parts(CallPtr to) : call(std::move(to)) {}
-  ~Parts() { call->Answer(response); }
-  Parts(const Parts&) = delete;
-  Parts& operator=(const Parts&) = delete;
-
-  const CallPtr call;
-  Response response;
-  std::deque<Coordinator::Description> kept;  // what the response borrows
-};
 
 DescribeGroupsResponse::Group Show(const Coordinator::Description& of) {
   DescribeGroupsResponse::Group told{.group = of.group.id,
@@ -63,56 +47,54 @@ bool IsAmong(std::string_view one, const std::vector<std::string_view>& asked) {
 
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeGroupsRequest& request) {
-  const auto parts = std::make_shared<Parts<DescribeGroupsResponse>>(call);
-  for (const std::string_view asked : request.groups) {
-    const std::string group(asked);
-    services.groups.With(group, [parts, asked, group](Coordinator* coordinator, ErrorCode error) {
-      if (!MaySeeGroup(*parts->call, group)) error = ErrorCode::kGroupNotPermitted;
-      if (coordinator == nullptr || error != ErrorCode::kNone) {
-        parts->response.groups.push_back({.error = Code(error), .group = asked});
-        return;
-      }
-      parts->response.groups.push_back(
-          Show(parts->kept.emplace_back(coordinator->Describe(group))));
-    });
+  const Reply<DescribeGroupsResponse> reply(call);
+  for (const std::string_view group : request.groups) {
+    services.groups.With(
+        group, reply.Part([group](auto& draft, Coordinator* coordinator, ErrorCode error) {
+          if (!MaySeeGroup(*draft.call, group)) error = ErrorCode::kGroupNotPermitted;
+          auto& rows = draft.response.groups;
+          if (coordinator == nullptr || error != ErrorCode::kNone) {
+            return rows.push_back({.error = Code(error), .group = group});
+          }
+          rows.push_back(Show(draft.Keep(coordinator->Describe(std::string(group)))));
+        }));
   }
 }
 
 void Handle(const Services& services, const CallPtr& call, ListGroupsRequest request) {
-  const auto parts = std::make_shared<Parts<ListGroupsResponse>>(call);
-  services.groups.WithEach(
-      [parts, request = std::move(request)](Coordinator* coordinator, ErrorCode error) {
-        if (coordinator == nullptr) {
-          parts->response.error = Code(error);
-          return;
-        }
-        for (Coordinator::Description& one : coordinator->List()) {
-          const std::string_view type = one.coordinator_assigns ? "Consumer" : "Classic";
-          if (!IsAmong(one.state, request.states) || !IsAmong(type, request.types) ||
-              !parts->call->client().May(security::Action::kDescribe, "group:" + one.group.id))
-            continue;
-          const Coordinator::Description& kept = parts->kept.emplace_back(std::move(one));
-          parts->response.groups.push_back({.group = kept.group.id,
-                                            .protocol_type = kept.group.protocol_type,
-                                            .state = kept.state,
-                                            .type = type});
-        }
-      });
+  const Reply<ListGroupsResponse> reply(call);
+  const auto add = [&filter = reply->Keep(std::move(request))](Draft<ListGroupsResponse>& draft,
+                                                               Coordinator* coordinator,
+                                                               ErrorCode error) {
+    if (coordinator == nullptr) return void(draft.response.error = Code(error));
+    for (const Coordinator::Description& one : draft.Keep(coordinator->List())) {
+      const std::string_view type = one.coordinator_assigns ? "Consumer" : "Classic";
+      if (!IsAmong(one.state, filter.states) || !IsAmong(type, filter.types) ||
+          !draft.call->client().May(security::Action::kDescribe, "group:" + one.group.id)) {
+        continue;
+      }
+      draft.response.groups.push_back({.group = one.group.id,
+                                       .protocol_type = one.group.protocol_type,
+                                       .state = one.state,
+                                       .type = type});
+    }
+  };
+  for (const int32_t partition : services.groups.LedPartitions()) {
+    services.groups.WithPartition(partition, reply.Part(add));
+  }
 }
 
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DeleteGroupsRequest& request) {
-  const auto parts = std::make_shared<Parts<kafka::DeleteGroupsResponse>>(call);
-  for (const std::string_view asked : request.groups) {
-    const std::string group(asked);
-    const auto tell = [parts, asked](ErrorCode error) {
-      parts->response.results.push_back({.group = asked, .error = Code(error)});
-    };
-    services.groups.With(group, [tell, parts, group](Coordinator* coordinator, ErrorCode error) {
-      if (!MayGroup(*parts->call, security::Action::kDelete, group))
-        error = ErrorCode::kGroupNotPermitted;
-      if (coordinator == nullptr || error != ErrorCode::kNone) return tell(error);
-      coordinator->Forget(group, {}, tell);
+  const Reply<kafka::DeleteGroupsResponse> reply(call);
+  for (const std::string_view group : request.groups) {
+    const auto done = reply.Part([group](auto& draft, ErrorCode error) {
+      draft.response.results.push_back({.group = group, .error = Code(error)});
+    });
+    services.groups.With(group, [done, call, group](Coordinator* coordinator, ErrorCode error) {
+      if (!MayGroup(*call, security::Action::kDelete, group)) error = ErrorCode::kGroupNotPermitted;
+      if (coordinator == nullptr || error != ErrorCode::kNone) return done(error);
+      coordinator->Forget(std::string(group), {}, done);
     });
   }
 }

@@ -7,6 +7,7 @@
 #include "kafka/error_code.h"
 #include "kafka/messages.h"
 #include "kafka_rpc/call.h"
+#include "kafka_rpc/reply.h"
 #include "kafka_rpc/services.h"
 
 namespace cairn::kafka_rpc {
@@ -57,7 +58,8 @@ void Handle(const Services& services, const CallPtr& call, kafka::DescribeLogDir
 // metadata.cc
 void Handle(const Services& services, const CallPtr& call, kafka::MetadataRequest request);
 // partitions.cc
-void Handle(const Services& services, const CallPtr& call, kafka::CreatePartitionsRequest request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::CreatePartitionsRequest& request);
 // produce.cc
 void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest request);
 // offset_calls.cc
@@ -70,7 +72,8 @@ void Handle(const Services& services, const CallPtr& call, kafka::InitProducerId
 // delete_records.cc
 void Handle(const Services& services, const CallPtr& call, kafka::DeleteRecordsRequest request);
 // delete_topics.cc
-void Handle(const Services& services, const CallPtr& call, kafka::DeleteTopicsRequest request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DeleteTopicsRequest& request);
 // sasl.cc
 void Handle(const Services& services, const CallPtr& call,
             const kafka::SaslHandshakeRequest& request);
@@ -87,7 +90,5 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::AlterUserScramCredentialsRequest& request);
 
 using kafka::CodeOf;
-
-inline int16_t Code(kafka::ErrorCode code) { return static_cast<int16_t>(code); }
 
 }  // namespace cairn::kafka_rpc

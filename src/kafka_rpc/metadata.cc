@@ -173,7 +173,7 @@ class MetadataAnswer {
     MetadataResponse::Topic& told = response_.topics.emplace_back();
     told.name = topic.name;
     told.topic_id = topic.id;
-    told.internal = topic.name == broker::kGroupsTopic;
+    told.internal = broker::IsInternalName(topic.name);
     if (request.with_topic_operations) told.operations = OperationsOn(topic.name, call_.client());
     told.partitions.reserve(topic.partitions.size());
     const auto factor = static_cast<size_t>(metadata_.ReplicationFactor(topic));
@@ -225,7 +225,6 @@ struct AutoCreation {
   CallPtr call;
   MetadataRequest request;
   std::set<std::string_view> names;
-  size_t missing = 0;
   env::Executor::TimerId timer = 0;
   bool told = false;
 };
@@ -268,18 +267,15 @@ void Handle(const Services& services, const CallPtr& call, MetadataRequest reque
   creation->call = call;
   creation->request = std::move(request);
   creation->names = std::move(names);
-  creation->missing = creation->names.size();
   creation->timer = call->loop().PostAfter(
       kCreateWaitNs, [&services, creation] { FinishAutoCreation(services, creation); });
-  for (const std::string_view name : std::set<std::string_view>(creation->names)) {
-    services.node.CreateTopic(
-        std::string(name), 0, 0, {},
-        [&services, creation](const absl::StatusOr<broker::TopicInfo>& /*topic*/) {
-          // Whether it was made, or somebody else was faster, the metadata tell.
-          creation->call->loop().Post([&services, creation] {
-            if (--creation->missing == 0) FinishAutoCreation(services, creation);
-          });
-        });
+  const base::Gather<bool> created(env::On(call->loop(), [&services, creation](bool /*unused*/) {
+    FinishAutoCreation(services, creation);
+  }));
+  for (const std::string_view name : creation->names) {
+    // The metadata shows whether the topic exists now.
+    services.node.CreateTopic(std::string(name), 0, 0, {},
+                              created.Part([](bool /*unused*/, const auto& /*topic*/) {}));
   }
 }
 

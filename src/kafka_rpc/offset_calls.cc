@@ -42,107 +42,64 @@ ErrorCode CheckEpoch(const Coordinator& coordinator, const OffsetFetchRequest::G
   return group->MayCommit({.member = std::string(*asked.member), .generation = asked.member_epoch});
 }
 
-// One request to read offsets. The groups answer on the thread of the coordinators, one after the
-// other.
-class OffsetReading : public std::enable_shared_from_this<OffsetReading> {
- public:
-  OffsetReading(const Services& services, CallPtr call, OffsetFetchRequest request)
-      : services_(services), call_(std::move(call)), request_(std::move(request)) {
-    if (call_->header().version < 8) {
-      request_.groups = {{.group = request_.group, .topics = std::move(request_.topics)}};
-    }
-    response_.groups.resize(request_.groups.size());
-  }
+// Without an offset: -1, and no error.
+OffsetFetchResponse::Partition CommittedOffsetOf(const cluster::MetadataView& view,
+                                                 const GroupTable::Entry* entry,
+                                                 std::string_view topic, int32_t partition) {
+  OffsetFetchResponse::Partition row{.partition = partition, .metadata = ""};
+  const cluster::Topic* known = FindTopic(view, topic, partition);
+  if (entry == nullptr || known == nullptr) return row;
+  const auto offset = entry->offsets.find({std::string(topic), partition});
+  // A topic that was created again begins without offsets.
+  if (offset == entry->offsets.end() || known->id != offset->second.topic_id) return row;
+  row.offset = offset->second.offset;
+  row.leader_epoch = offset->second.epoch;
+  row.metadata = offset->second.metadata;
+  return row;
+}
 
-  void Start() {
-    // All of them, and one that is this function's, are counted down where the coordinators live.
-    missing_ = request_.groups.size();
-    if (missing_ == 0) return call_->Answer(response_);
-    for (size_t i = 0; i < request_.groups.size(); ++i) {
-      const std::string group(request_.groups[i].group);
-      services_.groups.With(
-          group, [self = shared_from_this(), i, group](Coordinator* coordinator, ErrorCode error) {
-            if (!MaySeeGroup(*self->call_, group)) error = ErrorCode::kGroupNotPermitted;
-            if (coordinator != nullptr && error == ErrorCode::kNone) {
-              error = CheckEpoch(*coordinator, self->request_.groups[i]);
-            }
-            if (coordinator == nullptr || error != ErrorCode::kNone)
-              return self->Tell(i, nullptr, error);
-            coordinator->ReadOffsets(group,
-                                     [self, i](const GroupTable::Entry* entry, ErrorCode failed) {
-                                       self->Tell(i, entry, failed);
-                                     });
-          });
-    }
-  }
-
- private:
-  void Tell(size_t place, const GroupTable::Entry* entry, ErrorCode error) {
-    const OffsetFetchRequest::Group& asked = request_.groups[place];
-    OffsetFetchResponse::Group& told = response_.groups[place];
-    told.group = asked.group;
-    told.error = Code(error);
-    if (entry != nullptr) kept_.push_back(std::make_unique<GroupTable::Entry>(*entry));
-    const GroupTable::Entry* known = entry == nullptr ? nullptr : kept_.back().get();
-    if (asked.topics) {
-      for (const OffsetFetchRequest::Topic& topic : *asked.topics) {
-        auto& topic_told = told.topics.emplace_back();
-        topic_told.name = topic.name;
-        const bool hidden = !MaySee(topic.name);
-        for (const int32_t partition : topic.partitions) {
-          auto& one = topic_told.partitions.emplace_back(
-              Find(hidden ? nullptr : known, topic.name, partition));
-          if (hidden) one.error = Code(ErrorCode::kTopicNotPermitted);
-          if (call_->header().version < 2 && !hidden) one.error = Code(error);
-        }
-      }
-    } else if (known != nullptr) {
-      for (const auto& [at, offset] : known->offsets) {
-        if (!MaySee(at.first)) continue;
-        const OffsetFetchResponse::Partition found = Find(known, at.first, at.second);
-        if (found.offset < 0) continue;  // of a topic that is gone
-        if (told.topics.empty() || told.topics.back().name != at.first) {
-          told.topics.emplace_back().name = at.first;
-        }
-        told.topics.back().partitions.push_back(found);
+// The result borrows from `entry`, which is null for a group without offsets.
+OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, const Call& call,
+                                          const OffsetFetchRequest::Group& asked,
+                                          const GroupTable::Entry* entry, ErrorCode error) {
+  const auto may_see = [&](std::string_view topic) {
+    return call.client().May(security::Action::kDescribe, topic);
+  };
+  OffsetFetchResponse::Group group;
+  group.group = asked.group;
+  group.error = Code(error);
+  if (asked.topics) {
+    for (const OffsetFetchRequest::Topic& topic : *asked.topics) {
+      auto& row = group.topics.emplace_back();
+      row.name = topic.name;
+      const bool hidden = !may_see(topic.name);
+      for (const int32_t partition : topic.partitions) {
+        auto& one = row.partitions.emplace_back(
+            CommittedOffsetOf(view, hidden ? nullptr : entry, topic.name, partition));
+        if (hidden) one.error = Code(ErrorCode::kTopicNotPermitted);
+        if (call.header().version < 2 && !hidden) one.error = Code(error);
       }
     }
-    if (--missing_ > 0) return;
-    if (call_->header().version < 8) {
-      response_.topics = std::move(response_.groups.front().topics);
-      response_.error = response_.groups.front().error;
+  } else if (entry != nullptr) {
+    for (const auto& [at, offset] : entry->offsets) {
+      const OffsetFetchResponse::Partition found =
+          CommittedOffsetOf(view, entry, at.first, at.second);
+      if (found.offset < 0 || !may_see(at.first)) continue;  // -1: the topic is gone
+      if (group.topics.empty() || group.topics.back().name != at.first) {
+        group.topics.emplace_back().name = at.first;
+      }
+      group.topics.back().partitions.push_back(found);
     }
-    call_->Answer(response_);
   }
+  return group;
+}
 
-  bool MaySee(std::string_view topic) const {
-    return call_->client().May(security::Action::kDescribe, topic);
-  }
-
-  // Without an offset: -1, and no error.
-  OffsetFetchResponse::Partition Find(const GroupTable::Entry* entry, std::string_view topic,
-                                      int32_t partition) const {
-    OffsetFetchResponse::Partition told{.partition = partition, .metadata = ""};
-    if (entry == nullptr) return told;
-    const auto view = services_.node.metadata();
-    const cluster::Topic* known = FindTopic(*view, topic, partition);
-    if (known == nullptr) return told;
-    const auto offset = entry->offsets.find({std::string(topic), partition});
-    // A topic that was made again begins without offsets.
-    if (offset == entry->offsets.end() || known->id != offset->second.topic_id) return told;
-    told.offset = offset->second.offset;
-    told.leader_epoch = offset->second.epoch;
-    told.metadata = offset->second.metadata;
-    return told;
-  }
-
-  const Services& services_;
-  const CallPtr call_;
-  OffsetFetchRequest request_;
-  OffsetFetchResponse response_;
-  std::vector<std::unique_ptr<GroupTable::Entry>> kept_;  // what the response borrows
-  size_t missing_ = 0;                                    // groups
-};
+// Before version 8, a request has one group, and its answer is at the top of the response.
+void FlattenOffsets(Draft<OffsetFetchResponse>& draft) {
+  if (draft.call->header().version >= 8) return;
+  draft.response.topics = std::move(draft.response.groups.front().topics);
+  draft.response.error = draft.response.groups.front().error;
+}
 
 // What may be committed; the response has the errors of the rest.
 std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& call,
@@ -227,7 +184,31 @@ void Handle(const Services& services, const CallPtr& call, const OffsetCommitReq
 }
 
 void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest request) {
-  std::make_shared<OffsetReading>(services, call, std::move(request))->Start();
+  if (call->header().version < 8) {
+    request.groups = {{.group = request.group, .topics = std::move(request.topics)}};
+  }
+  const Reply<OffsetFetchResponse> reply(call, FlattenOffsets);
+  const auto& asked_groups = reply->Keep(std::move(request.groups));
+  reply->response.groups.resize(asked_groups.size());
+  for (size_t i = 0; i < asked_groups.size(); ++i) {
+    const OffsetFetchRequest::Group& asked = asked_groups[i];
+    const auto done = reply.Part(
+        [&services, &asked, i](auto& draft, const GroupTable::Entry* entry, ErrorCode error) {
+          const auto view = services.node.metadata();
+          draft.response.groups[i] = OffsetsOfGroup(
+              *view, *draft.call, asked, entry == nullptr ? nullptr : &draft.Keep(*entry), error);
+        });
+    services.groups.With(asked.group,
+                         [call, &asked, done](Coordinator* coordinator, ErrorCode error) {
+                           if (!MaySeeGroup(*call, asked.group))
+                             error = ErrorCode::kGroupNotPermitted;
+                           if (coordinator != nullptr && error == ErrorCode::kNone)
+                             error = CheckEpoch(*coordinator, asked);
+                           if (coordinator == nullptr || error != ErrorCode::kNone)
+                             return done(nullptr, error);
+                           coordinator->ReadOffsets(std::string(asked.group), done);
+                         });
+  }
 }
 
 void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest request) {

@@ -1,7 +1,5 @@
 // CreatePartitions: more partitions for topics that exist.
 #include <algorithm>
-#include <deque>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -67,68 +65,28 @@ std::optional<Refusal> Check(const Services& services, const Call& call,
   return std::nullopt;
 }
 
-// One running request. Belongs to the call's loop.
-class PartitionCreation : public std::enable_shared_from_this<PartitionCreation> {
- public:
-  PartitionCreation(const Services& services, CallPtr call, CreatePartitionsRequest request)
-      : services_(services), call_(std::move(call)), request_(std::move(request)) {}
-
-  void Start() {
-    for (const auto& topic : request_.topics) response_.results.push_back({.name = topic.name});
-    for (size_t i = 0; i < request_.topics.size(); ++i) {
-      std::vector<std::vector<NodeId>> assigned;
-      auto refusal = i < kMaxGrownTopics
-                         ? Check(services_, *call_, request_.topics[i], assigned)
-                         : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
-      if (refusal) {
-        Refuse(i, *std::move(refusal));
-      } else if (!request_.validate_only) {
-        Create(i, std::move(assigned));
-      }
-    }
-    CountDown();
-  }
-
- private:
-  void Create(size_t place, std::vector<std::vector<NodeId>> assigned) {
-    ++missing_;
-    const CreatePartitionsRequest::Topic& topic = request_.topics[place];
-    services_.node.topics().AddPartitions(
-        std::string(topic.name), topic.count, std::move(assigned),
-        [self = shared_from_this(), place](const absl::StatusOr<broker::TopicInfo>& topic_now) {
-          env::Executor& loop = self->call_->loop();
-          loop.Post([self, place, status = topic_now.status()] {
-            if (!status.ok()) {
-              self->Refuse(place, {CodeOf(status), std::string(base::StdView(status.message()))});
-            }
-            self->CountDown();
-          });
-        });
-  }
-
-  void Refuse(size_t place, Refusal refusal) {
-    CreatePartitionsResponse::Result& told = response_.results[place];
-    call_->NoteRefused(told.name, refusal);
-    told.error = Code(refusal.code);
-    told.error_text = texts_.emplace_back(std::move(refusal.why));
-  }
-
-  void CountDown() {
-    if (--missing_ == 0) call_->Answer(response_);
-  }
-
-  const Services& services_;
-  const CallPtr call_;
-  const CreatePartitionsRequest request_;
-  CreatePartitionsResponse response_;
-  std::deque<std::string> texts_;  // the texts that the response borrows
-  size_t missing_ = 1;             // unanswered topics, plus one for Start
-};
-
 }  // namespace
 
-void Handle(const Services& services, const CallPtr& call, kafka::CreatePartitionsRequest request) {
-  std::make_shared<PartitionCreation>(services, call, std::move(request))->Start();
+void Handle(const Services& services, const CallPtr& call, const CreatePartitionsRequest& request) {
+  const Reply<CreatePartitionsResponse> reply(call);
+  for (const auto& topic : request.topics) reply->response.results.push_back({.name = topic.name});
+  for (size_t i = 0; i < request.topics.size(); ++i) {
+    const CreatePartitionsRequest::Topic& topic = request.topics[i];
+    auto& row = reply->response.results[i];
+    std::vector<std::vector<NodeId>> assigned;
+    auto refusal = i < kMaxGrownTopics
+                       ? Check(services, *call, topic, assigned)
+                       : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
+    if (refusal) {
+      reply->Refuse(row, *std::move(refusal));
+    } else if (!request.validate_only) {
+      services.node.topics().AddPartitions(std::string(topic.name), topic.count,
+                                           std::move(assigned),
+                                           reply.Part([&row](auto& draft, const auto& grown) {
+                                             if (!grown.ok()) draft.Refuse(row, grown.status());
+                                           }));
+    }
+  }
 }
 
 }  // namespace cairn::kafka_rpc

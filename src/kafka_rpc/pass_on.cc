@@ -3,8 +3,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/gather.h"
 #include "base/strings.h"
-#include "groups/groups_topic.h"
+#include "cluster/peers/peer_calls.h"
+#include "env/scope.h"
 #include "groups/limits.h"
 #include "kafka/field_codec.h"
 #include "kafka_rpc/limits.h"
@@ -40,11 +42,8 @@ std::set<NodeId> LeadersOf(const Services& services, const Request& request) {
 std::set<NodeId> CoordinatorsOf(const Services& services,
                                 const std::vector<std::string_view>& groups) {
   std::set<NodeId> nodes;
-  const auto view = services.node.metadata();
-  const cluster::Topic* const topic = view->metadata.FindTopic(broker::kGroupsTopic);
-  for (const std::string_view group : groups) {
-    AddLeader(services, topic, groups::PartitionOfGroup(group), nodes);
-  }
+  if (!services.groups.exists()) return nodes;
+  for (const std::string_view group : groups) nodes.insert(services.groups.LeaderOf(group));
   return nodes;
 }
 
@@ -56,70 +55,28 @@ int64_t TimeoutNs(const Call& call) {
   return waits_for_members ? groups::kMaxSessionMs * kNsPerMs + kPassedNs : kPassedNs;
 }
 
-// One call on its way to several nodes. Belongs to the call's loop.
-class PassedOn : public std::enable_shared_from_this<PassedOn> {
- public:
-  PassedOn(const Services& services, std::shared_ptr<Call> call, Route route,
-           absl::AnyInvocable<void()> answer_here)
-      : services_(services),
-        call_(std::move(call)),
-        route_(std::move(route)),
-        answer_here_(std::move(answer_here)),
-        missing_(route_.nodes.size()) {}
+using PassedAnswers = std::vector<absl::StatusOr<std::string>>;
 
-  void Start() {
-    // The client comes again, to another node.
-    call_->OnDrain([self = shared_from_this()] { self->AnswerHere(); });
-    const std::string payload = kafka::EncodeFields(PassedRequest{
-        .subject = call_->client().subject(),
-        .address = call_->client().address(),
-        .frame = {call_->frame()},
-    });
-    for (const NodeId node : route_.nodes) {
-      auto done = [self = shared_from_this()](absl::StatusOr<std::string> answer) {
-        env::Executor& loop = self->call_->loop();
-        loop.Post([self, answer = std::move(answer)]() mutable { self->Take(std::move(answer)); });
-      };
-      if (node == services_.node.id()) {
-        AnswerPassed(services_.gateway->here, call_->loop(), payload, std::move(done));
-      } else {
-        services_.node.CallPeer(node, cluster::PeerMethod::kKafka, payload, TimeoutNs(*call_),
-                                std::move(done));
-      }
+// Returns false if no node has answered.
+bool AnswerFromNodes(Call& call, const Route& route, PassedAnswers answers) {
+  std::vector<std::string> frames;
+  for (absl::StatusOr<std::string>& answer : answers) {
+    if (absl::IsInvalidArgument(answer.status())) {
+      call.Refuse(std::string(base::StdView(answer.status().message())));
+      return true;
     }
+    if (answer.ok()) frames.push_back(*std::move(answer));
   }
-
- private:
-  void AnswerHere() {
-    if (!std::exchange(ended_, true)) answer_here_();
+  if (frames.empty()) return false;
+  if (route.nodes.size() == 1) {
+    call.AnswerFrame(std::move(frames.front()));
+  } else if (const absl::Status merged =
+                 route.merge(call, frames, frames.size() == route.nodes.size());
+             !merged.ok()) {
+    call.Refuse(base::StrCat("response from another node: ", base::StdView(merged.message())));
   }
-
-  void Take(absl::StatusOr<std::string> answer) {
-    if (answer.ok()) {
-      frames_.push_back(*std::move(answer));
-    } else if (absl::IsInvalidArgument(answer.status())) {
-      malformed_ = answer.status();
-    }
-    if (--missing_ > 0 || ended_) return;
-    if (frames_.empty() && malformed_.ok()) return AnswerHere();
-    ended_ = true;
-    if (!malformed_.ok()) return call_->Refuse(std::string(base::StdView(malformed_.message())));
-    if (route_.nodes.size() == 1) return call_->AnswerFrame(std::move(frames_.front()));
-    const bool complete = frames_.size() == route_.nodes.size();
-    if (const absl::Status merged = route_.merge(*call_, frames_, complete); !merged.ok()) {
-      call_->Refuse(base::StrCat("response from another node: ", base::StdView(merged.message())));
-    }
-  }
-
-  const Services& services_;
-  const std::shared_ptr<Call> call_;
-  const Route route_;
-  absl::AnyInvocable<void()> answer_here_;
-  size_t missing_;  // answers
-  std::vector<std::string> frames_;
-  absl::Status malformed_;
-  bool ended_ = false;
-};
+  return true;
+}
 
 }  // namespace
 
@@ -172,20 +129,38 @@ Route RouteOf(const Services& services, const kafka::ConsumerGroupDescribeReques
           AnswerMerged<kafka::ConsumerGroupDescribeResponse>};
 }
 Route RouteOf(const Services& services, const kafka::ListGroupsRequest& /*request*/) {
-  Route route{.merge = AnswerMerged<kafka::ListGroupsResponse>};
-  const auto view = services.node.metadata();
-  const cluster::Topic* const topic = view->metadata.FindTopic(broker::kGroupsTopic);
-  for (int32_t i = 0; i < groups::kGroupsPartitions; ++i) {
-    AddLeader(services, topic, i, route.nodes);
-  }
-  return route;
+  if (!services.groups.exists()) return {};
+  return {services.groups.Leaders(), AnswerMerged<kafka::ListGroupsResponse>};
 }
 
 void PassOn(const Services& services, const std::shared_ptr<Call>& call, Route route,
             absl::AnyInvocable<void()> answer_here) {
   const bool is_ours = route.nodes.size() == 1 && *route.nodes.begin() == services.node.id();
   if (route.nodes.empty() || is_ours) return answer_here();
-  std::make_shared<PassedOn>(services, call, std::move(route), std::move(answer_here))->Start();
+  // Used on the call's loop; null once the call is answered.
+  const auto fallback = std::make_shared<absl::AnyInvocable<void()>>(std::move(answer_here));
+  // The client then tries another node.
+  call->OnDrain([fallback] {
+    if (*fallback) std::exchange(*fallback, nullptr)();
+  });
+  const base::Gather<PassedAnswers> answers(
+      env::On(call->loop(), [call, route, fallback](PassedAnswers all) {
+        auto here = std::exchange(*fallback, nullptr);
+        if (here && !AnswerFromNodes(*call, route, std::move(all))) here();
+      }));
+  const std::string payload = kafka::EncodeFields(PassedRequest{.subject = call->client().subject(),
+                                                                .address = call->client().address(),
+                                                                .frame = {call->frame()}});
+  for (const NodeId node : route.nodes) {
+    auto add = answers.Part(
+        [](PassedAnswers& all, absl::StatusOr<std::string> one) { all.push_back(std::move(one)); });
+    if (node == services.node.id()) {
+      AnswerPassed(services.gateway->here, call->loop(), payload, std::move(add));
+    } else {
+      services.node.CallPeer<cluster::calls::Kafka>(node, payload, std::move(add),
+                                                    TimeoutNs(*call));
+    }
+  }
 }
 
 }  // namespace cairn::kafka_rpc

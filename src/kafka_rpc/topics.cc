@@ -1,8 +1,6 @@
 // CreateTopics.
 #include <algorithm>
 #include <cstdint>
-#include <deque>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -126,89 +124,37 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
   return broker::CheckConfigs(broker::NewTopicSettings(defaults, plan.settings));
 }
 
-// One running request. Belongs to the call's loop.
-class TopicCreation : public std::enable_shared_from_this<TopicCreation> {
- public:
-  TopicCreation(const Services& services, CallPtr call, CreateTopicsRequest request)
-      : services_(services), call_(std::move(call)), request_(std::move(request)) {}
-
-  void Start() {
-    response_.topics.resize(request_.topics.size());
-    for (size_t i = 0; i < request_.topics.size(); ++i) {
-      response_.topics[i].name = request_.topics[i].name;
-      Plan plan;
-      auto refusal = i < kMaxTopics
-                         ? MakePlan(services_, *call_, request_.topics[i], plan)
-                         : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
-      if (refusal) {
-        Refuse(response_.topics[i], *std::move(refusal));
-      } else if (!request_.validate_only) {
-        Create(i, std::move(plan));
-      } else {
-        response_.topics[i].partition_count = request_.topics[i].partition_count;
-        response_.topics[i].replication_factor = request_.topics[i].replication_factor;
-      }
-    }
-    CountDown();
+void DescribeCreated(const Services& services, const broker::TopicInfo& topic,
+                     Draft<CreateTopicsResponse>& draft, CreateTopicsResponse::Topic& row) {
+  row.topic_id = topic.id;
+  row.partition_count = topic.partition_count;
+  row.replication_factor = static_cast<int16_t>(topic.replication_factor);
+  row.configs.emplace();
+  for (const broker::TopicConfig& config :
+       draft.Keep(broker::ConfigsOf(topic, services.node.broker_options().default_settings))) {
+    row.configs->push_back(
+        {.name = config.name,
+         .value = config.value,
+         .source = static_cast<int8_t>(config.own ? kafka::ConfigSource::kTopic
+                                                  : kafka::ConfigSource::kDefault)});
   }
+}
 
- private:
-  void Create(size_t place, Plan plan) {
-    ++missing_;
-    auto tell = [self = shared_from_this(), place](absl::StatusOr<broker::TopicInfo> made) mutable {
-      env::Executor& loop = self->call_->loop();
-      loop.Post([self = std::move(self), place, made = std::move(made)] {
-        self->Tell(place, made);
-        self->CountDown();
+void StartCreation(const Services& services, const Reply<CreateTopicsResponse>& reply,
+                   CreateTopicsResponse::Topic& row, Plan plan) {
+  auto done =
+      reply.Part([&services, &row](auto& draft, const absl::StatusOr<broker::TopicInfo>& created) {
+        if (!created.ok()) return draft.Refuse(row, created.status());
+        DescribeCreated(services, *created, draft, row);
       });
-    };
-    std::string name(request_.topics[place].name);
-    if (plan.assigned.empty()) {
-      services_.node.CreateTopic(std::move(name), plan.partitions, plan.replicas,
-                                 std::move(plan.settings), std::move(tell));
-    } else {
-      services_.node.topics().CreateTopicOn(std::move(name), std::move(plan.assigned),
-                                            std::move(plan.settings), std::move(tell));
-    }
+  if (plan.assigned.empty()) {
+    services.node.CreateTopic(std::string(row.name), plan.partitions, plan.replicas,
+                              std::move(plan.settings), std::move(done));
+  } else {
+    services.node.topics().CreateTopicOn(std::string(row.name), std::move(plan.assigned),
+                                         std::move(plan.settings), std::move(done));
   }
-
-  void Tell(size_t place, const absl::StatusOr<broker::TopicInfo>& made) {
-    CreateTopicsResponse::Topic& told = response_.topics[place];
-    if (!made.ok()) {
-      return Refuse(told,
-                    {CodeOf(made.status()), std::string(base::StdView(made.status().message()))});
-    }
-    told.topic_id = made->id;
-    told.partition_count = made->partition_count;
-    told.replication_factor = static_cast<int16_t>(made->replication_factor);
-    told.configs.emplace();
-    for (broker::TopicConfig& config :
-         broker::ConfigsOf(*made, services_.node.broker_options().default_settings)) {
-      told.configs->push_back(
-          {.name = texts_.emplace_back(std::move(config.name)),
-           .value = texts_.emplace_back(std::move(config.value)),
-           .source = static_cast<int8_t>(config.own ? kafka::ConfigSource::kTopic
-                                                    : kafka::ConfigSource::kDefault)});
-    }
-  }
-
-  void Refuse(CreateTopicsResponse::Topic& told, Refusal refusal) {
-    call_->NoteRefused(told.name, refusal);
-    told.error = Code(refusal.code);
-    told.error_text = texts_.emplace_back(std::move(refusal.why));
-  }
-
-  void CountDown() {
-    if (--missing_ == 0) call_->Answer(response_);
-  }
-
-  const Services& services_;
-  const CallPtr call_;
-  const CreateTopicsRequest request_;
-  CreateTopicsResponse response_;
-  std::deque<std::string> texts_;  // the texts that the response borrows
-  size_t missing_ = 1;             // unanswered topics, plus one for Start
-};
+}
 
 }  // namespace
 
@@ -216,7 +162,25 @@ void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRe
   if (SeesOneBroker(services, *call)) {
     for (auto& topic : request.topics) topic = ForWholeCluster(std::move(topic));
   }
-  std::make_shared<TopicCreation>(services, call, std::move(request))->Start();
+  const Reply<CreateTopicsResponse> reply(call);
+  reply->response.topics.resize(request.topics.size());
+  for (size_t i = 0; i < request.topics.size(); ++i) {
+    const CreateTopicsRequest::Topic& topic = request.topics[i];
+    CreateTopicsResponse::Topic& row = reply->response.topics[i];
+    row.name = topic.name;
+    Plan plan;
+    auto refusal = i < kMaxTopics
+                       ? MakePlan(services, *call, topic, plan)
+                       : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
+    if (refusal) {
+      reply->Refuse(row, *std::move(refusal));
+    } else if (request.validate_only) {
+      row.partition_count = topic.partition_count;
+      row.replication_factor = topic.replication_factor;
+    } else {
+      StartCreation(services, reply, row, std::move(plan));
+    }
+  }
 }
 
 }  // namespace cairn::kafka_rpc

@@ -50,7 +50,7 @@ struct GroupMetrics::Answers {
   base::Mutex mutex;
   base::CondVar changed;
   uint64_t scrape CAIRN_GUARDED_BY(mutex) = 0;
-  std::array<bool, groups::kGroupsPartitions> busy CAIRN_GUARDED_BY(mutex) = {};
+  std::array<bool, broker::kGroupsTopic.partitions> busy CAIRN_GUARDED_BY(mutex) = {};
   size_t missing CAIRN_GUARDED_BY(mutex) = 0;  // answers that this scrape still awaits
   bool complete CAIRN_GUARDED_BY(mutex) = true;
   std::vector<GroupSummary> groups CAIRN_GUARDED_BY(mutex);
@@ -66,7 +66,7 @@ std::vector<GroupSummary> GroupMetrics::Ask(size_t max_offsets, bool& complete) 
     base::MutexLock lock(answers_->mutex);
     scrape = ++answers_->scrape;
     answers_->groups.clear();
-    for (int32_t partition = 0; partition < groups::kGroupsPartitions; ++partition) {
+    for (int32_t partition = 0; partition < broker::kGroupsTopic.partitions; ++partition) {
       bool& busy = answers_->busy[static_cast<size_t>(partition)];
       if (!std::exchange(busy, true)) asked.push_back(partition);
     }

@@ -67,13 +67,12 @@ std::string Summed(const telemetry::Samples& samples) {
 }
 
 void MetricsHistory::Start() {
-  executor_.Post([this] { Plan(); });
+  scope_.Post([this] { Plan(); });
 }
 
 void MetricsHistory::Plan() {
-  if (stopped_) return;
   const int64_t rest_ms = kEveryMs - clock_.WallMs() % kEveryMs;
-  timer_ = executor_.PostAfter(rest_ms * 1'000'000, [this] { Read(); });
+  scope_.After(rest_ms * 1'000'000, [this] { Read(); });
 }
 
 void MetricsHistory::Read() {
@@ -87,11 +86,8 @@ void MetricsHistory::Read() {
 }
 
 void MetricsHistory::Stop(absl::AnyInvocable<void()> done) {
-  executor_.Post([this, done = std::move(done)]() mutable {
-    stopped_ = true;
-    executor_.Cancel(timer_);
-    done();
-  });
+  scope_.Stop();
+  scope_.executor().Post(std::move(done));
 }
 
 std::string MetricsHistory::Text() const {

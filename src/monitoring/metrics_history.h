@@ -13,7 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
 #include "env/clock.h"
-#include "env/executor.h"
+#include "env/scope.h"
 #include "telemetry/registry.h"
 
 namespace cairn::monitoring {
@@ -28,7 +28,7 @@ class MetricsHistory {
 
   // All arguments outlive Stop. `executor` may block.
   MetricsHistory(env::Executor& executor, telemetry::Registry& registry, const env::Clock& clock)
-      : executor_(executor), registry_(registry), clock_(clock) {}
+      : registry_(registry), clock_(clock), scope_(executor) {}
 
   // Starts reading at every full minute, so that the readings of all nodes have the same times.
   void Start();
@@ -43,11 +43,9 @@ class MetricsHistory {
   void Plan();
   void Read();
 
-  env::Executor& executor_;
   telemetry::Registry& registry_;
   const env::Clock& clock_;
-  bool stopped_ = false;  // used on the executor, like the timer
-  env::Executor::TimerId timer_ = 0;
+  env::Scope scope_;
 
   mutable base::Mutex mutex_;
   std::deque<std::string> readings_ CAIRN_GUARDED_BY(mutex_);

@@ -1,13 +1,11 @@
 #include "rpc/describe_archive.h"
 
 #include <map>
-#include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/error_info.h"
-#include "base/mutex.h"
+#include "base/gather.h"
 #include "base/strings.h"
 #include "cluster/archive/archive_report.h"
 
@@ -15,72 +13,39 @@ namespace cairn::rpc {
 namespace {
 
 using cluster::ArchiveQuestion;
-using cluster::ArchiveReport;
 using cluster::PartitionArchive;
 
 // The node may read and write an object of 64 MiB first.
 constexpr int64_t kRepairTimeoutNs = 120'000'000'000;
 
-// One running description: collects each node's report about the partitions that it leads.
-class Surveying : public std::enable_shared_from_this<Surveying> {
+// Each node's report about the partitions that it leads.
+class ArchiveSurvey {
  public:
-  Surveying(const ServiceContext& context, std::string topic, v1::DescribeArchiveResponse& response,
-            absl::AnyInvocable<void(absl::Status)> done)
-      : context_(context), topic_(std::move(topic)), response_(response), done_(std::move(done)) {}
+  void Take(NodeId node, const absl::StatusOr<std::string>& answer) {
+    const auto report = answer.ok() ? cluster::DecodeArchiveReport(*answer) : answer.status();
+    if (!report.ok()) return void(silent_[node] = std::string(report.status().message()));
+    if (!report->unusable.empty()) silent_[node] = report->unusable;
+    for (const PartitionArchive& one : report->partitions) rows_[one.group][node] = one;
+  }
 
-  void Start(const ArchiveQuestion& question) {
-    std::vector<NodeId> nodes;
-    const auto view = context_.node.metadata();
-    for (const auto& [id, node] : view->metadata.nodes) {
-      if (node.is_member()) nodes.push_back(id);
-    }
-    {
-      const base::MutexLock lock(mutex_);
-      unanswered_ = nodes.size();
-    }
-    for (const NodeId node : nodes) {
-      context_.node.reports().Ask(
-          node, cluster::InquiryAboutArchive(question),
-          [self = shared_from_this(), node](const auto& answer) {
-            self->Take(node, answer.ok() ? cluster::DecodeArchiveReport(*answer) : answer.status());
-          });
+  // An empty `name` means all topics.
+  void Write(const cluster::Node& node, std::string_view name,
+             v1::DescribeArchiveResponse& response) const {
+    const auto view = node.metadata();
+    for (const auto& [number, topic] : view->metadata.topics) {
+      if (!name.empty() && topic.name != name) continue;
+      for (size_t i = 0; i < topic.partitions.size(); ++i) {
+        auto& row = *response.add_partitions();
+        row.set_topic(topic.name);
+        row.set_partition(static_cast<int32_t>(i));
+        WritePartition(topic.group(i), node.LeaderOf(topic.group(i)), row);
+      }
     }
   }
 
  private:
-  void Take(NodeId node, const absl::StatusOr<ArchiveReport>& report) {
-    {
-      const base::MutexLock lock(mutex_);
-      if (!report.ok()) {
-        silent_[node] = std::string(report.status().message());
-      } else {
-        if (!report->unusable.empty()) silent_[node] = report->unusable;
-        for (const PartitionArchive& one : report->partitions) rows_[one.group][node] = one;
-      }
-      if (--unanswered_ > 0) return;
-    }
-    Write();
-    done_(absl::OkStatus());
-  }
-
-  // Runs after the last answer, so no other thread uses the object.
-  void Write() {
-    const base::MutexLock lock(mutex_);
-    const auto view = context_.node.metadata();
-    for (const auto& [number, topic] : view->metadata.topics) {
-      if (!topic_.empty() && topic.name != topic_) continue;
-      for (size_t i = 0; i < topic.partitions.size(); ++i) {
-        auto& row = *response_.add_partitions();
-        row.set_topic(topic.name);
-        row.set_partition(static_cast<int32_t>(i));
-        WritePartition(topic.group(i), row);
-      }
-    }
-  }
-
-  void WritePartition(GroupId group, v1::ArchivedPartition& row) CAIRN_REQUIRES(mutex_) {
+  void WritePartition(GroupId group, NodeId leader, v1::ArchivedPartition& row) const {
     const auto said = rows_.find(group);
-    NodeId leader = context_.node.LeaderOf(group);
     // A deposed leader may not know yet that it is deposed.
     if (said != rows_.end() && !said->second.contains(leader)) leader = said->second.begin()->first;
     row.set_leader(leader.value());
@@ -105,15 +70,8 @@ class Surveying : public std::enable_shared_from_this<Surveying> {
     if (row.error().empty()) row.set_error(partition.trouble);
   }
 
-  const ServiceContext& context_;
-  const std::string topic_;
-  v1::DescribeArchiveResponse& response_;
-  absl::AnyInvocable<void(absl::Status)> done_;
-
-  base::Mutex mutex_;
-  size_t unanswered_ CAIRN_GUARDED_BY(mutex_) = 0;
-  std::map<NodeId, std::string> silent_ CAIRN_GUARDED_BY(mutex_);  // why each node archives nothing
-  std::map<GroupId, std::map<NodeId, PartitionArchive>> rows_ CAIRN_GUARDED_BY(mutex_);
+  std::map<NodeId, std::string> silent_;  // why each node archives nothing
+  std::map<GroupId, std::map<NodeId, PartitionArchive>> rows_;
 };
 
 }  // namespace
@@ -128,8 +86,20 @@ void StartDescribeArchive(const ServiceContext& context, const v1::DescribeArchi
   }
   const auto deed =
       request.flush() ? ArchiveQuestion::Deed::kFlush : ArchiveQuestion::Deed::kNothing;
-  std::make_shared<Surveying>(context, request.topic(), response, std::move(done))
-      ->Start({.deed = deed});
+  const base::Gather<ArchiveSurvey> survey(
+      [&context, topic = request.topic(), &response,
+       then = std::move(done)](const ArchiveSurvey& all) mutable {
+        all.Write(context.node, topic, response);
+        then(absl::OkStatus());
+      });
+  const auto view = context.node.metadata();
+  for (const auto& [id, node] : view->metadata.nodes) {
+    if (!node.is_member()) continue;
+    context.node.reports().Ask(id, cluster::InquiryAboutArchive({.deed = deed}),
+                               survey.Part([from = id](ArchiveSurvey& all, const auto& answer) {
+                                 all.Take(from, answer);
+                               }));
+  }
 }
 
 void StartRepairArchive(const ServiceContext& context, const v1::RepairArchiveRequest& request,

@@ -5,6 +5,7 @@
 
 #include "cairn/group_admin.h"
 #include "cairn/v1/groups.grpc.pb.h"
+#include "cluster/peers/peer_calls.h"
 #include "groups/group_errors.h"
 #include "server/cluster_testing.h"
 #include "server/server_testing.h"
@@ -347,9 +348,10 @@ TEST_F(ClusterGroupsTest, AnyNodeHasMembersOfOneGroup) {
 // Answers like a version without groups for gRPC, which does not know the method.
 TEST_F(ClusterGroupsTest, ANodeThatIsTooOldIsNamed) {
   std::promise<absl::StatusOr<std::string>> answered;
-  NodeAt(0).CallPeer(
-      NodeId(2), cluster::PeerMethod::kGroups, "\x7f", 10'000'000'000,
-      [&](absl::StatusOr<std::string> answer) { answered.set_value(std::move(answer)); });
+  NodeAt(0).CallPeer<cluster::calls::Groups>(
+      NodeId(2), "\x7f",
+      [&](absl::StatusOr<std::string> answer) { answered.set_value(std::move(answer)); },
+      10'000'000'000);
   const absl::Status refused =
       groups::Unanswered("node 2 (node-2)", answered.get_future().get().status());
   EXPECT_TRUE(absl::IsUnimplemented(refused)) << refused;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "s3/answers.h"
@@ -229,7 +230,7 @@ absl::StatusOr<HttpAnswer> S3Store::Ask(const HttpRequest& request, const std::s
                                         int64_t patience_ms) {
   const int64_t began_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   const bool creates = request.headers.contains("if-none-match");
-  int64_t pause_ms = kFirstPauseMs;
+  base::Backoff backoff_ms(kFirstPauseMs, kLongestPauseMs);
   int contended = 0;
   while (true) {
     CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, options_.credentials());
@@ -259,11 +260,11 @@ absl::StatusOr<HttpAnswer> S3Store::Ask(const HttpRequest& request, const std::s
       if (refusal.passes == Passes::kAtOnce && ++contended >= kMaxContendedTries) return failure;
     }
     const int64_t waited_ms = dependencies_.clock->MonotonicNs() / 1'000'000 - began_ms;
+    const int64_t pause_ms = backoff_ms.Next();
     // Up to a half longer, so that not all come back at once.
     const auto jitter =
         static_cast<int64_t>(dependencies_.random->Next() % static_cast<uint64_t>(pause_ms / 2));
     if (waited_ms + pause_ms > patience_ms || !Sleep(pause_ms + jitter)) return failure;
-    pause_ms = std::min(2 * pause_ms, kLongestPauseMs);
   }
 }
 

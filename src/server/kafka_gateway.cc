@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "cluster/peers/peer_calls.h"
 
 namespace cairn::server {
 
@@ -14,21 +15,13 @@ env::HostPort AdvertisedGateway(const ServerConfig& config, const std::string& b
   return address;
 }
 
-void AddPassedKafkaCalls(cluster::PeerMethods& methods,
-                         const std::atomic<kafka_rpc::KafkaServer*>& here) {
-  methods.Add(cluster::PeerMethod::kKafka, cluster::PeerMethods::Callers::kMembers,
-              [&here](cluster::PeerRequest request) {
-                kafka_rpc::KafkaServer* const server = here;
-                if (server == nullptr) {
-                  return request.responder.Respond(
-                      absl::UnavailableError("this node is not currently serving Kafka clients"));
-                }
-                server->AnswerPassed(std::move(request.payload),
-                                     [responder = std::move(request.responder)](
-                                         absl::StatusOr<std::string> answer) mutable {
-                                       responder.Respond(std::move(answer));
-                                     });
-              });
+void AddPassedKafkaCalls(cluster::Peers& peers, const std::atomic<kafka_rpc::KafkaServer*>& here) {
+  peers.Serve<cluster::calls::Kafka>([&here](NodeId, std::string request, auto respond) {
+    kafka_rpc::KafkaServer* const server = here;
+    if (server == nullptr)
+      return respond(absl::UnavailableError("this node is not currently serving Kafka clients"));
+    server->AnswerPassed(std::move(request), std::move(respond));
+  });
 }
 
 }  // namespace cairn::server

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <string>
 
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peers.h"
 #include "env/host_port.h"
 #include "kafka_rpc/kafka_server.h"
 #include "server/server_config.h"
@@ -17,7 +17,6 @@ env::HostPort AdvertisedGateway(const ServerConfig& config, const std::string& b
 
 // Lets other nodes pass on their clients' requests. `here` is null while the server starts, and
 // where Kafka's clients are not served.
-void AddPassedKafkaCalls(cluster::PeerMethods& methods,
-                         const std::atomic<kafka_rpc::KafkaServer*>& here);
+void AddPassedKafkaCalls(cluster::Peers& peers, const std::atomic<kafka_rpc::KafkaServer*>& here);
 
 }  // namespace cairn::server

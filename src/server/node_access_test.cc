@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 #include "consensus/peer/peer_transport.h"
 #include "server/access_table_testing.h"
 #include "server/secure_dialer.h"
@@ -15,30 +15,30 @@
 namespace cairn::server {
 namespace {
 
-constexpr std::pair<const char*, cluster::PeerMethod> kPeerMethods[] = {
-    {"Join", cluster::PeerMethod::kJoin},
-    {"Greeting", cluster::PeerMethod::kGreeting},
-    {"Command", cluster::PeerMethod::kCommand},
-    {"Produce", cluster::PeerMethod::kProduce},
-    {"Leads", cluster::PeerMethod::kLeads},
-    {"Members", cluster::PeerMethod::kMembers},
-    {"Report", cluster::PeerMethod::kReport},
-    {"Explain", cluster::PeerMethod::kExplain},
-    {"Transfer", cluster::PeerMethod::kTransfer},
-    {"Entries", cluster::PeerMethod::kEntries},
-    {"Damage", cluster::PeerMethod::kDamage},
-    {"Inquiry", cluster::PeerMethod::kInquiry},
-    {"Farewell", cluster::PeerMethod::kFarewell},
-    {"Shortage", cluster::PeerMethod::kShortage},
-    {"Groups", cluster::PeerMethod::kGroups},
-    {"Clock", cluster::PeerMethod::kClock},
-    {"ConfirmClock", cluster::PeerMethod::kConfirmClock},
-    {"Room", cluster::PeerMethod::kRoom},
-    {"Read", cluster::PeerMethod::kRead},
-    {"Probe", cluster::PeerMethod::kProbe},
-    {"Reach", cluster::PeerMethod::kReach},
-    {"Kafka", cluster::PeerMethod::kKafka},
-    {"Clean", cluster::PeerMethod::kClean},
+constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
+    {"Join", cluster::calls::Join::kMethod},
+    {"Greeting", cluster::calls::Greeting::kMethod},
+    {"Command", cluster::calls::RunCommand::kMethod},
+    {"Produce", cluster::calls::Produce::kMethod},
+    {"Leads", cluster::calls::Leads::kMethod},
+    {"Members", cluster::calls::Members::kMethod},
+    {"Report", cluster::calls::Report::kMethod},
+    {"Explain", cluster::calls::Explain::kMethod},
+    {"Transfer", cluster::calls::Transfer::kMethod},
+    {"Entries", cluster::calls::Entries::kMethod},
+    {"Damage", cluster::calls::Damage::kMethod},
+    {"Inquiry", cluster::calls::Inquire::kMethod},
+    {"Farewell", cluster::calls::Farewell::kMethod},
+    {"Shortage", cluster::calls::Shortage::kMethod},
+    {"Groups", cluster::calls::Groups::kMethod},
+    {"Clock", cluster::calls::Clock::kMethod},
+    {"ConfirmClock", cluster::calls::ConfirmClock::kMethod},
+    {"Room", cluster::calls::Room::kMethod},
+    {"Read", cluster::calls::Read::kMethod},
+    {"Probe", cluster::calls::Probe::kMethod},
+    {"Reach", cluster::calls::Reach::kMethod},
+    {"Kafka", cluster::calls::Kafka::kMethod},
+    {"Clean", cluster::calls::Clean::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.
@@ -92,8 +92,7 @@ TEST_F(NewNodeTest, MayAskWhatTheTableSays) {
   for (uint16_t number = 1; number < kBeyondAll; ++number) {
     const absl::Status status = Ask(number);
     const auto* const method =
-        std::ranges::find(kPeerMethods, cluster::PeerMethod{number},
-                          &std::pair<const char*, cluster::PeerMethod>::second);
+        std::ranges::find(kPeerMethods, number, &std::pair<const char*, uint16_t>::second);
     if (method == std::end(kPeerMethods)) {
       EXPECT_TRUE(absl::IsUnimplemented(status))
           << "the call " << number << " of nodes is missing here and in access_table.txt";

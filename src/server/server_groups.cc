@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cluster/peers/peer_calls.h"
 #include "env/posix.h"
 
 namespace cairn::server {
@@ -19,28 +20,21 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
                          [&logger](int32_t partition, const absl::Status& why) {
                            logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
                                       "consumer groups cannot be read",
-                                      {{"topic", std::string(broker::kGroupsTopic)},
+                                      {{"topic", std::string(broker::kGroupsTopic.name)},
                                        {"partition", int64_t{partition}},
                                        {"error", std::string(base::StdView(why.message()))}});
                          }},
                     {.group = {.initial_delay_ms = config.group_initial_delay_ms},
                      .offsets_retention_ms = config.group_offsets_retention_ms}),
       desk_(node, coordinators_, reader),
-      client_(node, coordinators_, desk_, loop) {}
+      client_(node, coordinators_, loop) {}
 
-void ServerGroups::AddMethods(cluster::PeerMethods& methods,
-                              const std::atomic<ServerGroups*>& here) {
-  const auto answer = [&here](cluster::PeerRequest request) {
+void ServerGroups::AddMethods(cluster::Peers& peers, const std::atomic<ServerGroups*>& here) {
+  peers.Serve<cluster::calls::Groups>([&here](NodeId, const std::string& call, auto respond) {
     ServerGroups* const groups = here;
-    if (groups == nullptr) {
-      return request.responder.Respond(absl::UnavailableError("this node is starting"));
-    }
-    groups->desk().Answer(request.payload, [responder = std::move(request.responder)](
-                                               absl::StatusOr<std::string> bytes) mutable {
-      responder.Respond(std::move(bytes));
-    });
-  };
-  methods.Add(cluster::PeerMethod::kGroups, cluster::PeerMethods::Callers::kMembers, answer);
+    if (groups == nullptr) return respond(absl::UnavailableError("this node is starting"));
+    groups->desk_.Answer(call, std::move(respond));
+  });
 }
 
 }  // namespace cairn::server

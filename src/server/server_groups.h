@@ -22,10 +22,9 @@ class ServerGroups {
                env::EventLoop& reader, monitoring::Logger& logger);
 
   // Adds the calls of other nodes about consumer groups. `here` is null while the server starts.
-  static void AddMethods(cluster::PeerMethods& methods, const std::atomic<ServerGroups*>& here);
+  static void AddMethods(cluster::Peers& peers, const std::atomic<ServerGroups*>& here);
 
   groups::Coordinators& coordinators() { return coordinators_; }
-  groups::CallDesk& desk() { return desk_; }
   groups::GroupClient& client() { return client_; }
 
  private:

@@ -114,9 +114,9 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
     }
     report_.Answer(std::move(inquiry), std::move(done));
   };
-  dependencies.add_methods = [this](cluster::PeerMethods& methods) {
-    ServerGroups::AddMethods(methods, groups_here_);
-    AddPassedKafkaCalls(methods, kafka_here_);
+  dependencies.add_methods = [this](cluster::Peers& peers) {
+    ServerGroups::AddMethods(peers, groups_here_);
+    AddPassedKafkaCalls(peers, kafka_here_);
   };
   dependencies.tracer = exporter_.tracer();
   dependencies.on_end = on_end_;

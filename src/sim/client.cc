@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "cluster/plan/command.h"
 #include "log/records.h"
 #include "log/v1/log.pb.h"
@@ -36,7 +37,7 @@ std::optional<Access> Client::Find(bool anywhere) {
   auto topic = view->metadata.topics.begin();
   std::advance(topic, world_.dice.Below(view->metadata.topics.size()));
   // These topics have clients of their own.
-  if (topic->second.name == broker::kGroupsTopic || topic->second.name == kTableTopic) {
+  if (broker::IsInternalName(topic->second.name) || topic->second.name == kTableTopic) {
     return std::nullopt;
   }
   const auto partition = world_.dice.Below(topic->second.partitions.size());

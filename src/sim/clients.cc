@@ -4,6 +4,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "cluster/plan/command.h"
 #include "sim/client.h"
 #include "sim/last_values.h"
@@ -291,7 +292,7 @@ class Administrator final : public Client {
     auto topic = view.metadata.topics.begin();
     std::advance(topic, world_.dice.Below(view.metadata.topics.size()));
     const auto partitions = static_cast<int32_t>(topic->second.partitions.size());
-    if (topic->second.name == broker::kGroupsTopic || partitions >= kMostPartitions) return;
+    if (broker::IsInternalName(topic->second.name) || partitions >= kMostPartitions) return;
     world_.Note("a partition more: " + topic->second.name);
     node.topics().AddPartitions(topic->second.name, partitions + 1, {},
                                 [](const absl::StatusOr<broker::TopicInfo>&) {});

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "broker/internal_topic.h"
 #include "groups/coordinators.h"
 #include "sim/client.h"
 #include "sim/workload.h"
@@ -36,7 +37,7 @@ class GroupCaller : public Client {
   // answer when there was no coordinator, or not in time.
   template <typename Answer, typename Call>
   void Ask(int64_t timeout_ms, Call call, absl::AnyInvocable<void(std::optional<Answer>)> done) {
-    const auto access = FindPartition(std::string(broker::kGroupsTopic), 0, false);
+    const auto access = FindPartition(std::string(broker::kGroupsTopic.name), 0, false);
     struct Pending {
       absl::AnyInvocable<void(std::optional<Answer>)> done;
       void Finish(std::optional<Answer> answer) {

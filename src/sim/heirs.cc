@@ -10,6 +10,7 @@
 #include "archive/topic_list.h"
 #include "archive/tree_owner.h"
 #include "base/status_macros.h"
+#include "broker/internal_topic.h"
 #include "cluster/plan/group_id.h"
 #include "env/waiting.h"
 #include "log/records.h"
@@ -90,7 +91,7 @@ class Restoration {
     for (const archive::ArchivedTopic& topic : stored->list.topics) {
       // A compacted topic is restored by a copy, not by a link: CompareArchivedTable.
       const bool is_copied = topic.name == kTableTopic;
-      if (topic.deleted_ms || topic.name == broker::kGroupsTopic || is_copied) continue;
+      if (topic.deleted_ms || broker::IsInternalName(topic.name) || is_copied) continue;
       CAIRN_RETURN_IF_ERROR(RestoreTopic(old_cluster, topic));
       ++topics_;
     }

@@ -89,7 +89,7 @@ class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents 
 HttpPort::HttpPort(const Dependencies& dependencies)
     : loop_(dependencies.loop),
       desk_(dependencies.node, dependencies.groups, dependencies.reader),
-      groups_(dependencies.node, dependencies.groups, desk_, dependencies.loop),
+      groups_(dependencies.node, dependencies.groups, dependencies.loop),
       readers_(dependencies.reader),
       context_{.broker = dependencies.node,
                .node = dependencies.node,

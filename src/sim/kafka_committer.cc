@@ -18,7 +18,8 @@ constexpr int16_t kFetchOneGroup = 7;
 
 // The simulator creates only the first partition of the groups topic.
 std::string GroupInFirstPartition(std::string name) {
-  while (groups::PartitionOfGroup(name) != 0) name += static_cast<char>('a' + name.size() % 26);
+  while (groups::kGroupsTopic.PartitionOf(name) != 0)
+    name += static_cast<char>('a' + name.size() % 26);
   return name;
 }
 

@@ -151,7 +151,7 @@ class KafkaConsumer final : public KafkaReader {
   bool ChooseTarget(const cluster::Metadata& metadata) {
     const auto index = static_cast<ptrdiff_t>(world_.dice.Below(metadata.topics.size()));
     const cluster::Topic& topic = std::next(metadata.topics.begin(), index)->second;
-    if (topic.name == broker::kGroupsTopic || topic.name == kTableTopic) return false;
+    if (topic.name == broker::kGroupsTopic.name || topic.name == kTableTopic) return false;
     SetTarget(topic, topic.partitions.size());
     position_.reset();
     return true;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/peers/peer_calls.h"
 #include "sim/kafka_port.h"
 
 namespace cairn::sim {
@@ -165,15 +166,13 @@ void Machine::Boot() {
   dependencies.on_end = [this, boot = boot_number_](cluster::NodeEnd end) {
     world_.fabric.Post([this, boot, end] { OnEnd(boot, end); });
   };
-  dependencies.add_methods = [this](cluster::PeerMethods& methods) {
-    methods.Add(cluster::PeerMethod::kKafka, cluster::PeerMethods::Callers::kMembers,
-                [this](cluster::PeerRequest request) {
-                  boot_->kafka->AnswerPassed(std::move(request.payload),
-                                             [responder = std::move(request.responder)](
-                                                 absl::StatusOr<std::string> answer) mutable {
-                                               responder.Respond(std::move(answer));
-                                             });
-                });
+  dependencies.add_methods = [this](cluster::Peers& peers) {
+    peers.Serve<cluster::calls::Kafka>([this](NodeId, std::string request, auto respond) {
+      boot_->kafka->AnswerPassed(std::move(request), std::move(respond));
+    });
+    peers.Serve<cluster::calls::Groups>([this](NodeId, const std::string& call, auto respond) {
+      boot_->http->group_calls().Answer(call, std::move(respond));
+    });
   };
   cluster::NodeOptions node;
   if ((!options_.founds || founded_) && founding_ != Founding::kAlone) node.join_addresses = join_;

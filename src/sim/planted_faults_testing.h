@@ -25,7 +25,7 @@ class EarlyDrop final : public cluster::CompactionSteps {
   cluster::CleanAnswer::Log Receive(const cluster::CleanAnswer::Log& row,
                                     Offset clean) const override {
     cluster::CleanAnswer::Log early = row;
-    early.mark = static_cast<int64_t>(clean.value());
+    early.mark = clean;
     return early;
   }
 };
@@ -51,7 +51,7 @@ class OldLog final : public cluster::CompactionSteps {
                                     Offset /*clean*/) const override {
     cluster::CleanAnswer::Log member = row;
     member.member = true;
-    if (!row.member) member.mark = 0;
+    if (!row.member) member.mark = Offset();
     return member;
   }
 };

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "base/json.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "cluster/plan/command.h"
 #include "groups/groups_topic.h"
 #include "sim/archive_check.h"
@@ -135,7 +136,7 @@ class Run {
     node.CreateTopic(std::string(kTableTopic), kTablePartitions, 0, TableSettings(),
                      [](const absl::StatusOr<broker::TopicInfo>&) {});
     // One partition is enough for one group, and cheaper to simulate.
-    node.CreateTopic(std::string(broker::kGroupsTopic), 1, 0, groups::GroupsTopicSettings(),
+    node.CreateTopic(std::string(broker::kGroupsTopic.name), 1, 0, groups::GroupsTopicSettings(),
                      [](const absl::StatusOr<broker::TopicInfo>&) {});
     world_.Expect(kFormMs, "the topics are not there", [this] {
       return cluster_.Metadata()->metadata.topics.size() < 5 ? "topics are missing"

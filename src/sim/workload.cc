@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "sim/client.h"
 #include "sim/group_member.h"
 #include "sim/kafka_client.h"
@@ -168,7 +169,7 @@ void Workload::StartProbes() {
   consumer_probe_ = NewConsumerProbe(cluster_, *this, reader_facts_);
   consumer_probe_->Act();
   for (const auto& [number, topic] : view->metadata.topics) {
-    if (topic.name == broker::kGroupsTopic) continue;
+    if (broker::IsInternalName(topic.name)) continue;
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       probes_.push_back(
           std::make_shared<Probe>(cluster_, *this, topic.name, static_cast<int32_t>(i)));

@@ -12,6 +12,7 @@
 #include "archive/object_names.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "broker/topic.h"
 #include "client/client_impl.h"
 
@@ -46,7 +47,7 @@ absl::StatusOr<std::vector<TopicWork>> Choose(const archive::TopicList& list,
   if (!choice.topics.empty()) return chosen;
   for (const archive::ArchivedTopic& topic : list.topics) {
     // Only nodes write to the topic of the groups.
-    if (topic.deleted_ms || topic.name == broker::kGroupsTopic) continue;
+    if (topic.deleted_ms || broker::IsInternalName(topic.name)) continue;
     if (list.Find(topic.name) == &topic) chosen.push_back({.archived = topic, .name = topic.name});
   }
   return chosen;

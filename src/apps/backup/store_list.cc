@@ -11,6 +11,7 @@
 #include "archive/chain_end.h"
 #include "archive/object_names.h"
 #include "base/status_macros.h"
+#include "broker/internal_topic.h"
 #include "broker/topic.h"
 #include "env/waiting.h"
 
@@ -61,7 +62,7 @@ absl::StatusOr<ListJson> ListStore(env::ObjectStore& store) {
     if (!list.ok() && !absl::IsNotFound(list.status())) return list.status();
     for (const archive::ArchivedTopic& topic :
          list.ok() ? list->topics : decltype(list->topics){}) {
-      if (topic.name == broker::kGroupsTopic) continue;
+      if (broker::IsInternalName(topic.name)) continue;
       ListJson json = TopicJson(topic);
       CAIRN_RETURN_IF_ERROR(AddEnds(store, cluster, topic, json));
       topics.push_back(std::move(json));

@@ -25,6 +25,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/compaction_settings.h"
+#include "broker/internal_topic.h"
 #include "broker/topic.h"
 #include "cairn/admin.h"
 #include "env/waiting.h"
@@ -68,7 +69,7 @@ absl::StatusOr<std::vector<TopicInfo>> TopicsToBackUp(Admin& admin,
   if (names.empty()) {
     CAIRN_ASSIGN_OR_RETURN(topics, admin.ListTopics());
     // Only nodes write there, so it could not be restored.
-    std::erase_if(topics, [](const TopicInfo& one) { return one.name == broker::kGroupsTopic; });
+    std::erase_if(topics, [](const TopicInfo& one) { return broker::IsInternalName(one.name); });
     return topics;
   }
   for (const std::string& name : std::set(names.begin(), names.end())) {

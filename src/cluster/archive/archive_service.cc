@@ -5,6 +5,7 @@
 
 #include "archive/tree_owner.h"
 #include "base/error_info.h"
+#include "base/gather.h"
 #include "base/strings.h"
 #include "broker/producer_trail.h"
 #include "cluster/archive/archive_folder.h"
@@ -15,8 +16,6 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kLookEveryMs = 1'000;
-constexpr int64_t kCheckEveryMs = 3'600'000;
-constexpr int64_t kCheckAgainMs = 10'000;  // after a failed check of the store
 
 // "t/0: from offset 0 to 3000".
 std::string InWords(const archive::ChainRetention::Missing& missing, const std::string& partition) {
@@ -65,14 +64,17 @@ ArchiveService::ArchiveService(Dependencies dependencies)
 
 void ArchiveService::Start() {
   dependencies_.node->SetArchiveReads(reads_);
-  dependencies_.loop->Post([self = shared_from_this()] { self->Tick(); });
+  scope_.Post([this] { Tick(); });
+  scope_.Every(kLookEveryMs * 1'000'000, [this] {
+    Tick();
+    return true;
+  });
 }
 
 void ArchiveService::Stop() {
-  stopped_ = true;
+  scope_.Stop();
   reads_->Stop();
   trimmer_->Stop();
-  dependencies_.loop->Cancel(timer_);
   for (auto& [group, work] : work_) work.Stop();
   work_.clear();
   for (auto& go_on : std::exchange(after_check_, {})) go_on();
@@ -160,7 +162,7 @@ void ArchiveService::Repair(GroupId group, Offset first,
 
 void ArchiveService::Need(const std::string& topic_directory,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  if (stopped_) return done(absl::UnavailableError("the node is stopping"));
+  if (scope_.stopped()) return done(absl::UnavailableError("the node is stopping"));
   if (!checked_) {
     if (after_check_.size() >= kMaxAfterCheck) {
       return done(absl::UnavailableError("the store is being checked; try again"));
@@ -190,9 +192,8 @@ void ArchiveService::Need(const std::string& topic_directory,
 }
 
 void ArchiveService::Tick() {
-  if (stopped_) return;
   // A node without a cluster has no records to archive and no folder name.
-  if (dependencies_.node->cluster_id().is_nil()) return TickLater();
+  if (dependencies_.node->cluster_id().is_nil()) return;
   if (!checking_ && NowMs() >= next_check_ms_) Check();
   if (const auto store = CheckStore(); IsReady() && store && !store->ok()) SetUsable(*store);
   if (IsReady()) {
@@ -204,17 +205,10 @@ void ArchiveService::Tick() {
     trimmer_->Look();
   }
   Publish();
-  TickLater();
-}
-
-void ArchiveService::TickLater() {
-  timer_ = dependencies_.loop->PostAfter(kLookEveryMs * 1'000'000,
-                                         [self = shared_from_this()] { self->Tick(); });
 }
 
 void ArchiveService::CheckSoon() {
-  check_pause_ms_ = std::clamp(2 * check_pause_ms_, kCheckAgainMs, kCheckEveryMs);
-  next_check_ms_ = std::min(next_check_ms_, checked_ms_ + check_pause_ms_);
+  next_check_ms_ = std::min(next_check_ms_, checked_ms_ + check_backoff_ms_.Next());
 }
 
 void ArchiveService::Check() {
@@ -238,7 +232,7 @@ void ArchiveService::OnChecked(const std::vector<archive::CheckedRequest>& reque
   }
   // Retention would find this out only when the first object expires.
   if (const absl::Status deletion = archive::DeletionOf(requests);
-      absl::IsPermissionDenied(deletion) && !stopped_) {
+      absl::IsPermissionDenied(deletion) && !scope_.stopped()) {
     Event(EventLevel::kWarn, "cannot delete expired objects from the archive",
           {{"error", std::string(deletion.message())}});
   }
@@ -296,21 +290,17 @@ bool ArchiveService::IsNamed() {
   const base::Uuid known = dependencies_.node->metadata()->metadata.archive_store;
   if (!store_id_ || !known.is_nil()) return store_id_ == known;
   if (std::exchange(naming_, true)) return false;
-  dependencies_.node->commands().Run(NameArchive{*store_id_},
-                                     [weak = weak_from_this(), loop = dependencies_.loop](
-                                         const absl::StatusOr<CommandResult>& /*result*/) {
-                                       // After a failure, the next round tries again.
-                                       loop->Post([weak] {
-                                         if (const auto self = weak.lock()) self->naming_ = false;
-                                       });
-                                     });
+  dependencies_.node->commands().Run(
+      NameArchive{*store_id_}, scope_.Bind([this](const absl::StatusOr<CommandResult>& /*result*/) {
+        naming_ = false;  // after a failure, the next round tries again
+      }));
   return false;
 }
 
 void ArchiveService::SetUsable(absl::Status usable) {
   checking_ = false;
   next_check_ms_ = NowMs() + (usable.ok() ? kCheckEveryMs : kCheckAgainMs);
-  if (stopped_) return;
+  if (scope_.stopped()) return;
   if (usable.ok() && !IsReady()) Event(EventLevel::kInfo, "archive ready", {});
   // Log only when the code changes, because each check's message names another object.
   if (!usable.ok() && usable.code() != totals_.usable.code()) {
@@ -329,27 +319,25 @@ void ArchiveService::Look() {
       led[hosted->loop].push_back({hosted, {}});
   }
   // The results leave out partitions that this node no longer leads.
-  const auto all = std::make_shared<std::vector<Led>>();
-  const auto loops = std::make_shared<size_t>(led.size());
-  if (led.empty()) return TakeLook({});
+  const base::Gather<std::vector<Led>> all(
+      [this](const std::vector<Led>& found) { TakeLook(found); });
   for (auto& [loop, groups] : led) {
-    loop->Post([self = shared_from_this(), groups = std::move(groups), all, loops]() mutable {
+    auto add = all.Part([](std::vector<Led>& found, const std::vector<Led>& more) {
+      found.insert(found.end(), more.begin(), more.end());
+    });
+    loop->Post([groups = std::move(groups), done = scope_.Bind(std::move(add))]() mutable {
       for (Led& one : groups) {
         consensus::RaftReplica& replica = *one.hosted->replica;
         one.committed = {.log = replica.log(),
                          .end_index = replica.committed_here() + 1,
                          .end_offset = one.hosted->partition->high_watermark()};
       }
-      self->dependencies_.loop->Post([self, groups = std::move(groups), all, loops] {
-        all->insert(all->end(), groups.begin(), groups.end());
-        if (--*loops == 0) self->TakeLook(*all);
-      });
+      done(std::move(groups));
     });
   }
 }
 
 void ArchiveService::TakeLook(const std::vector<Led>& led) {
-  if (stopped_) return;
   std::map<GroupId, Work> work;
   for (const Led& one : led) {
     if (one.committed.log == nullptr) continue;  // being opened again after a fault of the disk
@@ -380,13 +368,8 @@ ArchiveService::Work ArchiveService::MakeWork(
       [loop, replica = std::weak_ptr(hosted)](absl::AnyInvocable<void(absl::Status)> done) {
         const auto here = replica.lock();
         if (here == nullptr) return done(absl::UnavailableError("the replica is closed"));
-        here->partition->AwaitPlace(
-            broker::LogPlace::End(), broker::EndIs::kProven,
-            [loop, done = std::move(done)](absl::Status status) mutable {
-              loop->Post([done = std::move(done), status = std::move(status)]() mutable {
-                done(std::move(status));
-              });
-            });
+        here->partition->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kProven,
+                                    env::On(*loop, std::move(done)));
       };
   const archive::Archiver::Dependencies with{
       .store = dependencies_.store,
@@ -416,7 +399,7 @@ ArchiveService::Work ArchiveService::MakeWork(
 
 // Only one task runs on a node at a time, because a base holds an object in memory.
 void ArchiveService::KeepBases() {
-  if (stopped_ || !IsReady() || keeps_base_) return;
+  if (scope_.stopped() || !IsReady() || keeps_base_) return;
   const auto view = dependencies_.node->metadata();
   for (const auto& [group, work] : work_) {
     const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
@@ -437,7 +420,7 @@ void ArchiveService::KeepBases() {
     return work.bases->Work(facts, [weak = weak_from_this(),
                                     id = group](const absl::Status& status) {
       const auto self = weak.lock();
-      if (self == nullptr || self->stopped_) return;
+      if (self == nullptr || self->scope_.stopped()) return;
       self->keeps_base_ = false;
       if (!status.ok()) {
         self->Event(EventLevel::kWarn, "archive's base not kept, to be tried again",
@@ -450,7 +433,7 @@ void ArchiveService::KeepBases() {
 }
 
 void ArchiveService::RemoveDue() {
-  if (stopped_ || !IsReady()) return;
+  if (scope_.stopped() || !IsReady()) return;
   const auto view = dependencies_.node->metadata();
   for (const auto& [group, work] : work_) {
     if (removing_ >= kMaxRemovals) return;
@@ -475,7 +458,7 @@ void ArchiveService::RemoveDue() {
 }
 
 void ArchiveService::WriteDue() {
-  if (stopped_ || !IsReady()) return;
+  if (scope_.stopped() || !IsReady()) return;
   std::vector<std::pair<int64_t, GroupId>> due;
   for (const auto& [group, work] : work_) {
     if (work.archiver->IsDue()) due.emplace_back(work.archiver->waiting_since_ms(), group);
@@ -500,9 +483,9 @@ void ArchiveService::Count(const archive::ArchiverStatus& before,
                            const archive::ArchiverStatus& after, GroupId group) {
   totals_.objects += after.objects - before.objects;
   totals_.bytes += after.bytes - before.bytes;
-  if (stopped_) return;
+  if (scope_.stopped()) return;
   if (!after.trouble.ok() && !after.conflict) CheckSoon();
-  if (after.objects > before.objects) check_pause_ms_ = 0;
+  if (after.objects > before.objects) check_backoff_ms_.Reset();
   const std::string words(after.trouble.message());
   if (after.conflict && !before.conflict) {
     Event(EventLevel::kError, "archive conflict",

@@ -21,6 +21,7 @@
 #include "archive/base_writer.h"
 #include "archive/chain_retention.h"
 #include "archive/store_check.h"
+#include "base/backoff.h"
 #include "base/mutex.h"
 #include "broker/replica_host.h"
 #include "cluster/archive/archive_reads.h"
@@ -33,6 +34,7 @@
 #include "env/executor.h"
 #include "env/object_store.h"
 #include "env/random.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
@@ -80,6 +82,9 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   void Need(const std::string& topic_directory, absl::AnyInvocable<void(absl::Status)> done);
 
  private:
+  static constexpr int64_t kCheckEveryMs = 3'600'000;
+  static constexpr int64_t kCheckAgainMs = 10'000;  // after a failed check of the store
+
   // A partition that this node leads, and its committed records.
   struct Led {
     std::shared_ptr<const broker::HostedReplica> hosted;
@@ -102,7 +107,6 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   bool IsReady() const { return checked_ && totals_.usable.ok(); }
   void Tick();
-  void TickLater();
   void Check();
   // Checks the store again soon, because an object could not be written.
   void CheckSoon();
@@ -127,16 +131,16 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   void Event(EventLevel level, const std::string& event, const EventFields& fields) const;
 
   const Dependencies dependencies_;
-  bool stopped_ = false;
-  env::Executor::TimerId timer_ = 0;
+  env::Scope scope_{*dependencies_.loop};
   bool checking_ = false;
   bool checked_ = false;
   std::vector<absl::AnyInvocable<void()>> after_check_;
   std::optional<base::Uuid> store_id_;  // absent until the store has told its id
   bool naming_ = false;
   int64_t next_check_ms_ = 0;
-  int64_t checked_ms_ = 0;      // when the last check began
-  int64_t check_pause_ms_ = 0;  // until the next check, while writes fail and checks pass
+  int64_t checked_ms_ = 0;  // when the last check began
+  base::Backoff check_backoff_ms_{
+      kCheckAgainMs, kCheckEveryMs};  // until the next check, while writes fail and checks pass
   std::map<GroupId, Work> work_;
   size_t writing_ = 0;
   size_t removing_ = 0;

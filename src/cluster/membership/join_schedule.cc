@@ -29,13 +29,9 @@ void JoinSchedule::Answered(const std::string& address, const std::string& error
   attempt.under_way = false;
   attempt.error = error;
   // A successful join brings the member at once. If it does not, a quick retry would not help.
-  attempt.failures = error.empty() ? 0 : std::min(attempt.failures + 1, 30);
-  const int64_t pause_ns =
-      error.empty() ? kLongestPauseNs
-                    : std::min(kLongestPauseNs, kFirstPauseNs << std::min(attempt.failures, 10));
-  // Wait 50 to 100 % of the pause, so that nodes that start together do not retry together.
-  attempt.next_ns = now_ns + pause_ns / 2 +
-                    static_cast<int64_t>(random_.Next() % static_cast<uint64_t>(pause_ns / 2));
+  if (error.empty()) attempt.backoff_ns.Reset();
+  const int64_t pause_ns = error.empty() ? kLongestPauseNs : attempt.backoff_ns.Next();
+  attempt.next_ns = now_ns + base::WithJitter(pause_ns, random_.Next());
 }
 
 std::string JoinSchedule::ErrorOf(const std::string& address) const {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "env/random.h"
 
 namespace cairn::cluster {
@@ -34,7 +35,7 @@ class JoinSchedule {
 
  private:
   struct Attempt {
-    int failures = 0;
+    base::Backoff backoff_ns{2 * kFirstPauseNs, kLongestPauseNs};
     int64_t next_ns = 0;
     bool under_way = false;
     std::string error;

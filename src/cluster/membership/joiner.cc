@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kFirstJoinPauseMs = 100;
-constexpr int64_t kLongestJoinPauseMs = 2'000;
-constexpr int64_t kCallTimeoutNs = 10'000'000'000;
+constexpr int64_t kFoundAgainNs = 2'000'000'000;  // after a disk error
 // Addresses that are greeted at once.
 constexpr size_t kMaxGreeted = 32;
 // Limits the members, so that forged ones cannot keep the joiner asking for ever.
@@ -19,13 +17,12 @@ constexpr size_t kMaxHeard = 16;
 }  // namespace
 
 void Joiner::Start() {
-  dependencies_.executor->Post([self = shared_from_this()] {
-    if (self->dependencies_.found) {
-      self->Greet();
-      self->dependencies_.executor->PostAfter(self->dependencies_.found_after_ns,
-                                              [self] { self->Found(); });
+  scope_.Post([this] {
+    if (dependencies_.found) {
+      Greet();
+      scope_.After(dependencies_.found_after_ns, [this] { Found(); });
     }
-    self->AskNext();
+    AskNext();
   });
 }
 
@@ -35,37 +32,33 @@ void Joiner::Greet() {
   std::vector<std::string> addresses = dependencies_.addresses();
   if (addresses.size() > kMaxGreeted) addresses.resize(kMaxGreeted);
   for (const std::string& address : addresses) {
-    dependencies_.transport->CallAddress(address, static_cast<uint16_t>(PeerMethod::kGreeting), "",
-                                         kCallTimeoutNs, [](const absl::StatusOr<std::string>&) {});
+    dependencies_.peers->CallAddress<calls::Greeting>(address, {}, [](const auto& /*answer*/) {});
   }
 }
 
 void Joiner::HeardMember(const base::Uuid& cluster, const std::string& address) {
-  dependencies_.executor->Post([self = shared_from_this(), cluster, address] {
-    self->dependencies_.heard(cluster);
-    auto& heard = self->heard_;
+  scope_.Post([this, cluster, address] {
+    dependencies_.heard(cluster);
+    auto& heard = heard_;
     const auto known = std::find(heard.begin(), heard.end(), address);
     const bool first = heard.empty();
     if (known != heard.end()) heard.erase(known);
     heard.insert(heard.begin(), address);
     if (heard.size() > kMaxHeard) heard.pop_back();
     // Ask the member at once: it may be the only known one.
-    if (!first || self->pause_ == 0) return;
-    self->dependencies_.executor->Cancel(std::exchange(self->pause_, 0));
-    self->AskNext();
+    if (!first || pause_ == 0) return;
+    dependencies_.executor->Cancel(std::exchange(pause_, 0));
+    AskNext();
   });
 }
 
 void Joiner::Found() {
-  if (stopped_ || !heard_.empty()) return;
-  stopped_ = dependencies_.found().ok();
-  if (stopped_) return;
-  dependencies_.executor->PostAfter(kLongestJoinPauseMs * 1'000'000,
-                                    [self = shared_from_this()] { self->Found(); });
+  if (!heard_.empty()) return;
+  if (dependencies_.found().ok()) return Stop();
+  scope_.After(kFoundAgainNs, [this] { Found(); });
 }
 
 void Joiner::AskNext() {
-  if (stopped_) return;
   if (round_.empty()) {
     round_ = dependencies_.addresses();
     for (const std::string& address : heard_) {
@@ -78,35 +71,22 @@ void Joiner::AskNext() {
   if (round_.empty()) return Pause();
   const std::string address = std::move(round_.back());
   round_.pop_back();
-  dependencies_.transport->CallAddress(
-      address, static_cast<uint16_t>(PeerMethod::kJoin), Encode(dependencies_.request),
-      kCallTimeoutNs, [self = shared_from_this(), address](absl::StatusOr<std::string> answer) {
-        self->dependencies_.executor->Post(
-            [self, address, answer = std::move(answer)] { self->OnAnswer(address, answer); });
-      });
+  dependencies_.peers->CallAddress<calls::Join>(
+      address, dependencies_.request,
+      scope_.Bind([this, address](const auto& response) { OnAnswer(address, response); }));
 }
 
-void Joiner::OnAnswer(const std::string& address, const absl::StatusOr<std::string>& answer) {
-  if (stopped_) return;
-  const auto response =
-      answer.ok() ? DecodeJoinResponse(*answer) : absl::StatusOr<JoinResponse>(answer.status());
-  if (response.ok()) {
-    stopped_ = dependencies_.joined(*response).ok();
-    if (!stopped_) Pause();
-    return;
-  }
+void Joiner::OnAnswer(const std::string& address, const absl::StatusOr<JoinResponse>& response) {
+  if (response.ok()) return dependencies_.joined(*response).ok() ? Stop() : Pause();
   dependencies_.refused(address, response.status());
-  if (round_.empty()) return Pause();
-  dependencies_.executor->PostAfter(0, [self = shared_from_this()] { self->AskNext(); });
+  round_.empty() ? Pause() : AskNext();
 }
 
 void Joiner::Pause() {
-  pause_ms_ = std::clamp(pause_ms_ * 2, kFirstJoinPauseMs, kLongestJoinPauseMs);
-  const int64_t wait_ms = pause_ms_ / 2 + static_cast<int64_t>(dependencies_.random->Next() %
-                                                               static_cast<uint64_t>(pause_ms_));
-  pause_ = dependencies_.executor->PostAfter(wait_ms * 1'000'000, [self = shared_from_this()] {
-    self->pause_ = 0;
-    self->AskNext();
+  const int64_t wait_ms = base::WithJitter(backoff_ms_.Next(), dependencies_.random->Next());
+  pause_ = scope_.After(wait_ms * 1'000'000, [this] {
+    pause_ = 0;
+    AskNext();
   });
 }
 

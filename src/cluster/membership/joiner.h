@@ -11,22 +11,23 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "base/backoff.h"
 #include "cluster/peers/peer_payloads.h"
-#include "consensus/peer/peer_transport.h"
+#include "cluster/peers/peers.h"
 #include "env/executor.h"
 #include "env/random.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
-class Joiner : public std::enable_shared_from_this<Joiner> {
+class Joiner {
  public:
   struct Dependencies {
-    consensus::PeerTransport* transport;
+    Peers* peers;
     env::Executor* executor;
     env::Random* random;
     // Returns the addresses to ask, for each round anew. The list may be empty.
@@ -43,10 +44,11 @@ class Joiner : public std::enable_shared_from_this<Joiner> {
     absl::AnyInvocable<void(const base::Uuid& cluster)> heard;
     int64_t found_after_ns = 0;
   };
-  explicit Joiner(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
+  explicit Joiner(Dependencies dependencies)
+      : dependencies_(std::move(dependencies)), scope_(*dependencies_.executor) {}
 
   void Start();
-  void Stop() { stopped_ = true; }
+  void Stop() { scope_.Stop(); }
 
   // A member of a cluster has introduced itself. Any thread.
   void HeardMember(const base::Uuid& cluster, const std::string& address);
@@ -56,14 +58,14 @@ class Joiner : public std::enable_shared_from_this<Joiner> {
   void AskNext();
   void Pause();
   void Found();
-  void OnAnswer(const std::string& address, const absl::StatusOr<std::string>& answer);
+  void OnAnswer(const std::string& address, const absl::StatusOr<JoinResponse>& response);
 
   Dependencies dependencies_;
   std::vector<std::string> heard_;  // members, the last heard first
   std::vector<std::string> round_;  // to be asked before the next pause, the last first
   env::Executor::TimerId pause_ = 0;
-  int64_t pause_ms_ = 0;
-  bool stopped_ = false;
+  base::Backoff backoff_ms_{150, 3'000};
+  env::Scope scope_;
 };
 
 }  // namespace cairn::cluster

@@ -4,27 +4,17 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/upkeep/clock_watch.h"
 
 namespace cairn::cluster {
-namespace {
-
-constexpr int64_t kConfirmTimeoutNs = 5'000'000'000;
-
-}  // namespace
 
 ClockDesk::ClockDesk(NodeCore& core) : core_(core) {
-  core.methods.Add(PeerMethod::kClock, PeerMethods::Callers::kMembers, [this](PeerRequest request) {
-    request.responder.Respond(EncodeWallMs(core_.clock.machine().WallMs()));
+  core.peers.Serve<calls::Clock>(
+      [this](NodeId, NoPayload, auto respond) { respond(core_.clock.machine().WallMs()); });
+  core.peers.Serve<calls::ConfirmClock>(core.scope, [this](NodeId, NoPayload, auto respond) {
+    ConfirmClockHere(std::move(respond));
   });
-  core.methods.Add(
-      PeerMethod::kConfirmClock, PeerMethods::Callers::kMembers, [this](PeerRequest request) {
-        ConfirmClockHere(
-            [responder = std::move(request.responder)](const absl::Status& status) mutable {
-              if (!status.ok()) return responder.Respond(status);
-              responder.Respond("");
-            });
-      });
 }
 
 absl::StatusOr<std::shared_ptr<ClockWatch>> ClockDesk::MakeWatch() {
@@ -34,7 +24,7 @@ absl::StatusOr<std::shared_ptr<ClockWatch>> ClockDesk::MakeWatch() {
           .clock = &core_.clock,
           .loop = &core_.loop(),
           .writer = &core_.host->opener(kControllerGroup),
-          .transport = core_.transport.get(),
+          .peers = &core_.peers,
           .stable = core_.stable.get(),
           .self = core_.directory->identity().node,
           .newest_record_ms = [this] { return NewestRecordMs(); },
@@ -43,21 +33,16 @@ absl::StatusOr<std::shared_ptr<ClockWatch>> ClockDesk::MakeWatch() {
 }
 
 void ClockDesk::ConfirmClock(NodeId node, DoneCallback done) {
-  if (node == core_.id()) return ConfirmClockHere(std::move(done));
-  if (absl::Status known = core_.CheckMemberNode(node); !known.ok()) return done(std::move(known));
-  core_.CallNode(node, PeerMethod::kConfirmClock, "", kConfirmTimeoutNs,
-                 [done = std::move(done)](const absl::StatusOr<std::string>& answer) mutable {
-                   done(answer.status());
-                 });
+  const absl::Status known = node == core_.id() ? absl::OkStatus() : core_.CheckMemberNode(node);
+  if (!known.ok()) return done(known);
+  core_.CallNode<calls::ConfirmClock>(node, {}, std::move(done));
 }
 
 void ClockDesk::ConfirmClockHere(DoneCallback done) {
   if (absl::Status member = core_.CheckMember(); !member.ok()) return done(std::move(member));
-  core_.loop().Post([this, watch = core_.clock_watch, done = std::move(done)]() mutable {
-    watch->Confirm([this, done = std::move(done)](absl::Status confirmed) mutable {
-      if (confirmed.ok()) core_.Event(EventLevel::kWarn, "an operator confirmed the clock", {});
-      done(std::move(confirmed));
-    });
+  core_.clock_watch->Confirm([this, then = std::move(done)](absl::Status confirmed) mutable {
+    if (confirmed.ok()) core_.Event(EventLevel::kWarn, "an operator confirmed the clock", {});
+    then(std::move(confirmed));
   });
 }
 

@@ -28,7 +28,7 @@ class ClockDesk {
  private:
   std::optional<int64_t> NewestRecordMs() const;
   void OnClock(const std::string& trouble);
-  void ConfirmClockHere(DoneCallback done);
+  void ConfirmClockHere(DoneCallback done);  // on the controller's loop
 
   NodeCore& core_;
 };

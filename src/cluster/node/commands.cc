@@ -4,20 +4,17 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/str_split.h"
-#include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/known_by_all.h"
+#include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
 
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kCommandTimeoutNs = 15'000'000'000;
-constexpr int64_t kSpreadPollNs = 2'000'000;
-constexpr int kSpreadPolls = 1'000;  // two seconds
+constexpr env::Polling kSpreadPolling{.interval_ns = 2'000'000, .timeout_ns = 2'000'000'000};
 
 bool AddsPartitions(const Command& command) {
   return std::holds_alternative<CreateTopic>(command) ||
@@ -27,8 +24,14 @@ bool AddsPartitions(const Command& command) {
 }  // namespace
 
 Commands::Commands(NodeCore& core) : core_(core) {
-  core.methods.Add(PeerMethod::kCommand, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnCommand(std::move(request)); });
+  core.peers.Serve<calls::RunCommand>(core.scope, [this](NodeId, Command command, auto respond) {
+    RunHere(std::move(command),
+            [then = std::move(respond)](const absl::StatusOr<CommandResult>& result,
+                                        Offset applied) mutable {
+              if (!result.ok()) return then(result.status());
+              then(CommandResponse{*result, applied});
+            });
+  });
 }
 
 void Commands::Run(Command command, Done done) {
@@ -37,46 +40,15 @@ void Commands::Run(Command command, Done done) {
   if (absl::Status status = FitToAllNodes(core_.metadata()->metadata, command); !status.ok()) {
     return done(std::move(status));
   }
-  core_.loop().Post([this, command = std::move(command), done = std::move(done)]() mutable {
-    if (core_.controller->replica().is_leader()) {
-      return RunHere(std::move(command),
-                     [done = std::move(done)](absl::StatusOr<CommandResult> result,
-                                              Offset) mutable { done(std::move(result)); });
-    }
-    const NodeId leader = core_.controller->replica().leader();
-    if (leader.value() == 0) {
-      return done(NoController());
-    }
-    core_.transport->Call(
-        leader, static_cast<uint16_t>(PeerMethod::kCommand), Encode(command), kCommandTimeoutNs,
-        [this, done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-          const auto response =
-              answer.ok() ? DecodeCommandResponse(*answer)
-                          : absl::StatusOr<CommandResponse>(AsNoController(answer.status()));
-          if (!response.ok()) return done(response.status());
-          // The next request to this node has to see the change.
-          core_.controller->WhenApplied(
-              response->applied,
-              [done = std::move(done), result = response->result]() mutable { done(result); });
-        });
-  });
-}
-
-absl::Status Commands::NoController() const {
-  if (core_.member) {
-    const auto damages = core_.controller->replica().log()->damages();
-    if (!damages.empty()) return log::DamagedWithoutLeader(damages.front());
-  }
-  std::string why;
-  for (const auto& [node, what] : core_.shortages.Now(core_.NowMs())) {
-    for (const absl::string_view cause : absl::StrSplit(what, '\n')) {
-      why +=
-          base::StrCat("; ", core_.metadata()->metadata.NodeText(node), ": ", base::StdView(cause));
-    }
-  }
-  return base::MakeError(absl::StatusCode::kUnavailable,
-                         base::StrCat("the cluster currently has no controller; try again", why),
-                         base::reason::kNotLeader);
+  core_.peers.CallLeader<calls::RunCommand>(
+      kControllerGroup, std::move(command),
+      [this, then = std::move(done)](const absl::StatusOr<CommandResponse>& response) mutable {
+        if (!response.ok()) return then(response.status());
+        // The next request to this node has to see the change.
+        core_.controller->WhenApplied(
+            response->applied,
+            [applied = std::move(then), result = response->result]() mutable { applied(result); });
+      });
 }
 
 void Commands::RunHere(Command command, Controller::Done done) {
@@ -97,10 +69,12 @@ void Commands::Propose(Command command, Controller::Done done) {
     done = [this, done = std::move(done)](absl::StatusOr<CommandResult> result,
                                           Offset applied) mutable {
       if (!result.ok()) return done(std::move(result), applied);
-      WhenSpread(core_.controller->replica().Status().commit_index, kSpreadPolls,
-                 [result = std::move(result), applied, done = std::move(done)]() mutable {
-                   done(std::move(result), applied);
-                 });
+      const Index index = core_.controller->replica().Status().commit_index;
+      core_.scope.WaitUntil(
+          kSpreadPolling, [this, index] { return core_.stopping || IsSpread(index); },
+          [result = std::move(result), applied, done = std::move(done)](bool /*spread*/) mutable {
+            done(std::move(result), applied);
+          });
     };
   }
   core_.controller->Propose(command, std::move(done));
@@ -129,19 +103,6 @@ void Commands::OnControllerLeader(NodeId leader) {
       topic.partitions.resize(static_cast<size_t>(core_.options.broker.default_partitions));
       RunHere(std::move(topic), ignore);
     }
-  });
-}
-
-void Commands::OnCommand(PeerRequest request) {
-  auto command = DecodeCommand(request.payload);
-  if (!command.ok()) return request.responder.Respond(command.status());
-  core_.loop().Post([this, command = *std::move(command),
-                     responder = std::move(request.responder)]() mutable {
-    RunHere(std::move(command), [responder = std::move(responder)](
-                                    absl::StatusOr<CommandResult> result, Offset applied) mutable {
-      if (!result.ok()) return responder.Respond(result.status());
-      responder.Respond(Encode(CommandResponse{*result, applied}));
-    });
   });
 }
 
@@ -206,21 +167,13 @@ absl::Status Commands::Complete(Command& command) const {
 
 // The creator of a topic may ask any node next. A node with a slow disk would deny that the topic
 // exists, or show deleted records.
-void Commands::WhenSpread(Index index, int polls, absl::AnyInvocable<void()> done) {
+bool Commands::IsSpread(Index index) const {
   const auto status = core_.controller->replica().Status();
-  const bool spread =
-      std::all_of(status.match.begin(), status.match.end(), [&](const auto& member) {
-        const auto seen = core_.supervisor->observed().nodes.find(member.first);
-        const bool answers =
-            seen != core_.supervisor->observed().nodes.end() && seen->second.reachable;
-        return member.first == core_.id() || !answers || member.second >= index;
-      });
-  if (spread || polls == 0 || core_.stopping) return done();
-  core_.loop().PostAfter(
-      kSpreadPollNs, [this, alive = core_.alive, index, polls, done = std::move(done)]() mutable {
-        if (!*alive) return;  // the RPCs ended before the node
-        WhenSpread(index, polls - 1, std::move(done));
-      });
+  return std::all_of(status.match.begin(), status.match.end(), [&](const auto& member) {
+    const auto seen = core_.supervisor->observed().nodes.find(member.first);
+    const bool answers = seen != core_.supervisor->observed().nodes.end() && seen->second.reachable;
+    return member.first == core_.id() || !answers || member.second >= index;
+  });
 }
 
 }  // namespace cairn::cluster

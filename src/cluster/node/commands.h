@@ -15,8 +15,6 @@ class Commands {
   // those of Apply; UNAVAILABLE when there is no controller.
   using Done = absl::AnyInvocable<void(absl::StatusOr<CommandResult>)>;
   void Run(Command command, Done done);
-  // The error for a cluster without a controller, with the causes that are known here. Thread-safe.
-  absl::Status NoController() const;
 
   // ---- on the controller's loop ----
   // Runs the command on this node, which is the controller.
@@ -25,13 +23,11 @@ class Commands {
   void OnControllerLeader(NodeId leader);
 
  private:
-  void OnCommand(PeerRequest request);
   void Propose(Command command, Controller::Done done);
   // Fills in the values that only the controller knows: placement, time, ids.
   absl::Status Complete(Command& command) const;
-  // Calls `done` when every answering node has the metadata log up to `index`, or after `polls`
-  // polls.
-  void WhenSpread(Index index, int polls, absl::AnyInvocable<void()> done);
+  // True if every answering node has the metadata log up to `index`.
+  bool IsSpread(Index index) const;
 
   NodeCore& core_;
 };

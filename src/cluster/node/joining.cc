@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "cluster/membership/joiner.h"
 #include "cluster/peers/greeter.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
@@ -27,10 +28,13 @@ bool IsRefusedForGood(const absl::Status& why) {
 
 Joining::Joining(NodeCore& core, Commands& commands, Standing& standing, Steps steps)
     : core_(core), commands_(commands), standing_(standing), steps_(std::move(steps)) {
-  core.methods.Add(PeerMethod::kJoin, PeerMethods::Callers::kNewNodes,
-                   [this](PeerRequest request) { OnJoin(std::move(request)); });
-  core.methods.Add(PeerMethod::kGreeting, PeerMethods::Callers::kWhoever,
-                   [this](PeerRequest request) { OnGreeting(std::move(request)); });
+  core.peers.Serve<calls::Join>(
+      [this](NodeId, const JoinRequest& join, auto respond) { OnJoin(join, std::move(respond)); });
+  core.peers.Serve<calls::Greeting>([this](NodeId, NoPayload, auto respond) {
+    std::string met;
+    for (const std::string& address : core_.addresses.Met()) met += address + "\n";
+    respond(std::move(met));
+  });
 }
 
 void Joining::Stop() {
@@ -71,7 +75,7 @@ absl::Status Joining::EnterCluster() {
   }
   steps_.start_transport(Identity());
   Joiner::Dependencies with;
-  with.transport = core_.transport.get();
+  with.peers = &core_.peers;
   with.executor = &core_.host->opener(kControllerGroup);
   with.random = core_.dependencies.random;
   with.addresses = [this] { return core_.JoinCandidates(); };
@@ -196,7 +200,7 @@ void Joining::OnSameDirectory(const consensus::PeerIdentity& other) {
 void Joining::GreetOthers() {
   if (greeter_ == nullptr) {
     greeter_ =
-        std::make_shared<Greeter>(Greeter::Dependencies{.transport = core_.transport.get(),
+        std::make_shared<Greeter>(Greeter::Dependencies{.peers = &core_.peers,
                                                         .executor = &core_.loop(),
                                                         .clock = core_.dependencies.clock,
                                                         .random = core_.dependencies.random});
@@ -219,23 +223,14 @@ void Joining::GreetOthers() {
   greeter_->Look(std::move(strange), alone);
 }
 
-void Joining::OnJoin(PeerRequest request) {
-  const auto join = DecodeJoinRequest(request.payload);
-  if (!join.ok()) return request.responder.Respond(join.status());
-  RegisterNode command;
-  command.uuid = join->node_uuid;
-  command.node = join->node;
-  commands_.Run(std::move(command), [this, responder = std::move(request.responder)](
-                                        const absl::StatusOr<CommandResult>& result) mutable {
-    if (!result.ok()) return responder.Respond(result.status());
-    responder.Respond(Encode(JoinResponse{core_.metadata()->metadata.cluster_id, result->node}));
-  });
-}
-
-void Joining::OnGreeting(PeerRequest request) {
-  std::string met;
-  for (const std::string& address : core_.addresses.Met()) met += address + "\n";
-  request.responder.Respond(std::move(met));
+void Joining::OnJoin(const JoinRequest& join,
+                     absl::AnyInvocable<void(absl::StatusOr<JoinResponse>)> done) {
+  commands_.Run(
+      RegisterNode{.uuid = join.node_uuid, .node = join.node, .replaces = {}},
+      [this, then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+        if (!result.ok()) return then(result.status());
+        then(JoinResponse{core_.metadata()->metadata.cluster_id, result->node});
+      });
 }
 
 }  // namespace cairn::cluster

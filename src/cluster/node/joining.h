@@ -43,8 +43,7 @@ class Joining {
   void OnClusterHeard(const base::Uuid& cluster);
   absl::Status OnLetIn(const JoinResponse& response);
   void OnSameDirectory(const consensus::PeerIdentity& other);
-  void OnJoin(PeerRequest request);
-  void OnGreeting(PeerRequest request);
+  void OnJoin(const JoinRequest& join, absl::AnyInvocable<void(absl::StatusOr<JoinResponse>)> done);
 
   NodeCore& core_;
   Commands& commands_;

@@ -5,15 +5,13 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/upkeep/supervisor.h"
 
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kTransferTimeoutNs = 10'000'000'000;
-// A handover is polled this often, for about three seconds.
-constexpr int64_t kTransferPollNs = 5'000'000;
-constexpr int kTransferPolls = 600;
+constexpr env::Polling kTransferPolling{.interval_ns = 5'000'000, .timeout_ns = 3'000'000'000};
 
 absl::Status NotAReplica(NodeId node, const std::string& partition,
                          const std::vector<NodeId>& replicas) {
@@ -27,32 +25,20 @@ absl::Status NotAReplica(NodeId node, const std::string& partition,
                          base::reason::kNotAReplica, {{"replicas", names}});
 }
 
-// Polls until the replica follows another node.
-void AwaitHandOver(std::shared_ptr<const broker::HostedReplica> hosted, NodeId self, int polls,
-                   Leadership::LeaderDone done) {
-  const NodeId leader = hosted->replica->leader();
-  if (leader.value() != 0 && leader != self) return done(leader);
-  if (polls == 0) {
-    return done(absl::AbortedError(
-        "the other replica did not take over in time; this node remains the leader"));
-  }
-  env::Executor* loop = hosted->loop;
-  loop->PostAfter(kTransferPollNs,
-                  [hosted = std::move(hosted), self, polls, done = std::move(done)]() mutable {
-                    AwaitHandOver(std::move(hosted), self, polls - 1, std::move(done));
-                  });
-}
-
 }  // namespace
 
 Leadership::Leadership(NodeCore& core, Commands& commands, const Topics& topics)
     : core_(core), commands_(commands), topics_(topics) {
-  core.methods.Add(PeerMethod::kTransfer, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnTransfer(std::move(request)); });
-  core.methods.Add(PeerMethod::kLeads, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnLeads(std::move(request)); });
-  core.methods.Add(PeerMethod::kMembers, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnMembers(std::move(request)); });
+  core.peers.Serve<calls::Transfer>([this](NodeId, const TransferRequest& request, auto respond) {
+    OnTransfer(request, std::move(respond));
+  });
+  core.peers.Serve<calls::Members>(
+      [this](NodeId, GroupId group, auto respond) { OnMembers(group, std::move(respond)); });
+  core.peers.Serve<calls::Leads>(
+      [this](NodeId from, const std::vector<LedGroup>& led, auto respond) {
+        for (const LedGroup& one : led) core_.leaders.Note(one.group, from, one.term);
+        respond(absl::OkStatus());
+      });
 }
 
 void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId to,
@@ -60,7 +46,8 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   if (auto found = topics_.FindGroup(topic, partition); !found.ok()) return done(found.status());
   const auto view = core_.metadata();
   const Topic* info = view->metadata.FindTopic(topic);
-  if (info == nullptr) return done(commands_.NoController());  // the topic was deleted meanwhile
+  if (info == nullptr)
+    return done(core_.NoLeader(kControllerGroup));  // the topic was deleted meanwhile
   const auto index = static_cast<size_t>(partition.value());
   const GroupId group = info->group(index);
   std::vector<NodeId> replicas = info->partitions[index].replicas;
@@ -100,48 +87,40 @@ NodeId Leadership::OtherReplica(GroupId group, const std::vector<NodeId>& replic
 }
 
 void Leadership::TransferGroup(GroupId group, NodeId to, LeaderDone done) {
-  const NodeId leader = core_.LeaderOf(group);
-  if (leader == to) return done(to);
-  if (leader == core_.id()) return TransferGroupHere(group, to, std::move(done));
-  if (leader.value() == 0) {
-    return done(base::MakeError(absl::StatusCode::kUnavailable,
-                                base::StrCat(core_.metadata()->metadata.GroupText(group),
-                                             " currently has no leader; try again"),
-                                base::reason::kNotLeader));
-  }
-  core_.transport->Call(
-      leader, static_cast<uint16_t>(PeerMethod::kTransfer), Encode(TransferRequest{group, to}),
-      kTransferTimeoutNs,
-      [to, done = std::move(done)](const absl::StatusOr<std::string>& answer) mutable {
-        if (!answer.ok()) return done(answer.status());
-        done(to);
+  const NodeId before = core_.LeaderOf(group);
+  if (before == to) return done(to);
+  core_.peers.CallLeader<calls::Transfer>(
+      group, {group, to},
+      [this, group, to, before, then = std::move(done)](const absl::Status& status) mutable {
+        if (!status.ok()) return then(status);
+        // A third node may have won the election. This node may not have heard of it yet.
+        const NodeId leader = core_.LeaderOf(group);
+        then(leader.value() == 0 || leader == before ? to : leader);
       });
 }
 
-void Leadership::TransferGroupHere(GroupId group, NodeId to, LeaderDone done) {
-  auto hosted = core_.host->Find(group);
+void Leadership::OnTransfer(const TransferRequest& request,
+                            absl::AnyInvocable<void(absl::Status)> done) {
+  const auto hosted = core_.host->Find(request.group);
   if (hosted == nullptr || hosted->replica == nullptr) {
     return done(base::MakeError(absl::StatusCode::kUnavailable, "no replica of this group here",
                                 base::reason::kNotLeader));
   }
-  env::Executor* loop = hosted->loop;
-  loop->Post([self = core_.id(), hosted = std::move(hosted), to, done = std::move(done)]() mutable {
-    if (absl::Status begun = hosted->replica->Transfer(to); !begun.ok()) {
-      return done(std::move(begun));
-    }
-    AwaitHandOver(std::move(hosted), self, kTransferPolls, std::move(done));
+  hosted->loop->Post([self = core_.id(), hosted, to = request.to,
+                      then = std::move(done)]() mutable {
+    if (absl::Status begun = hosted->replica->Transfer(to); !begun.ok())
+      return then(std::move(begun));
+    const auto follows = [hosted, self] {
+      const NodeId leader = hosted->replica->leader();
+      return leader.value() != 0 && leader != self;
+    };
+    env::WaitUntil(
+        *hosted->loop, kTransferPolling, follows, [respond = std::move(then)](bool moved) mutable {
+          if (moved) return respond(absl::OkStatus());
+          respond(absl::AbortedError(
+              "the other replica did not take over in time; this node remains the leader"));
+        });
   });
-}
-
-void Leadership::OnTransfer(PeerRequest request) {
-  const auto transfer = DecodeTransferRequest(request.payload);
-  if (!transfer.ok()) return request.responder.Respond(transfer.status());
-  TransferGroupHere(
-      transfer->group, transfer->to,
-      [responder = std::move(request.responder)](const absl::StatusOr<NodeId>& leader) mutable {
-        if (!leader.ok()) return responder.Respond(leader.status());
-        responder.Respond("");
-      });
 }
 
 void Leadership::OnGroupLeader(GroupId group, NodeId leader) {
@@ -155,36 +134,27 @@ void Leadership::OnGroupLeader(GroupId group, NodeId leader) {
       });
 }
 
-void Leadership::OnMembers(PeerRequest request) {
-  const auto group = DecodeGroup(request.payload);
-  if (!group.ok()) return request.responder.Respond(group.status());
-  const auto hosted = core_.host->Find(*group);
+void Leadership::OnMembers(GroupId group,
+                           absl::AnyInvocable<void(absl::StatusOr<GroupMembers>)> done) {
+  const auto hosted = core_.host->Find(group);
   if (hosted == nullptr || hosted->replica == nullptr) {
-    return request.responder.Respond(absl::NotFoundError("no replica of this group here"));
+    return done(absl::NotFoundError("no replica of this group here"));
   }
   // A node that is told it is no member deletes its replica. So only a leader that a majority has
   // just confirmed may say so.
-  hosted->loop->Post([hosted, responder = std::move(request.responder)]() mutable {
-    hosted->replica->ReadBarrier(
-        [hosted, responder = std::move(responder)](const absl::Status& leads) mutable {
-          if (!leads.ok()) return responder.Respond(leads);
-          const consensus::ReplicaStatus status = hosted->replica->Status();
-          if (!status.configuration_committed) {
-            return responder.Respond(
-                absl::UnavailableError("a membership change is in progress for the group"));
-          }
-          responder.Respond(Encode(GroupMembers{.term = status.term,
-                                                .committed = status.commit_index,
-                                                .configuration = status.configuration}));
-        });
+  hosted->loop->Post([hosted, then = std::move(done)]() mutable {
+    hosted->replica->ReadBarrier([hosted,
+                                  respond = std::move(then)](const absl::Status& leads) mutable {
+      if (!leads.ok()) return respond(leads);
+      const consensus::ReplicaStatus status = hosted->replica->Status();
+      if (!status.configuration_committed) {
+        return respond(absl::UnavailableError("a membership change is in progress for the group"));
+      }
+      respond(GroupMembers{.term = status.term,
+                           .committed = status.commit_index,
+                           .configuration = status.configuration});
+    });
   });
-}
-
-void Leadership::OnLeads(PeerRequest request) {
-  const auto led = DecodeLedGroups(request.payload);
-  if (!led.ok()) return request.responder.Respond(led.status());
-  for (const LedGroup& one : *led) core_.leaders.Note(one.group, request.from, one.term);
-  request.responder.Respond("");
 }
 
 }  // namespace cairn::cluster

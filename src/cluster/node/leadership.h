@@ -29,10 +29,8 @@ class Leadership {
  private:
   NodeId OtherReplica(GroupId group, const std::vector<NodeId>& replicas) const;
   void TransferGroup(GroupId group, NodeId to, LeaderDone done);
-  void TransferGroupHere(GroupId group, NodeId to, LeaderDone done);
-  void OnTransfer(PeerRequest request);
-  void OnLeads(PeerRequest request);
-  void OnMembers(PeerRequest request);
+  void OnTransfer(const TransferRequest& request, absl::AnyInvocable<void(absl::Status)> done);
+  void OnMembers(GroupId group, absl::AnyInvocable<void(absl::StatusOr<GroupMembers>)> done);
 
   NodeCore& core_;
   Commands& commands_;

@@ -12,8 +12,10 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/membership/gossip_membership.h"
-#include "cluster/plan/known_by_all.h"
+#include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 #include "cluster/replicas/arranger.h"
+#include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/upkeep/clock_watch.h"
 #include "cluster/upkeep/foreseen.h"
@@ -52,8 +54,7 @@ Node::~Node() {
 }
 
 absl::Status Node::Start() {
-  if (core_.dependencies.shards.empty()) return absl::InvalidArgumentError("a node needs a shard");
-  if (core_.dependencies.add_methods) core_.dependencies.add_methods(core_.methods);
+  if (core_.dependencies.add_methods) core_.dependencies.add_methods(core_.peers);
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicSettings(core_.options.broker.default_settings));
   CAIRN_ASSIGN_OR_RETURN(core_.directory, broker::DataDirectory::Open(
                                               *core_.dependencies.fs, *core_.dependencies.random,
@@ -139,6 +140,7 @@ void Node::StartTransport(consensus::PeerIdentity identity) {
                                              .dialer = core_.dependencies.dialer,
                                              .handler = &peer_handler_},
       consensus::PeerTransport::Options{.identity = std::move(identity)});
+  core_.peers.SetTransport(*core_.transport);
 }
 
 // Starts the replica of the controller's Raft group. The node has its id by now.
@@ -157,7 +159,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
           .loop = &core_.loop(),
           .host = core_.host.get(),
           .stable = core_.stable.get(),
-          .transport = core_.transport.get(),
+          .peers = &core_.peers,
           .leaders = &core_.leaders,
           .self = core_.id(),
           .producers_before = [this](const broker::ReplicaSpec& spec,
@@ -214,7 +216,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .loop = &core_.loop(),
       .host = core_.host.get(),
       .controller = core_.controller,
-      .transport = core_.transport.get(),
+      .peers = &core_.peers,
       .self = core_.id(),
       .run = [this](
                  Command command,
@@ -236,7 +238,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             shortage_teller_.TellShortage();
             repair_desk_.Look();
             core_.compactor->Look(core_.metadata()->metadata,
-                                  KnowCompaction(core_.metadata()->metadata));
+                                  Has(core_.metadata()->metadata, feature::kCompaction));
             core_.arranger->Tidy();
             joining_.GreetOthers();
             standing_.Look();
@@ -249,26 +251,25 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
     OnMetadata(view);
     replica->Start();
   });
-  core_.supervisor->AddMethods(core_.methods);
   core_.supervisor->Start();
   core_.member = true;
 }
 
 void Node::MakeCompactor() {
   compaction_marks_ = std::make_shared<CompactionMarks>(CompactionMarks::Dependencies{
-      .loop = &core_.loop(), .host = core_.host.get(), .archived_end = [this](GroupId group) {
+      .loop = &core_.loop(),
+      .host = core_.host.get(),
+      .peers = &core_.peers,
+      .archived_end = [this](GroupId group) {
         if (const auto reads = core_.archive_reads()) return reads->ArchivedEnd(group);
         return core_.metadata()->metadata.archive_store.is_nil() ? Offset(UINT64_MAX) : Offset();
       }});
-  compaction_marks_->AddMethods(core_.methods);
   core_.compactor = std::make_shared<Compactor>(Compactor::Dependencies{
       .fs = core_.dependencies.fs,
       .clock = core_.dependencies.clock,
       .loop = &core_.loop(),
       .host = core_.host.get(),
-      .transport = core_.transport.get(),
-      .marks = compaction_marks_,
-      .self = core_.id(),
+      .peers = &core_.peers,
       .leader =
           [this](GroupId group) {
             // Raft does not tell a removed replica of later leaders, so the leaders' announcements
@@ -338,7 +339,11 @@ void Node::HandOver() {
   if (core_.member) {
     const std::vector<NodeId> others = core_.OtherMembers();
     broker::WaitGroup unanswered(others.size());
-    for (const NodeId other : others) core_.SayFarewell(other, [&] { unanswered.Arrive(); });
+    // Without the farewell, the next leader would hand leadership back while this node answers.
+    for (const NodeId other : others) {
+      core_.peers.Call<calls::Farewell>(
+          other, {}, [&](const absl::Status& /*heard*/) { unanswered.Arrive(); });
+    }
     unanswered.Wait();
   }
   core_.host->HandOver();
@@ -375,7 +380,8 @@ void Node::Stop() {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
       repair_desk_.Stop();
       if (core_.compactor != nullptr) core_.compactor->Stop();
-      *core_.alive = false;
+      if (compaction_marks_ != nullptr) compaction_marks_->Stop();
+      core_.scope.Stop();
       running.Arrive();
     });
   });
@@ -409,13 +415,6 @@ consensus::ReplicaStatus Node::ControllerStatus() const {
   std::promise<consensus::ReplicaStatus> status;
   core_.loop().Post([this, &status] { status.set_value(core_.controller->replica().Status()); });
   return status.get_future().get();
-}
-
-void Node::CallPeer(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
-                    InquiryDone done) {
-  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
-  core_.transport->Call(node, static_cast<uint16_t>(method), std::move(payload), timeout_ns,
-                        std::move(done));
 }
 
 absl::StatusOr<std::shared_ptr<broker::Partition>> Node::FindPartition(std::string_view topic,

@@ -142,9 +142,13 @@ class Node final : public broker::Broker {
     core_.SetArchiveReads(std::move(reads));
   }
   std::shared_ptr<ArchiveReads> archive_reads() const { return core_.archive_reads(); }
-  // Calls a method of another node. `done` runs on some thread. Errors: as PeerTransport::Call.
-  void CallPeer(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
-                InquiryDone done);
+  // As Peers::Call. Errors: also UNAVAILABLE with SHUTTING_DOWN.
+  template <typename Method>
+  void CallPeer(NodeId node, typename Method::Request request, PeerDone<Method> done,
+                int64_t timeout_ns) {
+    if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
+    core_.peers.Call<Method>(node, std::move(request), std::move(done), timeout_ns);
+  }
 
  private:
   Node(Dependencies dependencies, NodeOptions options);
@@ -171,7 +175,7 @@ class Node final : public broker::Broker {
   PeerHandler peer_handler_{core_, joining_, standing_};
   HealthCheck health_{core_};
   ShortageTeller shortage_teller_{core_};
-  Reports reports_{core_, commands_, standing_};
+  Reports reports_{core_, standing_};
   ClockDesk clock_desk_{core_};
   RepairDesk repair_desk_;
   std::shared_ptr<CompactionMarks> compaction_marks_;

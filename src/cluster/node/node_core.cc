@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_split.h"
+#include "base/check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -12,17 +14,20 @@
 namespace cairn::cluster {
 namespace {
 
-// How long a stop waits for the other nodes to confirm its farewell. Only hung nodes take that
-// long.
-constexpr int64_t kFarewellTimeoutNs = 200'000'000;
+env::Executor& FirstLoop(const NodeDependencies& dependencies) {
+  CAIRN_CHECK(!dependencies.shards.empty(), "a node needs a shard");
+  return *dependencies.shards.front().loop;
+}
 
 NodeDependencies WithClock(NodeDependencies dependencies, env::Clock& clock) {
   dependencies.clock = &clock;
   return dependencies;
 }
 
+}  // namespace
+
 // Tells the client that the other node is silent, not the node that the client called.
-absl::Status AsUnreachable(NodeId node, absl::Status unanswered) {
+absl::Status NodeCore::AsUnreachable(NodeId node, const absl::Status& unanswered) {
   const bool silent = absl::IsUnavailable(unanswered) || absl::IsDeadlineExceeded(unanswered);
   const auto info = base::GetErrorInfo(unanswered);
   // Pass on real answers, including "the archive is unreachable".
@@ -33,13 +38,18 @@ absl::Status AsUnreachable(NodeId node, absl::Status unanswered) {
                          base::reason::kNodeUnreachable, {{"node_id", base::StrCat(node.value())}});
 }
 
-}  // namespace
-
 NodeCore::NodeCore(NodeDependencies given, NodeOptions node_options)
     : clock(*given.clock),
       dependencies(WithClock(std::move(given), clock)),
       options(std::move(node_options)),
-      run(base::Uuid::FromRandom(dependencies.random->Next(), dependencies.random->Next())) {}
+      run(base::Uuid::FromRandom(dependencies.random->Next(), dependencies.random->Next())),
+      scope(FirstLoop(dependencies)),
+      peers({.self = [this] { return id(); },
+             .find_leader = [this](GroupId group) -> absl::StatusOr<NodeId> {
+               const NodeId leader = LeaderOf(group);
+               if (leader.value() == 0) return NoLeader(group);
+               return leader;
+             }}) {}
 
 NodeId NodeCore::LeaderOf(GroupId group) const {
   if (group == kControllerGroup) {
@@ -55,9 +65,7 @@ NodeId NodeCore::LeaderOf(GroupId group) const {
 
 void NodeCore::Wake() {
   if (!member || stopping) return;
-  loop().Post([this, running = alive] {
-    if (*running) supervisor->Wake();
-  });
+  scope.Post([this] { supervisor->Wake(); });
 }
 
 GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
@@ -130,21 +138,23 @@ absl::Status NodeCore::CheckMemberNode(NodeId node) const {
       base::reason::kUnknownNode, {{"node_id", base::StrCat(node.value())}});
 }
 
-void NodeCore::CallNode(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
-                        InquiryDone done) {
-  transport->Call(node, static_cast<uint16_t>(method), std::move(payload), timeout_ns,
-                  [node, done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-                    if (!answer.ok()) return done(AsUnreachable(node, answer.status()));
-                    done(std::move(answer));
-                  });
-}
-
-// Without the farewell, the next leader would hand the lead back to this node while it still
-// answers.
-void NodeCore::SayFarewell(NodeId to, absl::AnyInvocable<void()> heard) {
-  transport->Call(
-      to, static_cast<uint16_t>(PeerMethod::kFarewell), "", kFarewellTimeoutNs,
-      [heard = std::move(heard)](const absl::StatusOr<std::string>&) mutable { heard(); });
+absl::Status NodeCore::NoLeader(GroupId group) const {
+  const auto view = metadata();
+  std::string why =
+      base::StrCat(view->metadata.GroupText(group), " currently has no leader; try again");
+  if (group == kControllerGroup) {
+    if (member) {
+      const auto damages = controller->replica().log()->damages();
+      if (!damages.empty()) return log::DamagedWithoutLeader(damages.front());
+    }
+    why = "the cluster currently has no controller; try again";
+    for (const auto& [node, what] : shortages.Now(NowMs())) {
+      for (const absl::string_view cause : absl::StrSplit(what, '\n')) {
+        why += base::StrCat("; ", view->metadata.NodeText(node), ": ", base::StdView(cause));
+      }
+    }
+  }
+  return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
 }
 
 void NodeCore::End(NodeEnd end, const std::string& why) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -23,6 +24,7 @@
 #include "cluster/upkeep/shortages.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/stable_store.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
@@ -64,7 +66,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   }
 
   // The controller's loop.
-  env::Executor& loop() const { return *host->executors(kControllerGroup).loop; }
+  env::Executor& loop() const { return scope.executor(); }
   int64_t NowMs() const { return dependencies.clock->MonotonicNs() / 1'000'000; }
   void Event(EventLevel level, const std::string& event, const EventFields& fields) const {
     if (dependencies.events) dependencies.events(level, event, fields);
@@ -86,12 +88,21 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   // Errors: NOT_FOUND with UNKNOWN_NODE, naming the members.
   absl::Status CheckMemberNode(NodeId node) const;
 
-  // Like PeerTransport::Call, for a node that an operator named. A silent node gives
-  // NODE_UNREACHABLE.
-  void CallNode(NodeId node, PeerMethod method, std::string payload, int64_t timeout_ns,
-                InquiryDone done);
-  // Asks a node not to give leadership back to this one.
-  void SayFarewell(NodeId to, absl::AnyInvocable<void()> heard);
+  // The error for a Raft group without a leader, with the causes that are known here.
+  absl::Status NoLeader(GroupId group) const;
+
+  // Like Peers::Call, for a node that an operator named. A silent node gives NODE_UNREACHABLE.
+  template <typename Method>
+  void CallNode(NodeId node, typename Method::Request request, PeerDone<Method> done,
+                int64_t timeout_ns = Method::kTimeoutNs) {
+    peers.Call<Method>(
+        node, std::move(request),
+        [this, node, then = std::move(done)](typename Method::Result result) mutable {
+          if (result.ok() || node == id()) return then(std::move(result));
+          then(AsUnreachable(node, Peers::StatusOf(result)));
+        },
+        timeout_ns);
+  }
   // Ends the node's part in the cluster and calls NodeDependencies::on_end.
   void End(NodeEnd end, const std::string& why);
 
@@ -117,15 +128,14 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::atomic<bool> stopping{false};
   std::atomic<bool> member{false};  // the replica of the controller's Raft group runs
   std::atomic<bool> ended{false};   // by End
-  // False once the node is stopped. Timers check it first. Used on the controller's loop.
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  env::Scope scope;                 // on the controller's loop; stopped with the node
 
   std::unique_ptr<broker::DataDirectory> directory;
   std::unique_ptr<env::KeyValueStore> store;
   std::unique_ptr<consensus::StableStore> stable;
   std::unique_ptr<broker::ReplicaHost> host;
   std::shared_ptr<Controller> controller;
-  PeerMethods methods;
+  Peers peers;
   std::unique_ptr<consensus::PeerTransport> transport;
   LeaderTable leaders;
   PeerAddresses addresses;
@@ -143,6 +153,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::shared_ptr<Compactor> compactor;
 
  private:
+  static absl::Status AsUnreachable(NodeId node, const absl::Status& unanswered);
+
   mutable base::Mutex archive_mutex_;
   // Shared with the ArchiveService, which stops it.
   std::shared_ptr<ArchiveReads> archive_reads_ CAIRN_GUARDED_BY(archive_mutex_);

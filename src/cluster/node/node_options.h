@@ -13,8 +13,8 @@
 #include "broker/replica_host.h"
 #include "cluster/metadata/controller.h"
 #include "cluster/node/events.h"
-#include "cluster/peers/peer_methods.h"
 #include "cluster/peers/peer_payloads.h"
+#include "cluster/peers/peers.h"
 #include "cluster/replicas/compaction_limits.h"
 #include "consensus/peer/peer_transport.h"
 #include "env/key_value_store.h"
@@ -81,8 +81,8 @@ struct NodeDependencies {
   // Answers an inquiry about this node. Called on any thread, must not block; `done` is called
   // once, on any thread, at any time.
   std::function<void(Inquiry, InquiryDone done)> answer_inquiry = {};
-  // Adds the methods of the layers above the node. Called once.
-  std::function<void(PeerMethods& methods)> add_methods = {};
+  // Adds the handlers of the layers above the node. Called once.
+  std::function<void(Peers& peers)> add_methods = {};
 };
 
 }  // namespace cairn::cluster

@@ -6,10 +6,11 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/node/repair_desk.h"
-#include "cluster/plan/known_by_all.h"
+#include "cluster/plan/features.h"
 
 namespace cairn::cluster {
 namespace {
@@ -140,7 +141,7 @@ absl::Status NodePartition::WithLeader(const absl::Status& error) const {
 void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_offset,
                             ProduceCallback done) {
   absl::Status goes_on = core_.CheckNotEnded();
-  if (goes_on.ok() && batch.removed > 0 && !KnowCompaction(core_.metadata()->metadata)) {
+  if (goes_on.ok() && batch.removed > 0 && !Has(core_.metadata()->metadata, feature::kCompaction)) {
     goes_on =
         base::MakeError(absl::StatusCode::kFailedPrecondition,
                         "a batch with gaps needs version 0.3 on every node; finish the upgrade",
@@ -156,7 +157,7 @@ void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_off
   const bool leads = local != nullptr && local->replica->is_leader();
   const bool may_forward = reads_ != ReadsFrom::kHere;
   if (!leads && may_forward && leader.value() != 0 && leader != core_.id()) {
-    if (!KnowsBatchFlags(core_.metadata()->metadata, leader)) {
+    if (!Supports(core_.metadata()->metadata, leader, feature::kBatchRules)) {
       batch.may_begin_anywhere = batch.from_kafka = batch.append_time = false;
     }
     return routes_.Forward(leader, group_, std::move(batch), expected_offset, std::move(done));
@@ -187,7 +188,7 @@ absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
   // The internal topic of consumer groups is read from disk only, because it repeats its whole
   // state. The archive of a compacted topic has keys whose deletions the disk has dropped.
   if (deleted || local.partition->is_compacted() ||
-      (disk_start <= local.spec.first_offset && !restored) || topic.name == broker::kGroupsTopic) {
+      (disk_start <= local.spec.first_offset && !restored) || broker::IsInternalName(topic.name)) {
     return nullptr;
   }
   base::MutexLock lock(mutex_);

@@ -14,6 +14,8 @@
 
 namespace cairn::cluster {
 
+struct ForwardedProduce;
+
 // Where a partition is read. Appends go to the leader, except with kHere.
 enum class ReadsFrom : uint8_t {
   kAnyReplica,  // the local replica, else a remote one; kLeader for compacted topics
@@ -43,8 +45,7 @@ class PartitionRoutes {
  private:
   void AskForRecords(const ReadRequest& request, RemoteLog::Answered answered);
   void ReadHere(const ReadRequest& request, RemoteLog::Answered answered);
-  void OnProduce(PeerRequest request);
-  void OnRead(PeerRequest asked);
+  void OnProduce(ForwardedProduce produce, broker::Partition::ProduceCallback done);
 
   NodeCore& core_;
   RemoteLogs remote_logs_;

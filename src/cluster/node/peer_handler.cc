@@ -56,7 +56,7 @@ void PeerHandler::OnMessage(NodeId from, GroupId group, consensus::Message messa
 
 void PeerHandler::OnRequest(const consensus::PeerIdentity& from, uint16_t method,
                             std::string payload, consensus::PeerResponder responder) {
-  core_.methods.Answer(method, {from.node, std::move(payload), std::move(responder)}, core_.member);
+  core_.peers.Answer(method, from.node, std::move(payload), std::move(responder), core_.member);
 }
 
 void PeerHandler::OnPeerUp(const consensus::PeerIdentity& peer) {

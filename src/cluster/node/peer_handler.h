@@ -1,5 +1,5 @@
 // PeerHandler: decides which peers may connect, and hands their messages to the Raft groups and
-// their calls to PeerMethods.
+// their calls to Peers.
 //
 // Runs on the network's executor; nothing here blocks.
 #pragma once

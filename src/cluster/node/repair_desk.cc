@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/replicas/repairer.h"
@@ -14,7 +15,6 @@
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kDamageTimeoutNs = 5'000'000'000;
 constexpr int64_t kLookPauseNs = 1'000'000'000;
 
 bool MayLackRecords(const NodeCore& core, GroupId group) {
@@ -50,8 +50,9 @@ std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
 
 RepairDesk::RepairDesk(NodeCore& core, std::function<absl::Status()> start_member)
     : core_(core), start_member_(std::move(start_member)) {
-  core.methods.Add(PeerMethod::kEntries, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnEntries(std::move(request)); });
+  core.peers.Serve<calls::Entries>([this](NodeId, const EntriesRequest& request, auto respond) {
+    OnEntries(request, std::move(respond));
+  });
 }
 
 void RepairDesk::Start() {
@@ -67,14 +68,10 @@ void RepairDesk::Stop() {
 void RepairDesk::RepairController(std::shared_ptr<log::Log> log) {
   core_.controller->SetDamagedLog(log);
   Start();
-  LookAtDamaged(std::move(log));
-}
-
-void RepairDesk::LookAtDamaged(std::shared_ptr<log::Log> log) {
-  core_.loop().PostAfter(kLookPauseNs, [this, alive = core_.alive, log = std::move(log)]() mutable {
-    if (!*alive || core_.controller->damaged_log() != log) return;
+  core_.scope.Every(kLookPauseNs, [this, damaged = std::move(log)] {
+    if (core_.controller->damaged_log() != damaged) return false;
     repairer_->Look();
-    LookAtDamaged(std::move(log));
+    return true;
   });
 }
 
@@ -86,7 +83,7 @@ std::shared_ptr<Repairer> RepairDesk::MakeRepairer() {
       .loop = &core_.loop(),
       .host = core_.host.get(),
       .controller = core_.controller,
-      .transport = core_.transport.get(),
+      .peers = &core_.peers,
       .self = core_.id(),
       .sources = [this](GroupId group) { return SourcesOf(core_, group); },
       .may_lack_records = [this](GroupId group) { return MayLackRecords(core_, group); },
@@ -119,14 +116,7 @@ std::shared_ptr<Repairer> RepairDesk::MakeRepairer() {
 
 void RepairDesk::ReportDamage(const DamageReport& report) {
   if (core_.member) core_.supervisor->TakeDamage(core_.id(), report);
-  const std::string payload = Encode(report);
-  const auto view = core_.metadata();
-  for (const auto& [node, info] : view->metadata.nodes) {
-    if (node == core_.id() || !info.is_member()) continue;
-    core_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kDamage), payload,
-                          kDamageTimeoutNs,
-                          [](const absl::StatusOr<std::string>&) {});  // the report is repeated
-  }
+  for (const NodeId node : core_.OtherMembers()) core_.peers.Notify<calls::Damage>(node, report);
 }
 
 void RepairDesk::ReopenReplica(GroupId group) {
@@ -138,27 +128,23 @@ void RepairDesk::ReopenReplica(GroupId group) {
     if (started.ok()) return;
     core_.Event(EventLevel::kError, "repaired log of the controller not opened, to be tried again",
                 {{"error", std::string(started.message())}});
-    core_.loop().PostAfter(kLookPauseNs, [this, alive = core_.alive, group] {
-      if (*alive) ReopenReplica(group);
-    });
+    core_.scope.After(kLookPauseNs, [this, group] { ReopenReplica(group); });
   });
 }
 
-void RepairDesk::OnEntries(PeerRequest asked) {
-  const auto request = DecodeEntriesRequest(asked.payload);
-  if (!request.ok()) return asked.responder.Respond(request.status());
-  if (request->clean.value() == 0) return GiveEntries(*request, std::move(asked.responder));
+void RepairDesk::OnEntries(const EntriesRequest& request, EntriesDone done) {
+  if (request.clean.value() == 0) return GiveEntries(request, std::move(done));
   // The asking log is compacted further. This log may still have records whose deletions the asker
   // has dropped, so it is compacted first.
-  core_.loop().Post([this, request = *request, responder = std::move(asked.responder)]() mutable {
+  core_.scope.Post([this, request, done = std::move(done)]() mutable {
     const auto clean = core_.compactor->CleanOf(request.group);
-    if (clean && *clean >= request.clean) return GiveEntries(request, std::move(responder));
+    if (clean && *clean >= request.clean) return GiveEntries(request, std::move(done));
     core_.compactor->CleanUpTo(request.group, request.clean);
-    responder.Respond(absl::UnavailableError("the local log must be compacted first"));
+    done(absl::UnavailableError("the local log must be compacted first"));
   });
 }
 
-void RepairDesk::GiveEntries(const EntriesRequest& request, consensus::PeerResponder responder) {
+void RepairDesk::GiveEntries(const EntriesRequest& request, EntriesDone done) {
   std::shared_ptr<consensus::RaftReplica> replica;
   if (request.group == kControllerGroup) {
     replica = core_.controller->shared_replica();
@@ -166,22 +152,22 @@ void RepairDesk::GiveEntries(const EntriesRequest& request, consensus::PeerRespo
     replica = hosted->replica;
   }
   if (replica == nullptr) {
-    return responder.Respond(
+    return done(
         absl::NotFoundError("this node has no replica of the group that can serve the request"));
   }
   const broker::ShardExecutors& shard = core_.host->executors(request.group);
   env::Executor* const reader = shard.reader != nullptr ? shard.reader : shard.disk;
-  shard.loop->Post([this, replica, reader, request, responder = std::move(responder)]() mutable {
+  shard.loop->Post([this, replica, reader, request, done = std::move(done)]() mutable {
     std::string state;
     if (request.group == kControllerGroup && request.from < replica->log()->first_index()) {
       state = core_.controller->SnapshotState();
     }
     reader->Post([log = replica->log(), committed = replica->committed_here(), request,
-                  state = std::move(state), responder = std::move(responder)]() mutable {
+                  state = std::move(state), done = std::move(done)]() mutable {
       auto response = AnswerEntries(*log, committed, request);
-      if (!response.ok()) return responder.Respond(response.status());
+      if (!response.ok()) return done(response.status());
       response->state = std::move(state);
-      responder.Respond(Encode(*response));
+      done(std::move(response));
     });
   });
 }

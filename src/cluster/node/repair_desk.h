@@ -33,11 +33,11 @@ class RepairDesk {
 
  private:
   std::shared_ptr<Repairer> MakeRepairer();
-  void LookAtDamaged(std::shared_ptr<log::Log> log);
   void ReportDamage(const DamageReport& report);
   void ReopenReplica(GroupId group);
-  void OnEntries(PeerRequest asked);  // on the network's executor
-  void GiveEntries(const EntriesRequest& request, consensus::PeerResponder responder);
+  using EntriesDone = absl::AnyInvocable<void(absl::StatusOr<EntriesResponse>)>;
+  void OnEntries(const EntriesRequest& request, EntriesDone done);  // on the network's executor
+  void GiveEntries(const EntriesRequest& request, EntriesDone done);
 
   NodeCore& core_;
   const std::function<absl::Status()> start_member_;

@@ -3,21 +3,19 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/upkeep/supervisor.h"
 
 namespace cairn::cluster {
-namespace {
 
-constexpr int64_t kExplainTimeoutNs = 10'000'000'000;
-
-}  // namespace
-
-Reports::Reports(NodeCore& core, Commands& commands, const Standing& standing)
-    : core_(core), commands_(commands), standing_(standing) {
-  core.methods.Add(PeerMethod::kExplain, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnExplain(std::move(request)); });
-  core.methods.Add(PeerMethod::kInquiry, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnInquiry(std::move(request)); });
+Reports::Reports(NodeCore& core, const Standing& standing) : core_(core), standing_(standing) {
+  core.peers.Serve<calls::Explain>(core.scope, [this](NodeId, NoPayload, auto respond) {
+    core_.supervisor->WhenLooked(
+        [this, then = std::move(respond)]() mutable { then(ReportHere()); });
+  });
+  core.peers.Serve<calls::Inquire>([this](NodeId, Inquiry inquiry, auto respond) {
+    AnswerInquiry(std::move(inquiry), std::move(respond));
+  });
 }
 
 std::vector<ServerView> Reports::Servers() const {
@@ -38,25 +36,11 @@ std::vector<ServerView> Reports::Servers() const {
 
 void Reports::Report(ReportDone done) {
   if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
-  if (!core_.member) return done(commands_.NoController());
-  core_.loop().Post([this, done = std::move(done)]() mutable {
-    if (core_.controller->replica().is_leader()) {
-      return core_.supervisor->WhenLooked(
-          [this, done = std::move(done)]() mutable { done(ReportHere()); });
-    }
-    const NodeId leader = core_.controller->replica().leader();
-    if (leader.value() == 0) return done(commands_.NoController());
-    core_.transport->Call(leader, static_cast<uint16_t>(PeerMethod::kExplain), "",
-                          kExplainTimeoutNs,
-                          [done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-                            if (!answer.ok()) return done(AsNoController(answer.status()));
-                            done(DecodeClusterReport(*answer));
-                          });
-  });
+  core_.peers.CallLeader<calls::Explain>(kControllerGroup, {}, std::move(done));
 }
 
 absl::StatusOr<ClusterReport> Reports::ReportHere() const {
-  if (!core_.controller->replica().is_leader()) return commands_.NoController();
+  if (!core_.controller->replica().is_leader()) return core_.NoLeader(kControllerGroup);
   const Observed& observed = core_.supervisor->observed();
   const int64_t now_ms = core_.NowMs();
   ClusterReport report;
@@ -79,16 +63,6 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
   return report;
 }
 
-void Reports::OnExplain(PeerRequest request) {
-  core_.loop().Post([this, responder = std::move(request.responder)]() mutable {
-    core_.supervisor->WhenLooked([this, responder = std::move(responder)]() mutable {
-      const auto report = ReportHere();
-      if (!report.ok()) return responder.Respond(report.status());
-      responder.Respond(Encode(*report));
-    });
-  });
-}
-
 void Reports::Ask(NodeId node, Inquiry inquiry, InquiryDone done, int64_t timeout_ns) {
   if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
   if (absl::Status status = CheckInquiry(inquiry); !status.ok()) return done(std::move(status));
@@ -96,7 +70,7 @@ void Reports::Ask(NodeId node, Inquiry inquiry, InquiryDone done, int64_t timeou
     return AnswerInquiry(std::move(inquiry), std::move(done));
   if (absl::Status status = core_.CheckMemberNode(node); !status.ok())
     return done(std::move(status));
-  core_.CallNode(node, PeerMethod::kInquiry, Encode(inquiry), timeout_ns, std::move(done));
+  core_.CallNode<calls::Inquire>(node, std::move(inquiry), std::move(done), timeout_ns);
 }
 
 void Reports::AnswerInquiry(Inquiry inquiry, InquiryDone done) {
@@ -114,15 +88,6 @@ void Reports::AnswerInquiry(Inquiry inquiry, InquiryDone done) {
         }
         done(std::move(answer));
       });
-}
-
-void Reports::OnInquiry(PeerRequest request) {
-  auto inquiry = DecodeInquiry(request.payload);
-  if (!inquiry.ok()) return request.responder.Respond(inquiry.status());
-  AnswerInquiry(*std::move(inquiry), [responder = std::move(request.responder)](
-                                         absl::StatusOr<std::string> answer) mutable {
-    responder.Respond(std::move(answer));
-  });
 }
 
 }  // namespace cairn::cluster

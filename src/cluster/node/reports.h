@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/standing.h"
 #include "cluster/plan/cluster_report.h"
@@ -30,7 +29,7 @@ struct ServerView {
 
 class Reports {
  public:
-  Reports(NodeCore& core, Commands& commands, const Standing& standing);
+  Reports(NodeCore& core, const Standing& standing);
 
   std::vector<ServerView> Servers() const;
   // The cluster as the controller sees it. Errors: UNAVAILABLE with NOT_LEADER when there is no
@@ -46,11 +45,8 @@ class Reports {
  private:
   absl::StatusOr<ClusterReport> ReportHere() const;  // on the controller's loop
   void AnswerInquiry(Inquiry inquiry, InquiryDone done);
-  void OnExplain(PeerRequest request);
-  void OnInquiry(PeerRequest request);
 
   NodeCore& core_;
-  Commands& commands_;
   const Standing& standing_;
 };
 

@@ -5,14 +5,13 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/archive/archive_reads.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/upkeep/clock_watch.h"
 
 namespace cairn::cluster {
 namespace {
-
-constexpr int64_t kShortageTimeoutNs = 5'000'000'000;
 
 // `reads` null: there is no archive.
 std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
@@ -23,8 +22,10 @@ std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
 }  // namespace
 
 ShortageTeller::ShortageTeller(NodeCore& core) : core_(core) {
-  core.methods.Add(PeerMethod::kShortage, PeerMethods::Callers::kMembers,
-                   [this](PeerRequest request) { OnShortage(std::move(request)); });
+  core.peers.Serve<calls::Shortage>([this](NodeId from, std::string shortage, auto respond) {
+    core_.shortages.Take(from, std::move(shortage), core_.NowMs());
+    respond(absl::OkStatus());
+  });
 }
 
 // A node whose disk takes no writes hands over all its leads, because other nodes can still store
@@ -42,7 +43,7 @@ void ShortageTeller::LookAtDisk() {
     core_.controller->replica().Transfer(NodeId()).IgnoreError();  // there may be no successor
   }
   // The farewell keeps other nodes from handing a lead back to this preferred leader.
-  for (const NodeId other : core_.OtherMembers()) core_.SayFarewell(other, [] {});
+  for (const NodeId other : core_.OtherMembers()) core_.peers.Notify<calls::Farewell>(other, {});
 }
 
 // Tells every other node, because operators may ask any node about the cluster.
@@ -51,11 +52,7 @@ void ShortageTeller::TellShortage() {
   if (words.empty() && !std::exchange(told_shortage_, false)) return;
   told_shortage_ = !words.empty();
   core_.shortages.Take(core_.id(), words, core_.NowMs());
-  for (const NodeId node : core_.OtherMembers()) {
-    core_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kShortage), words,
-                          kShortageTimeoutNs,
-                          [](const absl::StatusOr<std::string>&) {});  // the report is repeated
-  }
+  for (const NodeId node : core_.OtherMembers()) core_.peers.Notify<calls::Shortage>(node, words);
 }
 
 // Returns one line for each cause, or "" if the node lacks nothing.
@@ -96,11 +93,6 @@ std::string ShortageTeller::Shortage() const {
   }
   add(ArchiveTrouble(core_.archive_reads()));
   return shortage;
-}
-
-void ShortageTeller::OnShortage(PeerRequest request) {
-  core_.shortages.Take(request.from, std::move(request.payload), core_.NowMs());
-  request.responder.Respond("");
 }
 
 }  // namespace cairn::cluster

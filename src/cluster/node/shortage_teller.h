@@ -20,7 +20,6 @@ class ShortageTeller {
 
  private:
   std::string Shortage() const;
-  void OnShortage(PeerRequest request);  // on the network's executor
 
   NodeCore& core_;
   bool told_shortage_ = false;

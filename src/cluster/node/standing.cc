@@ -59,19 +59,15 @@ void Standing::DescribeSelf(const Metadata& metadata) {
   if (self->description.gossip_address != wanted.gossip_address) {
     update.gossip_address = wanted.gossip_address;
   }
-  core_.loop().Post([this, update = std::move(update)]() mutable {
-    commands_.Run(std::move(update), [this](const absl::StatusOr<CommandResult>& result) {
-      core_.loop().Post([this, failed = !result.ok()] {
-        if (!failed || core_.stopping) return void(described_ = false);
-        // Try again in a second: there may be a controller by then.
-        core_.loop().PostAfter(1'000'000'000, [this, alive = core_.alive] {
-          if (!*alive) return;
-          described_ = false;
-          if (!core_.stopping) DescribeSelf(core_.metadata()->metadata);
-        });
-      });
-    });
-  });
+  commands_.Run(std::move(update),
+                core_.scope.Bind([this](const absl::StatusOr<CommandResult>& result) {
+                  if (result.ok()) return void(described_ = false);
+                  // Try again in a second: there may be a controller by then.
+                  core_.scope.After(1'000'000'000, [this] {
+                    described_ = false;
+                    DescribeSelf(core_.metadata()->metadata);
+                  });
+                }));
 }
 
 // Another cluster expects one of its members at this address, and so may its clients. This node
@@ -171,11 +167,9 @@ void Standing::ComeBack(const Metadata& metadata) {
   }
   comes_back_ = true;
   commands_.Run(SetNodeState{.node = core_.id(), .state = NodeState::kActive, .time_ms = 0},
-                [this, alive = core_.alive](const absl::StatusOr<CommandResult>&) {
-                  core_.loop().Post([this, alive] {
-                    if (*alive) comes_back_ = false;  // the next check sees the result
-                  });
-                });
+                core_.scope.Bind([this](const absl::StatusOr<CommandResult>& /*result*/) {
+                  comes_back_ = false;  // the next check sees the result
+                }));
 }
 
 void Standing::OnRemoved() {

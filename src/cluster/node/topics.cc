@@ -14,7 +14,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kServedPollNs = 5'000'000;
-constexpr int kServedPolls = 2'000;  // ten seconds, for a busy disk
+constexpr int64_t kServedTimeoutNs = 10'000'000'000;  // for a busy disk
 // How long a starting node may take to open its replicas and find their leaders.
 constexpr int64_t kStartMs = 5'000;
 // How many producer ids a node reserves at once. The rest of a block is lost when the node stops.
@@ -116,7 +116,8 @@ void Topics::MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange
   commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
                                         const absl::StatusOr<CommandResult>& result) mutable {
     if (!result.ok()) return done(result.status());
-    WhenServed(name, [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
+    WhenServed(name, kServedTimeoutNs,
+               [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
   });
 }
 
@@ -129,7 +130,7 @@ void Topics::AlterTopic(std::string name, broker::TopicSettingsChange settings,
   command.replication_factor = replication_factor;
   // A node whose metadata lacks the internal topic cannot check it, so it must not forward the
   // command.
-  if (name == broker::kGroupsTopic) {
+  if (broker::IsInternalName(name)) {
     const auto topic = DescribeTopic(name);
     absl::Status may = topic.ok() ? CheckMayAlter(*topic, command.settings) : topic.status();
     if (!may.ok()) return done(std::move(may));
@@ -161,7 +162,8 @@ void Topics::AddPartitions(std::string name, int32_t count,
   commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
                                         const absl::StatusOr<CommandResult>& result) mutable {
     if (!result.ok()) return done(result.status());
-    WhenServed(name, [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
+    WhenServed(name, kServedTimeoutNs,
+               [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
   });
 }
 
@@ -188,7 +190,7 @@ void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, Do
 }
 
 void Topics::DeleteTopic(std::string name, DoneCallback done) {
-  if (name == broker::kGroupsTopic) {
+  if (broker::IsInternalName(name)) {
     const auto topic = DescribeTopic(name);
     absl::Status may = topic.ok() ? CheckMayDelete(*topic) : topic.status();
     if (!may.ok()) return done(std::move(may));
@@ -202,20 +204,30 @@ void Topics::DeleteTopic(std::string name, DoneCallback done) {
   });
 }
 
-void Topics::WhenServed(std::string topic, absl::AnyInvocable<void()> done) {
-  core_.loop().Post([this, topic = std::move(topic), done = std::move(done)]() mutable {
-    PollServed(std::move(topic), 0, kServedPolls, std::move(done));
-  });
+void Topics::WhenServed(std::string topic, int64_t timeout_ns, absl::AnyInvocable<void()> done) {
+  // The partitions before `served` have had a leader.
+  auto all_served = [this, name = std::move(topic), served = size_t{0}]() mutable {
+    const auto view = core_.metadata();
+    const Topic* found = view->metadata.FindTopic(name);
+    const size_t partitions = found == nullptr ? 0 : found->partitions.size();
+    while (served < partitions &&
+           IsServed(found->group(served), found->partitions[served].replicas)) {
+      ++served;
+    }
+    return served >= partitions || core_.stopping;
+  };
+  core_.scope.Post(
+      [this, timeout_ns, check = std::move(all_served), then = std::move(done)]() mutable {
+        core_.scope.WaitUntil({kServedPollNs, timeout_ns}, std::move(check),
+                              [ready = std::move(then)](bool /*served*/) mutable { ready(); });
+      });
 }
 
 void Topics::AfterStart(std::string topic, absl::AnyInvocable<void()> done) {
   if (!core_.member) return done();
   const int64_t age_ms = core_.NowMs() - core_.member_since_ms;
   if (age_ms >= kStartMs) return done();
-  const auto polls = static_cast<int>((kStartMs - age_ms) * 1'000'000 / kServedPollNs);
-  core_.loop().Post([this, topic = std::move(topic), polls, done = std::move(done)]() mutable {
-    PollServed(std::move(topic), 0, polls, std::move(done));
-  });
+  WhenServed(std::move(topic), (kStartMs - age_ms) * 1'000'000, std::move(done));
 }
 
 bool Topics::IsServed(GroupId group, const std::vector<NodeId>& replicas) const {
@@ -225,23 +237,6 @@ bool Topics::IsServed(GroupId group, const std::vector<NodeId>& replicas) const 
   const bool leads =
       hosted != nullptr && hosted->replica != nullptr && hosted->replica->is_leader();
   return !leads || hosted->replica->serves();
-}
-
-void Topics::PollServed(std::string topic, size_t served, int polls,
-                        absl::AnyInvocable<void()> done) {
-  const auto view = core_.metadata();
-  const Topic* found = view->metadata.FindTopic(topic);
-  const size_t partitions = found == nullptr ? 0 : found->partitions.size();
-  while (served < partitions &&
-         IsServed(found->group(served), found->partitions[served].replicas)) {
-    ++served;
-  }
-  if (served >= partitions || polls == 0 || core_.stopping) return done();
-  core_.loop().PostAfter(kServedPollNs, [this, alive = core_.alive, topic = std::move(topic),
-                                         served, polls, done = std::move(done)]() mutable {
-    if (!*alive) return;  // the RPCs ended before the node
-    PollServed(std::move(topic), served, polls - 1, std::move(done));
-  });
 }
 
 void Topics::AllocateProducerId(ProducerIdCallback done) {

@@ -56,10 +56,8 @@ class Topics {
                  TopicCallback done);
   // Runs `done` on the controller's loop when the arranger follows the present metadata.
   void AfterArranging(absl::AnyInvocable<void()> done) { core_.loop().Post(std::move(done)); }
-  // Calls `done` once every partition of the topic has a leader, or after ten seconds.
-  void WhenServed(std::string topic, absl::AnyInvocable<void()> done);
-  // The partitions before `served` have had a leader.
-  void PollServed(std::string topic, size_t served, int polls, absl::AnyInvocable<void()> done);
+  // Calls `done` once every partition of the topic has a leader, or after the timeout.
+  void WhenServed(std::string topic, int64_t timeout_ns, absl::AnyInvocable<void()> done);
   bool IsServed(GroupId group, const std::vector<NodeId>& replicas) const;
   std::optional<int64_t> TakeProducerId();  // from the reserved block
 

@@ -4,16 +4,11 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
-namespace {
-
-constexpr int64_t kGreetingTimeoutNs = 5'000'000'000;
-
-}  // namespace
 
 void Greeter::Look(std::set<std::string> addresses, bool alone) {
   if (alone) addresses.insert(told_.begin(), told_.end());
@@ -26,12 +21,9 @@ void Greeter::Look(std::set<std::string> addresses, bool alone) {
   }
   const int64_t now_ns = dependencies_.clock->MonotonicNs();
   for (const std::string& address : schedule_.TakeDue(addresses, now_ns)) {
-    dependencies_.transport->CallAddress(
-        address, static_cast<uint16_t>(PeerMethod::kGreeting), "", kGreetingTimeoutNs,
-        [self = shared_from_this(), address](const absl::StatusOr<std::string>& answer) {
-          self->dependencies_.executor->Post(
-              [self, address, answer] { self->OnAnswer(address, answer); });
-        });
+    dependencies_.peers->CallAddress<calls::Greeting>(
+        address, {},
+        scope_.Bind([this, address](const auto& answer) { OnAnswer(address, answer); }));
   }
 }
 

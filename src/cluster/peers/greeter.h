@@ -11,23 +11,23 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 
 #include "cluster/membership/join_schedule.h"
-#include "consensus/peer/peer_transport.h"
+#include "cluster/peers/peers.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/random.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
-class Greeter : public std::enable_shared_from_this<Greeter> {
+class Greeter {
  public:
   // All dependencies outlive the greeter.
   struct Dependencies {
-    consensus::PeerTransport* transport;
+    Peers* peers;
     env::Executor* executor;
     const env::Clock* clock;
     env::Random* random;
@@ -36,7 +36,9 @@ class Greeter : public std::enable_shared_from_this<Greeter> {
   static constexpr int kMaxTries = 5;
 
   explicit Greeter(Dependencies dependencies)
-      : dependencies_(dependencies), schedule_(*dependencies.random) {}
+      : dependencies_(dependencies),
+        schedule_(*dependencies.random),
+        scope_(*dependencies.executor) {}
 
   // Greets the addresses that were not greeted yet. With `alone` it greets all of them on every
   // call. Call it about once a second.
@@ -49,6 +51,7 @@ class Greeter : public std::enable_shared_from_this<Greeter> {
   JoinSchedule schedule_;
   std::map<std::string, int> tries_;  // by address; kMaxTries: greeted, or given up
   std::set<std::string> told_;        // addresses from the answers
+  env::Scope scope_;
 };
 
 }  // namespace cairn::cluster

@@ -8,7 +8,6 @@
 
 #include "absl/strings/ascii.h"
 #include "base/bytes.h"
-#include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -171,14 +170,6 @@ absl::StatusOr<DamageReport> DecodeDamageReport(std::string_view text) {
   return report;
 }
 
-absl::Status AsNoController(absl::Status unanswered) {
-  if (!absl::IsUnavailable(unanswered) || base::GetErrorInfo(unanswered)) return unanswered;
-  return base::MakeError(
-      absl::StatusCode::kUnavailable,
-      base::StrCat("the controller became unavailable: ", base::StdView(unanswered.message())),
-      base::reason::kNotLeader);
-}
-
 namespace {
 
 absl::Status CheckArchiveWords(const std::vector<std::string>& words) {
@@ -238,7 +229,18 @@ absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text) {
   return inquiry;
 }
 
-std::string EncodeGroup(GroupId group) {
+std::string EncodeWallMs(const int64_t& wall_ms) {
+  std::string bytes;
+  base::AppendLittleEndian<int64_t>(bytes, wall_ms);
+  return bytes;
+}
+
+absl::StatusOr<int64_t> DecodeWallMs(std::string_view bytes) {
+  if (bytes.size() != sizeof(int64_t)) return MalformedCall("a time of a wrong size");
+  return base::LoadLittleEndian<int64_t>(bytes.data());
+}
+
+std::string EncodeGroup(const GroupId& group) {
   std::string bytes(kGroupBytes, '\0');
   base::StoreLittleEndian<uint64_t>(bytes.data(), group.value());
   return bytes;

@@ -1,4 +1,4 @@
-// The payloads of peer_methods.h that are JSON or little-endian numbers instead of field lists.
+// The payloads of peer_calls.h that are JSON or little-endian numbers instead of field lists.
 // Produce requests have their own codec (produce_codec.h).
 #pragma once
 
@@ -15,10 +15,6 @@
 #include "consensus/raft/configuration.h"
 
 namespace cairn::cluster {
-
-// Turns an unanswered call to the controller into "there is no controller now". Clients then know
-// that the node they called is alive, and may try it again. Other errors stay as they are.
-absl::Status AsNoController(absl::Status unanswered);
 
 struct JoinRequest {
   base::Uuid node_uuid;
@@ -65,7 +61,7 @@ inline constexpr size_t kMaxDamageTextBytes = 1000;  // longer text is cut
 std::string Encode(const DamageReport& report);
 absl::StatusOr<DamageReport> DecodeDamageReport(std::string_view text);
 
-// The request of kInquiry, in JSON. The answer is text.
+// The request of calls::Inquire, in JSON. The answer is text.
 struct Inquiry {
   enum class What : uint8_t {
     kMetrics,      // the text that Prometheus reads, of the metrics whose names begin with `names`
@@ -84,8 +80,12 @@ absl::Status CheckInquiry(const Inquiry& inquiry);
 std::string Encode(const Inquiry& inquiry);
 absl::StatusOr<Inquiry> DecodeInquiry(std::string_view text);
 
-// kMembers: the group (8).
-std::string EncodeGroup(GroupId group);
+// The answer of calls::Clock: the wall clock in ms (8).
+std::string EncodeWallMs(const int64_t& wall_ms);
+absl::StatusOr<int64_t> DecodeWallMs(std::string_view bytes);
+
+// The request of calls::Members: the group (8).
+std::string EncodeGroup(const GroupId& group);
 absl::StatusOr<GroupId> DecodeGroup(std::string_view bytes);
 // The answer of a leader that a majority has just confirmed: its term (4), its commit index (8),
 // and the committed configuration (Configuration::Encode).

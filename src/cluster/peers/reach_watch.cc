@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 
 namespace cairn::cluster {
 namespace {
@@ -13,8 +13,7 @@ namespace {
 // A probe fills several Ethernet packets, and adds next to nothing to a node's traffic.
 constexpr size_t kProbeBytes = 4096;
 constexpr int64_t kProbeEveryMs = 5'000;
-// A busy connection delays a probe, and a restarted node loses one.
-constexpr int64_t kProbeTimeoutNs = 10'000'000'000;
+// A restarted node loses one probe.
 constexpr int kProbeFailures = 2;
 // Gossip marks a paused node as failed for a short time.
 constexpr int64_t kGossipMs = 10'000;
@@ -22,7 +21,7 @@ constexpr int64_t kGossipMs = 10'000;
 }  // namespace
 
 ReachWatch::ReachWatch(const Dependencies& dependencies)
-    : dependencies_(dependencies), since_ms_(NowMs()) {}
+    : dependencies_(dependencies), since_ms_(NowMs()), scope_(*dependencies.loop) {}
 
 ReachReport ReachWatch::Look(const Metadata& metadata,
                              const std::map<NodeId, GossipObservation>& gossip) {
@@ -36,7 +35,7 @@ ReachReport ReachWatch::Look(const Metadata& metadata,
     if (id == dependencies_.self || !node.is_member()) continue;
     if (report.links.size() == kMaxLinksPerReport) break;
     const int64_t heard_ms =
-        std::max(since_ms_, dependencies_.transport->LastHeardMs(id).value_or(0));
+        std::max(since_ms_, dependencies_.peers->transport().LastHeardMs(id).value_or(0));
     const Probes& probes = probes_[id];
     const auto add = [&, to = id.value()](LinkFault fault, const std::string& address,
                                           int64_t since_ms) {
@@ -51,7 +50,7 @@ ReachReport ReachWatch::Look(const Metadata& metadata,
     }
     Probe(id, now_ms);
     if (probes.failures >= kProbeFailures) {
-      const bool connects = dependencies_.transport->Trouble(id).empty();
+      const bool connects = dependencies_.peers->transport().Trouble(id).empty();
       add(connects ? LinkFault::kSmallOnly : LinkFault::kSilent, node.description.rpc_address,
           probes.failing_since_ms);
       continue;
@@ -70,28 +69,23 @@ void ReachWatch::Probe(NodeId node, int64_t now_ms) {
   if (probes.under_way || now_ms - probes.sent_ms < kProbeEveryMs) return;
   probes.sent_ms = now_ms;
   probes.under_way = true;
-  dependencies_.transport->Call(node, static_cast<uint16_t>(PeerMethod::kProbe),
-                                std::string(kProbeBytes, '\0'), kProbeTimeoutNs,
-                                [weak = weak_from_this(), loop = dependencies_.loop, node,
-                                 now_ms](const absl::StatusOr<std::string>& answer) {
-                                  // Any answer proves that the probe arrived. Older versions answer
-                                  // with an error, because they do not know the method.
-                                  const bool lost = absl::IsUnavailable(answer.status()) ||
-                                                    absl::IsDeadlineExceeded(answer.status());
-                                  loop->Post([weak, node, now_ms, lost] {
-                                    const auto self = weak.lock();
-                                    if (self == nullptr) return;
-                                    const auto found = self->probes_.find(node);
-                                    if (found == self->probes_.end()) return;
-                                    Probes& known = found->second;
-                                    known.under_way = false;
-                                    if (!lost) {
-                                      known.failures = 0;
-                                    } else if (known.failures++ == 0) {
-                                      known.failing_since_ms = now_ms;
-                                    }
-                                  });
-                                });
+  dependencies_.peers->Call<calls::Probe>(
+      node, std::string(kProbeBytes, '\0'),
+      scope_.Bind(
+          [this, node, now_ms](const absl::Status& answer) { OnProbed(node, now_ms, answer); }));
+}
+
+void ReachWatch::OnProbed(NodeId node, int64_t sent_ms, const absl::Status& answer) {
+  const auto found = probes_.find(node);
+  if (found == probes_.end()) return;
+  Probes& probes = found->second;
+  probes.under_way = false;
+  // Any answer proves that the probe arrived, also the error of a version without this call.
+  if (!absl::IsUnavailable(answer) && !absl::IsDeadlineExceeded(answer)) {
+    probes.failures = 0;
+  } else if (probes.failures++ == 0) {
+    probes.failing_since_ms = sent_ms;
+  }
 }
 
 }  // namespace cairn::cluster

@@ -7,25 +7,25 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 
 #include "base/types.h"
+#include "cluster/peers/peers.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/observed.h"
 #include "cluster/plan/reach_report.h"
-#include "consensus/peer/peer_transport.h"
 #include "env/clock.h"
 #include "env/executor.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
-class ReachWatch : public std::enable_shared_from_this<ReachWatch> {
+class ReachWatch {
  public:
   // All dependencies outlive the watch.
   struct Dependencies {
     env::Clock* clock;
     env::Executor* loop;
-    consensus::PeerTransport* transport;
+    Peers* peers;
     NodeId self;
   };
   explicit ReachWatch(const Dependencies& dependencies);
@@ -44,10 +44,12 @@ class ReachWatch : public std::enable_shared_from_this<ReachWatch> {
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   void Probe(NodeId node, int64_t now_ms);
+  void OnProbed(NodeId node, int64_t sent_ms, const absl::Status& answer);
 
   const Dependencies dependencies_;
   const int64_t since_ms_;  // when the watch began to listen
   std::map<NodeId, Probes> probes_;
+  env::Scope scope_;
 };
 
 }  // namespace cairn::cluster

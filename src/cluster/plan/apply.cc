@@ -8,7 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/command.h"
-#include "cluster/plan/known_by_all.h"
+#include "cluster/plan/features.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
@@ -90,7 +90,7 @@ absl::Status CheckCompactable(const broker::TopicSettings& settings,
 // notes; no topic is compacted before those nodes are gone.
 void NotePast(const Metadata& metadata, const broker::TopicSettings& before,
               broker::TopicSettings& now) {
-  if (!KnowCompaction(metadata)) return;
+  if (!Has(metadata, feature::kCompaction)) return;
   if (broker::IsCompacted(before) && !broker::IsCompacted(now)) now.was_compacted = true;
   // Disks are trimmed only when the cluster has named its store.
   if (broker::HasLocalRetention(before) && !broker::HasLocalRetention(now) &&
@@ -173,6 +173,7 @@ Result ApplyTo(Metadata& metadata, const RegisterNode& c) {
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   CAIRN_RETURN_IF_ERROR(ValidateDescription(c.node));
   if (c.uuid.is_nil()) return absl::InvalidArgumentError("a node needs a uuid");
+  CAIRN_RETURN_IF_ERROR(CheckFeatureLevel(c.node, metadata.feature_level));
   const NodeInfo* holder = metadata.FindNodeByName(c.node.name);
   if (holder != nullptr && holder->id != c.replaces) return NameTaken(*holder, c.uuid);
   const size_t members = metadata.nodes.size() - metadata.node_count(NodeState::kRemoved);
@@ -432,6 +433,15 @@ Result ApplyTo(Metadata& metadata, const SetUser& c) {
 
 Result ApplyTo(Metadata& metadata, const DeleteUser& c) {
   CAIRN_RETURN_IF_ERROR(Change(metadata.users, c));
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const SetFeatureLevel& c) {
+  // An older node may have registered since the command was planned.
+  for (const auto& [id, node] : metadata.nodes) {
+    if (node.is_member()) CAIRN_RETURN_IF_ERROR(CheckFeatureLevel(node.description, c.level));
+  }
+  metadata.feature_level = std::max(metadata.feature_level, c.level);
   return CommandResult{};
 }
 

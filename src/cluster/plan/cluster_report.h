@@ -1,5 +1,5 @@
 // ClusterReport: what the controller knows of the cluster beside the metadata, for operators. Also
-// the answer to PeerMethod::kExplain, as JSON.
+// the answer to calls::Explain, as JSON.
 #pragma once
 
 #include <map>

@@ -86,17 +86,5 @@ TEST(ClusterReportTest, TransferRequestsSurviveTheWire) {
   EXPECT_FALSE(DecodeTransferRequest("short").ok());
 }
 
-// Without a reason, clients take the called node for gone, and soon all nodes.
-TEST(PeerPayloadsTest, AControllerThatWentAwayIsSaidToClientsWithAReason) {
-  const absl::Status gone = AsNoController(absl::UnavailableError("connection closed"));
-  EXPECT_EQ(gone.code(), absl::StatusCode::kUnavailable);
-  EXPECT_EQ(base::GetErrorInfo(gone)->reason, base::reason::kNotLeader);
-  const absl::Status refused = absl::InvalidArgumentError("no");
-  EXPECT_EQ(AsNoController(refused), refused);
-  const absl::Status named =
-      base::MakeError(absl::StatusCode::kUnavailable, "later", base::reason::kOverloaded);
-  EXPECT_EQ(AsNoController(named), named);
-}
-
 }  // namespace
 }  // namespace cairn::cluster

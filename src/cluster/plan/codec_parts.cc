@@ -4,6 +4,7 @@
 
 #include "base/strings.h"
 #include "broker/topic_setting_table.h"
+#include "cluster/plan/features.h"
 
 namespace cairn::cluster {
 namespace {
@@ -46,7 +47,7 @@ Json ToJson(const ClusterSettings& settings) {
 }
 
 // The first releases stop at an unknown member. So a newer member is written only when it is used,
-// and known_by_all.h decides whether it may be used.
+// and features.h decides whether it may be used.
 Json ToJson(const broker::TopicSettings& settings) {
   const broker::TopicSettings defaults;
   Json json = Json::object();
@@ -159,6 +160,12 @@ NodeState ReadNodeState(FieldReader& reader, const char* key) {
   }
   reader.FailUnknown(key, text);
   return NodeState::kActive;
+}
+
+int32_t ReadFeatureLevel(FieldReader& reader) {
+  const auto level = static_cast<int32_t>(reader.Integer("feature_level", 1, INT32_MAX));
+  if (level > kNewestFeatureLevel) reader.FailUnknown("feature_level", base::StrCat(level));
+  return level;
 }
 
 }  // namespace cairn::cluster

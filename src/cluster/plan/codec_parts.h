@@ -34,4 +34,7 @@ Offset ReadOffset(const char* key, FieldReader& partition);
 
 NodeState ReadNodeState(FieldReader& reader, const char* key);
 
+// A level that this version does not know is an UNIMPLEMENTED error of the reader.
+int32_t ReadFeatureLevel(FieldReader& reader);
+
 }  // namespace cairn::cluster

@@ -52,7 +52,8 @@ std::vector<Command> OneOfEach() {
               .keeps_others = true,
               .decoy_key = "key",
               .time_ms = 8},
-      DeleteUser{"alice", security::ScramHash::kSha512}};
+      DeleteUser{"alice", security::ScramHash::kSha512},
+      SetFeatureLevel{4}};
 }
 
 TEST(CommandCodecTest, EveryCommandSurvives) {

@@ -168,10 +168,17 @@ struct NameArchive {
   friend bool operator==(const NameArchive&, const NameArchive&) = default;
 };
 
-using Command =
-    std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode, CreateTopic,
-                 AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
-                 SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser>;
+// Raises Metadata::feature_level. Errors: FAILED_PRECONDITION with MIXED_VERSIONS when a member
+// runs an older version.
+struct SetFeatureLevel {
+  int32_t level = 0;
+  friend bool operator==(const SetFeatureLevel&, const SetFeatureLevel&) = default;
+};
+
+using Command = std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode,
+                             CreateTopic, AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds,
+                             ChangeSettings, SetAccessPolicy, NameArchive, AddPartitions,
+                             DeleteRecords, SetUser, DeleteUser, SetFeatureLevel>;
 
 // "register_node": the word that names the kind of a command, in JSON and in logs.
 std::string_view NameOf(const Command& command);

@@ -315,6 +315,13 @@ struct Codec<DeleteUser> {
   static void Read(FieldReader& reader, DeleteUser& c) { cluster::Read(reader, c); }
 };
 
+template <>
+struct Codec<SetFeatureLevel> {
+  static constexpr std::string_view kName = "set_feature_level";
+  static void Write(const SetFeatureLevel& c, Json& json) { json["feature_level"] = c.level; }
+  static void Read(FieldReader& reader, SetFeatureLevel& c) { c.level = ReadFeatureLevel(reader); }
+};
+
 // ---- the variant ----
 
 // Sets `command` to the alternative called `name` and reads its fields. Returns false for an

@@ -1,4 +1,4 @@
-// What the leaders of groups tell the controller, as bytes: the payload of PeerMethod::kReport.
+// What the leaders of groups tell the controller, as bytes: the payload of calls::Report.
 //
 // Little-endian. Per group: group (8), flags (1: may change), configuration size (2) and bytes,
 // member count (2), and per member: node (4), flags (1: reachable, 2: damaged, 4: lag known),

@@ -156,6 +156,8 @@ struct Metadata {
   security::UserTable users;
   // The store that has what the nodes' disks have no more; nil: all is on disks.
   base::Uuid archive_store;
+  // Every member supports the features up to this level (features.h). 0: none was committed.
+  int32_t feature_level = 0;
   std::map<NodeId, NodeInfo> nodes;
   base::SharedMap<TopicNumber, Topic> topics;
   base::SharedMap<std::string, TopicNumber> topic_names;  // of `topics`

@@ -182,6 +182,7 @@ absl::StatusOr<Metadata> Read(std::string_view text) {
   }
   if (reader.Has("users")) metadata.users = ReadUsers(reader.Object("users"));
   if (reader.Has("archive_store")) metadata.archive_store = reader.Id("archive_store");
+  if (reader.Has("feature_level")) metadata.feature_level = ReadFeatureLevel(reader);
   for (const auto& [element, path] : reader.Array("nodes", kMaxNodesEver)) {
     NodeInfo node = ReadNode(FieldReader(*element, path, status));
     if (status.ok()) status = At(path, CheckNode(metadata, node));
@@ -214,6 +215,7 @@ std::string Metadata::Encode() const {
   if (access_policy.version != 0) json["access_policy"] = PolicyJson(access_policy);
   if (users.changes != 0) json["users"] = cluster::ToJson(users);
   if (!archive_store.is_nil()) json["archive_store"] = archive_store.ToString();
+  if (feature_level != 0) json["feature_level"] = feature_level;
   Json& node_list = json["nodes"] = Json::array();
   for (const auto& [id, node] : nodes) node_list.push_back(NodeJson(node));
   Json& topic_list = json["topics"] = Json::array();

@@ -1,4 +1,4 @@
-// Which nodes the sender does not reach, or only in part: the payload of PeerMethod::kReach, to the
+// Which nodes the sender does not reach, or only in part: the payload of calls::Reach, to the
 // controller.
 #pragma once
 

@@ -1,16 +1,18 @@
-// The payload of PeerMethod::kRoom: the free space on a node's disk, and the sizes of the logs that
+// The payload of calls::Room: the free space on a node's disk, and the sizes of the logs that
 // the node leads.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
+#include "base/types.h"
+
 namespace cairn::cluster {
 
 struct RoomReport {
   struct Log {
-    int64_t group = 0;
-    int64_t bytes = 0;
+    GroupId group;
+    uint64_t bytes = 0;
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
@@ -18,7 +20,7 @@ struct RoomReport {
       v("bytes", self.bytes);
     }
   };
-  int64_t free_bytes = 0;
+  uint64_t free_bytes = 0;
   std::vector<Log> logs;
 
   template <typename Self, typename Visitor>

@@ -1,4 +1,4 @@
-// The request and the answer of PeerMethod::kRead, by which a node reads a partition on another
+// The request and the answer of calls::Read, by which a node reads a partition on another
 // node for its own clients.
 //
 // The request is a list of fields. The answer, little-endian: where the log begins and ends (8
@@ -20,7 +20,7 @@ namespace cairn::cluster {
 inline constexpr int32_t kMaxReadBytes = 1 << 20;
 
 struct ReadRequest {
-  int64_t group = 0;
+  GroupId group = {};
   // Wait until all earlier commits are known, like broker::EndIs::kKnown and kProven.
   bool await_end = false;
   bool barrier = false;

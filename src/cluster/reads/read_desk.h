@@ -1,4 +1,4 @@
-// Answers another node's read of a partition (PeerMethod::kRead).
+// Answers another node's read of a partition (calls::Read).
 #pragma once
 
 #include <functional>

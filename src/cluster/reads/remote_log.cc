@@ -120,7 +120,7 @@ void RemoteLog::Cancel(WaitId wait) {
 }
 
 void RemoteLog::Ask(ReadRequest request, Answered answered) {
-  request.group = static_cast<int64_t>(group_.value());
+  request.group = group_;
   request.of_leader = of_leader_ || request.barrier;
   dependencies_.ask(request, [weak = weak_from_this(), answered = std::move(answered)](
                                  absl::StatusOr<ReadAnswer> answer) mutable {
@@ -136,7 +136,7 @@ void RemoteLog::Ask(ReadRequest request, Answered answered) {
 }
 
 void RemoteLog::AskRecords(WaitId id, Offset from) {
-  ReadRequest request{.group = static_cast<int64_t>(group_.value()),
+  ReadRequest request{.group = group_,
                       .of_leader = of_leader_,
                       .from = static_cast<int64_t>(from.value()),
                       .max_bytes = kAskedBytes,

@@ -62,7 +62,7 @@ TEST_F(RemoteLogTest, HoldsWhatWasWaitedFor) {
   Await(3);
   ASSERT_EQ(questions_.size(), 1u);
   EXPECT_EQ(questions_[0].request.from, 3);
-  EXPECT_EQ(questions_[0].request.group, 7);
+  EXPECT_EQ(questions_[0].request.group, GroupId(7));
   Answer(Entries(3, 6));
   ASSERT_TRUE(outcome_.has_value());
   EXPECT_TRUE(outcome_->ok());

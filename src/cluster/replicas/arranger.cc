@@ -5,7 +5,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/placement.h"
 
@@ -15,7 +15,6 @@ namespace {
 // A new group's preferred leader stands for election after the other nodes have had time to open
 // their replicas. It tries again for slow nodes.
 constexpr int64_t kCampaignAfterMs[] = {30, 100, 300};
-constexpr int64_t kMembersTimeoutNs = 5'000'000'000;
 // About seconds.
 constexpr int kPatientTidys = 3;
 // Limit of the replicas that are removed at the same time. Removing a large topic at once would
@@ -44,7 +43,7 @@ bool WasDeleted(const Metadata& metadata, GroupId group) {
 }  // namespace
 
 Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, Offset floor)
-    : dependencies_(std::move(dependencies)), floor_(floor) {
+    : dependencies_(std::move(dependencies)), floor_(floor), scope_(*dependencies_.loop) {
   for (const GroupId group : held) lives_[group] = Life{};
 }
 
@@ -105,7 +104,7 @@ void Arranger::BeginAnew(GroupId group) {
 
 // Takes the group's next step on this node, if there is one.
 void Arranger::Look(GroupId group) {
-  if (stopped_ || view_ == nullptr) return;
+  if (scope_.stopped() || view_ == nullptr) return;
   const Metadata& metadata = view_->metadata;
   const Topic* const topic = metadata.FindTopic(TopicOf(group));
   const PartitionInfo* const partition = metadata.FindPartition(group);
@@ -170,7 +169,7 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
   asking_[group] = 0;
   dependencies_.host->opener(group).Post(
       [self = shared_from_this(), spec = std::move(spec), founds] {
-        if (self->stopped_) return;
+        if (self->scope_.stopped()) return;
         if (self->dependencies_.host->Holds(spec.group)) return self->OpenHere(spec, founds);
         self->dependencies_.producers_before(
             spec, [self, spec, founds](absl::StatusOr<std::string> producers) mutable {
@@ -182,17 +181,16 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
 
 // Any thread.
 void Arranger::OpenHere(broker::ReplicaSpec spec, bool founds) {
-  if (stopped_) return;
+  if (scope_.stopped()) return;
   env::Executor& opener = dependencies_.host->opener(spec.group);
   opener.Post([self = shared_from_this(), spec = std::move(spec), founds] {
     const Dependencies& d = self->dependencies_;
-    if (!self->stopped_) d.host->Open(spec, d.self);
-    d.loop->Post([self, group = spec.group, founds] { self->OnOpened(group, founds); });
+    if (!self->scope_.stopped()) d.host->Open(spec, d.self);
+    self->scope_.Post([self, group = spec.group, founds] { self->OnOpened(group, founds); });
   });
 }
 
 void Arranger::OnOpened(GroupId group, bool founds) {
-  if (stopped_) return;
   asking_.erase(group);
   lives_[group].state = State::kOpen;
   const auto hosted = dependencies_.host->Find(group);
@@ -219,13 +217,11 @@ void Arranger::Close(GroupId group, const absl::Status& why, uint64_t parting) {
   lives_[group] = {.state = State::kClosing,
                    .parting = parting,
                    .begins_anew = parting != 0 && lives_[group].begins_anew};
-  dependencies_.host->Close(group, why, [self = shared_from_this(), group] {
-    self->dependencies_.loop->Post([self, group] {
-      Life& life = self->lives_[group];
-      life.state = life.parting == 0 ? State::kHeld : State::kLeaving;
-      self->Look(group);
-    });
-  });
+  dependencies_.host->Close(group, why, scope_.Bind([this, group] {
+    Life& life = lives_[group];
+    life.state = life.parting == 0 ? State::kHeld : State::kLeaving;
+    Look(group);
+  }));
 }
 
 void Arranger::Remove(GroupId group, const absl::Status& why) {
@@ -259,7 +255,7 @@ void Arranger::RemoveHere(GroupId group, const absl::Status& why) {
 
 void Arranger::OnRemoved(GroupId group, const absl::Status& removed) {
   --removing_;
-  if (!stopped_) RemoveNext();
+  if (!scope_.stopped()) RemoveNext();
   if (removed.ok()) {
     lives_.erase(group);
     return Look(group);  // it may be wanted again
@@ -273,23 +269,17 @@ void Arranger::OnRemoved(GroupId group, const absl::Status& removed) {
 void Arranger::AskGroup(GroupId group, const Life& life, const PartitionInfo& partition) {
   restless_.insert(group);  // asked again until a leader answers
   for (const NodeId node : partition.replicas) {
-    dependencies_.transport->Call(
-        node, static_cast<uint16_t>(PeerMethod::kMembers), EncodeGroup(group), kMembersTimeoutNs,
-        [self = shared_from_this(), group,
-         parting = life.parting](const absl::StatusOr<std::string>& answer) {
-          if (!answer.ok()) return;
-          auto members = DecodeGroupMembers(*answer);
-          if (!members.ok()) return;
-          self->dependencies_.loop->Post([self, group, parting, members = *std::move(members)] {
-            self->OnMembers(group, parting, members);
-          });
-        });
+    if (node == dependencies_.self) continue;
+    dependencies_.peers->Call<calls::Members>(
+        node, group, scope_.Bind([this, group, parting = life.parting](const auto& members) {
+          if (members.ok()) OnMembers(group, parting, *members);
+        }));
   }
 }
 
 void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& members) {
   const auto found = lives_.find(group);
-  if (stopped_ || found == lives_.end() || found->second.parting != parting) return;
+  if (found == lives_.end() || found->second.parting != parting) return;
   const PartitionInfo* const partition = view_->metadata.FindPartition(group);
   Life& life = found->second;
   if (partition == nullptr) return;

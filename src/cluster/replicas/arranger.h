@@ -16,7 +16,6 @@
 // Belongs to the controller's loop. File operations run on the groups' openers.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -32,10 +31,11 @@
 #include "broker/replica_host.h"
 #include "cluster/metadata/controller.h"
 #include "cluster/peers/peer_payloads.h"
+#include "cluster/peers/peers.h"
 #include "cluster/replicas/leader_table.h"
-#include "consensus/peer/peer_transport.h"
 #include "consensus/raft/stable_store.h"
 #include "env/executor.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
@@ -48,7 +48,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     env::Executor* loop;
     broker::ReplicaHost* host;
     consensus::StableStore* stable;
-    consensus::PeerTransport* transport;
+    Peers* peers;
     LeaderTable* leaders;
     NodeId self;
     // Reads the producer states of a restored partition's archived records, for
@@ -77,7 +77,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   // seconds.
   std::optional<GroupId> WaitsForArchive() const;
   // Starts no new step. Any thread.
-  void Stop() { stopped_ = true; }
+  void Stop() { scope_.Stop(); }
 
  private:
   enum class State {
@@ -114,7 +114,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
 
   const Dependencies dependencies_;
   const Offset floor_;
-  std::atomic<bool> stopped_{false};
+  env::Scope scope_;
   std::shared_ptr<const MetadataView> view_;  // null before the first Follow
   std::map<GroupId, Life> lives_;
   std::set<GroupId> restless_;  // to check in the next Tidy

@@ -1,19 +1,20 @@
-// The payloads of PeerMethod::kClean: how far a node's compacted logs are clean, and the leaders'
+// The payloads of calls::Clean: how far a node's compacted logs are clean, and the leaders'
 // answers.
 #pragma once
 
-#include <cstdint>
 #include <vector>
+
+#include "base/types.h"
 
 namespace cairn::cluster {
 
 struct CleanReport {
   struct Log {
-    int64_t group = 0;
-    int64_t clean = 0;
+    GroupId group;
+    Offset clean;
     bool empty = false;  // the log has no records yet
     // The index of the configuration that the leader has named; 0: none yet.
-    int64_t configuration = 0;
+    Index configuration;
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
@@ -34,11 +35,11 @@ struct CleanReport {
 // Covers the groups that the answering node leads and whose members are not changing.
 struct CleanAnswer {
   struct Log {
-    int64_t group = 0;
-    int64_t configuration = 0;
-    bool member = false;   // the asking node is a member
-    int64_t mark = 0;      // every member is clean up to here
-    int64_t archived = 0;  // the archive has the records before this offset
+    GroupId group;
+    Index configuration;
+    bool member = false;  // the asking node is a member
+    Offset mark;          // every member is clean up to here
+    Offset archived;      // the archive has the records before this offset
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {

@@ -3,79 +3,52 @@
 #include <algorithm>
 #include <utility>
 
-#include "kafka/field_codec.h"
+#include "base/gather.h"
+#include "cluster/peers/peer_calls.h"
 
 namespace cairn::cluster {
 
-// Collects the groups' answers to one report.
-struct CompactionMarks::Gathering {
-  CleanAnswer answer;
-  size_t open;
-  Answered done;
-
-  void Add(const CleanAnswer::Log* log) {
-    if (log != nullptr) answer.logs.push_back(*log);
-    if (--open == 0) done(std::move(answer));
-  }
-};
-
-void CompactionMarks::AddMethods(PeerMethods& methods) {
-  methods.Add(
-      PeerMethod::kClean, PeerMethods::Callers::kMembers,
-      [self = shared_from_this()](PeerRequest request) {
-        auto report = kafka::DecodeFields<CleanReport>(request.payload);
-        if (!report.ok()) return request.responder.Respond(report.status());
-        self->dependencies_.loop->Post(
-            [self, from = request.from, report = *std::move(report),
-             responder = std::make_shared<consensus::PeerResponder>(std::move(request.responder))] {
-              self->Take(from, report, [responder](const CleanAnswer& answer) {
-                responder->Respond(kafka::EncodeFields(answer));
-              });
-            });
-      });
+CompactionMarks::CompactionMarks(Dependencies dependencies)
+    : dependencies_(std::move(dependencies)), scope_(*dependencies_.loop) {
+  dependencies_.peers->Serve<calls::Clean>(scope_, std::bind_front(&CompactionMarks::Take, this));
 }
 
-void CompactionMarks::Take(NodeId from, const CleanReport& report, Answered done) {
+void CompactionMarks::Take(NodeId from, const CleanReport& report,
+                           absl::AnyInvocable<void(CleanAnswer)> done) {
   // Forget deleted topics and replicas that have moved away.
   std::erase_if(groups_, [this](const auto& known) {
     return dependencies_.host->Find(known.first) == nullptr;
   });
-  const auto gathering = std::make_shared<Gathering>();
-  gathering->open = report.logs.size() + 1;
-  gathering->done = std::move(done);
+  const base::Gather<CleanAnswer> answer(std::move(done));
   for (const CleanReport::Log& log : report.logs) {
-    const auto hosted = dependencies_.host->Find(GroupId(static_cast<uint64_t>(log.group)));
+    const auto hosted = dependencies_.host->Find(log.group);
     if (hosted == nullptr || hosted->replica == nullptr ||
         !(hosted->replica->is_leader() || hosted->replica->serves_reads())) {
-      gathering->Add(nullptr);
       continue;
     }
+    auto judge = scope_.Bind(
+        answer.Part([this, from, log](CleanAnswer& all, bool leads, const auto& status) {
+          if (leads && status.configuration_committed) all.logs.push_back(Judge(from, log, status));
+        }));
     // Only a leader that a majority has just confirmed knows the members.
-    hosted->loop->Post([self = shared_from_this(), hosted, from, log, gathering] {
-      hosted->replica->ReadBarrier([self, hosted, from, log, gathering](const absl::Status& leads) {
-        const consensus::ReplicaStatus status = hosted->replica->ConfirmedStatus();
-        const bool settled = leads.ok() && status.configuration_committed;
-        self->dependencies_.loop->Post([self, from, log, gathering, settled, status] {
-          if (!settled) return gathering->Add(nullptr);
-          const CleanAnswer::Log answer = self->Judge(from, log, status);
-          gathering->Add(&answer);
-        });
-      });
+    hosted->loop->Post([hosted, part = std::move(judge)]() mutable {
+      hosted->replica->ReadBarrier(
+          [hosted, then = std::move(part)](const absl::Status& leads) mutable {
+            then(leads.ok(), hosted->replica->ConfirmedStatus());
+          });
     });
   }
-  gathering->Add(nullptr);
 }
 
 CleanAnswer::Log CompactionMarks::Judge(NodeId from, const CleanReport::Log& log,
                                         const consensus::ReplicaStatus& status) {
-  const GroupId id(static_cast<uint64_t>(log.group));
-  Group& group = groups_[id];
+  Group& group = groups_[log.group];
   // After a change of members, each node must report again: it may have been removed and added.
   if (group.configuration != status.configuration_index) {
     group = {.configuration = status.configuration_index};
   }
-  if (Index(static_cast<uint64_t>(log.configuration)) == group.configuration) {
-    group.said[from] = {.clean = Offset(static_cast<uint64_t>(log.clean)), .empty = log.empty};
+  if (log.configuration == group.configuration) {
+    group.said[from] = {.clean = log.clean, .empty = log.empty};
   }
   Offset mark(UINT64_MAX);
   for (const consensus::Member& member : status.configuration.members()) {
@@ -83,11 +56,10 @@ CleanAnswer::Log CompactionMarks::Judge(NodeId from, const CleanReport::Log& log
     mark = std::min(mark, said == group.said.end() ? Offset() : said->second.clean);
   }
   return {.group = log.group,
-          .configuration = static_cast<int64_t>(group.configuration.value()),
+          .configuration = group.configuration,
           .member = status.configuration.Contains(from),
-          .mark = static_cast<int64_t>(mark.value()),
-          .archived = static_cast<int64_t>(
-              std::min(dependencies_.archived_end(id), Offset(INT64_MAX)).value())};
+          .mark = mark,
+          .archived = dependencies_.archived_end(log.group)};
 }
 
 EmptyNodes CompactionMarks::empty_nodes() const {

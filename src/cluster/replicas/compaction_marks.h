@@ -16,9 +16,10 @@
 
 #include "base/types.h"
 #include "broker/replica_host.h"
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peers.h"
 #include "cluster/replicas/clean_report.h"
 #include "env/executor.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
@@ -46,21 +47,19 @@ class EmptyNodes {
   std::map<GroupId, Said> groups_;
 };
 
-class CompactionMarks : public std::enable_shared_from_this<CompactionMarks> {
+class CompactionMarks {
  public:
   // All dependencies outlive the last task of the loop.
   struct Dependencies {
     env::Executor* loop;
     broker::ReplicaHost* host;
+    Peers* peers;
     // The archived end of a group that this node leads; UINT64_MAX without an archive.
     std::function<Offset(GroupId)> archived_end;
   };
-  explicit CompactionMarks(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
-
-  void AddMethods(PeerMethods& methods);
-  // Answers a report, this node's own included. `done` runs on the loop.
-  using Answered = std::function<void(CleanAnswer)>;
-  void Take(NodeId from, const CleanReport& report, Answered done);
+  // Serves calls::Clean, for this node's own reports, too.
+  explicit CompactionMarks(Dependencies dependencies);
+  void Stop() { scope_.Stop(); }
 
   EmptyNodes empty_nodes() const;
 
@@ -73,13 +72,14 @@ class CompactionMarks : public std::enable_shared_from_this<CompactionMarks> {
     Index configuration;
     std::map<NodeId, Said> said;
   };
-  struct Gathering;
 
+  void Take(NodeId from, const CleanReport& report, absl::AnyInvocable<void(CleanAnswer)> done);
   CleanAnswer::Log Judge(NodeId from, const CleanReport::Log& log,
                          const consensus::ReplicaStatus& status);
 
   const Dependencies dependencies_;
   std::map<GroupId, Group> groups_;
+  env::Scope scope_;
 };
 
 }  // namespace cairn::cluster

@@ -6,17 +6,15 @@
 
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/replicas/compaction_steps.h"
-#include "kafka/field_codec.h"
 #include "log/log_cleaning.h"
 
 namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kCleanReportEveryMs = 5'000;
-constexpr int64_t kCleanReportTimeoutNs = 10'000'000'000;
 // After a failure the log is left alone for a while.
 constexpr int64_t kFailedPassPauseMs = 60'000;
 // A shorter pause when the pass failed because the log changed.
@@ -136,7 +134,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   }
 
   void End(const absl::Status& status) {
-    if (owner_->stopped_) return;
+    if (owner_->scope_.stopped()) return;
     if (cleaning_ != nullptr) {
       CompactionCounters& counters = *owner_->dependencies_.counters;
       counters.passes += status.ok() ? 1 : 0;
@@ -144,34 +142,25 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
       counters.written_bytes += cleaning_->written_bytes();
       counters.removed_records += cleaning_->removed_records();
     }
-    owner_->dependencies_.loop->Post([self = shared_from_this(), status] {
-      if (!self->owner_->stopped_) {
-        self->owner_->OnPassDone(self->hosted_->spec.group, self->log_.get(), status, self->state_);
-        self->owner_->BeginNext();
-      }
+    owner_->scope_.Post([self = shared_from_this(), status] {
+      self->owner_->OnPassDone(self->hosted_->spec.group, self->log_.get(), status, self->state_);
+      self->owner_->BeginNext();
     });
   }
 
   // ---- hops; all end when the compactor is stopped ----
 
-  template <typename Task>
-  void OnReader(int64_t pause_ns, Task task) {
-    auto guarded = [self = shared_from_this(), task = std::move(task)] {
-      if (!self->owner_->stopped_) task();
-    };
-    if (pause_ns > 0) {
-      reader_.PostAfter(pause_ns, std::move(guarded));
-    } else {
-      reader_.Post(std::move(guarded));
-    }
+  void OnReader(int64_t pause_ns, env::Executor::Task task) {
+    auto guarded = owner_->scope_.Guard(std::move(task));
+    pause_ns > 0 ? void(reader_.PostAfter(pause_ns, std::move(guarded)))
+                 : reader_.Post(std::move(guarded));
   }
   template <typename Done>
   void RunOnLog(consensus::Replica::LogOperation operation, Done done) {
-    hosted_->loop->Post([self = shared_from_this(), operation = std::move(operation),
-                         done = std::move(done)]() mutable {
-      if (self->owner_->stopped_) return;
-      self->hosted_->replica->RunOnLog(std::move(operation), std::move(done));
-    });
+    hosted_->loop->Post(owner_->scope_.Guard(
+        [hosted = hosted_, run = std::move(operation), then = std::move(done)]() mutable {
+          hosted->replica->RunOnLog(std::move(run), std::move(then));
+        }));
   }
 
   const std::shared_ptr<Compactor> owner_;
@@ -191,7 +180,7 @@ env::Executor& Compactor::ReaderOf(GroupId group) const {
 }
 
 void Compactor::Look(const Metadata& metadata, bool may_clean) {
-  if (stopped_) return;
+  if (scope_.stopped()) return;
   const int64_t now_ms = NowMs();
   const int64_t passed_ms = looked_ms_ == 0 ? 0 : now_ms - looked_ms_;
   looked_ms_ = now_ms;
@@ -292,12 +281,12 @@ void Compactor::NoteWaiting() {
 
 void Compactor::LoadState(GroupId group, const std::shared_ptr<const log::Log>& log) {
   ReaderOf(group).Post([self = shared_from_this(), group, log] {
-    if (self->stopped_) return;
+    if (self->scope_.stopped()) return;
     auto state =
         LoadCompactionState(*self->dependencies_.fs, log->options().directory, log->generation());
-    self->dependencies_.loop->Post([self, group, log, state = std::move(state)] {
+    self->scope_.Post([self, group, log, state = std::move(state)] {
       const auto place = self->places_.find(group);
-      if (self->stopped_ || place == self->places_.end() || place->second.log.lock() != log) return;
+      if (place == self->places_.end() || place->second.log.lock() != log) return;
       if (state.ok()) {
         place->second.state = *state;
       } else {
@@ -316,36 +305,22 @@ void Compactor::Report() {
     const auto log = place.log.lock();
     const NodeId leader = dependencies_.leader(group);
     if (!place.state || log == nullptr || leader.value() == 0) continue;
-    reports[leader].logs.push_back(
-        StepsOf(dependencies_.limits)
-            .Send({.group = static_cast<int64_t>(group.value()),
-                   .clean = static_cast<int64_t>(place.state->clean.value()),
-                   .empty = IsEmpty(*log),
-                   .configuration = place.configuration}));
+    reports[leader].logs.push_back(StepsOf(dependencies_.limits)
+                                       .Send({.group = group,
+                                              .clean = place.state->clean,
+                                              .empty = IsEmpty(*log),
+                                              .configuration = place.configuration}));
   }
   for (const auto& [leader, report] : reports) {
-    if (leader == dependencies_.self) {
-      dependencies_.marks->Take(
-          leader, report,
-          [self = shared_from_this()](const CleanAnswer& answer) { self->TakeAnswer(answer); });
-      continue;
-    }
-    dependencies_.transport->Call(
-        leader, static_cast<uint16_t>(PeerMethod::kClean), kafka::EncodeFields(report),
-        kCleanReportTimeoutNs,
-        [self = shared_from_this()](const absl::StatusOr<std::string>& bytes) {
-          if (!bytes.ok()) return;  // the report is repeated
-          const auto answer = kafka::DecodeFields<CleanAnswer>(*bytes);
-          if (!answer.ok()) return;
-          self->dependencies_.loop->Post([self, answer = *answer] { self->TakeAnswer(answer); });
-        });
+    dependencies_.peers->Call<calls::Clean>(leader, report, scope_.Bind([this](const auto& answer) {
+      if (answer.ok()) TakeAnswer(*answer);  // otherwise the report is repeated
+    }));
   }
 }
 
 void Compactor::TakeAnswer(const CleanAnswer& answer) {
-  if (stopped_) return;
   for (const CleanAnswer::Log& row : answer.logs) {
-    const GroupId group(static_cast<uint64_t>(row.group));
+    const GroupId group = row.group;
     const auto place = places_.find(group);
     if (place == places_.end() || !place->second.state) continue;
     CompactionState& state = *place->second.state;
@@ -355,13 +330,12 @@ void Compactor::TakeAnswer(const CleanAnswer& answer) {
     if (std::exchange(place->second.configuration, log.configuration) != log.configuration) {
       reported_ms_ = 0;
     }
-    place->second.archived = Offset(static_cast<uint64_t>(log.archived));
+    place->second.archived = log.archived;
     if (!log.member) {
       if (here != nullptr && !IsEmpty(*here)) dependencies_.begin_anew(group);
       continue;
     }
-    const Offset mark(static_cast<uint64_t>(log.mark));
-    state.NoteMark(mark, settings_[group].delete_retention_ms, looked_ms_ - NowMs());
+    state.NoteMark(log.mark, settings_[group].delete_retention_ms, looked_ms_ - NowMs());
   }
 }
 

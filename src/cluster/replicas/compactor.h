@@ -9,7 +9,6 @@
 // the replica's shard. Only changes to the log run on the log's writer.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -21,15 +20,15 @@
 
 #include "broker/compaction_settings.h"
 #include "broker/replica_host.h"
+#include "cluster/peers/peers.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/replicas/clean_report.h"
 #include "cluster/replicas/compaction_limits.h"
-#include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/compaction_state.h"
-#include "consensus/peer/peer_transport.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
+#include "env/scope.h"
 #include "log/log_cleaning.h"
 
 namespace cairn::cluster {
@@ -42,9 +41,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     env::Clock* clock;
     env::Executor* loop;
     broker::ReplicaHost* host;
-    consensus::PeerTransport* transport;
-    std::shared_ptr<CompactionMarks> marks;
-    NodeId self;
+    Peers* peers;
     std::function<NodeId(GroupId)> leader;
     // This node is no member of the Raft group, and has to give up its log before it joins again.
     std::function<void(GroupId)> begin_anew;
@@ -57,7 +54,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   // Tells the leaders how far the local logs are clean, and begins a pass if one is due. Call it
   // about once a second. `may_clean`: every node's version supports compacted logs.
   void Look(const Metadata& metadata, bool may_clean);
-  void Stop() { stopped_ = true; }
+  void Stop() { scope_.Stop(); }
 
   // The offset up to which the local log is clean; nullopt while unknown.
   std::optional<Offset> CleanOf(GroupId group) const;
@@ -75,7 +72,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     std::weak_ptr<const log::Log> log;     // the log that `state` describes
     std::optional<CompactionState> state;  // nullopt: being read
     Offset archived;
-    int64_t configuration = 0;      // as the leader named it last
+    Index configuration;            // as the leader named it last
     Offset wanted;                  // of CleanUpTo
     int64_t next_ms = 0;            // no pass before this time, after a failure
     int64_t marked_ms = 0;          // when a pass used a new mark
@@ -104,7 +101,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
                   CompactionState state);
 
   const Dependencies dependencies_;
-  std::atomic<bool> stopped_{false};
+  env::Scope scope_{*dependencies_.loop};
   std::map<GroupId, Place> places_;
   std::map<GroupId, broker::CompactionSettings> settings_;
   bool has_pass_ = false;  // a pass is under way

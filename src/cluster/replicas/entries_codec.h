@@ -1,4 +1,4 @@
-// The payloads of PeerMethod::kEntries, by which a replica with a damaged log gets entries from the
+// The payloads of calls::Entries, by which a replica with a damaged log gets entries from the
 // other replicas.
 //
 // Request, little-endian: group (8), first index (8), limit index (8), byte limit (4), and for

@@ -7,7 +7,7 @@
 #include "archive/log_match.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/replicas/compaction_state.h"
 #include "cluster/replicas/entries_codec.h"
@@ -17,10 +17,6 @@
 namespace cairn::cluster {
 namespace {
 
-// The first and the longest pause between two attempts on one log.
-constexpr int64_t kFirstRepairPauseMs = 1'000;
-constexpr int64_t kLongestRepairPauseMs = 60'000;
-constexpr int64_t kFetchTimeoutNs = 10'000'000'000;
 // A log that changes under each attempt is left alone for a while.
 constexpr int kMostPreparations = 1'000;
 
@@ -73,8 +69,22 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   }
 
  private:
+  // ---- hops; all end when the repairer is stopped ----
+
+  void OnLoop(env::Executor::Task task) { owner_->scope_.Post(std::move(task)); }
+  void OnReader(env::Executor::Task task) {
+    patient_.reader->Post(owner_->scope_.Guard(std::move(task)));
+  }
+  template <typename Task>
+  auto ToReader(Task task) {
+    return env::On(*patient_.reader, owner_->scope_.Guard(std::move(task)));
+  }
+  template <typename Done>
+  void RunOnLog(consensus::Replica::LogOperation operation, Done done) {
+    patient_.run_on_log(std::move(operation), owner_->scope_.Bind(std::move(done)));
+  }
+
   void Prepare() {
-    if (owner_->stopped_) return;
     if (++preparations_ > kMostPreparations) {
       return Finish(absl::AbortedError("the log changes too often"));
     }
@@ -140,9 +150,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     OnReader([self = shared_from_this()] { self->Step(); });
   }
 
-  void TakeAnswer(absl::StatusOr<std::string> answer) {
-    auto response = answer.ok() ? DecodeEntriesResponse(*std::move(answer))
-                                : absl::StatusOr<EntriesResponse>(answer.status());
+  void TakeAnswer(absl::StatusOr<EntriesResponse> response) {
     if (response.ok() && response->entries.empty()) {
       return OnLoop([self = shared_from_this(), response = *std::move(response)] {
         self->TakePruned(response.first, response.start_offset, response.state);
@@ -181,16 +189,13 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
             "it is not used, because compaction may have removed records from this segment, and "
             "the archived ones could bring back deleted keys"));
       }
-      return owner_->dependencies_.read_archive(
-          patient_.group,
-          {.offset = repair_->next_offset(),
-           .from = repair_->next_index(),
-           .limit = repair_->wanted_limit()},
-          [self = shared_from_this()](absl::StatusOr<archive::ArchivedEntries> found) {
-            self->OnReader([self, found = std::move(found)]() mutable {
-              self->TakeArchived(std::move(found));
-            });
-          });
+      return owner_->dependencies_.read_archive(patient_.group,
+                                                {.offset = repair_->next_offset(),
+                                                 .from = repair_->next_index(),
+                                                 .limit = repair_->wanted_limit()},
+                                                ToReader([self = shared_from_this()](auto found) {
+                                                  self->TakeArchived(std::move(found));
+                                                }));
     }
     EntriesRequest request;
     request.clean = clean_;
@@ -198,13 +203,10 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     request.from = repair_->next_index();
     request.limit = repair_->wanted_limit();
     request.max_bytes = kFetchBytes;
-    owner_->dependencies_.transport->Call(
-        sources_[source_], static_cast<uint16_t>(PeerMethod::kEntries), Encode(request),
-        kFetchTimeoutNs, [self = shared_from_this()](absl::StatusOr<std::string> answer) {
-          self->OnReader([self, answer = std::move(answer)]() mutable {
-            self->TakeAnswer(std::move(answer));
-          });
-        });
+    owner_->dependencies_.peers->Call<calls::Entries>(
+        sources_[source_], request, ToReader([self = shared_from_this()](auto answer) {
+          self->TakeAnswer(std::move(answer));
+        }));
   }
 
   // The source lacks the entries. Asks the next source, until all have failed in a row.
@@ -254,37 +256,12 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   }
 
   void Finish(const absl::Status& status) {
-    if (owner_->stopped_) return;
     owner_->OnJobDone(
         patient_.group, status,
         status.ok()
             ? base::StrCat(segments_, segments_ == 1 ? " segment" : " segments", " rebuilt with ",
                            fetched_, fetched_ == 1 ? " entry of " : " entries of ", SourceName())
             : std::string(status.message()));
-  }
-
-  // ---- hops; all end when the repairer is stopped ----
-
-  template <typename Task>
-  void OnReader(Task task) {
-    if (owner_->stopped_) return;
-    patient_.reader->Post([self = shared_from_this(), task = std::move(task)]() mutable {
-      if (!self->owner_->stopped_) task();
-    });
-  }
-  template <typename Task>
-  void OnLoop(Task task) {
-    if (owner_->stopped_) return;
-    owner_->dependencies_.loop->Post([self = shared_from_this(), task = std::move(task)]() mutable {
-      if (!self->owner_->stopped_) task();
-    });
-  }
-  template <typename Done>
-  void RunOnLog(consensus::Replica::LogOperation operation, Done done) {
-    patient_.run_on_log(std::move(operation),
-                        [self = shared_from_this(), done = std::move(done)](absl::Status status) {
-                          self->OnLoop([done, status = std::move(status)] { done(status); });
-                        });
   }
 
   const std::shared_ptr<Repairer> owner_;
@@ -371,7 +348,7 @@ std::vector<Repairer::Patient> Repairer::Damaged() const {
 }
 
 void Repairer::Look() {
-  if (stopped_) return;
+  if (scope_.stopped()) return;
   const std::vector<Patient> patients = Damaged();
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   for (const Patient& patient : patients) {
@@ -399,7 +376,7 @@ void Repairer::Look() {
     }
     const auto job = std::make_shared<Job>(shared_from_this(), patient, std::move(sources));
     const auto damages = patient.log->damages();
-    if (attempts.pause_ms == 0) {
+    if (!attempts.backoff_ms.has_failed()) {
       dependencies_.event(Dependencies::Event::kBegun, patient.group,
                           base::StrCat(damages.empty() ? std::string() : Describe(damages.front()),
                                        "; ", job->words()));
@@ -440,8 +417,7 @@ void Repairer::OnJobDone(GroupId group, const absl::Status& status, const std::s
     dependencies_.event(Dependencies::Event::kDone, group, words);
     return OnRepaired(group);
   }
-  attempts.pause_ms = std::clamp(attempts.pause_ms * 2, kFirstRepairPauseMs, kLongestRepairPauseMs);
-  attempts.next_ms = dependencies_.clock->MonotonicNs() / 1'000'000 + attempts.pause_ms;
+  attempts.next_ms = dependencies_.clock->MonotonicNs() / 1'000'000 + attempts.backoff_ms.Next();
   if (attempts.words != words) dependencies_.event(Dependencies::Event::kFailed, group, words);
   attempts.words = words;
 }
@@ -460,7 +436,7 @@ void Repairer::OnRepaired(GroupId group) {
 }
 
 void Repairer::Stop() {
-  stopped_ = true;
+  scope_.Stop();
   job_.reset();
 }
 

@@ -2,14 +2,13 @@
 // nodes which logs are damaged.
 //
 // It stands between the logs, which know their damage (log::Log::damages), the other nodes, which
-// have the entries (PeerMethod::kEntries), and the archive, which may have them, too. A replica
+// have the entries (calls::Entries), and the archive, which may have them, too. A replica
 // neither votes nor leads until its log is repaired (RaftReplica::CheckDamage).
 //
 // Belongs to the controller's loop. Files are read, checked and written in steps on the reader's
 // executor of the replica's shard. Only changes to the log run on the log's writer.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -19,13 +18,15 @@
 #include <vector>
 
 #include "archive/archived_entries.h"
+#include "base/backoff.h"
 #include "broker/replica_host.h"
 #include "cluster/metadata/controller.h"
 #include "cluster/peers/peer_payloads.h"
-#include "consensus/peer/peer_transport.h"
+#include "cluster/peers/peers.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
@@ -40,7 +41,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     env::Executor* loop;
     broker::ReplicaHost* host;
     std::shared_ptr<Controller> controller;
-    consensus::PeerTransport* transport;
+    Peers* peers;
     NodeId self;
     // The nodes to ask for a Raft group's entries, the most likely one first. kArchive: the
     // archive.
@@ -56,7 +57,8 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     enum class Event { kBegun, kDone, kFailed };
     std::function<void(Event, GroupId, const std::string& words)> event;
   };
-  explicit Repairer(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
+  explicit Repairer(Dependencies dependencies)
+      : dependencies_(std::move(dependencies)), scope_(*dependencies_.loop) {}
 
   // Finds the damaged logs, and begins a repair unless one is under way. Call it about once a
   // second.
@@ -80,7 +82,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
   // The failed repairs of one log.
   struct Attempts {
     int64_t next_ms = 0;
-    int64_t pause_ms = 0;
+    base::Backoff backoff_ms{1'000, 60'000};
     std::string words;
   };
 
@@ -94,7 +96,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
   void OnRepaired(GroupId group);
 
   const Dependencies dependencies_;
-  std::atomic<bool> stopped_{false};
+  env::Scope scope_;
   std::shared_ptr<Job> job_;
   std::map<GroupId, Attempts> attempts_;
   bool reported_ = false;  // the last report was not empty

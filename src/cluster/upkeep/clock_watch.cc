@@ -4,15 +4,14 @@
 #include <cstdlib>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/strings.h"
-#include "cluster/peers/peer_methods.h"
+#include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 
 namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kAskEveryMs = 10'000;
-constexpr int64_t kAskTimeoutNs = 5'000'000'000;
 // A clock's reading expires after three unanswered requests.
 constexpr int64_t kFreshMs = 3 * kAskEveryMs;
 // A lone node may have been off for a day, so the saved time need not be exact.
@@ -20,19 +19,10 @@ constexpr int64_t kSaveEveryMs = 600'000;
 
 }  // namespace
 
-std::string EncodeWallMs(int64_t wall_ms) {
-  std::string bytes;
-  base::AppendLittleEndian<int64_t>(bytes, wall_ms);
-  return bytes;
-}
-
-absl::StatusOr<int64_t> DecodeWallMs(std::string_view bytes) {
-  if (bytes.size() != sizeof(int64_t)) return absl::InvalidArgumentError("no time of 8 bytes");
-  return base::LoadLittleEndian<int64_t>(bytes.data());
-}
-
 ClockWatch::ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last_run_ms)
-    : dependencies_(std::move(dependencies)), last_run_ms_(last_run_ms) {
+    : dependencies_(std::move(dependencies)),
+      last_run_ms_(last_run_ms),
+      scope_(*dependencies_.loop) {
   if (right_ms != 0) right_at_zero_ms_ = right_ms - NowMs();
 }
 
@@ -41,12 +31,14 @@ void ClockWatch::Look(const Metadata& metadata) {
   if (metadata.FindNode(dependencies_.self) == nullptr) return;
   others_.clear();
   for (const auto& [node, info] : metadata.nodes) {
-    if (node != dependencies_.self && info.holds_name()) others_[node] = metadata.NodeText(node);
+    if (node != dependencies_.self && info.holds_name() &&
+        Supports(metadata, node, feature::kClockReadings)) {
+      others_[node] = metadata.NodeText(node);
+    }
   }
   std::erase_if(said_, [this](const auto& said) {
     return !others_.contains(said.first) || NowMs() - said.second.at_ms > kFreshMs;
   });
-  std::erase_if(mute_, [this](NodeId node) { return !others_.contains(node); });
   if (store_said_ && NowMs() - store_said_->at_ms > kFreshMs) store_said_.reset();
   // Without any reading the node cannot judge, so it asks on every Look.
   if (!asked_ms_ || said_.empty() || NowMs() - *asked_ms_ >= kAskEveryMs) {
@@ -57,24 +49,22 @@ void ClockWatch::Look(const Metadata& metadata) {
 }
 
 void ClockWatch::Ask(NodeId node) {
-  dependencies_.transport->Call(
-      node, static_cast<uint16_t>(PeerMethod::kClock), "", kAskTimeoutNs,
-      [self = shared_from_this(), node, asked_ms = NowMs()](absl::StatusOr<std::string> answer) {
-        const int64_t answered_ms = self->NowMs();
-        self->dependencies_.loop->Post(
-            [self, node, asked_ms, answered_ms, answer = std::move(answer)] {
-              self->OnAnswer(node, asked_ms, answered_ms, answer);
-            });
+  auto take =
+      scope_.Bind([this, node, asked_ms = NowMs()](int64_t answered_ms, const auto& wall_ms) {
+        OnAnswer(node, asked_ms, answered_ms, wall_ms);
+      });
+  // The time of the answer is taken before it waits for the loop.
+  dependencies_.peers->Call<calls::Clock>(
+      node, {},
+      [clock = dependencies_.clock,
+       then = std::move(take)](absl::StatusOr<int64_t> wall_ms) mutable {
+        then(clock->MonotonicNs() / 1'000'000, std::move(wall_ms));
       });
 }
 
 void ClockWatch::OnAnswer(NodeId node, int64_t asked_ms, int64_t answered_ms,
-                          const absl::StatusOr<std::string>& answer) {
-  if (absl::IsUnimplemented(answer.status())) mute_.insert(node);
-  if (!answer.ok() || !others_.contains(node)) return;
-  const auto wall_ms = DecodeWallMs(*answer);
-  if (!wall_ms.ok()) return;
-  mute_.erase(node);
+                          const absl::StatusOr<int64_t>& wall_ms) {
+  if (!wall_ms.ok() || !others_.contains(node)) return;
   const int64_t half_ms = (answered_ms - asked_ms) / 2;
   const bool first = said_.empty();
   said_[node] = {
@@ -111,12 +101,10 @@ void ClockWatch::Judge() {
   };
   for (const auto& [node, said] : said_) compare(others_.at(node), said);
   if (store_said_) compare("the archive's store", *store_said_);
-  const bool alone = std::ranges::all_of(
-      others_, [this](const auto& other) { return mute_.contains(other.first); });
   if (evidence.others.empty()) {
     const std::optional<int64_t> jump_ms = JumpMs();
     if (!jump_ms) return;
-    if (!alone) {
+    if (!others_.empty()) {
       // No other clock answers. The last judgement stays, unless this clock has jumped since.
       if (std::abs(*jump_ms) > kClockToleranceMs) dependencies_.clock->Set(false, 0);
       return;

@@ -1,7 +1,7 @@
 // ClockWatch: compares this node's wall clock with the clocks of the other nodes and of the
 // archive's store, and tells the node's parts whether they may trust it.
 //
-// It asks every other node for its time (PeerMethod::kClock), and JudgeClock decides. For a lone
+// It asks every other node for its time (calls::Clock), and JudgeClock decides. For a lone
 // node, it keeps the last correct time in the stable store.
 #pragma once
 
@@ -10,17 +10,17 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "cluster/peers/peers.h"
 #include "cluster/plan/clock_judgement.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/upkeep/node_clock.h"
-#include "consensus/peer/peer_transport.h"
 #include "consensus/raft/stable_store.h"
 #include "env/executor.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
@@ -32,7 +32,7 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
     NodeClock* clock;
     env::Executor* loop;
     env::Executor* writer;  // may block for the disk
-    consensus::PeerTransport* transport;
+    Peers* peers;
     consensus::StableStore* stable;
     NodeId self;
     // Returns the time of the newest record on this disk, 0 without one, and nullopt while logs are
@@ -66,7 +66,7 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   int64_t AtZeroMs() const { return dependencies_.clock->AtZeroMs(); }
   void Ask(NodeId node);
   void OnAnswer(NodeId node, int64_t asked_ms, int64_t answered_ms,
-                const absl::StatusOr<std::string>& answer);
+                const absl::StatusOr<int64_t>& wall_ms);
   void Judge();
   // How far the clock has jumped since it was last right; nullopt: not known yet.
   std::optional<int64_t> JumpMs();
@@ -79,15 +79,11 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   std::map<NodeId, std::string> others_;  // the nodes to compare with, and their names
   std::map<NodeId, Said> said_;
   std::optional<Said> store_said_;
-  std::set<NodeId> mute_;  // nodes whose version does not tell its time
   std::optional<int64_t> asked_ms_;
   std::optional<int64_t> right_at_zero_ms_;  // as Said::at_zero_ms, when this clock was last right
   std::optional<int64_t> saved_ms_;
   std::string trouble_;
+  env::Scope scope_;
 };
-
-// PeerMethod::kClock: empty, and answered with the wall clock (8 bytes, ms).
-std::string EncodeWallMs(int64_t wall_ms);
-absl::StatusOr<int64_t> DecodeWallMs(std::string_view bytes);
 
 }  // namespace cairn::cluster

@@ -1,4 +1,4 @@
-// Shortages: the resources that nodes have run out of, such as disk space (PeerMethod::kShortage).
+// Shortages: the resources that nodes have run out of, such as disk space (calls::Shortage).
 // Each node reports to every other node, so that any node can tell operators, even without a
 // controller.
 #pragma once

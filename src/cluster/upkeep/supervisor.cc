@@ -1,16 +1,19 @@
 #include "cluster/upkeep/supervisor.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/error_info.h"
+#include "base/gather.h"
 #include "base/strings.h"
+#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/bonds.h"
 #include "cluster/plan/controller_target.h"
+#include "cluster/plan/features.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/next_step.h"
 #include "env/by_executor.h"
-#include "kafka/field_codec.h"
 
 namespace cairn::cluster {
 namespace {
@@ -27,7 +30,6 @@ constexpr int64_t kDamageFreshMs = 5'000;
 // How long a report of unreachable nodes holds without a repeat.
 constexpr int64_t kReachFreshMs = 5'000;
 constexpr int64_t kRoomEveryMs = 5'000;
-constexpr int64_t kReportTimeoutNs = 5'000'000'000;
 
 }  // namespace
 
@@ -41,55 +43,35 @@ MemberView Supervisor::Reachability::ViewOf(NodeId node, int64_t now_ms) const {
 
 Supervisor::Supervisor(Dependencies dependencies)
     : dependencies_(std::move(dependencies)),
-      reach_watch_(std::make_shared<ReachWatch>(
-          ReachWatch::Dependencies{.clock = dependencies_.clock,
-                                   .loop = dependencies_.loop,
-                                   .transport = dependencies_.transport,
-                                   .self = dependencies_.self})) {}
+      scope_(*dependencies_.loop),
+      reach_watch_({.clock = dependencies_.clock,
+                    .loop = dependencies_.loop,
+                    .peers = dependencies_.peers,
+                    .self = dependencies_.self}) {}
 
 void Supervisor::Start() {
-  dependencies_.loop->Post([self = shared_from_this()] {
-    self->observed_.since_ms = self->NowMs();
-    self->Tick();
+  Peers& peers = *dependencies_.peers;
+  peers.Listen<calls::Report>(scope_, std::bind_front(&Supervisor::TakeReport, this));
+  peers.Listen<calls::Damage>(scope_, std::bind_front(&Supervisor::TakeDamage, this));
+  peers.Listen<calls::Room>(scope_, std::bind_front(&Supervisor::TakeRoom, this));
+  peers.Listen<calls::Reach>(scope_, std::bind_front(&Supervisor::TakeReach, this));
+  peers.Listen<calls::Farewell>(scope_, [this](NodeId from, NoPayload) { TakeFarewell(from); });
+  peers.Serve<calls::Probe>(
+      [](NodeId, const std::string&, auto respond) { respond(absl::OkStatus()); });
+  scope_.Post([this] {
+    observed_.since_ms = NowMs();
+    Tick();
   });
 }
 
 void Supervisor::Stop() {
-  stopped_ = true;
-  dependencies_.loop->Cancel(timer_);
+  scope_.Stop();
   OnLooked();
   OnNodesHeard();
 }
 
-void Supervisor::AddMethods(PeerMethods& methods) {
-  env::Executor& loop = *dependencies_.loop;
-  const auto self = shared_from_this();
-  methods.AddReport(
-      PeerMethod::kReport, loop, DecodeGroupReport,
-      [self](NodeId from, GroupReport report) { self->TakeReport(from, std::move(report)); });
-  methods.AddReport(
-      PeerMethod::kDamage, loop, DecodeDamageReport,
-      [self](NodeId from, const DamageReport& report) { self->TakeDamage(from, report); });
-  methods.AddReport(
-      PeerMethod::kRoom, loop, kafka::DecodeFields<RoomReport>,
-      [self](NodeId from, const RoomReport& report) { self->TakeRoom(from, report); });
-  methods.AddReport(
-      PeerMethod::kReach, loop, kafka::DecodeFields<ReachReport>,
-      [self](NodeId from, ReachReport report) { self->TakeReach(from, std::move(report)); });
-  methods.Add(PeerMethod::kProbe, PeerMethods::Callers::kMembers,
-              [](PeerRequest request) { request.responder.Respond(""); });
-  // The answer is sent after the farewell is noted.
-  methods.Add(PeerMethod::kFarewell, PeerMethods::Callers::kMembers, [self](PeerRequest request) {
-    self->dependencies_.loop->Post(
-        [self, from = request.from, responder = std::move(request.responder)]() mutable {
-          self->TakeFarewell(from);
-          responder.Respond("");
-        });
-  });
-}
-
 void Supervisor::WhenLooked(absl::AnyInvocable<void()> done) {
-  if (stopped_ || !IsController() || (was_controller_ && looked_)) return done();
+  if (scope_.stopped() || !IsController() || (was_controller_ && looked_)) return done();
   when_looked_.push_back(std::move(done));
   if (was_controller_) return;  // a round is under way
   dependencies_.loop->Cancel(timer_);
@@ -102,7 +84,7 @@ void Supervisor::OnLooked() {
 }
 
 void Supervisor::WhenNodesAreHeard(absl::AnyInvocable<void()> done) {
-  if (stopped_) return done();
+  if (scope_.stopped()) return done();
   LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
   if (!awaits_node_) return done();
   when_heard_.push_back(std::move(done));
@@ -115,7 +97,6 @@ void Supervisor::OnNodesHeard() {
 bool Supervisor::IsController() const { return dependencies_.controller->replica().is_leader(); }
 
 void Supervisor::Tick() {
-  if (stopped_) return;
   const int64_t now_ms = NowMs();
   const auto view = dependencies_.controller->view();
   const bool controller = IsController();
@@ -152,8 +133,7 @@ void Supervisor::Tick() {
     dependencies_.tidy();
   }
   if (!awaits_node_) OnNodesHeard();
-  timer_ = dependencies_.loop->PostAfter(kTickMs * 1'000'000,
-                                         [self = shared_from_this()] { self->Tick(); });
+  timer_ = scope_.After(kTickMs * 1'000'000, [this] { Tick(); });
 }
 
 void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
@@ -173,7 +153,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     if (!node.is_member()) continue;
     if (node.state != NodeState::kDead) ++members;
     std::optional<int64_t> heard =
-        id == dependencies_.self ? now_ms : dependencies_.transport->LastHeardMs(id);
+        id == dependencies_.self ? now_ms : dependencies_.peers->transport().LastHeardMs(id);
     const int64_t known_ms = now_ms - known_since_ms_.emplace(id, now_ms).first->second;
     if (!heard && node.state == NodeState::kActive && known_ms <= kSilentMs) awaits_node_ = true;
     NodeObservation& seen = observed_.nodes[id];
@@ -181,11 +161,11 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     seen.reachable = heard && now_ms - *heard <= kSilentMs;
     const auto said = gossip.find(id);
     seen.gossip = said == gossip.end() ? GossipObservation() : said->second;
-    seen.trouble = dependencies_.transport->Trouble(id);
+    seen.trouble = dependencies_.peers->transport().Trouble(id);
     const auto shortage = shortages.find(id);
     seen.shortage = shortage == shortages.end() ? "" : shortage->second;
     if (!seen.reachable) continue;
-    if (!dependencies_.transport->IsGone(id)) answering.insert(id);
+    if (!dependencies_.peers->transport().IsGone(id)) answering.insert(id);
     const auto before = reachability_->since_ms.find(id);
     looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
   }
@@ -248,15 +228,19 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   }
   GroupReport gone;
   views_.swap(gone);
-  if (led.empty()) return OnLooked();
-  const auto loops = std::make_shared<size_t>(led.size());  // pending results; used on this loop
+  const base::Gather<GroupReport> round([this](GroupReport views) {
+    TakeViews(std::move(views));
+    OnLooked();
+  });
   // Until the node is informed, its metadata may be old and ask for members that are gone for good.
   const auto controller = dependencies_.controller->shared_replica();
   const bool informed =
       controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
   for (auto& [loop, groups] : led) {
-    loop->Post([self = shared_from_this(), view, informed, now_ms, groups = std::move(groups),
-                reachability = reachability_, loops] {
+    loop->Post([self = dependencies_.self, view, informed, now_ms, groups = std::move(groups),
+                reachability = reachability_,
+                done = scope_.Bind(round.Part(
+                    [](GroupReport& all, GroupReport found) { all.merge(found); }))]() mutable {
       GroupReport views;
       for (const auto& hosted : groups) {
         const GroupId group = hosted->spec.group;
@@ -264,13 +248,9 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
         if (partition == nullptr || !hosted->replica->is_leader()) continue;
         const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
         views[group] = Keep(*hosted->replica, TargetOf(*partition), informed,
-                            broker::MayLackRecords(topic.settings), *reachability,
-                            self->dependencies_.self, now_ms);
+                            broker::MayLackRecords(topic.settings), *reachability, self, now_ms);
       }
-      self->dependencies_.loop->Post([self, loops, views = std::move(views)]() mutable {
-        self->TakeViews(std::move(views));
-        if (--*loops == 0) self->OnLooked();
-      });
+      done(std::move(views));
     });
   }
 }
@@ -330,13 +310,12 @@ void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
   reconciled_ms_ = now_ms;
   observed_.wall_ms = dependencies_.clock->WallMs();
   ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms);
+  if (const auto level = NextFeatureLevel(metadata)) plan.commands.emplace_back(*level);
   for (Command& command : plan.commands) {
     ++commands_under_way_;
     // A failed command is planned again in a later round.
-    dependencies_.run(std::move(command),
-                      [self = shared_from_this()](const absl::StatusOr<CommandResult>&, Offset) {
-                        --self->commands_under_way_;
-                      });
+    dependencies_.run(std::move(command), scope_.Guard([this](const absl::StatusOr<CommandResult>&,
+                                                              Offset) { --commands_under_way_; }));
   }
 }
 
@@ -353,10 +332,7 @@ void Supervisor::SendReport() {
     for (; next != views_.end() && report.size() < kMaxGroupsPerReport; ++next) {
       report.insert(report.end(), *next);
     }
-    dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kReport),
-                                  Encode(report), kReportTimeoutNs,
-                                  // the report is repeated
-                                  [](const absl::StatusOr<std::string>&) {});
+    dependencies_.peers->Notify<calls::Report>(controller, std::move(report));
   }
 }
 
@@ -378,26 +354,19 @@ void Supervisor::SendRoom(int64_t now_ms) {
   if (controller == told_room_to_ && now_ms - told_room_ms_ < kRoomEveryMs) return;
   told_room_to_ = controller;
   told_room_ms_ = now_ms;
-  RoomReport report{.free_bytes = static_cast<int64_t>(*free_bytes)};
+  RoomReport report{.free_bytes = *free_bytes};
   for (const auto& hosted : dependencies_.host->All()) {
     if (hosted->replica == nullptr || !hosted->replica->is_leader()) continue;
-    report.logs.push_back({.group = static_cast<int64_t>(hosted->spec.group.value()),
-                           .bytes = static_cast<int64_t>(hosted->replica->log()->size_bytes())});
+    report.logs.push_back(
+        {.group = hosted->spec.group, .bytes = hosted->replica->log()->size_bytes()});
   }
-  if (controller == dependencies_.self) return TakeRoom(dependencies_.self, report);
-  dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kRoom),
-                                kafka::EncodeFields(report), kReportTimeoutNs,
-                                // the report is repeated
-                                [](const absl::StatusOr<std::string>&) {});
+  dependencies_.peers->Notify<calls::Room>(controller, std::move(report));
 }
 
 void Supervisor::TakeRoom(NodeId from, const RoomReport& report) {
   if (!IsController()) return;
-  observed_.nodes[from].free_bytes = static_cast<uint64_t>(report.free_bytes);
-  for (const RoomReport::Log& log : report.logs) {
-    observed_.log_bytes[GroupId(static_cast<uint64_t>(log.group))] =
-        static_cast<uint64_t>(log.bytes);
-  }
+  observed_.nodes[from].free_bytes = report.free_bytes;
+  for (const RoomReport::Log& log : report.logs) observed_.log_bytes[log.group] = log.bytes;
 }
 
 void Supervisor::SendReach(const Metadata& metadata) {
@@ -406,16 +375,12 @@ void Supervisor::SendReach(const Metadata& metadata) {
   if (leader.value() != 0) last_controller_ = leader;
   const NodeId controller = last_controller_;
   ReachReport report =
-      reach_watch_->Look(metadata, dependencies_.gossip ? dependencies_.gossip()
-                                                        : std::map<NodeId, GossipObservation>());
+      reach_watch_.Look(metadata, dependencies_.gossip ? dependencies_.gossip()
+                                                       : std::map<NodeId, GossipObservation>());
   if (report.links.empty() && !std::exchange(told_unreached_, false)) return;
   told_unreached_ = !report.links.empty();
-  if (controller == dependencies_.self) return TakeReach(controller, std::move(report));
-  if (controller.value() == 0) return;
-  dependencies_.transport->Call(controller, static_cast<uint16_t>(PeerMethod::kReach),
-                                kafka::EncodeFields(report), kReportTimeoutNs,
-                                // the report is repeated
-                                [](const absl::StatusOr<std::string>&) {});
+  if (controller.value() != 0)
+    dependencies_.peers->Notify<calls::Reach>(controller, std::move(report));
 }
 
 void Supervisor::TakeReach(NodeId from, ReachReport report) {
@@ -465,12 +430,11 @@ void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
     }
   }
   if (led_.empty()) return;
-  const std::string payload = Encode(std::exchange(led_, {}));
   for (const auto& [id, node] : metadata.nodes) {
     if (id == dependencies_.self || !reachability_->since_ms.contains(id)) continue;
-    dependencies_.transport->Call(id, static_cast<uint16_t>(PeerMethod::kLeads), payload,
-                                  kReportTimeoutNs, [](const absl::StatusOr<std::string>&) {});
+    dependencies_.peers->Notify<calls::Leads>(id, led_);
   }
+  led_.clear();
 }
 
 }  // namespace cairn::cluster

@@ -17,8 +17,8 @@
 #include "broker/replica_host.h"
 #include "cluster/metadata/controller.h"
 #include "cluster/peers/answering_nodes.h"
-#include "cluster/peers/peer_methods.h"
 #include "cluster/peers/peer_payloads.h"
+#include "cluster/peers/peers.h"
 #include "cluster/peers/reach_watch.h"
 #include "cluster/plan/group_report.h"
 #include "cluster/plan/next_step.h"
@@ -27,13 +27,13 @@
 #include "cluster/plan/room_report.h"
 #include "cluster/replicas/compaction_marks.h"
 #include "cluster/upkeep/shortages.h"
-#include "consensus/peer/peer_transport.h"
 #include "env/clock.h"
 #include "env/executor.h"
+#include "env/scope.h"
 
 namespace cairn::cluster {
 
-class Supervisor : public std::enable_shared_from_this<Supervisor> {
+class Supervisor {
  public:
   // All dependencies outlive Stop.
   struct Dependencies {
@@ -41,7 +41,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
     env::Executor* loop;
     broker::ReplicaHost* host;
     std::shared_ptr<Controller> controller;
-    consensus::PeerTransport* transport;
+    Peers* peers;
     NodeId self;
     // Completes a command of the reconcile loop, and proposes it.
     std::function<void(Command, Controller::Done)> run;
@@ -60,10 +60,9 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   };
   explicit Supervisor(Dependencies dependencies);
 
+  // Also begins to serve the reports of other nodes.
   void Start();
   void Stop();
-  // Adds the reports that other nodes send to the controller.
-  void AddMethods(PeerMethods& methods);
 
   // Notes the damaged logs of a node, which may be this one. Runs on the loop.
   void TakeDamage(NodeId from, const DamageReport& report);
@@ -126,7 +125,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void AnnounceLeads(const Metadata& metadata, int64_t now_ms);
 
   Dependencies dependencies_;
-  bool stopped_ = false;
+  env::Scope scope_;
   env::Executor::TimerId timer_ = 0;
   std::shared_ptr<const Reachability> reachability_ = std::make_shared<Reachability>();
   GroupReport views_;    // of the led groups, from the last round
@@ -149,7 +148,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
     DamageReport report;
   };
   std::map<NodeId, DamageSaid> damage_;
-  const std::shared_ptr<ReachWatch> reach_watch_;
+  ReachWatch reach_watch_;
   bool told_unreached_ = false;
   NodeId last_controller_;
   std::map<NodeId, int64_t> reach_said_ms_;  // of Observed::unreached

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/mutex.h"
@@ -340,8 +341,8 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     size_t at = 0;                       // the one that is dialled, or is to be
     std::shared_ptr<PeerOutgoing> link;  // null while waiting for the next try
     env::Executor::TimerId retry = 0;
-    int failures = 0;      // in a row
-    bool refused = false;  // the last try was
+    base::Backoff backoff_ns{0, 0};  // Redial sets its limits
+    bool refused = false;            // the last try was
     bool up = false;
     PeerIdentity identity;  // when up
     int64_t up_since_ns = 0;
@@ -416,7 +417,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   void Redial(Peer& peer, std::string_view why) {
     Drop(peer, absl::UnavailableError(why.data()));
     peer.at = 0;
-    peer.failures = 0;
+    peer.backoff_ns = {context_->options.backoff_min_ns, context_->options.backoff_max_ns};
     peer.refused = false;
     Dial(peer);
   }
@@ -438,7 +439,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     const int64_t now_ns = context_->deps.clock->MonotonicNs();
     const Options& options = context_->options;
     // A connection that does not last is no success.
-    if (was_up && now_ns - peer.up_since_ns >= options.backoff_max_ns) peer.failures = 0;
+    if (was_up && now_ns - peer.up_since_ns >= options.backoff_max_ns) peer.backoff_ns.Reset();
     peer.refused = refused;
     peer.link = nullptr;
     int64_t pause_ns = options.backoff_max_ns;
@@ -446,12 +447,9 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     if (peer.at != 0) {
       pause_ns = 0;  // the next address may be the right one
     } else if (!refused) {
-      // 2^20 pauses of any sensible length are beyond the limit.
-      pause_ns = std::min(pause_ns, options.backoff_min_ns << std::min(peer.failures, 20));
-      ++peer.failures;
+      pause_ns = peer.backoff_ns.Next();
     }
-    pause_ns = pause_ns / 2 + static_cast<int64_t>(context_->deps.random->Next() %
-                                                   static_cast<uint64_t>(pause_ns / 2 + 1));
+    pause_ns = base::WithJitter(pause_ns, context_->deps.random->Next());
     peer.retry = context_->deps.loop->PostAfter(pause_ns, [weak = weak_from_this(), node] {
       const auto self = weak.lock();
       if (!self || self->context_->stopped) return;

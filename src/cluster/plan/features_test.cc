@@ -1,4 +1,4 @@
-#include "cluster/plan/known_by_all.h"
+#include "cluster/plan/features.h"
 
 #include <gtest/gtest.h>
 
@@ -30,7 +30,7 @@ CreateTopic Compacted() {
   return topic;
 }
 
-TEST(KnownByAllTest, AppendTimeAndAnEmptyCleanupPolicyWaitForVersion4) {
+TEST(FeaturesTest, AppendTimeAndAnEmptyCleanupPolicyWaitForVersion4) {
   for (const broker::TopicSettingsChange& change :
        {broker::TopicSettingsChange{.cleanup_policy = broker::kCleanupNone},
         broker::TopicSettingsChange{.kept = {{"message.timestamp.type", "LogAppendTime"}}}}) {
@@ -45,7 +45,7 @@ TEST(KnownByAllTest, AppendTimeAndAnEmptyCleanupPolicyWaitForVersion4) {
   }
 }
 
-TEST(KnownByAllTest, LeavesCommandsAsTheyAreWhereAllNodesKnowThem) {
+TEST(FeaturesTest, LeavesCommandsAsTheyAreWhereAllNodesKnowThem) {
   for (const auto& [first, second] :
        {std::pair("0.2.0", "0.2.1"), {"0.10.0", "1.0.0"}, {"built-by-hand", "0.2.0"}}) {
     Command command = Compacted();
@@ -54,7 +54,7 @@ TEST(KnownByAllTest, LeavesCommandsAsTheyAreWhereAllNodesKnowThem) {
   }
 }
 
-TEST(KnownByAllTest, WhileANodeIsOlderTopicsCanBeMadeButNotCompacted) {
+TEST(FeaturesTest, WhileANodeIsOlderTopicsCanBeMadeButNotCompacted) {
   const Metadata mixed = ClusterOf("0.2.0", "0.1.0");
   Command compacted = Compacted();
   const absl::Status refused = FitToAllNodes(mixed, compacted);
@@ -78,14 +78,14 @@ TEST(KnownByAllTest, WhileANodeIsOlderTopicsCanBeMadeButNotCompacted) {
             R"({"command":"alter_topic","name":"","settings":{"retention_ms":5}})");
 }
 
-TEST(KnownByAllTest, WhileANodeIsOlderNoRecordsAreDeletedBeforeAnOffset) {
+TEST(FeaturesTest, WhileANodeIsOlderNoRecordsAreDeletedBeforeAnOffset) {
   Command command = DeleteRecords{{{TopicNumber(1), PartitionId(0), Offset(5)}}};
   const absl::Status refused = FitToAllNodes(ClusterOf("0.1.0", "0.2.0"), command);
   EXPECT_EQ(base::GetErrorInfo(refused)->reason, base::reason::kMixedVersions);
   EXPECT_TRUE(FitToAllNodes(ClusterOf("0.2.0", "0.2.0"), command).ok());
 }
 
-TEST(KnownByAllTest, WhileANodeIsOlderThereAreNoUsers) {
+TEST(FeaturesTest, WhileANodeIsOlderThereAreNoUsers) {
   for (Command command : {Command(SetUser{.name = "alice"}), Command(DeleteUser{"alice"})}) {
     const absl::Status refused = FitToAllNodes(ClusterOf("0.1.0", "0.2.0"), command);
     EXPECT_EQ(base::GetErrorInfo(refused)->reason, base::reason::kMixedVersions);
@@ -93,11 +93,74 @@ TEST(KnownByAllTest, WhileANodeIsOlderThereAreNoUsers) {
   }
 }
 
-TEST(KnownByAllTest, DeadNodesDoNotHoldTheClusterBack) {
+TEST(FeaturesTest, DeadNodesDoNotHoldTheClusterBack) {
   Metadata metadata = ClusterOf("0.2.0", "0.1.0");
   metadata.nodes[NodeId(2)].state = NodeState::kDead;
   Command command = Compacted();
   EXPECT_TRUE(FitToAllNodes(metadata, command).ok());
+}
+
+TEST(FeaturesTest, TheLevelIsCommittedOnceWhenAllMembersSupportIt) {
+  EXPECT_EQ(NextFeatureLevel(ClusterOf("0.4.0", "0.3.0")), std::nullopt);
+  EXPECT_EQ(NextFeatureLevel(ClusterOf("0.3.0", "0.3.0")), std::nullopt) << "0.3 lacks the command";
+  Metadata metadata = ClusterOf("0.4.0", "7.1.0");
+  metadata.cluster_id = base::Uuid::FromRandom(1, 2);
+  const auto command = NextFeatureLevel(metadata);
+  ASSERT_EQ(command, SetFeatureLevel{4});
+  ASSERT_TRUE(Apply(metadata, *DecodeCommand(Encode(*command))).ok());
+  EXPECT_EQ(metadata.feature_level, 4);
+  EXPECT_EQ(NextFeatureLevel(metadata), std::nullopt);
+}
+
+TEST(FeaturesTest, ADeadNodeDelaysTheCommitButNotTheUse) {
+  Metadata metadata = ClusterOf("0.4.0", "0.3.0");
+  metadata.nodes[NodeId(2)].state = NodeState::kDead;
+  EXPECT_TRUE(Has(metadata, feature::kBatchRules));
+  EXPECT_FALSE(Supports(metadata, NodeId(2), feature::kBatchRules));
+  EXPECT_EQ(NextFeatureLevel(metadata), std::nullopt);
+  metadata.nodes[NodeId(2)].state = NodeState::kRemoved;
+  EXPECT_EQ(NextFeatureLevel(metadata), SetFeatureLevel{4});
+}
+
+TEST(FeaturesTest, AnOlderNodeCannotTurnACommittedFeatureOff) {
+  Metadata metadata = ClusterOf("0.4.0", "0.4.0");
+  metadata.cluster_id = base::Uuid::FromRandom(1, 2);
+  metadata.next_node = NodeId(3);
+  ASSERT_TRUE(Apply(metadata, SetFeatureLevel{4}).ok());
+  RegisterNode join;
+  join.uuid = base::Uuid::FromRandom(3, 4);
+  join.node = {.name = "old", .rpc_address = "old:8400", .rack = "", .version = "0.3.0"};
+  const absl::Status rejected = Apply(metadata, join).status();
+  EXPECT_EQ(
+      rejected.message(),
+      R"(node "old" runs cairn 0.3.0, but the cluster requires 0.4 or later; upgrade the node)");
+  EXPECT_EQ(metadata.nodes.size(), 2U);
+
+  metadata.nodes[NodeId(2)].description.version = "0.2.0";
+  EXPECT_TRUE(Has(metadata, feature::kCompaction));
+}
+
+TEST(FeaturesTest, TheCommitFailsIfAnOlderNodeRegisteredMeanwhile) {
+  Metadata metadata = ClusterOf("0.4.0", "0.3.0");
+  metadata.cluster_id = base::Uuid::FromRandom(1, 2);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Apply(metadata, SetFeatureLevel{4}).status()));
+  EXPECT_EQ(metadata.feature_level, 0);
+}
+
+TEST(FeaturesTest, TheLevelSurvivesASnapshotAndAnUnknownLevelStopsTheNode) {
+  Metadata metadata;
+  InitCluster init;
+  init.cluster_id = base::Uuid::FromRandom(1, 2);
+  init.node_uuid = base::Uuid::FromRandom(3, 4);
+  init.node = {.name = "n", .rpc_address = "n:8400", .rack = "", .version = "9.0.0"};
+  ASSERT_TRUE(Apply(metadata, init).ok());
+  EXPECT_EQ(metadata.Encode().find("feature_level"), std::string::npos) << "0.3 rejects the field";
+  metadata.feature_level = kNewestFeatureLevel;
+  EXPECT_EQ(Metadata::Decode(metadata.Encode()).value(), metadata);
+  metadata.feature_level = kNewestFeatureLevel + 1;
+  EXPECT_TRUE(absl::IsUnimplemented(Metadata::Decode(metadata.Encode()).status()));
+  EXPECT_TRUE(absl::IsUnimplemented(
+      DecodeCommand(Encode(SetFeatureLevel{metadata.feature_level})).status()));
 }
 
 }  // namespace

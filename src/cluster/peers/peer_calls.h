@@ -1,0 +1,78 @@
+// The calls between nodes: method number, request, answer and timeout in milliseconds.
+//
+// A new call is one declaration here and one Peers::Serve in its component. If released nodes do
+// not know it, check a Feature (plan/features.h) before calling it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/peers/peer_call.h"
+#include "cluster/peers/peer_payloads.h"
+#include "cluster/peers/produce_codec.h"
+#include "cluster/plan/cluster_report.h"
+#include "cluster/plan/group_report.h"
+#include "cluster/plan/reach_report.h"
+#include "cluster/plan/room_report.h"
+#include "cluster/reads/read_codec.h"
+#include "cluster/replicas/clean_report.h"
+#include "cluster/replicas/entries_codec.h"
+
+namespace cairn::cluster::calls {
+
+// A node without an id asks any member to let it in.
+using Join =
+    PeerCall<1, Legacy<JoinRequest, Encode, DecodeJoinRequest>,
+             Legacy<JoinResponse, Encode, DecodeJoinResponse>, 10'000, PeerCallers::kNewNodes>;
+// To the controller.
+using RunCommand = PeerCall<2, Legacy<Command, Encode, DecodeCommand>,
+                            Legacy<CommandResponse, Encode, DecodeCommandResponse>, 15'000>;
+// To the leader of the partition.
+using Produce = PeerCall<3, Legacy<ForwardedProduce, Encode, DecodeForwardedProduce>,
+                         Legacy<broker::ProduceResult, Encode, DecodeProduceResult>, 30'000>;
+// The groups that the sender leads, to all nodes.
+using Leads = PeerCall<4, Legacy<std::vector<LedGroup>, Encode, DecodeLedGroups>, NoPayload, 5'000>;
+// The members of a group. Only its leader answers.
+using Members = PeerCall<5, Legacy<GroupId, EncodeGroup, DecodeGroup>,
+                         Legacy<GroupMembers, Encode, DecodeGroupMembers>, 5'000>;
+// The state of the groups that the sender leads, to the controller.
+using Report = PeerCall<6, Legacy<GroupReport, Encode, DecodeGroupReport>, NoPayload, 5'000>;
+// The state of the cluster. Only the controller answers.
+using Explain = PeerCall<7, NoPayload, Legacy<ClusterReport, Encode, DecodeClusterReport>, 10'000>;
+// To the leader of the group. Answered when the new leader has taken over.
+using Transfer =
+    PeerCall<8, Legacy<TransferRequest, Encode, DecodeTransferRequest>, NoPayload, 10'000>;
+// Committed entries of a group, from any replica that has them.
+using Entries = PeerCall<9, Legacy<EntriesRequest, Encode, DecodeEntriesRequest>,
+                         Legacy<EntriesResponse, Encode, DecodeEntriesResponse>, 10'000>;
+// The sender's damaged logs, to all nodes, while the damage lasts.
+using Damage = PeerCall<10, Legacy<DamageReport, Encode, DecodeDamageReport>, NoPayload, 5'000>;
+// A node's report on itself, for operators.
+using Inquire = PeerCall<11, Legacy<Inquiry, Encode, DecodeInquiry>, std::string, 5'000>;
+// The sender is about to stop and must not get leadership back. A stop waits for the answers.
+using Farewell = PeerCall<12, NoPayload, NoPayload, 200>;
+// The handshake carries the sender's address. The answer lists the addresses of the nodes that the
+// receiver has met, one per line.
+using Greeting = PeerCall<13, NoPayload, std::string, 5'000, PeerCallers::kAnyone>;
+// The resources that the sender has run out of, to all nodes; empty once when the shortage ends.
+using Shortage = PeerCall<14, std::string, NoPayload, 5'000>;
+// A call about a consumer group (groups/group_calls.h), to its coordinator or a partition's leader.
+using Groups = PeerCall<15, std::string, std::string, 10'000>;
+// The receiver's wall clock.
+using Clock = PeerCall<16, NoPayload, Legacy<int64_t, EncodeWallMs, DecodeWallMs>, 5'000>;
+// An operator has confirmed the receiver's clock.
+using ConfirmClock = PeerCall<17, NoPayload, NoPayload, 5'000>;
+// The free space of the sender's disk, to the controller.
+using Room = PeerCall<18, RoomReport, NoPayload, 5'000>;
+// Records for a client of the sender. Callers add ReadRequest::wait_ms to the timeout.
+using Read = PeerCall<19, ReadRequest, Legacy<ReadAnswer, Encode, DecodeReadAnswer>, 10'000>;
+// A large packet without content. A busy connection delays it.
+using Probe = PeerCall<20, std::string, NoPayload, 10'000>;
+// The nodes that the sender does not reach, to the controller.
+using Reach = PeerCall<21, ReachReport, NoPayload, 5'000>;
+// A Kafka request that a gateway forwards (kafka_rpc/passed_calls.h). Callers set the timeout.
+using Kafka = PeerCall<22, std::string, std::string, 0>;
+// How far the sender's compacted logs are clean, to their leaders.
+using Clean = PeerCall<23, CleanReport, CleanAnswer, 10'000>;
+
+}  // namespace cairn::cluster::calls

@@ -1,0 +1,54 @@
+#include "cluster/peers/peers.h"
+
+#include "base/check.h"
+#include "base/error_info.h"
+#include "base/strings.h"
+#include "cluster/plan/group_id.h"
+
+namespace cairn::cluster {
+
+void Peers::Add(uint16_t method, Row row) {
+  const base::MutexLock lock(mutex_);
+  const bool added = rows_.emplace(method, std::move(row)).second;
+  CAIRN_CHECK(added, "one component answers a method");
+}
+
+const Peers::Row* Peers::Find(uint16_t method) const {
+  const base::MutexLock lock(mutex_);
+  const auto found = rows_.find(method);
+  return found == rows_.end() ? nullptr : &found->second;
+}
+
+absl::Status Peers::NotAMember() {
+  return absl::UnavailableError("this node is not a member of a cluster yet");
+}
+
+// Clients then know that the node they called is alive, and may try it again.
+absl::Status Peers::AsNoLeader(GroupId group, const absl::Status& unanswered) {
+  if (!absl::IsUnavailable(unanswered) || base::GetErrorInfo(unanswered)) return unanswered;
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         base::StrCat(group == kControllerGroup ? "the controller" : "the leader",
+                                      " became unavailable: ", base::StdView(unanswered.message())),
+                         base::reason::kNotLeader);
+}
+
+void Peers::Answer(uint16_t method, NodeId from, std::string payload,
+                   consensus::PeerResponder responder, bool is_member) const {
+  const Row* const row = Find(method);
+  // Some components add their handlers only when this node becomes a member.
+  if (!is_member && (row == nullptr || row->callers != PeerCallers::kAnyone)) {
+    return responder.Respond(NotAMember());
+  }
+  if (row == nullptr) {
+    return responder.Respond(
+        absl::UnimplementedError(base::StrCat("this node does not support peer method ", method)));
+  }
+  // A node that was just let in calls again, with its id.
+  if (from.value() == 0 && row->callers == PeerCallers::kMembers) {
+    return responder.Respond(
+        absl::UnavailableError("only members of the cluster may make this request"));
+  }
+  row->remote(from, std::move(payload), std::move(responder));
+}
+
+}  // namespace cairn::cluster

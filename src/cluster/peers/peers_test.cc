@@ -1,0 +1,124 @@
+#include "cluster/peers/peers.h"
+
+#include <gtest/gtest.h>
+
+#include "base/error_info.h"
+#include "cluster/peers/peer_calls.h"
+#include "env/sim/sim_executor.h"
+
+namespace cairn::cluster {
+namespace {
+
+struct Sum {
+  Offset total;
+  kafka::Tagged<NodeId> from = {};
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("total", self.total);
+    v("from", self.from, kafka::FieldRule().Tag(0));
+  }
+};
+// A version of Sum from before the tag was added.
+struct OldSum {
+  Offset total;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("total", self.total);
+  }
+};
+using Increment = PeerCall<60, Sum, Sum, 1'000>;
+using OldIncrement = PeerCall<60, OldSum, OldSum, 1'000>;
+
+constexpr NodeId kSelf{1};
+
+class PeersTest : public testing::Test {
+ protected:
+  PeersTest() {
+    const auto fail = [](NodeId, const auto&, auto respond) { respond(absl::AbortedError("")); };
+    peers_.Serve<calls::Greeting>(fail);
+    peers_.Serve<PeerCall<1, NoPayload, NoPayload, 0, PeerCallers::kNewNodes>>(fail);
+    peers_.Serve<calls::Farewell>(fail);
+    peers_.Serve<Increment>(scope_, [](NodeId from, const Sum& sum, auto respond) {
+      respond(Sum{.total = sum.total + 1, .from = from});
+    });
+  }
+
+  // As the transport delivers another node's request.
+  absl::StatusOr<std::string> Receive(uint16_t method, NodeId from, bool is_member,
+                                      std::string payload = "") {
+    absl::StatusOr<std::string> result;
+    peers_.Answer(method, from, std::move(payload),
+                  consensus::PeerResponder([&](auto answer) { result = std::move(answer); }),
+                  is_member);
+    executor_.RunUntilIdle();
+    return result;
+  }
+  Increment::Result CallLeader() {
+    Increment::Result result;
+    peers_.CallLeader<Increment>(GroupId(7), {Offset(1)},
+                                 [&](auto answer) { result = std::move(answer); });
+    executor_.RunUntilIdle();
+    return result;
+  }
+
+  env::SimClock clock_;
+  env::SimExecutor executor_{clock_};
+  env::Scope scope_{executor_};
+  absl::StatusOr<NodeId> leader_ = kSelf;
+  Peers peers_{{.self = [] { return kSelf; }, .find_leader = [this](GroupId) { return leader_; }}};
+};
+
+TEST_F(PeersTest, ANewCallIsOneDeclarationAndOneHandler) {
+  const auto answer =
+      Increment::DecodeResult(Receive(60, NodeId(2), true, Increment::EncodeRequest({Offset(41)})));
+  ASSERT_TRUE(answer.ok()) << answer.status();
+  EXPECT_EQ(answer->total, Offset(42));
+  EXPECT_EQ(answer->from.value(), NodeId(2));
+  EXPECT_TRUE(absl::IsInvalidArgument(Receive(60, NodeId(2), true, "x").status()));
+}
+
+TEST_F(PeersTest, AnOlderNodeSkipsFieldsThatItDoesNotKnow) {
+  const auto answer = OldIncrement::DecodeResult(
+      Receive(60, NodeId(2), true, OldIncrement::EncodeRequest({Offset(1)})));
+  EXPECT_EQ(answer.value().total, Offset(2));
+}
+
+TEST_F(PeersTest, ALocalLeaderIsCalledWithoutTheTransport) {
+  EXPECT_EQ(CallLeader().value().from.value(), kSelf);
+  leader_ = absl::UnavailableError("no leader");
+  EXPECT_EQ(CallLeader().status(), leader_.status());
+}
+
+// Without a reason, clients would conclude that the node they called is gone.
+TEST_F(PeersTest, ALeaderThatStopsGivesARetriableError) {
+  scope_.Stop();
+  const absl::Status gone = CallLeader().status();
+  EXPECT_TRUE(absl::IsUnavailable(gone));
+  EXPECT_EQ(base::GetErrorInfo(gone).value().reason, base::reason::kNotLeader);
+}
+
+TEST_F(PeersTest, NewNodesMayAskLessThanMembers) {
+  EXPECT_TRUE(absl::IsAborted(Receive(calls::Greeting::kMethod, NodeId(0), true).status()));
+  EXPECT_TRUE(absl::IsAborted(Receive(calls::Join::kMethod, NodeId(0), true).status()));
+  EXPECT_TRUE(absl::IsUnavailable(Receive(calls::Farewell::kMethod, NodeId(0), true).status()));
+  EXPECT_TRUE(absl::IsAborted(Receive(calls::Farewell::kMethod, NodeId(2), true).status()));
+}
+
+// Callers take UNIMPLEMENTED as an older version, and retry after UNAVAILABLE.
+TEST_F(PeersTest, ANodeThatIsNoMemberYetDoesNotLookLikeAnOlderVersion) {
+  EXPECT_TRUE(absl::IsAborted(Receive(calls::Greeting::kMethod, NodeId(2), false).status()));
+  EXPECT_TRUE(absl::IsUnavailable(Receive(calls::Join::kMethod, NodeId(0), false).status()));
+  EXPECT_TRUE(absl::IsUnavailable(Receive(calls::Report::kMethod, NodeId(2), false).status()));
+  EXPECT_TRUE(absl::IsUnimplemented(Receive(calls::Report::kMethod, NodeId(2), true).status()));
+}
+
+// The payloads of release 0.3 had plain 64-bit integers in the place of these ids.
+TEST(PeerCallsTest, TypedIdsKeepTheReleasedEncoding) {
+  EXPECT_EQ(calls::Room::EncodeRequest({.free_bytes = 1, .logs = {{GroupId(0x0203), 4}}}),
+            std::string("\0\0\0\0\0\0\0\1\2\0\0\0\0\0\0\2\3\0\0\0\0\0\0\0\4\0\0", 27));
+}
+
+}  // namespace
+}  // namespace cairn::cluster

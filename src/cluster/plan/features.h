@@ -1,0 +1,56 @@
+// The table of features that need a minimum version on every node. See docs/adr/0035.
+//
+// A node stops at a command or a metadata field that it does not know, because it would diverge.
+// So a feature is available only when every running node supports it. Once every member does, the
+// controller commits the feature level, and the feature stays available permanently.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "cluster/plan/command.h"
+#include "cluster/plan/metadata.h"
+
+namespace cairn::cluster {
+
+// A level is a release's version as major * 100 + minor. A release that adds a feature raises its
+// minor version.
+struct Feature {
+  int32_t level;
+  std::string_view name;  // completes "which does not support ..."
+};
+inline constexpr int32_t kNewestFeatureLevel = 4;
+
+namespace feature {
+inline constexpr Feature kCleanupPolicy{2, "cleanup_policy"};
+inline constexpr Feature kAddPartitions{2, "adding partitions to a topic"};
+inline constexpr Feature kDeleteRecords{2, "deleting records before an offset"};
+inline constexpr Feature kUsers{2, "users with passwords"};
+inline constexpr Feature kCompaction{3, "compacted logs"};
+inline constexpr Feature kForwardedReads{3, "forwarded reads"};
+inline constexpr Feature kClockReadings{3, "comparing clocks"};
+inline constexpr Feature kBatchRules{
+    4, "LogAppendTime, max.decompressed.message.bytes or an empty cleanup policy"};
+inline constexpr Feature kMixedGroups{4, "consumer groups with members of both protocols"};
+inline constexpr Feature kFeatureLevels{4, "feature levels"};
+}  // namespace feature
+
+// Whether the cluster may use the feature. Dead nodes do not count.
+bool Has(const Metadata& metadata, const Feature& feature);
+// As Has. Errors: FAILED_PRECONDITION with reason MIXED_VERSIONS, naming a node that lacks it.
+absl::Status Require(const Metadata& metadata, const Feature& feature);
+// For calls to a single node. False for an unknown node before the level is committed.
+bool Supports(const Metadata& metadata, NodeId node, const Feature& feature);
+
+// Removes from `command` what an older node does not know and nothing depends on. Errors: as
+// Require, when something does depend on it.
+absl::Status FitToAllNodes(const Metadata& metadata, Command& command);
+
+// The command that the controller should propose, if all members support a higher level.
+std::optional<SetFeatureLevel> NextFeatureLevel(const Metadata& metadata);
+// Errors: FAILED_PRECONDITION with reason MIXED_VERSIONS when the node's version is below `level`.
+absl::Status CheckFeatureLevel(const NodeDescription& node, int32_t level);
+
+}  // namespace cairn::cluster
