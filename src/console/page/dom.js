@@ -9,6 +9,13 @@ const plain = (text) => typeof text === "string"
 
 // el("td", {class: "number", onclick: f}, "text", child): attributes by name, listeners by "on…";
 // false and undefined leave an attribute out.
+/**
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Record<string, any>} [attributes]
+ * @param {...(Node | string | undefined)} children
+ * @returns {HTMLElementTagNameMap[Tag]}
+ */
 export function el(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
@@ -26,20 +33,45 @@ export const svg = (tag, attributes) => {
   return element;
 };
 
+/** @param {string} id */
 export const byId = (id) => document.getElementById(id);
 
+/** @param {string} id */
+export const inputById = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/** @param {string} id */
+export const buttonById = (id) => /** @type {HTMLButtonElement} */ (byId(id));
+
+/** @param {string} id */
+export const formById = (id) => /** @type {HTMLFormElement & {elements: Record<string, HTMLInputElement>}} */ (byId(id));
+
+/** The value of the checked radio button of a group. @param {string} name */
+export const chosenValue = (name) => /** @type {HTMLInputElement} */ (document.querySelector(`input[name="${name}"]:checked`)).value;
+
 // Touches the page only when something is new, so that selections and screen readers are left alone.
+/** @param {Node} element @param {string} text */
 export function setText(element, text) {
   const shown = plain(text);
   if (element.textContent !== shown) element.textContent = shown;
 }
 
+/** @param {Element} element @param {string} name @param {string | number | boolean} value */
 export function setAttribute(element, name, value) {
-  if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value);
+  if (element.getAttribute(name) !== String(value)) element.setAttribute(name, String(value));
 }
 
 // Makes the children of `parent` those of `items`, in order: an element that is there for a key
 // stays, with its focus; others are made and removed. `make(item)` returns {element, update(item)}.
+/**
+ * @template Item
+ * @typedef {{element: Element, update: (item: Item) => void}} Part
+ */
+/**
+ * @param {Element & {kept?: Map<unknown, Part<any>>}} parent
+ * @param {any[]} items
+ * @param {(item: any) => unknown} keyOf
+ * @param {(item: any) => Part<any>} make
+ */
 export function reconcile(parent, items, keyOf, make) {
   const before = parent.kept ?? new Map();
   const after = new Map();

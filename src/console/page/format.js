@@ -8,6 +8,7 @@ export const count = (number) => (number == null ? kNothing : grouped.format(num
 const digits = (number) => (number >= 100 ? 0 : number >= 10 ? 1 : 2);
 
 // [number, unit] of a number of things, in steps of 1000.
+/** @param {?number} number @returns {[string, string]} */
 export function scaled(number, unit = "") {
   if (number == null || Number.isNaN(number)) return [kNothing, unit];
   let prefix = 0;
@@ -20,6 +21,7 @@ export function scaled(number, unit = "") {
 }
 
 // [number, unit] of bytes, in steps of 1024.
+/** @param {?number} bytes @returns {[string, string]} */
 export function scaledBytes(bytes, per = "") {
   if (bytes == null || Number.isNaN(bytes)) return [kNothing, "B" + per];
   let prefix = 0;
@@ -32,6 +34,7 @@ export function scaledBytes(bytes, per = "") {
 }
 
 // [number, unit] of a time in seconds.
+/** @param {?number} seconds @returns {[string, string]} */
 export function scaledTime(seconds) {
   if (seconds == null || Number.isNaN(seconds)) return [kNothing, "ms"];
   if (seconds < 1e-3) return [Math.round(seconds * 1e6).toString(), "µs"];
@@ -39,14 +42,16 @@ export function scaledTime(seconds) {
   return [seconds.toFixed(digits(seconds)), "s"];
 }
 
+/** @param {[string, string]} parts */
 const joined = ([number, unit]) => (number === kNothing || unit === "" ? number : `${number} ${unit}`);
 export const short = (number) => scaled(number).join("");
 export const bytes = (number) => (number == null ? kNothing : joined(scaledBytes(number)));
 export const time = (seconds) => joined(scaledTime(seconds));
 
 // A time that something takes, in one unit.
+/** @param {number} seconds */
 export function span(seconds) {
-  for (const [size, unit] of [[86400, "days"], [3600, "h"], [60, "min"]]) {
+  for (const [unit, size] of Object.entries({ days: 86400, h: 3600, min: 60 })) {
     if (seconds >= size * 1.5) return `${Math.round(seconds / size)} ${unit}`;
   }
   return `${Math.max(1, Math.round(seconds))} s`;

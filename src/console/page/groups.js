@@ -2,7 +2,7 @@
 // behind is in the metrics of all nodes; who is in them, the node that coordinates a group says.
 // Names are whatever clients call themselves: they are shown as text.
 import { makeCharts } from "./charts.js";
-import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
+import { byId, el, inputById, reconcile, setAttribute, setText } from "./dom.js";
 import { count, kNothing, plural, scaled, short, span } from "./format.js";
 import { resetGroup } from "./manage.js";
 import { partitionKey } from "./metrics.js";
@@ -21,13 +21,13 @@ export function setUpGroups({ onFilter, onOpen }) {
   reopen = onOpen;
   byId("group-table").append(el("tbody", { role: "rowgroup", id: "group-rows" }));
   pages = makePager(byId("group-pages"), "group", onFilter);
-  byId("group-name").addEventListener("input", () => {
+  inputById("group-name").addEventListener("input", () => {
     pages.restart();
     onFilter();
   });
   byId("groups-form").addEventListener("submit", (event) => {
     event.preventDefault();
-    if (byId("group-name").value !== "") openGroup(byId("group-name").value);
+    if (inputById("group-name").value !== "") openGroup(inputById("group-name").value);
   });
 }
 
@@ -35,7 +35,7 @@ export function setUpGroups({ onFilter, onOpen }) {
 export function openGroup(name) {
   named.add(name);
   if (!open.has(name)) open.set(name, null);
-  byId("group-name").value = name;
+  inputById("group-name").value = name;
   pages.restart();
   reopen();
 }
@@ -212,7 +212,7 @@ function makeDetails({ name }) {
 export function showGroups(metrics) {
   const groups = metrics.groups();
   const ends = metrics.partitions();
-  const wanted = byId("group-name").value.trim().toLowerCase();
+  const wanted = inputById("group-name").value.trim().toLowerCase();
   const lagOf = (name) => groups.get(name)?.lag ?? -1;
   const names = [...new Set([...groups.keys(), ...named])].sort().sort((a, b) => lagOf(b) - lagOf(a))
     .filter((name) => named.has(name) || name.toLowerCase().includes(wanted));

@@ -1,6 +1,6 @@
 // Asks the node how things are, every other second, and has it shown.
 import { makeCharts } from "./charts.js";
-import { byId, el, reconcile, setText } from "./dom.js";
+import { byId, chosenValue, el, reconcile, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
 import { groupsToAsk, setUpGroups, showGroups, takeGroup, takeReadings } from "./groups.js";
 import { setUpManagement } from "./manage.js";
@@ -93,7 +93,7 @@ async function pollStatus() {
   const since = answeredMs === undefined ? "" : ` since ${clock(answeredMs)}; the data shown is from that time`;
   let response;
   try {
-    response = await get(`/status.json?${new URLSearchParams(listed ? topicQuery() : { limit: 0 })}`);
+    response = await get(`/status.json?${new URLSearchParams(listed ? topicQuery() : { limit: "0" })}`);
     const answer = await response.json();
     if (question !== questions) return kEveryMs;
     if (response.status === 401 || response.status === 403) {
@@ -172,7 +172,7 @@ async function readHistory({ id }) {
   }
 }
 
-const wantsHour = () => document.querySelector('input[name="span"]:checked').value === "hour";
+const wantsHour = () => chosenValue("span") === "hour";
 const showHour = () => charts.showHour(wantsHour() ? summaries : undefined);
 
 async function pollHistory() {

@@ -17,6 +17,12 @@ const commandOf = (words) => ["cairn", ...words].join(" ");
 // ---- the dialog ----
 
 // `fields`: elements with a name, some with another `beside` them; `command(values)`: words behind "cairn"; `apply(values)`: does it. `onDone()` follows.
+/**
+ * @typedef {Record<string, any>} Values
+ * @typedef {{label: string, input: HTMLElement, beside?: HTMLElement, hint?: string}} Field
+ * @param {{title: string, text?: string, fields: Field[], verb: string, danger?: boolean,
+ *   command: (values: Values) => (string | number)[], apply: (values: Values) => Promise<unknown>, onDone: () => void}} options
+ */
 function openDialog({ title, text, fields, verb, danger, command, apply, onDone }) {
   const error = el("p", { class: "alert bad", role: "alert", hidden: true });
   const shown = el("code");
@@ -76,6 +82,7 @@ function limitField(label, name, units, value, hint) {
 
 const limitOf = (values, name) => (values[`${name}_unit`] === "-1" ? -1 : Math.round(Number(values[name]) * Number(values[`${name}_unit`])));
 
+/** @param {{retentionMs?: string, retentionBytes?: string}} [settings] */
 const settingFields = ({ retentionMs, retentionBytes } = {}) => [
   limitField("Keep records for", "retention_ms", kTimes, retentionMs && Number(retentionMs)),
   limitField("Size limit per partition", "retention_bytes", kSizes, retentionBytes && Number(retentionBytes), "The oldest records are deleted first."),
@@ -131,6 +138,7 @@ export function deleteTopic(name, onDone) {
 // ---- groups ----
 
 export function resetGroup(group, topics, onDone) {
+  /** @param {Values} values */
   const to = ({ to: where, time }) => (where !== "time" ? { [where]: true } : { timestampMs: String(new Date(time).getTime()) });
   const time = input("time", { type: "datetime-local", step: "1", disabled: true, required: true, "aria-label": "Time" });
   const where = el("select", { name: "to", onchange: () => { time.disabled = where.value !== "time"; } },

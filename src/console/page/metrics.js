@@ -31,6 +31,7 @@ export function parseMetrics(text, wanted) {
 export const partitionKey = ({ topic, partition }) => `${topic}/${partition}`;
 
 // The sum of a metric's series, or of those that `take` takes; null when the metric is not there.
+/** @param {(labels: Record<string, string>) => boolean} take */
 export function sum(metrics, name, take = () => true) {
   const series = metrics.get(name);
   if (series === undefined) return null;
@@ -137,7 +138,7 @@ export class ClusterMetrics {
     return [...this.nodes.values()].reduce((total, node) => add(total, node.rate(name, take)), null);
   }
 
-  quantile(name, q, nodes = this.nodes.values()) {
+  quantile(name, q, nodes = [...this.nodes.values()]) {
     const total = new Map();
     for (const node of nodes) {
       for (const [bound, n] of node.grownBuckets(name)) total.set(bound, (total.get(bound) ?? 0) + n);

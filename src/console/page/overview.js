@@ -95,9 +95,9 @@ function makeNode() {
   const state = el("span", { class: "state" });
   const badges = el("span", { class: "badges" });
   const where = el("p", { class: "note where" });
-  const facts = kNodeFacts.map((fact) => [fact, el("dd", {}, kNothing)]);
+  const facts = kNodeFacts.map((fact) => ({ fact, value: el("dd", {}, kNothing) }));
   const element = el("li", { class: "card" }, el("div", { class: "title-line" }, name, state), badges, where,
-    el("dl", { class: "facts" }, ...facts.map(([fact, value]) => el("div", {}, el("dt", {}, fact), value))));
+    el("dl", { class: "facts" }, ...facts.map(({ fact, value }) => el("div", {}, el("dt", {}, fact), value))));
   const update = ({ node, status, rates, fullIn }) => {
     const [word, kind] = nodeState(node);
     setText(name, `${node.name}`);
@@ -115,7 +115,7 @@ function makeNode() {
       gossip: node.gossip,
       "disk free": `${bytes(rates.diskFree)}${fullIn < kFarAway ? `, full in ${span(fullIn)}` : ""}`,
     };
-    for (const [fact, value] of facts) setText(value, values[fact]);
+    for (const { fact, value } of facts) setText(value, values[fact]);
   };
   return { element, update };
 }
@@ -133,7 +133,7 @@ export function showNodes(status, metrics, fullIn) {
 const kStatusKinds = { alive: "ok", leaving: "warn", left: "warn", failed: "bad" };
 
 function makeMember() {
-  const cells = ["th", "td", "td", "td"].map((tag, i) => el(tag, i === 0 ? { scope: "row" } : { class: i === 3 ? "code" : undefined }));
+  const cells = [0, 1, 2, 3].map((i) => el(i === 0 ? "th" : "td", i === 0 ? { scope: "row" } : { class: i === 3 ? "code" : undefined }));
   const state = el("span");
   cells[1].append(state);
   const update = (member) => {

@@ -1,6 +1,6 @@
 // The table of records, each of which opens to all that it holds. What a record holds is shown as text, whatever it is.
 import { wholeOf } from "./ask.js";
-import { announce, byId, el, setText } from "./dom.js";
+import { announce, buttonById, byId, chosenValue, el, setText } from "./dom.js";
 import { bytes, count, indented, kNothing, moment, zoned } from "./format.js";
 import { keepPlace, linkTo } from "./place.js";
 
@@ -12,6 +12,10 @@ const fromBase64 = (text) => Uint8Array.from(atob(text), (character) => characte
 
 // A key, a value or a header's part as {text | bytes | null, size}. What the node has read by a schema is text, and its
 // bytes are in `raw`; `note` says why it could not, or what else there is to know.
+/**
+ * @typedef {{text?: string, raw?: Uint8Array, nothing?: boolean, size: number, cut: boolean, note?: string, byItsSchema?: boolean}} Part
+ * @returns {Part}
+ */
 export function field(object, name) {
   const what = stored(object, name);
   const json = object[`${name}_json`];
@@ -46,8 +50,9 @@ function hexDump(raw) {
   return lines.join("\n");
 }
 
-const inHex = () => document.querySelector('input[name="view"]:checked').value === "hex";
+const inHex = () => chosenValue("view") === "hex";
 
+/** @param {Part} part */
 function preview({ nothing, text, raw, size }) {
   if (nothing) return "null";
   if (size === 0) return "empty";
@@ -132,7 +137,7 @@ function makeRow(record, onError) {
     el("td", { role: "cell", class: "when", "data-label": "Time" }, moment(record.timestamp_ms)), key, value);
   let below;
   const toggle = () => {
-    opener.setAttribute("aria-expanded", below === undefined);
+    opener.setAttribute("aria-expanded", String(below === undefined));
     if (below !== undefined) {
       below.remove();
       below = undefined;
@@ -166,7 +171,7 @@ export function appendRecords(records, onError) {
   }
   made.splice(0, Math.max(0, made.length - kMaxRows)).forEach((row) => row.remove());
   byId("records-table").hidden = made.length === 0;
-  byId("download").disabled = made.length === 0;
+  buttonById("download").disabled = made.length === 0;
 }
 
 export function replaceRecords(records, onError) {

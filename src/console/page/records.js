@@ -1,6 +1,6 @@
 // The record browser: pages through a partition, or follows its end.
 import { ask, askAnew } from "./ask.js";
-import { byId, el, setAttribute, setText } from "./dom.js";
+import { buttonById, byId, el, formById, inputById, setAttribute, setText } from "./dom.js";
 import { download } from "./download.js";
 import { count, plural } from "./format.js";
 import { keepPlace, linkTo, placeOfLink } from "./place.js";
@@ -14,7 +14,7 @@ const kMost = 500; // that are asked for at a time
 const kWaitMs = 20_000;
 const kRetryMs = 2_000;
 
-const form = byId("records-form");
+const form = formById("records-form");
 const box = byId("records-box");
 let shown; // the last answer of a partition
 let following = false;
@@ -31,7 +31,7 @@ function showRange(answer, text) {
   shown = answer;
   allow("previous", !following && answer.start > answer.log_start);
   allow("next", !following && answer.next_offset < answer.high_watermark);
-  byId("follow").disabled = false;
+  buttonById("follow").disabled = false;
   const held = answer.high_watermark === answer.log_start ? "it is empty"
     : `it holds ${count(answer.log_start)} to ${count(answer.high_watermark - 1)}`;
   setText(byId("records-range"), `${text} ${answer.topic}, partition ${answer.partition}: ${held}.`);
@@ -160,9 +160,10 @@ export function browseRecords(topic, partition) {
 }
 
 // Shows what a link is to.
+/** @param {Record<string, string>} link */
 async function goTo({ topic, partition, offset }) {
   form.elements.topic.value = topic;
-  form.elements.partition.value = partition ?? 0;
+  form.elements.partition.value = partition ?? "0";
   if (offset === undefined) return show(place());
   form.elements.from.value = "offset";
   form.elements.offset.disabled = false;
@@ -184,7 +185,7 @@ export function setUpRecords() {
   byId("next").addEventListener("click", whenAllowed(turn(({ next_offset: next }) => next)));
   byId("follow").addEventListener("click", () => (following ? stopFollowing() : follow()));
   for (const choice of document.querySelectorAll('input[name="view"]')) choice.addEventListener("change", redrawRecords);
-  byId("download").addEventListener("click", () => download(shownRecords(), byId("download-format").value).catch(showError));
+  byId("download").addEventListener("click", () => download(shownRecords(), inputById("download-format").value).catch(showError));
   const find = setUpSearch({
     topicField: form.elements.topic,
     onBegin: () => {

@@ -38,6 +38,7 @@ function inline(text, follow) {
 
 const cellsOf = (line) => line.split("|").slice(1, -1).map((cell) => cell.trim());
 
+/** @param {string[]} lines */
 function table([head, , ...rows], follow) {
   const row = (tag) => (line) => el("tr", {}, ...cellsOf(line).map((cell) => el(tag, {}, ...inline(cell, follow))));
   return el("table", {}, el("thead", {}, row("th")(head)), el("tbody", {}, ...rows.map(row("td"))));

@@ -1,7 +1,7 @@
 // Finds records of a topic, in all of its partitions at once. The node searches for a moment and says where to go on: so
 // the page shows how far it is, and ends it by not asking any more.
 import { ask, askAnew } from "./ask.js";
-import { announce, byId, setText } from "./dom.js";
+import { announce, byId, formById, setText } from "./dom.js";
 import { count, plural } from "./format.js";
 import { keepPlace } from "./place.js";
 import { appendRecords } from "./record_rows.js";
@@ -15,11 +15,11 @@ const milliseconds = (text) => (text === "" ? undefined : new Date(text).getTime
 // `onBegin()` clears what is shown; `onError(error)` shows one, or with undefined none. Returns what searches for the
 // place of a link.
 export function setUpSearch({ topicField, onBegin, onError }) {
-  const form = byId("find-form");
+  const form = formById("find-form");
   const { text, field, since, until } = form.elements;
   const stop = byId("find-stop");
   const more = byId("find-more");
-  const progress = byId("find-progress");
+  const progress = /** @type {HTMLProgressElement} */ (byId("find-progress"));
   const note = byId("records-range");
   let search; // {parameters, at, scanned, found}
 

@@ -1,5 +1,5 @@
 // The topics, page by page, each of which opens to its partitions. The node looks for them: there may be thousands.
-import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
+import { byId, el, inputById, reconcile, setAttribute, setText } from "./dom.js";
 import { bytes, count, kNothing, short } from "./format.js";
 import { alterTopic, deleteTopic } from "./manage.js";
 import { partitionKey } from "./metrics.js";
@@ -7,6 +7,7 @@ import { kPageSize, makePager } from "./pager.js";
 
 const open = new Set(); // names of topics whose partitions are shown
 let redraw = () => {};
+/** @type {(topic: string, partition: number) => void} */
 let browse = () => {};
 let refresh = () => {};
 let pages;
@@ -18,7 +19,7 @@ export function setUpTopics({ onBrowse, onChange, onAsk }) {
   redraw = onChange;
   byId("topic-table").append(el("tbody", { role: "rowgroup", id: "topic-rows" }));
   pages = makePager(byId("topic-pages"), "topic", refresh);
-  for (const input of [byId("topic-filter"), byId("topic-unwell")]) {
+  for (const input of [inputById("topic-filter"), inputById("topic-unwell")]) {
     input.addEventListener("input", () => {
       pages.restart();
       refresh();
@@ -27,13 +28,13 @@ export function setUpTopics({ onBrowse, onChange, onAsk }) {
 }
 
 // What /status.json is asked for, for the page that is shown.
-export const topicQuery = () => ({ find: byId("topic-filter").value.trim(), unwell: byId("topic-unwell").checked ? 1 : 0,
-  skip: pages.skip(), limit: kPageSize });
+export const topicQuery = () => ({ find: inputById("topic-filter").value.trim(), unwell: inputById("topic-unwell").checked ? "1" : "0",
+  skip: String(pages.skip()), limit: String(kPageSize) });
 
 // Shows one topic, with its partitions.
 export function openTopic(name) {
-  byId("topic-unwell").checked = false;
-  byId("topic-filter").value = name;
+  inputById("topic-unwell").checked = false;
+  inputById("topic-filter").value = name;
   pages.restart();
   open.add(name);
 }
@@ -174,6 +175,6 @@ export function showTopics(status, metrics) {
   reconcile(byId("topic-rows"), items, ({ kind, topic }) => `${kind} ${topic.name}`,
     (item) => (item.kind === "topic" ? makeTopic(item) : makePartitions(item)));
   setText(byId("topics-note"), items.length > 0 ? "" : status.totals.topics === 0 ? "There are no topics."
-    : byId("topic-unwell").checked ? "No matching topic is leaderless or under-replicated." : "No topic matches the filter.");
+    : inputById("topic-unwell").checked ? "No matching topic is leaderless or under-replicated." : "No topic matches the filter.");
   pages.show(status.totals.topics_found);
 }

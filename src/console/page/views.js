@@ -2,7 +2,7 @@
 import { byId, setAttribute } from "./dom.js";
 
 const kFormer = { members: "nodes", rates: "overview" }; // as links of earlier versions name them
-const views = () => [...document.querySelectorAll("[data-view]")];
+const views = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll("[data-view]")]);
 const isThere = (name) => views().some(({ dataset }) => dataset.view === name);
 
 let shown = "overview";
@@ -21,7 +21,7 @@ function show(name) {
   shown = name;
   for (const view of views()) view.hidden = view.dataset.view !== name;
   for (const link of document.querySelectorAll(".bar nav a")) {
-    if (link.hash === `#${name}`) setAttribute(link, "aria-current", "page");
+    if (link.getAttribute("href") === `#${name}`) setAttribute(link, "aria-current", "page");
     else link.removeAttribute("aria-current");
   }
   changed();
@@ -45,7 +45,7 @@ export function setUpViews(onChange) {
     show(viewOfAddress());
     scrollTo(0, 0);
     // The keyboard and screen readers go on where the view begins.
-    const title = document.querySelector(`[data-view="${shown}"] h2`);
+    const title = /** @type {HTMLElement} */ (document.querySelector(`[data-view="${shown}"] h2`));
     title.tabIndex = -1;
     title.focus({ preventScroll: true });
   });
