@@ -3,9 +3,9 @@
 # Everything but main() is in a library, so that the tests reach it.
 
 cairn_layer(apps EXCEPTIONS
-  SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/partition_backup.cc backup/partition_restore.cc
-          backup/prune_copies.cc backup/restore_plan.cc backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
-          bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc bench/run.cc store_verify.cc workers.cc
+  SOURCES backup/copy_partitions.cc backup/new_topic.cc backup/remote_partition.cc
+          backup/restore_work.cc backup/store_list.cc backup/topic_links.cc backup/topic_settings.cc
+          bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc bench/run.cc workers.cc
           consume_group.cc interrupt.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
           records/produce_source.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
           records/start_position.cc records/wanted_records.cc report.cc safe_output.cc stored_log.cc
@@ -16,13 +16,13 @@ cairn_layer(apps EXCEPTIONS
        commands/sim.cc commands/top.cc commands/topic.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
        man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc program.cc
        separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc why_text.cc
-  DEPENDS cairn::server cairn::client_tools cairn::sim cairn::archive cairn::security cairn::json absl::time absl::strings
+  DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::archive cairn::security cairn::json absl::time absl::strings
           CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
 
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)
 
-cairn_test(apps SOURCES backup/tombstone_watch_test.cc tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
+cairn_test(apps SOURCES tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
           top_screen_test.cc usage_test.cc why_text_test.cc records/produce_source_test.cc records/record_json_test.cc
           records/record_printer_test.cc records/record_reader_test.cc records/start_position_test.cc
   DEPENDS cairn::env_testing)

@@ -29,6 +29,11 @@ class BatchObjects {
   // carry this as ObjectSummary::complete_at.
   void NotePartitionEnd(Offset end) { partition_end_ = end; }
 
+  // Sets ObjectSummary::covers_ms of the object that has the last batch.
+  void NoteCovers(int64_t time_ms) {
+    if (builder_ != nullptr) builder_->NoteCovers(time_ms);
+  }
+
   // Takes a batch that begins at next_offset(), or later: then the records in between are gone.
   // Errors: of `producers`.
   absl::Status Add(log::Entry batch);

@@ -18,6 +18,7 @@ ObjectBuilder::ObjectBuilder(ChainIdentity chain, const ChainEnd& end, Index fir
   summary_.end.index = first;
   summary_.written_ms = writer.now_ms;
   summary_.written_by = writer.node;
+  summary_.covers_ms = writer.covers_ms;
   store_ = StoreHeaderOf(summary_);
   store_.base_term = base_term;
 }
@@ -117,7 +118,8 @@ BuiltObject BuildSkip(ChainIdentity chain, const ChainEnd& end, const ChainEnd& 
                   .first_index = end.index,
                   .end = start,
                   .written_ms = writer.now_ms,
-                  .written_by = writer.node};
+                  .written_by = writer.node,
+                  .covers_ms = writer.covers_ms};
   tail.summary.end.max_timestamp_ms = end.max_timestamp_ms;
   tail.summary.end.log_start = start.offset;
   tail.summary.end.bytes = end.bytes;

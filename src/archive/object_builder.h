@@ -45,6 +45,7 @@ class ObjectBuilder {
   struct Writer {
     NodeId node;
     int64_t now_ms = 0;
+    std::optional<int64_t> covers_ms = {};  // as in ObjectSummary
   };
 
   // The object continues `chain` behind `end`, with the entry `first`, which has end's offset and
@@ -58,6 +59,9 @@ class ObjectBuilder {
 
   // See ObjectSummary::complete_at. The highest offset counts.
   void NoteCompleteAt(Offset end) { summary_.complete_at = std::max(summary_.complete_at, end); }
+
+  // Replaces Writer::covers_ms.
+  void NoteCovers(int64_t time_ms) { summary_.covers_ms = time_ms; }
 
   // The next entry that it takes.
   Index next() const { return next_; }

@@ -25,6 +25,7 @@ std::string EncodeSummary(const ObjectSummary& summary) {
   if (summary.end.bytes != 0) json["chain_bytes"] = summary.end.bytes;
   if (summary.end.lacks_before != Offset()) json["lacks_before"] = summary.end.lacks_before.value();
   if (summary.complete_at != Offset()) json["complete_at"] = summary.complete_at.value();
+  if (summary.covers_ms) json["covers_ms"] = *summary.covers_ms;
   json["written_ms"] = summary.written_ms;
   json["written_by"] = summary.written_by.value();
   if (summary.is_link()) json["origin"] = summary.origin;
@@ -53,6 +54,7 @@ absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view text) {
   summary.records = reader.Integer<uint64_t>("records");
   summary.max_timestamp_ms = reader.MaybeInteger<int64_t>("max_timestamp_ms");
   summary.complete_at = Offset(reader.MaybeInteger<uint64_t>("complete_at").value_or(0));
+  summary.covers_ms = reader.MaybeInteger<int64_t>("covers_ms");
   summary.written_ms = reader.Integer<int64_t>("written_ms");
   summary.written_by = NodeId(reader.Integer<int32_t>("written_by"));
   if (json.contains("origin")) summary.origin = reader.Text("origin");

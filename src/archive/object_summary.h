@@ -55,6 +55,9 @@ struct ObjectSummary {
   // partition that ends earlier may lack keys. 0: the object has no gaps, or its writer did not
   // say.
   Offset complete_at = {};
+  // Of a backup: every record that was committed before this time lies before the object's end. 0
+  // if its run had more to copy; nullopt if its writer did not say.
+  std::optional<int64_t> covers_ms = {};
 
   bool has_entries() const { return records > 0; }
   // Retention removed these records before they were archived.

@@ -113,8 +113,7 @@ absl::StatusOr<TopicInfo> ChangedTopic(const v1::Topic& topic, const TopicSettin
   if (!needs_support || topic.supports_kafka_configs()) return FromProto(topic);
   return absl::UnimplementedError(
       "the server is too old to set Kafka configs or reset settings; it has applied the rest of "
-      "the "
-      "request");
+      "the request");
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ BatchReader::BatchReader(std::shared_ptr<Client> client, std::string topic, int3
 
 BatchReader::~BatchReader() = default;
 
-absl::StatusOr<std::optional<StoredBatch>> BatchReader::Next() {
+absl::StatusOr<std::optional<log::StoredBatch>> BatchReader::Next() {
   // Skip the batches that came twice after a lost connection.
   const auto was_read = [this] {
     const logapi::v1::RecordBatch& next = response_->batches(next_batch_);
@@ -61,7 +61,7 @@ absl::StatusOr<std::optional<StoredBatch>> BatchReader::Next() {
                      follows ? " is damaged" : " does not follow the one before it"),
         base::reason::kDamagedLog, {{"offset", base::StrCat(from.base_offset())}});
   }
-  StoredBatch stored{
+  log::StoredBatch stored{
       .batch = {.records = std::move(*from.mutable_records()),
                 .record_count = from.record_count(),
                 .removed = from.removed_records(),

@@ -10,19 +10,9 @@
 #include "absl/status/statusor.h"
 #include "client/client_impl.h"
 #include "client/fetch_thread.h"
-#include "log/batch.h"
+#include "log/stored_batch.h"
 
 namespace cairn::client {
-
-struct StoredBatch {
-  log::Batch batch;  // with its CRC32C, which has been compared; without a producer
-  uint64_t base_offset = 0;
-  uint64_t removed_before = 0;    // how many offsets before the batch have lost their records
-  uint64_t deletions_before = 0;  // as in ConsumeResponse
-  uint64_t high_watermark = 0;    // when the batch was read
-
-  uint64_t end_offset() const { return base_offset + batch.record_count; }
-};
 
 // Reads ahead, and goes on elsewhere when a broker is lost, as Consumer does. Owned by one thread.
 class BatchReader {
@@ -34,7 +24,7 @@ class BatchReader {
 
   // The next batch; nullopt at the end. Blocking. Errors: as of Consumer::Next; DATA_LOSS, naming
   // the place, for a batch that is damaged or does not follow the one before it.
-  absl::StatusOr<std::optional<StoredBatch>> Next();
+  absl::StatusOr<std::optional<log::StoredBatch>> Next();
 
  private:
   const std::string topic_;

@@ -18,7 +18,7 @@ function(cairn_process_test name labels timeout)
 endfunction()
 
 cairn_process_test(acl_test "process" 60)
-cairn_process_test(backup_test "process" 300)
+cairn_process_test(backup_command_test "process" 300)
 cairn_process_test(certs_test "process" 60)
 cairn_process_test(cfssl_test "process" 60)
 cairn_process_test(cluster_damage_test "process;cluster" 300)

@@ -15,7 +15,7 @@ constexpr size_t kPartitionsAtATime = 2;
 }  // namespace
 
 absl::Status CopyPartitions(const PartitionCopies& copies, std::vector<std::string>& findings) {
-  CopyProgress copied;
+  backup::CopyProgress copied;
   Progress progress;
   const Stopwatch watch;
   std::mutex mutex;

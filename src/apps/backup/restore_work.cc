@@ -7,6 +7,7 @@
 
 #include "apps/backup/copy_partitions.h"
 #include "apps/backup/new_topic.h"
+#include "apps/backup/remote_partition.h"
 #include "apps/report.h"
 #include "apps/workers.h"
 #include "archive/object_names.h"
@@ -69,7 +70,7 @@ absl::Status IncompleteBackup(std::string_view partition) {
 absl::Status PlanPartition(env::ObjectStore& store, const std::string& folder, bool link,
                            std::optional<int64_t> until_ms, PartitionWork& partition) {
   if (!link) {
-    CAIRN_ASSIGN_OR_RETURN(partition.chain, PlanChain(store, folder, until_ms));
+    CAIRN_ASSIGN_OR_RETURN(partition.chain, backup::PlanChain(store, folder, until_ms));
     return absl::OkStatus();
   }
   CAIRN_ASSIGN_OR_RETURN(partition.cut, broker::CutChain(store, folder, until_ms));
@@ -83,7 +84,8 @@ absl::Status PlanPartition(env::ObjectStore& store, const std::string& folder, b
 
 // Whether a topic that exists may be one that was restored before, wholly or in part. Its records
 // are compared later.
-absl::Status CheckExisting(const TopicInfo& here, const std::vector<const ChainPlan*>& chains) {
+absl::Status CheckExisting(const TopicInfo& here,
+                           const std::vector<const backup::ChainPlan*>& chains) {
   const auto refuse = [&](std::string_view why) {
     return absl::AlreadyExistsError(
         base::StrCat("topic '", here.name, "' exists and ", why,
@@ -113,11 +115,11 @@ absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
     const std::shared_ptr<Client>& client, const TopicWork& topic,
     const std::vector<PartitionWork*>& partitions, bool keep_all) {
   Admin admin(client);
-  std::vector<const ChainPlan*> chains;
+  std::vector<const backup::ChainPlan*> chains;
   chains.reserve(partitions.size());
   for (const PartitionWork* one : partitions) chains.push_back(&one->chain);
   NewTopic wanted = NewTopicOf(topic.archived, topic.name, keep_all);
-  for (const ChainPlan* chain : chains) wanted.first_offsets.push_back(chain->first_offset);
+  for (const backup::ChainPlan* chain : chains) wanted.first_offsets.push_back(chain->first_offset);
   std::optional<TopicSettings> afterwards = wanted.settings;
   const absl::Status made = MakeTopicForRestoring(admin, wanted);
   if (made.ok()) return afterwards;
@@ -125,8 +127,8 @@ absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
   CAIRN_ASSIGN_OR_RETURN(TopicInfo here, admin.DescribeTopic(topic.name));
   const std::optional<TopicSettings> unchanged;
   const bool interrupted = IsBeingRestored(here.settings);
-  const bool nothing_to_write =
-      std::ranges::all_of(chains, [](const ChainPlan* chain) { return chain->end_offset == 0; });
+  const bool nothing_to_write = std::ranges::all_of(
+      chains, [](const backup::ChainPlan* chain) { return chain->end_offset == 0; });
   if (nothing_to_write) return interrupted ? afterwards : unchanged;
   bool is_empty = true;
   for (PartitionInfo& partition : here.partitions) {
@@ -162,9 +164,11 @@ absl::Status RestorePartitions(const std::shared_ptr<Client>& client, env::Objec
   };
   return CopyPartitions(
       {.count = copies.size(),
-       .copy = [&](size_t i, CopyProgress& progress) -> absl::Status {
+       .copy = [&](size_t i, backup::CopyProgress& progress) -> absl::Status {
          PartitionWork& one = *copies[i];
-         const auto written = RestorePartition(client, store, one.target, one.chain, progress);
+         RemotePartition partition(client, one.target.topic, one.target.partition);
+         const auto written =
+             backup::RestorePartition(partition, store, one.target, one.chain, progress);
          if (written.ok()) {
            one.written = std::min(*written, one.chain.records);
            return absl::OkStatus();
@@ -177,7 +181,7 @@ absl::Status RestorePartitions(const std::shared_ptr<Client>& client, env::Objec
        },
        .is_finding = is_finding,
        .part =
-           [all_records](const CopyProgress& progress) {
+           [all_records](const backup::CopyProgress& progress) {
              return static_cast<double>(progress.records) /
                     static_cast<double>(std::max<uint64_t>(all_records, 1));
            }},
@@ -202,8 +206,8 @@ void RestoreWork::Refuse(size_t topic, const absl::Status& why) {
 
 absl::StatusOr<RestoreWork> ChooseTopics(env::ObjectStore& store, const RestoreChoice& choice) {
   RestoreWork work;
-  CAIRN_ASSIGN_OR_RETURN(work.cluster, ChooseCluster(store, choice.cluster, choice.into));
-  CAIRN_ASSIGN_OR_RETURN(archive::TopicList list, ReadTopicList(store, work.cluster));
+  CAIRN_ASSIGN_OR_RETURN(work.cluster, backup::ChooseCluster(store, choice.cluster, choice.into));
+  CAIRN_ASSIGN_OR_RETURN(archive::TopicList list, backup::ReadTopicList(store, work.cluster));
   if (choice.until_ms) list = ListAt(list, *choice.until_ms);
   CAIRN_ASSIGN_OR_RETURN(work.topics, Choose(list, choice));
   return work;

@@ -12,9 +12,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "apps/backup/partition_restore.h"
-#include "apps/backup/restore_plan.h"
 #include "archive/topic_list.h"
+#include "backup/partition_restore.h"
+#include "backup/restore_plan.h"
 #include "broker/chain_cut.h"
 #include "cairn/admin.h"
 #include "cairn/client.h"
@@ -36,9 +36,9 @@ struct TopicWork {
 
 struct PartitionWork {
   size_t topic;  // in RestoreWork::topics
-  RestoreTarget target;
-  ChainPlan chain;       // of one that is linked only the offsets and the records
-  broker::ChainCut cut;  // of one that is linked
+  backup::RestoreTarget target;
+  backup::ChainPlan chain;  // of one that is linked only the offsets and the records
+  broker::ChainCut cut;     // of one that is linked
   uint64_t written = 0;
   bool refused = false;  // it has other records
 };

@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "apps/backup/restore_plan.h"
 #include "apps/report.h"
 #include "archive/chain_end.h"
 #include "archive/object_names.h"
+#include "backup/restore_plan.h"
 #include "base/status_macros.h"
 #include "broker/internal_topic.h"
 #include "broker/topic.h"
@@ -54,11 +54,11 @@ absl::Status AddEnds(env::ObjectStore& store, const base::Uuid& cluster,
 }  // namespace
 
 absl::StatusOr<ListJson> ListStore(env::ObjectStore& store) {
-  CAIRN_ASSIGN_OR_RETURN(const auto clusters, ListClusters(store));
+  CAIRN_ASSIGN_OR_RETURN(const auto clusters, backup::ListClusters(store));
   ListJson rows = ListJson::array();
   for (const base::Uuid& cluster : clusters) {
     ListJson topics = ListJson::array();
-    const auto list = ReadTopicList(store, cluster);
+    const auto list = backup::ReadTopicList(store, cluster);
     if (!list.ok() && !absl::IsNotFound(list.status())) return list.status();
     for (const archive::ArchivedTopic& topic :
          list.ok() ? list->topics : decltype(list->topics){}) {

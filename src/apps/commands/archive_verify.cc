@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "apps/backup/restore_plan.h"
 #include "apps/command.h"
 #include "apps/opened_store.h"
 #include "apps/report.h"
-#include "apps/store_verify.h"
 #include "archive/chain_start.h"
+#include "backup/restore_plan.h"
+#include "backup/store_verify.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -75,14 +75,14 @@ void PrintVerifiedJson(const archive::ChainVerifier& verifier) {
 // written there, or no cluster knows the topic.
 absl::Status CheckExpected(env::ObjectStore& store, const std::string& url,
                            const std::string& topic) {
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<base::Uuid> clusters, ListClusters(store));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<base::Uuid> clusters, backup::ListClusters(store));
   if (clusters.empty()) {
     return absl::NotFoundError(
         base::StrCat("no archive or backup found in ", url, "; check the location"));
   }
   if (topic.empty()) return absl::OkStatus();
   for (const base::Uuid& cluster : clusters) {
-    const auto list = ReadTopicList(store, cluster);
+    const auto list = backup::ReadTopicList(store, cluster);
     if (!list.ok() && !absl::IsNotFound(list.status())) return list.status();
     if (list.ok() && list->Find(topic) != nullptr) return absl::OkStatus();
   }
@@ -93,7 +93,7 @@ absl::Status CheckExpected(env::ObjectStore& store, const std::string& url,
 int Verify(const Chosen& chosen, const VerifyFlags& flags) {
   OpenedStore opened;
   if (absl::Status status = opened.Open(flags.store); !status.ok()) return Fail(chosen, status);
-  const auto verifier = VerifyStore(opened.store(), "", flags.topic, flags.deep);
+  const auto verifier = backup::VerifyStore(opened.store(), "", flags.topic, flags.deep);
   if (!verifier.ok()) return Fail(chosen, verifier.status());
   if (verifier->chains().empty() && verifier->findings().empty()) {
     const absl::Status expected = CheckExpected(opened.store(), flags.store.url, flags.topic);
@@ -107,7 +107,8 @@ int Verify(const Chosen& chosen, const VerifyFlags& flags) {
 absl::StatusOr<std::vector<archive::VerifiedChain>> AcceptStarts(env::ObjectStore& store,
                                                                  const std::string& url,
                                                                  const std::string& topic) {
-  CAIRN_ASSIGN_OR_RETURN(const auto verifier, VerifyStore(store, "", topic, /*deep=*/false));
+  CAIRN_ASSIGN_OR_RETURN(const auto verifier,
+                         backup::VerifyStore(store, "", topic, /*deep=*/false));
   if (verifier.chains().empty()) CAIRN_RETURN_IF_ERROR(CheckExpected(store, url, topic));
   std::vector<archive::VerifiedChain> accepted = verifier.chains();
   std::erase_if(accepted, [](const auto& chain) { return !chain.missing_from.has_value(); });

@@ -11,16 +11,17 @@
 #include <vector>
 
 #include "apps/backup/copy_partitions.h"
-#include "apps/backup/partition_backup.h"
+#include "apps/backup/remote_partition.h"
 #include "apps/backup/topic_settings.h"
 #include "apps/command.h"
 #include "apps/opened_store.h"
 #include "apps/report.h"
-#include "apps/store_verify.h"
 #include "archive/object_names.h"
 #include "archive/sole_writer.h"
 #include "archive/topic_list.h"
 #include "archive/tree_owner.h"
+#include "backup/partition_backup.h"
+#include "backup/store_verify.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -28,6 +29,7 @@
 #include "broker/internal_topic.h"
 #include "broker/topic.h"
 #include "cairn/admin.h"
+#include "env/posix.h"
 #include "env/waiting.h"
 
 namespace cairn::apps {
@@ -53,7 +55,7 @@ struct PartitionRow {
   archive::ChainIdentity chain;
   std::string folder;
   int64_t delete_retention_ms = 0;
-  PartitionBackup done;
+  backup::PartitionBackup done;
 };
 
 struct BackupResult {
@@ -166,15 +168,18 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
   const size_t count = result.partitions.size();
   return CopyPartitions(
       {.count = count,
-       .copy = [&](size_t i, CopyProgress& progress) -> absl::Status {
+       .copy = [&](size_t i, backup::CopyProgress& progress) -> absl::Status {
          PartitionRow& row = result.partitions[i];
-         CAIRN_ASSIGN_OR_RETURN(row.done,
-                                BackUpPartition(client,
-                                                {.store = &store,
-                                                 .folder = row.folder,
-                                                 .verify = verify,
-                                                 .delete_retention_ms = row.delete_retention_ms},
-                                                row.chain, progress));
+         RemotePartition source(client, row.topic, row.chain.partition.value());
+         CAIRN_ASSIGN_OR_RETURN(
+             row.done, backup::BackUpPartition(source,
+                                               {.store = &store,
+                                                .clock = &env::SystemClock(),
+                                                .random = &env::SystemRandom(),
+                                                .folder = row.folder,
+                                                .verify = verify,
+                                                .delete_retention_ms = row.delete_retention_ms},
+                                               row.chain, progress));
          return absl::OkStatus();
        },
        .is_finding =
@@ -182,7 +187,7 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
              return absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
            },
        .part =
-           [count](const CopyProgress& progress) {
+           [count](const backup::CopyProgress& progress) {
              return static_cast<double>(progress.partitions) / static_cast<double>(count);
            }},
       result.findings);
@@ -191,8 +196,8 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
 absl::Status VerifyAll(env::ObjectStore& store, const base::Uuid& cluster,
                        const std::vector<std::string>& topics, BackupResult& result) {
   for (const std::string& topic : topics.empty() ? std::vector<std::string>{""} : topics) {
-    CAIRN_ASSIGN_OR_RETURN(const auto verifier,
-                           VerifyStore(store, cluster.ToString() + "/", topic, /*deep=*/true));
+    CAIRN_ASSIGN_OR_RETURN(const auto verifier, backup::VerifyStore(store, cluster.ToString() + "/",
+                                                                    topic, /*deep=*/true));
     result.findings.insert(result.findings.end(), verifier.findings().begin(),
                            verifier.findings().end());
   }

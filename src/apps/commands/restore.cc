@@ -64,7 +64,7 @@ void PrintText(const RestoreWork& work, bool dry_run) {
   uint64_t records = 0;
   uint64_t written = 0;
   for (const PartitionWork& one : work.partitions) {
-    const ChainPlan& chain = one.chain;
+    const backup::ChainPlan& chain = one.chain;
     if (one.refused) continue;
     records += chain.records;
     written += one.written;

@@ -9,7 +9,7 @@
 #include "archive/chain_verifier.h"
 #include "env/object_store.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 // Reads the end of an object, or the whole object with its checksums. Blocking. Errors: of the
 // store; DATA_LOSS naming the fault.
@@ -27,4 +27,4 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
 absl::Status CheckBase(env::ObjectStore& store, const std::string& chain_folder,
                        const archive::ChainBase& base, bool deep);
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

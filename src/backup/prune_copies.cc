@@ -1,4 +1,4 @@
-#include "apps/backup/prune_copies.h"
+#include "backup/prune_copies.h"
 
 #include <utility>
 #include <vector>
@@ -8,7 +8,7 @@
 #include "base/status_macros.h"
 #include "env/waiting.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 namespace {
 
 absl::Status DeleteStored(env::ObjectStore& store, const std::string& name) {
@@ -66,4 +66,4 @@ absl::Status PruneCopies(env::ObjectStore& store, const std::string& folder) {
   return DeleteBelow(store, archive::StartFolder(folder), previous.end);
 }
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

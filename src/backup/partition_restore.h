@@ -3,16 +3,15 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "apps/backup/partition_backup.h"
-#include "apps/backup/restore_plan.h"
-#include "cairn/client.h"
+#include "backup/copy_progress.h"
+#include "backup/partition_client.h"
+#include "backup/restore_plan.h"
 #include "env/object_store.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 struct RestoreTarget {
   std::string topic;
@@ -23,8 +22,8 @@ struct RestoreTarget {
 // on. Returns how many records were written. Blocking. Thread-safe, for different partitions.
 // Errors: ALREADY_EXISTS when the partition has other records; DATA_LOSS naming the object that is
 // damaged; of the store; as the broker says.
-absl::StatusOr<uint64_t> RestorePartition(const std::shared_ptr<Client>& client,
-                                          env::ObjectStore& store, const RestoreTarget& target,
-                                          const ChainPlan& chain, CopyProgress& progress);
+absl::StatusOr<uint64_t> RestorePartition(PartitionClient& partition, env::ObjectStore& store,
+                                          const RestoreTarget& target, const ChainPlan& chain,
+                                          CopyProgress& progress);
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

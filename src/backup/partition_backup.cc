@@ -1,25 +1,23 @@
-#include "apps/backup/partition_backup.h"
+#include "backup/partition_backup.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "apps/backup/prune_copies.h"
-#include "apps/backup/tombstone_watch.h"
-#include "apps/store_verify.h"
 #include "archive/batch_objects.h"
 #include "archive/chain_base.h"
 #include "archive/chain_end.h"
 #include "archive/object_builder.h"
 #include "archive/object_names.h"
+#include "backup/prune_copies.h"
+#include "backup/store_verify.h"
+#include "backup/tombstone_watch.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/producer_trail.h"
-#include "client/batch_reader.h"
-#include "env/posix.h"
 #include "env/waiting.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 namespace {
 
 // How often the backup looks for the end of the chain again without progress. Another backup of the
@@ -31,9 +29,9 @@ constexpr int kMaxRounds = 5;
 
 class PartitionCopy {
  public:
-  PartitionCopy(std::shared_ptr<Client> client, const BackupTarget& target,
+  PartitionCopy(PartitionClient& source, const BackupTarget& target,
                 const archive::ChainIdentity& chain, CopyProgress& progress)
-      : client_(std::move(client)), target_(target), chain_(chain), progress_(progress) {}
+      : source_(source), target_(target), chain_(chain), progress_(progress) {}
 
   absl::StatusOr<PartitionBackup> Run() {
     for (int tries = 0, rounds = 0;;) {
@@ -63,8 +61,8 @@ class PartitionCopy {
   // Copies from the end of the chain to the end of the partition.
   absl::Status GoOn() {
     using Found = absl::StatusOr<std::optional<archive::LastObject>>;
-    CAIRN_ASSIGN_OR_RETURN(const client::LogRange range,
-                           client::DescribeRange(client_->impl(), chain_.topic, partition()));
+    described_ms_ = target_.clock->WallMs();
+    CAIRN_ASSIGN_OR_RETURN(const PartitionClient::Range range, source_.Describe());
     CAIRN_ASSIGN_OR_RETURN(const auto last, env::Await<Found>([&](auto done) {
                              archive::FindLastObject(*target_.store, target_.folder,
                                                      Offset(range.log_start), std::move(done));
@@ -103,38 +101,41 @@ class PartitionCopy {
     return Put(archive::BuildSkip(chain_, end_, next, Writer(), producers->Encode(start)));
   }
 
-  absl::Status Copy(const client::LogRange& range) {
+  absl::Status Copy(const PartitionClient::Range& range) {
     const uint64_t end = end_.offset.value();
     const uint64_t start = std::max(range.log_start, end);
     if (start >= range.high_watermark)
       return start > end ? SkipTo(Offset(start)) : absl::OkStatus();
-    TombstoneWatch watch(env::SystemClock(), target_.delete_retention_ms, 0);
+    TombstoneWatch watch(*target_.clock, target_.delete_retention_ms, 0);
     // Begin with the backup's last batch: the partition must have the same batch.
     const bool compares = end_.body_crc.has_value() && range.log_start < end;
-    client::BatchReader reader(client_, chain_.topic, partition(), compares ? end - 1 : start,
-                               range);
-    absl::StatusOr<std::optional<client::StoredBatch>> stored;
+    const auto reader = source_.Read(compares ? end - 1 : start);
+    absl::StatusOr<std::optional<log::StoredBatch>> stored;
     if (compares) {
-      stored = reader.Next();
+      stored = reader->Next();
       if (!stored.ok()) return stored.status();
-      // Compaction may have removed that batch since, or some of its records.
-      const bool is_gone = *stored && (*stored)->base_offset >= end;
-      const bool is_same =
-          *stored && (*stored)->end_offset() == end &&
-          ((*stored)->batch.removed > 0 || (*stored)->batch.records_crc == end_.body_crc);
+      if (!*stored) return absl::OkStatus();
+      // Compaction may have removed that batch since, or some of its records. Replicas compact
+      // separately, so a new leader may also have records that the backup's copy lacks.
+      const bool is_gone = (*stored)->base_offset >= end;
+      const bool is_thinned = (*stored)->batch.removed > 0 || end_.lacks_before == end_.offset;
+      const bool is_same = (*stored)->end_offset() == end &&
+                           (is_thinned || (*stored)->batch.records_crc == end_.body_crc);
       if (!is_gone && !is_same) {
         return Conflict(base::StrCat("has different records before offset ", end));
       }
       if (is_gone) (*stored)->removed_before = (*stored)->base_offset - end;
-      if (is_same) stored = reader.Next();
+      if (is_same) stored = reader->Next();
     } else {
-      stored = reader.Next();
+      stored = reader->Next();
     }
-    // Only a chain that has records can have keys whose deletions are gone.
-    const bool has_older = end > 0 && end >= range.log_start;
+    // Only a chain that continues without a skip can have keys whose deletions are gone. It also
+    // does so if the log begins within the next batch.
+    const bool has_older = end > 0 && stored.ok() && *stored &&
+                           (*stored)->base_offset - (*stored)->removed_before <= end;
     std::optional<archive::BatchObjects> objects;
-    for (; stored.ok() && *stored; stored = reader.Next()) {
-      const client::StoredBatch& batch = **stored;
+    for (; stored.ok() && *stored; stored = reader->Next()) {
+      const log::StoredBatch& batch = **stored;
       const uint64_t first = batch.base_offset - batch.removed_before;
       const bool lacks = batch.removed_before > 0 || batch.batch.removed > 0;
       watch.Note(batch);
@@ -153,6 +154,7 @@ class PartitionCopy {
       CAIRN_RETURN_IF_ERROR(Add(**std::move(stored), *objects, nullptr));
     }
     if (!objects) return stored.status();
+    if (objects->next_offset().value() >= range.high_watermark) objects->NoteCovers(described_ms_);
     objects->Finish();
     CAIRN_RETURN_IF_ERROR(PutEnded(*objects, nullptr));
     return stored.status();
@@ -160,9 +162,9 @@ class PartitionCopy {
 
   // The backup has keys whose deletions it has missed. The whole partition becomes a base, and the
   // chain goes on behind it.
-  absl::Status CopyAnew(const client::LogRange& range, uint64_t clean) {
+  absl::Status CopyAnew(const PartitionClient::Range& range, uint64_t clean) {
     for (int tries = 0; tries < kMaxFruitlessTries; ++tries) {
-      TombstoneWatch watch(env::SystemClock(), target_.delete_retention_ms, clean);
+      TombstoneWatch watch(*target_.clock, target_.delete_retention_ms, clean);
       CAIRN_RETURN_IF_ERROR(TryBase(range, watch));
       if (!watch.missed()) return absl::OkStatus();
       clean = watch.gaps_end();
@@ -174,16 +176,16 @@ class PartitionCopy {
   }
 
   // Leaves no base if `watch` finds that a tombstone may be missing.
-  absl::Status TryBase(const client::LogRange& range, TombstoneWatch& watch) {
-    client::BatchReader reader(client_, chain_.topic, partition(), range.log_start, range);
-    env::Random& random = env::SystemRandom();
+  absl::Status TryBase(const PartitionClient::Range& range, TombstoneWatch& watch) {
+    const auto reader = source_.Read(range.log_start);
+    const uint64_t high = target_.random->Next();
     auto base = archive::ChainBase::Begin(Offset(range.high_watermark),
-                                          base::Uuid::FromRandom(random.Next(), random.Next()));
+                                          base::Uuid::FromRandom(high, target_.random->Next()));
     base.written_ms = Writer().now_ms;
     records_under_way_ = 0;
     std::optional<archive::BatchObjects> objects;
     while (true) {
-      CAIRN_ASSIGN_OR_RETURN(std::optional<client::StoredBatch> stored, reader.Next());
+      CAIRN_ASSIGN_OR_RETURN(std::optional<log::StoredBatch> stored, reader->Next());
       if (!stored) break;
       watch.Note(*stored);
       if (watch.missed()) continue;  // the next try needs to know all gaps
@@ -210,7 +212,7 @@ class PartitionCopy {
   }
 
   // Adds the batch to the chain, or to `base` if that is not null.
-  absl::Status Add(client::StoredBatch stored, archive::BatchObjects& objects,
+  absl::Status Add(log::StoredBatch stored, archive::BatchObjects& objects,
                    archive::ChainBase* base) {
     const uint32_t records = stored.batch.record_count - stored.batch.removed;
     objects.NotePartitionEnd(Offset(stored.high_watermark));
@@ -235,8 +237,8 @@ class PartitionCopy {
     return absl::OkStatus();
   }
 
-  static archive::ObjectBuilder::Writer Writer() {
-    return {.node = NodeId(0), .now_ms = env::SystemClock().WallMs()};
+  archive::ObjectBuilder::Writer Writer() const {
+    return {.node = NodeId(0), .now_ms = target_.clock->WallMs(), .covers_ms = 0};
   }
 
   // Writes the next object of the chain.
@@ -271,10 +273,11 @@ class PartitionCopy {
         base::StrCat(info.name, ": the data read back differs from the data written"));
   }
 
-  const std::shared_ptr<Client> client_;  // shared with the other partitions
+  PartitionClient& source_;
   const BackupTarget& target_;
   const archive::ChainIdentity& chain_;
   CopyProgress& progress_;
+  int64_t described_ms_ = 0;  // before the end of the partition was last asked for
   archive::ChainEnd end_;
   uint64_t records_under_way_ = 0;  // in the object that is being built
   Offset complete_at_;              // the highest of the objects that this run has written
@@ -283,11 +286,10 @@ class PartitionCopy {
 
 }  // namespace
 
-absl::StatusOr<PartitionBackup> BackUpPartition(const std::shared_ptr<Client>& client,
-                                                const BackupTarget& target,
+absl::StatusOr<PartitionBackup> BackUpPartition(PartitionClient& source, const BackupTarget& target,
                                                 const archive::ChainIdentity& chain,
                                                 CopyProgress& progress) {
-  return PartitionCopy(client, target, chain, progress).Run();
+  return PartitionCopy(source, target, chain, progress).Run();
 }
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

@@ -1,4 +1,4 @@
-#include "apps/store_verify.h"
+#include "backup/store_verify.h"
 
 #include <map>
 #include <set>
@@ -15,7 +15,7 @@
 #include "base/strings.h"
 #include "env/waiting.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 namespace {
 
 constexpr std::string_view kOwnerName = "/cluster.json";
@@ -119,4 +119,4 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
   return verifier;
 }
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

@@ -1,23 +1,23 @@
-#include "apps/backup/restore_plan.h"
+#include "backup/restore_plan.h"
 
 #include <algorithm>
 #include <span>
 #include <utility>
 
 #include "absl/time/time.h"
-#include "apps/store_verify.h"
 #include "archive/chain_base.h"
 #include "archive/chain_start.h"
 #include "archive/chain_verifier.h"
 #include "archive/listed_chain.h"
 #include "archive/object_check.h"
 #include "archive/object_names.h"
+#include "backup/store_verify.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/chain_cut.h"
 #include "env/waiting.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 absl::StatusOr<std::vector<base::Uuid>> ListClusters(env::ObjectStore& store) {
   using Objects = std::vector<env::ObjectInfo>;
@@ -89,7 +89,8 @@ absl::StatusOr<uint64_t> BatchHolding(env::ObjectStore& store, const std::string
 struct ObjectPart {
   uint64_t end_offset = 0;
   uint64_t records = 0;
-  bool has_gaps = false;  // in the part, or directly after it, where the times are unknown
+  bool has_gaps = false;
+  bool gap_follows = false;  // the times of its records are unknown
 };
 absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string& name,
                                       int64_t until_ms) {
@@ -100,7 +101,7 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
     if (end || header.kind != log::EntryKind::kBatch) return;
     if (header.max_timestamp_ms > until_ms) {
       end = header.base_offset.value();
-      part.has_gaps = part.has_gaps || header.records_left() == 0;
+      part.gap_follows = header.records_left() == 0;
     } else {
       part.records += header.records_left();
       part.has_gaps = part.has_gaps || header.removed > 0;
@@ -182,7 +183,7 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
   // When the last object with gaps so far was written. The records that superseded the missing ones
   // are older, so a plan that ends after this time has them.
   int64_t gaps_ms = INT64_MIN;
-  int64_t written_ms = INT64_MIN;  // of the previous object
+  int64_t covered_ms = INT64_MIN;  // the previous objects have all records from before this time
   const std::string& folder = chain.parts.front().folder;
   archive::ChainVerifier verifier;
   ChainPlan plan;
@@ -207,8 +208,11 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
       // Otherwise the later record is at the earlier cut of the chain.
       if (part.end_offset < summary.end.offset.value()) {
         // A gap at the very start of an object is later than the previous object's copy.
-        const bool is_later = part.end_offset == plan.end_offset && *until_ms <= written_ms;
-        if (part.has_gaps && !is_later) gaps_ms = summary.written_ms;
+        const bool is_later = part.end_offset == plan.end_offset && *until_ms <= covered_ms;
+        if (part.has_gaps) gaps_ms = summary.written_ms;
+        if (part.gap_follows && !is_later) {
+          gaps_ms = std::max(summary.written_ms, *summary.max_timestamp_ms);
+        }
         if (gaps_ms > *until_ms) return CompactedBeforeCopy(folder, gaps_ms);
         plan.end_offset = part.end_offset;
         if (part.records == 0) return plan;
@@ -222,10 +226,11 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
     if (summary.is_skip() &&
         std::ranges::find(later, summary.end.offset, &archive::ChainBase::end) != later.end()) {
       // The records between the previous copy and that base were never copied.
-      if (*until_ms <= written_ms) return plan;
+      if (*until_ms <= covered_ms) return plan;
       return CompactedBeforeCopy(folder, later.front().as_of_ms);
     }
-    written_ms = summary.written_ms;
+    // Releases before 0.4 do not say whether a run has reached the end of the partition.
+    covered_ms = std::max(covered_ms, summary.covers_ms.value_or(summary.written_ms));
     if (lacks) gaps_ms = summary.written_ms;
     plan.end_offset = summary.end.offset.value();
     if (summary.is_skip()) {
@@ -318,4 +323,4 @@ absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& 
   return plan;
 }
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

@@ -7,7 +7,7 @@
 #include "archive/chain_base.h"
 #include "env/object_store.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 // Keeps the newest full copy of the chain in `folder` and the one before it, which a running
 // restore may be reading. May be interrupted at any point. Errors: of the store.
@@ -17,4 +17,4 @@ absl::Status PruneCopies(env::ObjectStore& store, const std::string& folder);
 absl::Status DeleteParts(env::ObjectStore& store, const std::string& folder,
                          const archive::ChainBase& base);
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

@@ -12,7 +12,7 @@
 #include "base/uuid.h"
 #include "env/object_store.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 // The functions below wait for the store, and return its errors.
 
@@ -51,4 +51,4 @@ struct ChainPlan {
 absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& folder,
                                     std::optional<int64_t> until_ms);
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <optional>
 
-#include "client/batch_reader.h"
 #include "env/clock.h"
+#include "log/stored_batch.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 class TombstoneWatch {
  public:
@@ -24,7 +24,7 @@ class TombstoneWatch {
         gaps_end_(clean) {}
 
   // Takes each batch of the pass, in order.
-  void Note(const client::StoredBatch& batch) {
+  void Note(const log::StoredBatch& batch) {
     const bool is_first = !first_deletions_before_;
     if (is_first) first_deletions_before_ = batch.deletions_before;
     if (batch.removed_before == 0 && batch.batch.removed == 0) return;
@@ -52,4 +52,4 @@ class TombstoneWatch {
   bool missed_ = false;
 };
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

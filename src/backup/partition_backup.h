@@ -5,19 +5,22 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "apps/backup/copy_partitions.h"
 #include "archive/object_summary.h"
-#include "cairn/client.h"
+#include "backup/copy_progress.h"
+#include "backup/partition_client.h"
+#include "env/clock.h"
 #include "env/object_store.h"
+#include "env/random.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 
 struct BackupTarget {
   env::ObjectStore* store;
+  const env::Clock* clock;
+  env::Random* random;
   std::string folder;               // archive::ChainFolder
   bool verify = false;              // read each written object back
   int64_t delete_retention_ms = 0;  // of the topic
@@ -36,10 +39,9 @@ struct PartitionBackup {
 
 // Blocking. Thread-safe, for different partitions. Errors: FAILED_PRECONDITION when the backup has
 // other records than the partition; DATA_LOSS naming the object that is damaged; as of the store
-// and of client::BatchReader.
-absl::StatusOr<PartitionBackup> BackUpPartition(const std::shared_ptr<Client>& client,
-                                                const BackupTarget& target,
+// and of `source`.
+absl::StatusOr<PartitionBackup> BackUpPartition(PartitionClient& source, const BackupTarget& target,
                                                 const archive::ChainIdentity& chain,
                                                 CopyProgress& progress);
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

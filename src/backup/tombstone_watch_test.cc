@@ -1,4 +1,4 @@
-#include "apps/backup/tombstone_watch.h"
+#include "backup/tombstone_watch.h"
 
 #include <gtest/gtest.h>
 
@@ -6,14 +6,14 @@
 
 #include "log/log_testing.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 namespace {
 
 constexpr int64_t kTombstoneRetentionMs = 1'000;
 
 // One record at `offset`, after `gap` removed ones.
-client::StoredBatch BatchAfterGap(uint64_t offset, uint64_t gap, uint64_t deletions_before) {
-  client::StoredBatch stored;
+log::StoredBatch BatchAfterGap(uint64_t offset, uint64_t gap, uint64_t deletions_before) {
+  log::StoredBatch stored;
   stored.batch.record_count = 1;
   stored.base_offset = offset;
   stored.removed_before = gap;
@@ -56,4 +56,4 @@ TEST(TombstoneWatchTest, GapsThatAnEarlierPassHasSeenAreSafe) {
 }
 
 }  // namespace
-}  // namespace cairn::apps
+}  // namespace cairn::backup

@@ -1,9 +1,9 @@
-#include "apps/backup/partition_restore.h"
+#include "backup/partition_restore.h"
 
 #include <algorithm>
 #include <deque>
+#include <memory>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "archive/object_check.h"
@@ -11,30 +11,26 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cairn/error.h"
-#include "client/batch_reader.h"
-#include "client/batch_writer.h"
 #include "env/waiting.h"
 #include "log/compression.h"
 #include "log/entry.h"
 
-namespace cairn::apps {
+namespace cairn::backup {
 namespace {
 
 // How often a broken connection is reopened without progress: about a minute.
 constexpr int kMaxReconnects = 35;
 
 // The batch in the API's form, which has neither gzip nor snappy.
-absl::StatusOr<client::StoredBatch> ToStored(const log::EntryHeader& header,
-                                             std::string_view body) {
-  client::StoredBatch stored{.batch = {.record_count = header.record_count,
-                                       .removed = header.removed,
-                                       .codec = header.codec(),
-                                       .base_timestamp_ms = header.base_timestamp_ms,
-                                       .max_timestamp_ms = header.max_timestamp_ms,
-                                       .records_crc = header.body_crc,
-                                       .append_time = header.append_time()},
-                             .base_offset = header.base_offset.value()};
+absl::StatusOr<log::StoredBatch> ToStored(const log::EntryHeader& header, std::string_view body) {
+  log::StoredBatch stored{.batch = {.record_count = header.record_count,
+                                    .removed = header.removed,
+                                    .codec = header.codec(),
+                                    .base_timestamp_ms = header.base_timestamp_ms,
+                                    .max_timestamp_ms = header.max_timestamp_ms,
+                                    .records_crc = header.body_crc,
+                                    .append_time = header.append_time()},
+                          .base_offset = header.base_offset.value()};
   if (header.codec() != log::Codec::kGzip && header.codec() != log::Codec::kSnappy) {
     stored.batch.records = body;
     return stored;
@@ -48,7 +44,7 @@ absl::StatusOr<client::StoredBatch> ToStored(const log::EntryHeader& header,
 
 // Whether the partition has `stored`, or had it before compaction. `here` is its first batch that
 // ends behind the beginning of `stored`.
-bool IsSame(const client::StoredBatch& here, const client::StoredBatch& stored) {
+bool IsSame(const log::StoredBatch& here, const log::StoredBatch& stored) {
   if (here.base_offset >= stored.end_offset()) return here.removed_before > 0;
   const bool whole = here.batch.removed == 0 && stored.batch.removed == 0;
   return here.base_offset == stored.base_offset &&
@@ -59,9 +55,9 @@ bool IsSame(const client::StoredBatch& here, const client::StoredBatch& stored) 
 
 class PartitionWriting {
  public:
-  PartitionWriting(std::shared_ptr<Client> client, env::ObjectStore& store,
-                   const RestoreTarget& target, const ChainPlan& chain, CopyProgress& progress)
-      : client_(std::move(client)),
+  PartitionWriting(PartitionClient& partition, env::ObjectStore& store, const RestoreTarget& target,
+                   const ChainPlan& chain, CopyProgress& progress)
+      : partition_(partition),
         store_(store),
         target_(target),
         chain_(chain),
@@ -74,38 +70,35 @@ class PartitionWriting {
       const absl::Status status = GoOn();
       if (status.ok()) return written_;
       // Batches that were under way may have been stored after all: the next try compares them.
-      const bool again = !store_failed_ && (client::IsTransientForStream(status) ||
-                                            ErrorReason(status) == base::reason::kUnexpectedOffset);
+      const auto info = base::GetErrorInfo(status);
+      const bool moved = info && info->reason == base::reason::kUnexpectedOffset;
+      const bool again = !store_failed_ && (partition_.IsTransient(status) || moved);
       tries = position_ > before ? 0 : tries + 1;
       if (!again || tries >= kMaxReconnects) return status;
-      std::this_thread::sleep_for(client::BackOff(tries));
+      partition_.BackOff(tries);
     }
   }
 
  private:
   absl::Status GoOn() {
-    CAIRN_ASSIGN_OR_RETURN(
-        const client::LogRange range,
-        client::DescribeRange(client_->impl(), target_.topic, target_.partition));
+    CAIRN_ASSIGN_OR_RETURN(const PartitionClient::Range range, partition_.Describe());
     end_ = range.high_watermark;
     // Retention may have removed restored records.
     position_ = std::max(position_, range.log_start);
     reader_.reset();
     here_.reset();
-    if (position_ < end_) {
-      reader_.emplace(client_, target_.topic, target_.partition, position_, range);
-    }
-    client::BatchWriter writer(client_, target_.topic, target_.partition, end_);
+    if (position_ < end_) reader_ = partition_.Read(position_);
+    const auto writer = partition_.Write(end_);
     absl::Status status;
     for (size_t i = 0; i < chain_.objects.size() && status.ok(); ++i) {
       // The object behind a base may begin within it.
       const uint64_t from = i == 0 ? 0 : chain_.object_ends[i - 1];
       if (chain_.object_ends[i] > position_) {
-        status = WriteObject(chain_.objects[i].name, from, writer);
+        status = WriteObject(chain_.objects[i].name, from, *writer);
       }
     }
-    if (status.ok()) status = writer.Flush();
-    const uint64_t acknowledged = writer.acknowledged_end();
+    if (status.ok()) status = writer->Flush();
+    const uint64_t acknowledged = writer->acknowledged_end();
     position_ = acknowledged > end_ ? acknowledged : position_;
     CountAcknowledged(acknowledged);
     sent_.clear();
@@ -118,7 +111,8 @@ class PartitionWriting {
     }
   }
 
-  absl::Status WriteObject(const std::string& name, uint64_t from, client::BatchWriter& writer) {
+  absl::Status WriteObject(const std::string& name, uint64_t from,
+                           PartitionClient::Writer& writer) {
     const auto content = env::GetObject(store_, name);
     store_failed_ = !content.ok();
     CAIRN_RETURN_IF_ERROR(content.status());
@@ -136,8 +130,8 @@ class PartitionWriting {
   }
 
   absl::Status WriteBatch(const log::EntryHeader& header, std::string_view body,
-                          client::BatchWriter& writer) {
-    CAIRN_ASSIGN_OR_RETURN(client::StoredBatch stored, ToStored(header, body));
+                          PartitionClient::Writer& writer) {
+    CAIRN_ASSIGN_OR_RETURN(log::StoredBatch stored, ToStored(header, body));
     const uint32_t records = stored.batch.record_count - stored.batch.removed;
     if (stored.base_offset < end_) {
       CAIRN_RETURN_IF_ERROR(Compare(stored));
@@ -153,7 +147,7 @@ class PartitionWriting {
     return absl::OkStatus();
   }
 
-  absl::Status Compare(const client::StoredBatch& stored) {
+  absl::Status Compare(const log::StoredBatch& stored) {
     const bool is_empty = stored.batch.removed == stored.batch.record_count;
     while (!is_empty && (!here_ || here_->end_offset() <= stored.base_offset)) {
       CAIRN_ASSIGN_OR_RETURN(here_, reader_->Next());
@@ -166,15 +160,15 @@ class PartitionWriting {
                      "; restore it under another name with --as, or delete it"));
   }
 
-  const std::shared_ptr<Client> client_;  // shared with the other partitions
+  PartitionClient& partition_;
   env::ObjectStore& store_;
   const RestoreTarget& target_;
   const ChainPlan& chain_;
   CopyProgress& progress_;
   uint64_t position_;  // the records before it are restored
   uint64_t end_ = 0;   // of the partition, when it was last asked
-  std::optional<client::BatchReader> reader_;
-  std::optional<client::StoredBatch> here_;  // the last batch that was read from the partition
+  std::unique_ptr<PartitionClient::Reader> reader_;
+  std::optional<log::StoredBatch> here_;  // the last batch that was read from the partition
   struct Sent {
     uint64_t end_offset;
     uint32_t records;
@@ -186,10 +180,10 @@ class PartitionWriting {
 
 }  // namespace
 
-absl::StatusOr<uint64_t> RestorePartition(const std::shared_ptr<Client>& client,
-                                          env::ObjectStore& store, const RestoreTarget& target,
-                                          const ChainPlan& chain, CopyProgress& progress) {
-  return PartitionWriting(client, store, target, chain, progress).Run();
+absl::StatusOr<uint64_t> RestorePartition(PartitionClient& partition, env::ObjectStore& store,
+                                          const RestoreTarget& target, const ChainPlan& chain,
+                                          CopyProgress& progress) {
+  return PartitionWriting(partition, store, target, chain, progress).Run();
 }
 
-}  // namespace cairn::apps
+}  // namespace cairn::backup

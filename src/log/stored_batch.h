@@ -1,0 +1,20 @@
+// StoredBatch: a batch as a client reads it from a partition, with its position.
+#pragma once
+
+#include <cstdint>
+
+#include "log/batch.h"
+
+namespace cairn::log {
+
+struct StoredBatch {
+  Batch batch;  // with its CRC32C, which has been verified; without a producer
+  uint64_t base_offset = 0;
+  uint64_t removed_before = 0;    // how many offsets before the batch have lost their records
+  uint64_t deletions_before = 0;  // compaction may have dropped tombstones before this offset
+  uint64_t high_watermark = 0;    // when the batch was read
+
+  uint64_t end_offset() const { return base_offset + batch.record_count; }
+};
+
+}  // namespace cairn::log
