@@ -5,7 +5,8 @@ cairn_layer(sim
        history.cc http_caller.cc http_port.cc kafka_batches.cc kafka_client.cc kafka_committer.cc kafka_connection.cc
        kafka_consumer.cc kafka_port.cc kafka_producer.cc last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc
        restored_topic.cc sim_cluster.cc sim_run.cc stream_reader.cc why_check.cc workload.cc world.cc
-  DEPENDS cairn::rpc cairn::kafka_rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
+       backup_client.cc backup_workload.cc table_history.cc
+  DEPENDS cairn::backup cairn::rpc cairn::kafka_rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
           absl::str_format)
 add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)

@@ -2,7 +2,7 @@
 // gRPC.
 //
 //   cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] [--faults LIST] [--for SECONDS]
-//               [--plant FAULT] [--verbose]
+//               [--plant FAULT] [--backups] [--verbose]
 //
 // FAULT is a name from planted_faults_testing.h.
 // Prints one JSON object for each seed. Exit 1 after a finding.
@@ -23,7 +23,7 @@ namespace {
 int Usage() {
   std::fprintf(stderr,
                "usage: cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] "
-               "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--verbose]\n");
+               "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--backups] [--verbose]\n");
   return 2;
 }
 
@@ -36,6 +36,10 @@ int Main(int argc, char** argv) {
     const std::string_view flag = argv[i];
     if (flag == "--verbose") {
       options.verbose = true;
+      continue;
+    }
+    if (flag == "--backups") {
+      options.backups = true;
       continue;
     }
     if (++i == argc) return Usage();

@@ -230,7 +230,7 @@ void History::Look(Machine& machine, size_t number) {
     LookAt(machine, number, controller, controller->Status().high_watermark);
   }
   for (const auto& hosted : machine.node().host().All()) {
-    groups_[hosted->spec.group].compacted = broker::IsCompacted(hosted->spec.topic.settings);
+    groups_[hosted->spec.group].compacted = broker::MayLackRecords(hosted->spec.topic.settings);
     if (hosted->replica != nullptr) {
       LookAt(machine, number, hosted->replica, hosted->partition->high_watermark());
     } else if (absl::IsDataLoss(hosted->status) && !machine.rotten()) {

@@ -190,6 +190,7 @@ broker::TopicSettingsChange TableSettings() {
 }
 
 void LastValues::Written(int32_t partition, const std::string& key, Value value) {
+  if (observer_) observer_(partition, key, value);
   open_.erase({partition, key});
   if (!value.text) deleted_at_[{partition, key}] = value.offset;
   Value& known = tables_[partition][key];

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,6 +45,10 @@ class LastValues {
   void Writes(int32_t partition, const std::string& key) { open_.insert({partition, key}); }
   // The write was acknowledged.
   void Written(int32_t partition, const std::string& key, Value value);
+  // Passes on each acknowledged write.
+  using Observer =
+      std::function<void(int32_t partition, const std::string& key, const Value& value)>;
+  void Observe(Observer observer) { observer_ = std::move(observer); }
   // Without the keys that are being written.
   Table Of(int32_t partition) const;
 
@@ -65,6 +70,7 @@ class LastValues {
   absl::StatusOr<Table> ReadTable(const log::Log& log, Offset end);
 
   World& world_;
+  Observer observer_;
   std::map<std::pair<int32_t, std::string>, Offset> deleted_at_;  // the last time
   std::map<int32_t, Table> tables_;
   std::set<std::pair<int32_t, std::string>> open_;

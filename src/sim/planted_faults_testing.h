@@ -13,6 +13,7 @@
 #include "kafka/message_codec.h"
 #include "kafka/record_batch.h"
 #include "log/records.h"
+#include "log/stored_batch.h"
 #include "sim/kafka_batches.h"
 #include "sim/last_values.h"
 #include "sim/world.h"
@@ -116,6 +117,16 @@ void PlantInKafka(World& world) {
   world.kafka_proxy = [](std::string& frame) { RewriteRequest(frame, kChange); };
 }
 
+// A backup is not told that compaction has dropped tombstones.
+inline void HideDroppedTombstones(World& world) {
+  world.backup_proxy = [](log::StoredBatch& batch) { batch.deletions_before = 0; };
+}
+
+// A backup is not told how far it must read to get the successors of removed records.
+inline void HidePartitionEnd(World& world) {
+  world.backup_proxy = [](log::StoredBatch& batch) { batch.high_watermark = 0; };
+}
+
 struct PlantedFault {
   std::string_view name;
   void (*plant)(World& world);
@@ -128,6 +139,8 @@ inline constexpr std::array kPlantedFaults = {
     PlantedFault{"no-producer-id", PlantInKafka<DropProducerId>},
     PlantedFault{"skipped-records", PlantInKafka<SkipRecords>},
     PlantedFault{"lost-tombstones", PlantInKafka<LoseTombstones>},
+    PlantedFault{"hidden-drops", HideDroppedTombstones},
+    PlantedFault{"hidden-end", HidePartitionEnd},
 };
 
 }  // namespace cairn::sim

@@ -11,6 +11,7 @@
 #include "cluster/plan/command.h"
 #include "groups/groups_topic.h"
 #include "sim/archive_check.h"
+#include "sim/backup_workload.h"
 #include "sim/group_member.h"
 #include "sim/heirs.h"
 #include "sim/last_values.h"
@@ -62,6 +63,7 @@ class Run {
     result.archived = workload_.archived();
     result.kafka_direct = workload_.kafka(KafkaRoute::kDirect);
     result.kafka_gateway = workload_.kafka(KafkaRoute::kGateway);
+    if (backups_ != nullptr) result.backups = backups_->counts();
     result.restored = restored_;
     result.tables = workload_.last_values().compared();
     result.group_commits = workload_.group().commits();
@@ -82,6 +84,7 @@ class Run {
   void Simulate() {
     Form();
     if (world_.failed()) return;
+    if (options_.backups) return SimulateBackups();
     workload_.Start();
     workload_.StartKafka();
     if (options_.faults.Has(Fault::kClient)) workload_.StartHttp();
@@ -93,6 +96,15 @@ class Run {
     why_.Stop();
     faults_.Heal();
     Settle();
+  }
+
+  void SimulateBackups() {
+    backups_ = std::make_unique<BackupWorkload>(cluster_, workload_, options_.faults.empty());
+    faults_.Start();
+    backups_->Run(options_.duration_ms);
+    if (world_.failed()) return;
+    faults_.Heal();
+    backups_->Finish();
   }
 
   // Check often: a key that has wrongly come back is soon overwritten with a correct value.
@@ -232,6 +244,7 @@ class Run {
   Workload workload_;
   Faults faults_;
   WhyCheck why_;
+  std::unique_ptr<BackupWorkload> backups_;
   uint64_t restored_ = 0;
   std::map<size_t, uint64_t> compacted_;  // records, by machine
   int64_t served_ms_ = 0;
@@ -244,14 +257,21 @@ nlohmann::ordered_json KafkaJson(const KafkaCounts& counts) {
           {"tables", counts.tables},     {"offsets", counts.offsets}};
 }
 
+nlohmann::ordered_json BackupJson(const BackupCounts& counts) {
+  return {{"completed", counts.completed},      {"on_full_disks", counts.on_full_disks},
+          {"copied_anew", counts.copied_anew},  {"failed", counts.failed},
+          {"refused", counts.refused},          {"compared", counts.compared},
+          {"into_cluster", counts.into_cluster}};
+}
+
 }  // namespace
 
 SimResult RunSim(const SimOptions& options) { return Run(options).Go(); }
 
 std::string ReplayCommand(const SimOptions& options) {
-  return absl::StrFormat("cairn sim --seed %d --nodes %d --hours %g --faults %s", options.seed,
+  return absl::StrFormat("cairn sim --seed %d --nodes %d --hours %g --faults %s%s", options.seed,
                          options.nodes, static_cast<double>(options.duration_ms) / 3'600'000,
-                         options.faults.ToString());
+                         options.faults.ToString(), options.backups ? " --backups" : "");
 }
 
 std::string ToJson(const SimOptions& options, const SimResult& result) {
@@ -282,6 +302,7 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
                                  {"settled_s", static_cast<double>(result.settled_ms) / 1000},
                                  {"trace_hash", absl::StrFormat("%016x", result.trace_hash)},
                                  {"verdict", result.finding.empty() ? "ok" : "finding"}};
+  if (options.backups) json["backups"] = BackupJson(result.backups);
   if (!result.finding.empty()) {
     json["finding"] = result.finding;
     json["replay"] = ReplayCommand(options);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/backup_counts.h"
 #include "sim/faults.h"
 #include "sim/kafka_counts.h"
 
@@ -15,6 +16,7 @@ struct SimOptions {
   int64_t duration_ms = 60'000;  // of faults, in simulated time
   FaultSet faults;
   void (*prepare)(World& world) = nullptr;  // runs before the first machine starts
+  bool backups = false;                     // run BackupWorkload instead of the usual clients
   bool verbose = false;                     // every event of note to stderr
 };
 
@@ -35,6 +37,7 @@ struct SimResult {
   uint64_t repairs = 0;        // of logs, from other replicas
   KafkaCounts kafka_direct;
   KafkaCounts kafka_gateway;
+  BackupCounts backups;
   int64_t simulated_ms = 0;
   int64_t served_ms = 0;   // from healing until every partition took a write
   int64_t settled_ms = 0;  // and until all replicas were in place

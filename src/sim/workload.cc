@@ -132,6 +132,14 @@ void Workload::StartKafka() {
   }
 }
 
+void Workload::StartTableWriters() {
+  for (int i = 0; i < 2; ++i) {
+    clients_.push_back(
+        NewTableWriter(cluster_, *this, base::StrCat("table-writer", i), i, last_values_));
+    clients_.back()->Act();
+  }
+}
+
 void Workload::Stop() { stopped_ = true; }
 
 void Workload::NoteProduce(GroupId group, bool answered) {

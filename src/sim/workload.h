@@ -38,6 +38,8 @@ class Workload {
   void StartHttp();
   // More of them, which use the Kafka protocol, directly and through gateways.
   void StartKafka();
+  // Instead of all these: only the writers of the compacted topic.
+  void StartTableWriters();
   // No new requests but those of Probe.
   void Stop();
   bool stopped() const { return stopped_; }

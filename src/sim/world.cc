@@ -13,6 +13,7 @@ constexpr int64_t kStepMs = 20;
 void World::Note(std::string_view event) {
   trace_hash_ = Mix(trace_hash_, static_cast<uint64_t>(clock.MonotonicNs()));
   trace_hash_ = Mix(trace_hash_, HashBytes(event));
+  if (on_note) on_note(event);
   if (!verbose_) return;
   std::fprintf(stderr, "%10.3f %.*s\n", static_cast<double>(clock.MonotonicNs()) / 1e9,
                static_cast<int>(event.size()), event.data());

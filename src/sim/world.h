@@ -19,6 +19,10 @@
 #include "env/sim/sim_random.h"
 #include "telemetry/tracer.h"
 
+namespace cairn::log {
+struct StoredBatch;
+}
+
 namespace cairn::sim {
 
 inline constexpr int64_t kMs = 1'000'000;  // in ns
@@ -94,6 +98,10 @@ class World {
   const cluster::CompactionSteps* compaction_steps = nullptr;
   // May change each Kafka request, with its length, on its way to a node; null: there is no proxy.
   void (*kafka_proxy)(std::string& frame) = nullptr;
+  // Gets every event of note; may be empty.
+  std::function<void(std::string_view event)> on_note;
+  // May change each batch on its way to a backup; null: there is no proxy.
+  void (*backup_proxy)(log::StoredBatch& batch) = nullptr;
 
  private:
   const bool verbose_;

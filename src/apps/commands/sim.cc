@@ -65,6 +65,8 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
                    "Faults to inject: all, none, or a comma-separated list")
       ->type_name("KIND,...")
       ->capture_default_str();
+  command->add_flag("--backups", flags->options.backups,
+                    "Back up and restore a compacted topic instead of running the usual clients");
   command->add_flag("--verbose", flags->options.verbose, "Print every event to stderr");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {
