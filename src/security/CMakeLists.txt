@@ -12,6 +12,6 @@ cairn_test(security
   SOURCES access_test.cc audit_log_test.cc
           casbin/enforcer_test.cc casbin/expression_test.cc casbin/functions_test.cc casbin/model_test.cc
           tls/certificate_authority_test.cc tls/node_rule_test.cc tls/tls_connection_test.cc tls/tls_context_test.cc
-          users/logins_test.cc users/password_test.cc users/sasl_test.cc
+          users/logins_test.cc users/password_file_test.cc users/password_test.cc users/sasl_test.cc
   DEPENDS cairn::env_testing)
 cairn_benchmark(casbin_bench casbin/casbin_bench.cc cairn::security)

@@ -57,5 +57,24 @@ TEST(ArchiveTest, AStoreThatCreatesNamesTwiceGetsNoRecords) {
   }
 }
 
+// No object has expired yet, so retention has not tried to delete one.
+TEST(ArchiveTest, ANodeWarnsAtStartupIfTheStoreRejectsDeletions) {
+  for (const bool rejects : {true, false}) {
+    std::string events;
+    World world(1, false);
+    world.archives = true;
+    world.on_note = [&events](std::string_view event) { events += base::StrCat(event, "\n"); };
+    if (rejects) world.store.SetDeleteFailure(absl::PermissionDeniedError("AccessDenied"));
+    SimCluster cluster(world, 1);
+    cluster.machine(0).Boot();
+    world.fabric.RunFor(20 * kSecond);
+    EXPECT_TRUE(cluster.machine(0).archive()->status().usable.ok());
+    EXPECT_EQ(events.find("cannot delete expired objects from the archive error=AccessDenied") !=
+                  std::string::npos,
+              rejects)
+        << events;
+  }
+}
+
 }  // namespace
 }  // namespace cairn::sim

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/peers/peer_calls.h"
 #include "sim/last_values.h"
 #include "sim/planted_faults_testing.h"
 #include "sim/sim_cluster_testing.h"
@@ -150,6 +151,56 @@ TEST_F(CompactionTest, ADeletionWaitsForTheReplicaThatIsAway) {
   EXPECT_TRUE(WriteUntil([&] { return Has(away, "k").empty() && Has(here, "k").empty(); }));
 }
 
+// A pass that copied uncommitted entries would record a range that Raft then truncates. The next
+// start would take the segments in that range for leftovers of the pass, and remove them.
+TEST_F(CompactionTest, APassForARepairWaitsUntilItsLastSegmentIsCommitted) {
+  cluster_.machine(0).node().AlterTopic("t", {.segment_ms = 3'600'000}, std::nullopt,
+                                        [](const auto&) {});
+  world_.fabric.RunFor(10 * kSecond);
+  Write("k", "old");
+  Write("k", "new");
+  const size_t number = MachineNumber(cluster_.machine(0).node().LeaderOf(topic()->group(0)));
+  Machine& leader = cluster_.machine(number);
+  const Offset committed = ReplicaOn(number)->partition->high_watermark();
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    if (i != number) world_.network.CutBoth(leader.host(), cluster_.machine(i).host());
+  }
+  log::BatchBuilder builder;
+  for (int i = 0; i < 50; ++i) builder.Add("lost", "v", world_.clock.WallMs());
+  ReplicaOn(number)->partition->Produce(builder.Take(), std::nullopt, [](const auto&) {});
+  ASSERT_TRUE(
+      RunUntil([&] { return ReplicaOn(number)->replica->log()->end_offset() > committed; }));
+
+  // As a replica asks whose damaged log is compacted up to there.
+  const auto request_pass = [&] {
+    leader.node().CallPeer<cluster::calls::Entries>(
+        leader.node().id(),
+        {.group = topic()->group(0),
+         .from = Index(1),
+         .limit = Index(2),
+         .max_bytes = 1'000,
+         .clean = committed},
+        [](const auto&) {}, kSecond);
+    world_.fabric.RunFor(5 * kSecond);
+  };
+  request_pass();
+  EXPECT_EQ(Has(number, "k"), (Values{"old", "new"}));
+
+  world_.network.HealAll();
+  Write("after", "1");
+  ASSERT_TRUE(RunUntil([&] { return Has(number, "after") == Values{"1"}; }));
+  request_pass();
+  EXPECT_EQ(Has(number, "k"), Values{"new"});
+  Write("after", "2");
+  ASSERT_TRUE(RunUntil([&] { return Has(number, "after").size() == 2; }));
+  leader.Crash(false);
+  leader.Boot();
+  ASSERT_TRUE(RunUntil([&] { return Settled(); }));
+  EXPECT_EQ(leader.repairs(), 0U);
+  EXPECT_EQ(Has(number, "after"), (Values{"1", "2"}));
+  EXPECT_EQ(Has(number, "lost"), Values{});
+}
+
 // The parameter says whether the rule about empty logs is on. Off, it is a planted fault.
 class OldLogTest : public CompactionTest, public testing::WithParamInterface<bool> {
  protected:
@@ -184,6 +235,18 @@ TEST_P(OldLogTest, ANodeThatIsTakenAgainHasToBeginWithAnEmptyLog) {
 class LoneCompactionTest : public SimClusterTest {
  protected:
   LoneCompactionTest() : SimClusterTest(1, 1) {}
+
+  // A compacted topic without passes, until StartCompaction.
+  static broker::TopicSettingsChange Paused(broker::TopicSettingsChange settings) {
+    settings.cleanup_policy = broker::kCleanupCompact;
+    settings.kept["min.compaction.lag.ms"] = "3600000";
+    return settings;
+  }
+  void StartCompaction() {
+    broker::TopicSettingsChange change;
+    change.kept["min.compaction.lag.ms"] = "0";
+    cluster_.machine(0).node().AlterTopic("t", change, std::nullopt, [](const auto&) {});
+  }
 };
 
 // The fault: the loop heard of a finished retention while the writer adopted a compacted file. It
@@ -236,6 +299,46 @@ TEST_F(LoneCompactionTest, ItNeedsRoomForItsResultOnlyAndReportsWhenThereIsNone)
   cluster_.machine(0).SetFreeBytes(UINT64_MAX);
   EXPECT_TRUE(RunUntil([&] { return counters.passes > passes && counters.waiting_ms == 0; }));
   EXPECT_TRUE(RunUntil([&] { return !Says(0, words); }));
+}
+
+TEST_F(LoneCompactionTest, AFailedPassGivesItsDiskSpaceBack) {
+  ASSERT_NO_FATAL_FAILURE(CreateTopic(Paused({.segment_bytes = 8 << 20, .segment_ms = 3'600'000})));
+  Machine& machine = cluster_.machine(0);
+  const auto hosted = machine.node().host().Find(topic()->group(0));
+  log::BatchBuilder superseded;
+  superseded.Add("0", "old", world_.clock.WallMs());
+  hosted->partition->Produce(superseded.Take(), std::nullopt, [](const auto&) {});
+  ASSERT_NO_FATAL_FAILURE(Produce(440));
+  ASSERT_EQ(hosted->replica->log()->sealed_segments().size(), 1U);
+  // Enough for writes, but not for a copy of the segment.
+  machine.SetFreeBytes(6 << 20);
+  StartCompaction();
+  const cluster::CompactionCounters& counters = machine.node().compaction();
+  ASSERT_TRUE(RunUntil([&] { return counters.written_bytes > 0; }));
+  EXPECT_EQ(counters.passes, 0U);
+  EXPECT_GT(machine.node().FreeDiskBytes().value_or(0), uint64_t{5} << 20);
+  Produce(1);
+}
+
+TEST_F(LoneCompactionTest, SmallPartitionsAreCompactedOneDirectlyAfterAnother) {
+  constexpr size_t kPartitions = 40;
+  cluster::Node& node = cluster_.machine(0).node();
+  node.CreateTopic("t", kPartitions, 1, Paused({.segment_ms = 100}), [](const auto&) {});
+  ASSERT_TRUE(RunUntil([&] { return topic() != nullptr && cluster_.Unsettled(true).empty(); }));
+  for (int round = 0; round < 3; ++round) {
+    for (size_t i = 0; i < kPartitions; ++i) {
+      log::BatchBuilder builder;
+      builder.Add(base::StrCat("k", round / 2), "v", world_.clock.WallMs());
+      node.host()
+          .Find(topic()->group(i))
+          ->partition->Produce(builder.Take(), std::nullopt, [](const auto&) {});
+    }
+    world_.fabric.RunFor(kSecond);
+  }
+  StartCompaction();
+  ASSERT_TRUE(RunUntil([&] { return node.compaction().passes > 0; }));
+  world_.fabric.RunFor(3 * kSecond);  // simulated
+  EXPECT_EQ(node.compaction().removed_records, kPartitions);
 }
 
 TEST_F(LoneCompactionTest, ItRunsWhileAFullDiskRejectsWrites) {

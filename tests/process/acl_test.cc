@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "process/child_process.h"
+#include "process/server_process.h"
 
 namespace cairn::testing {
 namespace {
@@ -63,6 +64,20 @@ TEST_F(AclTest, AnswersAsAServerDoes) {
   EXPECT_THAT(describe.out, HasSubstr("allowed by " + policy_ + ":2: "));
 }
 
+TEST_F(AclTest, APastedPolicyWorksOrIsExplained) {
+  for (const char* const policy :
+       {"p,\u00a0alice, orders, consume, allow\n", "# rules\rp, alice, orders, consume, allow\r"}) {
+    WriteWholeFile(policy_, policy);
+    EXPECT_EQ(Check({"alice", "orders", "consume"}).exit_code, 0) << policy;
+  }
+  for (const char* const name : {"\u201calice\u201d", "\u2018alice\u2019", "\u201ealice\u201c"}) {
+    WriteWholeFile(policy_, std::string("# rules\np, ") + name + ", orders, consume, allow\n");
+    const auto done = Check({"alice", "orders", "consume"});
+    EXPECT_NE(done.exit_code, 0);
+    EXPECT_THAT(done.err, HasSubstr(policy_ + ":2: a value begins with a typographic quote"));
+  }
+}
+
 TEST_F(AclTest, OneFileOfTwoIsUsage) {
   const auto done =
       RunCommand(Cairn({"acl", "check", "alice", "orders/1", "produce", "--policy", policy_}));
@@ -115,6 +130,21 @@ TEST_F(AclTest, AModelThatAsksForMoreSaysSo) {
   EXPECT_THAT(
       done.err,
       HasSubstr(model_ + ": the request definition has 4 values, but cairn requires three"));
+}
+
+TEST(UserCommandTest, WarnsOfASpaceAtTheEndOfANewPassword) {
+  const ScratchDir scratch;
+  ServerProcess server(scratch / "data");
+  server.Start();
+  const auto set_to = [&](const std::string& content) {
+    WriteWholeFile(scratch / "password", content);
+    const auto done = RunCommand(Cairn({"user", "set", "shop", "--new-password-file",
+                                        scratch / "password", "--addr", server.address()}));
+    EXPECT_EQ(done.exit_code, 0) << done.err;
+    return done.err;
+  };
+  EXPECT_THAT(set_to("right \n"), HasSubstr("ends with a space"));
+  EXPECT_THAT(set_to("right\n\n"), ::testing::Not(HasSubstr("space")));
 }
 
 }  // namespace

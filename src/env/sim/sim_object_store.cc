@@ -114,10 +114,16 @@ void SimObjectStore::Delete(std::string name, DeleteDone done) {
     CAIRN_RETURN_IF_ERROR(ValidateObjectName(name));
     const base::MutexLock lock(mutex_);
     CAIRN_RETURN_IF_ERROR(Before());
+    CAIRN_RETURN_IF_ERROR(delete_failure_);
     objects_.erase(name);
     return After();
   };
   Answer(std::move(done), remove());
+}
+
+void SimObjectStore::SetDeleteFailure(absl::Status failure) {
+  const base::MutexLock lock(mutex_);
+  delete_failure_ = std::move(failure);
 }
 
 void SimObjectStore::SetDelay(int64_t delay_ns) {

@@ -36,6 +36,8 @@ class SimObjectStore final : public ObjectStore {
   void SetDelay(int64_t delay_ns);
   // Every request fails with this until it is OK again, and does nothing.
   void SetFailure(absl::Status failure);
+  // The same for deletions only.
+  void SetDeleteFailure(absl::Status failure);
   // The next requests are done, but their answers are lost: UNAVAILABLE.
   void LoseAnswers(int count);
   // What is read next has a bit flipped on its way.
@@ -69,6 +71,7 @@ class SimObjectStore final : public ObjectStore {
   std::map<std::string, std::string> objects_ CAIRN_GUARDED_BY(mutex_);
   int64_t delay_ns_ CAIRN_GUARDED_BY(mutex_) = 1'000'000;
   absl::Status failure_ CAIRN_GUARDED_BY(mutex_);
+  absl::Status delete_failure_ CAIRN_GUARDED_BY(mutex_);
   int lost_answers_ CAIRN_GUARDED_BY(mutex_) = 0;
   bool flips_next_ CAIRN_GUARDED_BY(mutex_) = false;
   int late_writes_ CAIRN_GUARDED_BY(mutex_) = 0;
