@@ -32,7 +32,9 @@ Request Read(int socket) {
     const ssize_t got = read(socket, buffer, sizeof buffer);
     if (got <= 0 || text.size() > 1'000'000) return {};
     text.append(buffer, static_cast<size_t>(got));
-    if (head != std::string::npos || (head = text.find("\r\n\r\n")) == std::string::npos) continue;
+    if (head != std::string::npos) continue;
+    head = text.find("\r\n\r\n");
+    if (head == std::string::npos) continue;
     const size_t field = text.find("Content-Length: ");
     if (field < head) length = std::stoul(text.substr(field + 16, 7));
   }

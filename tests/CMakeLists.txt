@@ -24,7 +24,7 @@ if(NOT CAIRN_SANITIZE)
   cairn_script_test(house/snapshots-self-test COMMAND scripts/check-snapshots --self-test LABELS house TIMEOUT 60)
   if(CAIRN_WITH_GRPC)
     # One process per core.
-    cairn_script_test(house/tidy COMMAND scripts/tidy --added --newest 10 LABELS house slow TIMEOUT 1800)
+    cairn_script_test(house/tidy COMMAND scripts/tidy --build ${PROJECT_BINARY_DIR} LABELS house slow TIMEOUT 1800)
     set_tests_properties(house/tidy PROPERTIES PROCESSORS ${all_slots})
   endif()
 endif()

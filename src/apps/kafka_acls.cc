@@ -106,6 +106,7 @@ class Translation {
 
   std::vector<std::string> Rows() const {
     std::vector<std::string> rows;
+    rows.reserve(actions_.size());
     for (const auto& [whose, actions] : actions_) {
       rows.push_back(base::StrCat("p, ", whose.first, ", ", whose.second, ", ",
                                   base::JoinItems(actions, "|")));

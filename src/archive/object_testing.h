@@ -27,7 +27,10 @@ class CountingTrail final : public ProducerTrail {
  public:
   explicit CountingTrail(std::string_view before) : batches_(before.size()) {}
   void Note(const log::EntryHeader&) override { ++batches_; }
-  std::string Encode(Offset) const override { return std::string(batches_, 'p'); }
+  std::string Encode(Offset) const override {
+    std::string encoded(batches_, 'p');
+    return encoded;
+  }
 
  private:
   size_t batches_;

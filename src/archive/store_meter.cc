@@ -13,9 +13,9 @@ using telemetry::Metric;
 
 constexpr std::array<std::string_view, 4> kOperationNames = {"put", "get", "list", "delete"};
 
-const absl::Status& StatusOf(const absl::Status& status) { return status; }
+absl::Status StatusOf(const absl::Status& status) { return status; }
 template <typename T>
-const absl::Status& StatusOf(const absl::StatusOr<T>& result) {
+absl::Status StatusOf(const absl::StatusOr<T>& result) {
   return result.status();
 }
 

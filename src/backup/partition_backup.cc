@@ -36,7 +36,7 @@ class PartitionCopy {
   absl::StatusOr<PartitionBackup> Run() {
     for (int tries = 0, rounds = 0;;) {
       const uint64_t objects = done_.objects;
-      const absl::Status status = GoOn();
+      absl::Status status = GoOn();
       if (status.ok() && end_.offset < complete_at_) {
         if (++rounds < kMaxRounds) continue;
         return absl::FailedPreconditionError(

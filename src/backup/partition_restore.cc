@@ -67,7 +67,7 @@ class PartitionWriting {
   absl::StatusOr<uint64_t> Run() {
     for (int tries = 0;;) {
       const uint64_t before = position_;
-      const absl::Status status = GoOn();
+      absl::Status status = GoOn();
       if (status.ok()) return written_;
       // Batches that were under way may have been stored after all: the next try compares them.
       const auto info = base::GetErrorInfo(status);

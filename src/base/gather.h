@@ -2,7 +2,7 @@
 //
 //   base::Gather<Sizes> sizes([](Sizes all) { ... });
 //   for (NodeId node : nodes) {
-//     AskSize(node, sizes.Part([node](Sizes& all, uint64_t size) { all[node] = size; }));
+//     ask_size(node, sizes.Part([node](Sizes& all, uint64_t size) { all[node] = size; }));
 //   }
 #pragma once
 

@@ -7,6 +7,7 @@
 
 namespace cairn::base {
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only a failed allocation throws, and ends the process
 RequestBudget::Share& RequestBudget::Share::operator=(Share&& other) noexcept {
   if (this != &other) {
     Release();

@@ -21,6 +21,7 @@ class RequestBudget : public std::enable_shared_from_this<RequestBudget> {
   class Share {
    public:
     Share() = default;
+    // NOLINTNEXTLINE(bugprone-exception-escape): only a failed allocation throws
     ~Share() { Release(); }
     Share(Share&& other) noexcept { *this = std::move(other); }
     Share& operator=(Share&& other) noexcept;

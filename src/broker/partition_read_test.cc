@@ -64,13 +64,13 @@ class PartitionReadTest : public testing::Test {
     result_.reset();
     Reading reading = partition_->Read(where, max_bytes, {.at_end = at_end}, workers_,
                                        [this](auto result) { result_ = std::move(result); });
-    Run();
+    RunTasks();
     return reading;
   }
-  void Run() { executor_.RunFor(1); }
+  void RunTasks() { executor_.RunFor(1); }
   void Wake() {
     partition_->Wake();
-    Run();
+    RunTasks();
   }
   // The offset of the first batch that was read, or nullopt.
   std::optional<Offset> FirstRead() const {

@@ -142,11 +142,11 @@ std::optional<Refusal> TopicConfigChange::SetNative(const TopicSetting& setting,
                                           : " must be a whole number, not \"",
                                       value, "\""));
   }
-  change_.*setting.change = *number;
+  change_.*setting.change = number;
   change_.reset &= ~BitOf(setting);
   // Writing a limit back must not change how it is applied.
   const bool changes_limit = IsBatchLimit(setting) && *number != now_.max_batch_bytes;
-  if (changes_limit && RecordLimitFollows(now_)) change_.max_record_bytes = *number;
+  if (changes_limit && RecordLimitFollows(now_)) change_.max_record_bytes = number;
   const bool had_text = now_.kept.contains(name);
   if (value != TextOf(setting, *number) || changes_limit || (IsBatchLimit(setting) && had_text)) {
     change_.kept[name] = std::string(value);

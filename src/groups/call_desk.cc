@@ -71,7 +71,7 @@ FoundOffset FindOffset(const cluster::Node& node, const FindOffsetsCall::Place& 
 void CallDesk::Answer(std::string_view call, CallDone done) {
   const uint8_t kind = call.empty() ? 0 : static_cast<uint8_t>(call.front());
   const std::string_view fields = call.substr(call.empty() ? 0 : 1);
-  const auto at = [&]<typename Call>(Call /*kind*/, auto work) {
+  const auto at = [&]<typename Call>(const Call& /*kind*/, auto work) {
     AtCoordinator<Call>(coordinators_, fields, std::move(done), work);
   };
   switch (static_cast<CallKind>(kind)) {

@@ -104,6 +104,7 @@ class ConsumerGroupTest : public testing::Test {
         .who = {.member = client.id, .instance = client.instance, .generation = client.epoch},
         .match = [this](const std::string& /*regex*/) {
           std::vector<std::string> all;
+          all.reserve(topics_.known.size());
           for (const auto& [name, topic] : topics_.known) all.push_back(name);
           return all;
         }};

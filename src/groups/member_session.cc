@@ -42,7 +42,7 @@ MemberSession::MemberSession(Dependencies dependencies, MemberOptions options)
 
 // `what` hears the answer on the executor, if nothing else has begun meanwhile.
 template <typename Call, typename What>
-void MemberSession::AskOn(const Call& call, int64_t timeout_ns, What what) {
+void MemberSession::AskOn(const Call& call, int64_t timeout_ns, const What& what) {
   Ask<Call>(dependencies_.route, call, timeout_ns,
             [self = shared_from_this(), round = round_,
              what](absl::StatusOr<typename Call::Answer> answer) {
@@ -54,7 +54,7 @@ void MemberSession::AskOn(const Call& call, int64_t timeout_ns, What what) {
 }
 
 template <typename What>
-void MemberSession::Later(int64_t delay_ns, What what) {
+void MemberSession::Later(int64_t delay_ns, const What& what) {
   dependencies_.executor.PostAfter(delay_ns, [self = shared_from_this(), round = round_, what] {
     if (self->round_ == round) what(*self);
   });
@@ -127,6 +127,7 @@ void MemberSession::TakeJoined(const absl::StatusOr<JoinAnswer>& answer) {
 // As the leader: who reads what.
 std::vector<SyncCall::Share> MemberSession::Decide(const JoinAnswer& joined) {
   std::vector<kafka::Subscriber> members;
+  members.reserve(joined.members.size());
   for (const JoinAnswer::Member& member : joined.members) {
     members.push_back({.member = member.id,
                        .instance = member.instance,

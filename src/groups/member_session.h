@@ -91,9 +91,9 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   enum class State : uint8_t { kNew, kJoining, kSharing, kOwning, kRevoking, kEnded };
 
   template <typename Call, typename What>
-  void AskOn(const Call& call, int64_t timeout_ns, What what);
+  void AskOn(const Call& call, int64_t timeout_ns, const What& what);
   template <typename What>
-  void Later(int64_t delay_ns, What what);
+  void Later(int64_t delay_ns, const What& what);
   MemberRef Self() const {
     return {.member = member_, .instance = options_.instance, .generation = generation_};
   }

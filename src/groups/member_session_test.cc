@@ -104,6 +104,7 @@ class TestListener final : public MemberListener {
 
   std::vector<int32_t> partitions() const {
     std::vector<int32_t> all;
+    all.reserve(share.partitions.size());
     for (const CommittedOffset& one : share.partitions) all.push_back(one.partition);
     return all;
   }

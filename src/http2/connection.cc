@@ -194,8 +194,7 @@ Connection::Connection(const Context& context, std::unique_ptr<env::Connection> 
     : context_(context),
       socket_(std::move(socket)),
       client_(std::move(client)),
-      place_(std::move(place)),
-      next_deadline_ns_(kNever) {
+      place_(std::move(place)) {
   static const nghttp2_session_callbacks* const callbacks = Callbacks::Make();
   static const nghttp2_option* const options = Callbacks::MakeOptions();
   CAIRN_CHECK(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0,

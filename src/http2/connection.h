@@ -127,7 +127,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool ending_ = false;  // closes when everything is written
 
   env::Executor::TimerId deadline_timer_ = 0;
-  int64_t next_deadline_ns_;
+  int64_t next_deadline_ns_ = INT64_MAX;
   int64_t started_ns_ = 0;
   int64_t read_ns_ = 0;  // when something was read last
   int64_t busy_ns_ = 0;  // when there was a stream last

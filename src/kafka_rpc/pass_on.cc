@@ -114,6 +114,7 @@ Route RouteOf(const Services& services, const kafka::ConsumerGroupHeartbeatReque
 
 Route RouteOf(const Services& services, const kafka::OffsetFetchRequest& request) {
   std::vector<std::string_view> groups;
+  groups.reserve(request.groups.size());
   for (const auto& group : request.groups) groups.push_back(group.group);
   if (groups.empty()) groups.push_back(request.group);
   return {CoordinatorsOf(services, groups), AnswerMerged<kafka::OffsetFetchResponse>};
@@ -133,7 +134,7 @@ Route RouteOf(const Services& services, const kafka::ListGroupsRequest& /*reques
   return {services.groups.Leaders(), AnswerMerged<kafka::ListGroupsResponse>};
 }
 
-void PassOn(const Services& services, const std::shared_ptr<Call>& call, Route route,
+void PassOn(const Services& services, const std::shared_ptr<Call>& call, const Route& route,
             absl::AnyInvocable<void()> answer_here) {
   const bool is_ours = route.nodes.size() == 1 && *route.nodes.begin() == services.node.id();
   if (route.nodes.empty() || is_ours) return answer_here();

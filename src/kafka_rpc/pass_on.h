@@ -53,7 +53,7 @@ inline constexpr bool kIsPassedOn = requires(const Services& services, const Req
 
 // Has the nodes of `route` answer the call, or this one by `answer_here` when that is the only one,
 // or none answers. On the call's loop.
-void PassOn(const Services& services, const std::shared_ptr<Call>& call, Route route,
+void PassOn(const Services& services, const std::shared_ptr<Call>& call, const Route& route,
             absl::AnyInvocable<void()> answer_here);
 
 }  // namespace cairn::kafka_rpc

@@ -32,6 +32,7 @@ class ManualTimers final : public env::Executor {
   std::vector<int64_t> delays_ns() {
     const base::MutexLock lock(mutex_);
     std::vector<int64_t> delays;
+    delays.reserve(timers_.size());
     for (const auto& [id, timer] : timers_) delays.push_back(timer.first);
     return delays;
   }

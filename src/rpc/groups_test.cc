@@ -120,8 +120,7 @@ class GroupsTest : public ServerFixture {
     grpc::ClientContext context;
     SetDeadline(context);
     Response response;
-    const absl::Status status =
-        api::FromGrpcStatus(((*groups_).*method)(&context, request, &response));
+    absl::Status status = api::FromGrpcStatus(((*groups_).*method)(&context, request, &response));
     if (!status.ok()) return status;
     return response;
   }
@@ -312,6 +311,7 @@ TEST_F(ClusterGroupsTest, AnyNodeHasMembersOfOneGroup) {
   absl::Mutex mutex;
   std::array<std::set<int32_t>, kNodes> shares;
   std::vector<std::thread> readers;
+  readers.reserve(members.size());
   for (size_t i = 0; i < members.size(); ++i) {
     readers.emplace_back([&, i] {
       members[i]->ReadUntil([&](std::set<int32_t> share) {

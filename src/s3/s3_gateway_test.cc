@@ -58,6 +58,7 @@ class Gateway {
       : server_(std::move(server)), port_(FreePorts()) {
     const std::string start =
         script + " --server " + server_ + " " + directory_.path() + " " + std::to_string(port_);
+    // NOLINTNEXTLINE(bugprone-command-processor): the test wrote the command
     started_ = WEXITSTATUS(std::system(start.c_str()));
   }
   ~Gateway() { Signal(SIGKILL); }
@@ -91,6 +92,7 @@ class Gateway {
         "%s '" +
         content + "' | sha256sum | cut -d ' ' -f 1)\" --data-binary '" + content + "' '" + http() +
         "/" + path + "'";
+    // NOLINTNEXTLINE(bugprone-command-processor): the test wrote the command
     return std::system(command.c_str()) == 0;
   }
 

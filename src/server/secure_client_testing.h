@@ -78,7 +78,7 @@ class SecureClient {
   }
 
   bool is_open() const {
-    const std::lock_guard lock(state_->mutex);
+    const std::scoped_lock lock(state_->mutex);
     return !state_->ended;
   }
 
@@ -96,7 +96,7 @@ class SecureClient {
     state->connection->Read(state->buffer, [state](absl::StatusOr<size_t> size) {
       const bool ended = !size.ok() || *size == 0;
       {
-        const std::lock_guard lock(state->mutex);
+        const std::scoped_lock lock(state->mutex);
         if (ended) {
           state->ended = true;
         } else {

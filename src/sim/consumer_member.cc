@@ -104,7 +104,7 @@ class ConsumerMember : public GroupCaller {
     GroupCaller::Ask<ErrorCode>(
         kAnswerMs,
         [group = group_, who = groups::MemberRef{.member = member_, .generation = epoch_},
-         partition, offset](Coordinator& coordinator, auto done) {
+         partition, offset](Coordinator& coordinator, const auto& done) {
           coordinator.Commit(group, who,
                              {{.topic = kTopic, .partition = partition, .offset = offset}},
                              std::move(done));
@@ -119,7 +119,7 @@ class ConsumerMember : public GroupCaller {
     const int64_t floor = facts_->offsets().Floor(partition);
     GroupCaller::Ask<int64_t>(
         kAnswerMs,
-        [group = group_, partition](Coordinator& coordinator, auto done) {
+        [group = group_, partition](Coordinator& coordinator, const auto& done) {
           coordinator.ReadOffsets(
               group, [partition, done](const groups::GroupTable::Entry* entry, ErrorCode error) {
                 if (error == ErrorCode::kNone) done(OffsetIn(entry, partition));

@@ -36,7 +36,8 @@ class GroupCaller : public Client {
   // `call` gets the coordinator and what to call with its answer. `done` is called once: without an
   // answer when there was no coordinator, or not in time.
   template <typename Answer, typename Call>
-  void Ask(int64_t timeout_ms, Call call, absl::AnyInvocable<void(std::optional<Answer>)> done) {
+  void Ask(int64_t timeout_ms, const Call& call,
+           absl::AnyInvocable<void(std::optional<Answer>)> done) {
     const auto access = FindPartition(std::string(broker::kGroupsTopic.name), 0, false);
     struct Pending {
       absl::AnyInvocable<void(std::optional<Answer>)> done;

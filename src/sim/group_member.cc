@@ -50,7 +50,7 @@ class Member final : public GroupCaller {
                                 .rebalance_ms = kRebalanceMs};
     Ask<groups::JoinAnswer>(
         kJoinMs,
-        [request](Coordinator& coordinator, auto done) {
+        [request](Coordinator& coordinator, const auto& done) {
           coordinator.Join(kGroup, request, std::move(done));
         },
         [this](const std::optional<groups::JoinAnswer>& answer) {
@@ -75,7 +75,7 @@ class Member final : public GroupCaller {
       request.assignments.emplace_back(joined.members[i].id, shares[i]);
     Ask<groups::SyncAnswer>(
         kJoinMs,
-        [request](Coordinator& coordinator, auto done) {
+        [request](Coordinator& coordinator, const auto& done) {
           coordinator.Sync(kGroup, request, std::move(done));
         },
         [this](const std::optional<groups::SyncAnswer>& answer) {
@@ -109,7 +109,7 @@ class Member final : public GroupCaller {
   void Heartbeat() {
     Ask<ErrorCode>(
         kAnswerMs,
-        [who = Ref()](Coordinator& coordinator, auto done) {
+        [who = Ref()](Coordinator& coordinator, const auto& done) {
           done(coordinator.Heartbeat(kGroup, who));
         },
         [this](const std::optional<ErrorCode>& answer) { GoOn(answer); });
@@ -118,7 +118,7 @@ class Member final : public GroupCaller {
   void Leave() {
     Ask<ErrorCode>(
         kAnswerMs,
-        [who = Ref()](Coordinator& coordinator, auto done) {
+        [who = Ref()](Coordinator& coordinator, const auto& done) {
           done(coordinator.Leave(kGroup, who));
         },
         [this](const std::optional<ErrorCode>& /*answer*/) {
@@ -133,7 +133,7 @@ class Member final : public GroupCaller {
     const int64_t offset = facts_->NextOffset();
     Ask<ErrorCode>(
         kAnswerMs,
-        [who = Ref(), partition, offset](Coordinator& coordinator, auto done) {
+        [who = Ref(), partition, offset](Coordinator& coordinator, const auto& done) {
           coordinator.Commit(kGroup, who,
                              {{.topic = kTopic, .partition = partition, .offset = offset}},
                              std::move(done));
@@ -150,7 +150,7 @@ class Member final : public GroupCaller {
     const int64_t floor = facts_->Floor(partition);
     Ask<int64_t>(
         kAnswerMs,
-        [partition](Coordinator& coordinator, auto done) {
+        [partition](Coordinator& coordinator, const auto& done) {
           coordinator.ReadOffsets(
               kGroup, [partition, done](const groups::GroupTable::Entry* entry, ErrorCode error) {
                 if (error == ErrorCode::kNone) done(OffsetIn(entry, partition));
@@ -177,7 +177,7 @@ class LastReader final : public GroupCaller {
   void Act() override {
     Ask<std::vector<int64_t>>(
         kAnswerMs,
-        [partitions = CountPartitions()](Coordinator& coordinator, auto done) {
+        [partitions = CountPartitions()](Coordinator& coordinator, const auto& done) {
           coordinator.ReadOffsets(
               kGroup, [partitions, done](const groups::GroupTable::Entry* entry, ErrorCode error) {
                 std::vector<int64_t> offsets;

@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "http2/grpc_wire.h"
 
 namespace cairn::sim {
@@ -49,10 +50,11 @@ void HttpCaller::Look() {
   if (number != number_) return;
   const http2::TestClient::Answer& answer = client_->answer(stream_);
   if (!answer.closed) return;
-  const std::string status = answer.status();
-  if (status.empty()) return End(absl::UnavailableError("the call ended without a status"));
+  int code = 0;
+  if (!absl::SimpleAtoi(answer.status(), &code))
+    return End(absl::UnavailableError("the call ended without a status"));
   const auto message = answer.headers.find("grpc-message");
-  End(absl::Status(static_cast<absl::StatusCode>(std::atoi(status.c_str())),
+  End(absl::Status(static_cast<absl::StatusCode>(code),
                    message == answer.headers.end() ? "" : message->second));
 }
 

@@ -302,6 +302,7 @@ void Operators::RestoreTopic() {
   if (!restored.ok()) return;  // the store has its faults
   world_.Note("restore " + name);
   std::vector<History::Past> pasts;
+  pasts.reserve(restored->cuts.size());
   for (size_t i = 0; i < restored->cuts.size(); ++i) {
     pasts.push_back({.group = old->group(i), .end = restored->cuts[i].end.offset});
   }

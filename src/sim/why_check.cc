@@ -29,7 +29,7 @@ std::string WaitsOf(const cluster::ClusterReport& report) {
 
 // `done` runs in the simulation's own tasks, if at all.
 template <typename Done>
-void WhyCheck::Ask(size_t number, Done done) {
+void WhyCheck::Ask(size_t number, const Done& done) {
   cluster_.machine(number).node().reports().Report([world = &world_, done](Answer answer) {
     world->fabric.Post([done, answer = std::move(answer)] { done(answer); });
   });

@@ -38,7 +38,7 @@ class WhyCheck {
  private:
   using Answer = absl::StatusOr<cluster::ClusterReport>;
   template <typename Done>
-  void Ask(size_t number, Done done);
+  void Ask(size_t number, const Done& done);
   void Look();
   void Judge(const std::string& key, int64_t since_ms, const std::string& asked,
              const Answer& answer);

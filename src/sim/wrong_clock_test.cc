@@ -50,7 +50,8 @@ TEST_F(WrongClockTest, TheMajorityKnowsBetterThanOneNode) {
 
 // Records with the right time are more than an hour ahead of a clock that is three hours behind.
 TEST_F(WrongClockTest, ProducersAreNotBlamedForTheClockOfANode) {
-  for (size_t i = 0; i < 3; ++i) cluster_.machine(i).StepWallClock(-3 * kHourMs * int64_t(i));
+  for (size_t i = 0; i < 3; ++i)
+    cluster_.machine(i).StepWallClock(-3 * kHourMs * static_cast<int64_t>(i));
   ASSERT_TRUE(RunUntil([&] { return !Trusts(0) && !Trusts(1) && !Trusts(2); }));
   for (size_t i = 0; i < 3; ++i) {
     const auto hosted = cluster_.machine(i).node().host().Find(topic()->group(0));

@@ -7,14 +7,14 @@
 #include "base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using namespace cairn::archive;
+  namespace archive = cairn::archive;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  if (const auto tail = CheckObject(input); tail.ok()) {
+  if (const auto tail = archive::CheckObject(input); tail.ok()) {
     CAIRN_CHECK(tail->store_bytes <= size, "an object holds its parts");
   }
-  const auto summary = DecodeSummary(input);
+  const auto summary = archive::DecodeSummary(input);
   if (!summary.ok()) return 0;
-  const auto again = DecodeSummary(EncodeSummary(*summary));
+  const auto again = archive::DecodeSummary(archive::EncodeSummary(*summary));
   CAIRN_CHECK(again.ok() && *again == *summary, "what was encoded decodes");
   return 0;
 }

@@ -15,6 +15,8 @@ cairn_script_test(kafka/clients-log-in-with-passwords
   LABELS kafka interop TIMEOUT 300)
 cairn_script_test(kafka/cairn-and-kcat-share-a-group
   COMMAND tests/kafka/shared_group_test $<TARGET_FILE:cairn> LABELS kafka cluster interop TIMEOUT 300)
+cairn_script_test(house/lint-clients
+  COMMAND tests/kafka/lint_clients ${CMAKE_BINARY_DIR}/kafka-clients LABELS house slow TIMEOUT 900)
 cairn_script_test(kafka/every-pair-of-features-gives-the-same-records
   COMMAND tests/kafka/conformance/run $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients
   LABELS kafka cluster interop slow TIMEOUT 1500)

@@ -246,8 +246,8 @@ int main(int argc, char** argv) {
     return 2;
   }
   const Options options{.addresses = absl::StrSplit(argv[2], ','),
-                        .count = std::atoi(argv[3]),
-                        .seconds = std::atof(argv[4])};
+                        .count = std::stoi(argv[3]),
+                        .seconds = std::stod(argv[4])};
   const int poll = epoll_create1(EPOLL_CLOEXEC);
   auto begin = Clock::now();
   const auto is_over = [&] {

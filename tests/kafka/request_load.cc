@@ -177,10 +177,10 @@ int main(int argc, char** argv) {
   Load load{.kind = argv[1],
             .place = argv[2],
             .topic = argv[3],
-            .connections = static_cast<size_t>(std::atoi(argv[4])),
-            .seconds = std::atof(argv[5])};
-  if (argc > 6) load.record_bytes = static_cast<size_t>(std::atoi(argv[6]));
-  if (argc > 7) load.per_second = std::atof(argv[7]);
+            .connections = static_cast<size_t>(std::stoi(argv[4])),
+            .seconds = std::stod(argv[5])};
+  if (argc > 6) load.record_bytes = static_cast<size_t>(std::stoi(argv[6]));
+  if (argc > 7) load.per_second = std::stod(argv[7]);
   std::vector<double> times =
       load.kind == "kafka" || load.kind == "redis" ? LoadServer(load) : LoadDisk(load);
   if (times.empty()) {

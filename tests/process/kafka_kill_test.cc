@@ -55,7 +55,7 @@ class KafkaKillTest : public ::testing::Test {
 TEST_F(KafkaKillTest, EachRecordIsStoredOnceAndNobodyLosesItsPlace) {
   const char* const asked = std::getenv("CAIRN_SOAK_SECONDS");
   const auto end = std::chrono::steady_clock::now() +
-                   std::chrono::seconds(asked == nullptr ? 0 : std::atoi(asked));
+                   std::chrono::seconds(asked == nullptr ? 0 : std::stoi(asked));
   {
     KafkaLoad load("default", Bootstrap(), kProducers, history_);
     for (int round = 0;

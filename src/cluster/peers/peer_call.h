@@ -44,7 +44,7 @@ template <typename Payload, std::string (*kEncode)(const Payload&), auto kDecode
 struct PayloadCodec<Legacy<Payload, kEncode, kDecode>> {
   using Type = Payload;
   static std::string Write(const Payload& payload) { return kEncode(payload); }
-  static absl::StatusOr<Payload> Read(std::string bytes) { return kDecode(std::move(bytes)); }
+  static absl::StatusOr<Payload> Read(std::string&& bytes) { return kDecode(std::move(bytes)); }
 };
 
 template <uint16_t kNumber, typename RequestPayload, typename AnswerPayload, int64_t kTimeoutMs,
@@ -58,18 +58,18 @@ struct PeerCall {
   using Answer = typename PayloadCodec<AnswerPayload>::Type;
   using Result = std::conditional_t<kHasAnswer, absl::StatusOr<Answer>, absl::Status>;
 
-  static std::string EncodeRequest(Request request) {
+  static std::string EncodeRequest(Request&& request) {
     return PayloadCodec<RequestPayload>::Write(std::move(request));
   }
-  static absl::StatusOr<Request> DecodeRequest(std::string bytes) {
+  static absl::StatusOr<Request> DecodeRequest(std::string&& bytes) {
     return PayloadCodec<RequestPayload>::Read(std::move(bytes));
   }
-  static absl::StatusOr<std::string> EncodeResult(Result result) {
+  static absl::StatusOr<std::string> EncodeResult(Result&& result) {
     if (!result.ok()) return Peers::StatusOf(result);
     if constexpr (kHasAnswer) return PayloadCodec<AnswerPayload>::Write(*std::move(result));
     return std::string();
   }
-  static Result DecodeResult(absl::StatusOr<std::string> bytes) {
+  static Result DecodeResult(absl::StatusOr<std::string>&& bytes) {
     if constexpr (kHasAnswer) {
       if (bytes.ok()) return PayloadCodec<AnswerPayload>::Read(*std::move(bytes));
     }

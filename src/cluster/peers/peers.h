@@ -72,7 +72,7 @@ class Peers {
   }
   // The handler runs in `scope`. Once that is stopped, callers get UNAVAILABLE.
   template <typename Method>
-  void Serve(const env::Scope& scope, Handler<Method> handler) {
+  void Serve(const env::Scope& scope, const Handler<Method>& handler) {
     Serve<Method>([&executor = scope.executor(), stopped = scope.stop_flag(), handler](
                       NodeId from, typename Method::Request request, PeerDone<Method> respond) {
       executor.Post([stopped, handler, from, posted = std::move(request),
@@ -84,12 +84,12 @@ class Peers {
   }
   // Serves a call without an answer payload: `take(from, request)` runs in `scope`.
   template <typename Method, typename Take>
-  void Listen(const env::Scope& scope, Take take) {
-    Serve<Method>(scope,
-                  [take](NodeId from, typename Method::Request request, PeerDone<Method> respond) {
-                    take(from, std::move(request));
-                    respond(absl::OkStatus());
-                  });
+  void Listen(const env::Scope& scope, const Take& take) {
+    Serve<Method>(
+        scope, [take](NodeId from, typename Method::Request&& request, PeerDone<Method> respond) {
+          take(from, std::move(request));
+          respond(absl::OkStatus());
+        });
   }
 
   // Passes another node's request to its handler. `is_member`: whether this node is a member.
@@ -135,9 +135,9 @@ class Peers {
                             Method::kTimeoutNs, Decoding<Method>(std::move(done)));
   }
 
-  static const absl::Status& StatusOf(const absl::Status& status) { return status; }
+  static absl::Status StatusOf(const absl::Status& status) { return status; }
   template <typename Value>
-  static const absl::Status& StatusOf(const absl::StatusOr<Value>& result) {
+  static absl::Status StatusOf(const absl::StatusOr<Value>& result) {
     return result.status();
   }
 

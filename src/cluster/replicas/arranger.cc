@@ -60,6 +60,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
   };
   if (before == nullptr || (before->applied < floor_ && view_->applied >= floor_)) {
     std::vector<GroupId> known;
+    known.reserve(lives_.size());
     for (const auto& [group, life] : lives_) known.push_back(group);
     for (const GroupId group : known) Look(group);
     for (const auto& [number, topic] : view_->metadata.topics) {

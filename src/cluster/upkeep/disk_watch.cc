@@ -11,17 +11,13 @@
 namespace cairn::cluster {
 namespace {
 
-// Counted in calls of Look, about one a second. A paused process makes no calls, so it does not
-// mistake the pause for a hung disk.
-constexpr int kProbeEvery = 3;
 // Groups with writes hand over their lead after two seconds (CoreOptions::disk_stall_ms). This
 // limit covers the idle groups.
 constexpr int kHangsAfter = 5;
 
 }  // namespace
 
-DiskWatch::DiskWatch(Dependencies dependencies)
-    : dependencies_(std::move(dependencies)), looks_(kProbeEvery) {
+DiskWatch::DiskWatch(Dependencies dependencies) : dependencies_(std::move(dependencies)) {
   const auto free = dependencies_.fs->FreeBytes(dependencies_.directory);
   if (free.ok()) state_.free_bytes = *free;
 }

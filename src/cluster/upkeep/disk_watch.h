@@ -47,13 +47,18 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
   DiskState state() const;  // any thread
 
  private:
+  // Counted in calls of Look, about one a second. A paused process makes no calls, so it does not
+  // mistake the pause for a hung disk.
+  static constexpr int kProbeEvery = 3;
+
   absl::Status Probe() const;
   void OnProbed(const absl::Status& status, std::optional<uint64_t> free_bytes);
   void Set(absl::Status status);
 
   const Dependencies dependencies_;
   bool probing_ = false;
-  int looks_;  // since the last probe began, or ended, or the disk finished something
+  // Since the last probe began, or ended, or the disk finished something.
+  int looks_ = kProbeEvery;
   uint64_t finished_ = 0;
   mutable base::Mutex mutex_;
   DiskState state_ CAIRN_GUARDED_BY(mutex_);

@@ -82,6 +82,7 @@ class Describing : public std::enable_shared_from_this<Describing> {
       rows_[{one.topic, one.partition}].set_committed(static_cast<uint64_t>(one.offset));
     }
     std::vector<FindOffsetsCall::Place> places;
+    places.reserve(rows_.size());
     for (const auto& [place, row] : rows_) places.push_back({place.first, place.second});
     context_.groups.FindOffsets(
         places, -1, [self = shared_from_this()](const auto& found) { self->TakeEnds(found); });

@@ -87,7 +87,7 @@ public class Compare {
 
   static void flatten(String path, JsonNode node, Map<String, String> fields) {
     if (node.isObject()) {
-      node.fields().forEachRemaining(field -> {
+      node.properties().forEach(field -> {
         if (!OWN_BUSINESS.contains(field.getKey())) flatten(path + "/" + field.getKey(), field.getValue(), fields);
       });
     } else if (node.isArray()) {
