@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <memory>
 
 #include "sim/sim_cluster_testing.h"
 
@@ -21,15 +22,15 @@ class MetadataLogTest : public SimClusterTest, public testing::WithParamInterfac
   // Each command changes a setting, whose value shows a node's progress.
   void Change(int64_t commands = kCommands) {
     for (int64_t i = 0; i < commands; ++i) {
-      bool done = false;
+      const auto done = std::make_shared<bool>(false);  // answers may come after this function
       ASSERT_TRUE(RunUntil([&] {
         cluster_.machine(0).node().commands().Run(
             cluster::ChangeSettings{.default_replication_factor = {},
                                     .grace_ms = kFirstGraceMs + ++changes_,
                                     .controller_voters = {}},
-            [&](const auto& result) { done |= result.ok(); });
+            [done](const auto& result) { *done |= result.ok(); });
         world_.fabric.RunFor(kSecond / 100);
-        return done;
+        return *done;
       }));
     }
   }

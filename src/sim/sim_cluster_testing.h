@@ -40,18 +40,18 @@ class SimClusterTest : public testing::Test {
   // Produces records of 20 kB, and waits until all are committed.
   void Produce(int records) {
     for (int i = 0; i < records; ++i) {
-      bool stored = false;
+      const auto stored = std::make_shared<bool>(false);  // answers may come after this function
       ASSERT_TRUE(RunUntil([&] {
-        for (size_t at = 0; at < cluster_.size() && !stored; ++at) {
+        for (size_t at = 0; at < cluster_.size() && !*stored; ++at) {
           const auto hosted = cluster_.machine(at).node().host().Find(topic()->group(0));
           if (!hosted->replica->serves()) continue;
           log::BatchBuilder builder;
           builder.Add(std::to_string(next_key_++), std::string(20'000, 'x'), world_.clock.WallMs());
           hosted->partition->Produce(builder.Take(), std::nullopt,
-                                     [&](const auto& result) { stored |= result.ok(); });
+                                     [stored](const auto& result) { *stored |= result.ok(); });
           world_.fabric.RunFor(kSecond / 100);
         }
-        return stored;
+        return *stored;
       }));
     }
   }
