@@ -84,11 +84,11 @@ groups:
           runbook: docs/ops/runbook.md#cairnclockwrong
 
       - alert: CairnFollowerLags
-        expr: cairn_raft_follower_lag_entries > 10000
+        expr: cairn_raft_follower_lag_bytes > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "a replica of {{ $labels.topic }}/{{ $labels.partition }} is {{ $value }} entries behind"
+          summary: "a replica of {{ $labels.topic }}/{{ $labels.partition }} is out of sync, and {{ $value | humanize1024 }}B behind"
           runbook: docs/ops/runbook.md#cairnfollowerlags
 
       - alert: CairnConsumerLags

@@ -122,6 +122,9 @@ struct PartitionMember {
   bool reachable = false;
   bool damaged = false;                      // repairs its log
   std::optional<uint64_t> lag_entries = {};  // batches behind the leader, when that is known
+  std::optional<uint64_t> lag_bytes = {};    // an estimate of their size
+  // It answers, has a healthy disk and log, and has what the leader had two seconds ago.
+  bool in_sync = false;
 };
 
 struct PartitionStateInfo {
@@ -140,6 +143,19 @@ struct ClusterInfo {
   std::vector<PartitionMember> controller_members = {};
   std::vector<NodeInfo> nodes = {};
   std::vector<PartitionStateInfo> partitions = {};
+};
+
+struct ClusterSettings {
+  // How long a node may be unreachable before its replicas are rebuilt on other nodes.
+  int64_t grace_ms = 0;
+  // The MiB per second that each node may spend on filling new replicas.
+  int32_t copy_rate_mib = 0;
+};
+
+// Absent settings stay as they are.
+struct ClusterSettingsChange {
+  std::optional<int64_t> grace_ms = {};
+  std::optional<int32_t> copy_rate_mib = {};
 };
 
 // What the cluster has not brought about yet, and what that waits for.
@@ -253,6 +269,8 @@ class CAIRN_EXPORT Admin {
   // Begins to move everything away from a node; it is removed when it is empty. Errors: NOT_FOUND
   // (UNKNOWN_NODE); also of the calls below.
   absl::Status DrainNode(int32_t node);
+  // As DrainNode. Returns warnings about topics that will have fewer replicas than they ask for.
+  absl::StatusOr<std::vector<std::string>> StartDrain(int32_t node);
   // Takes a drain back.
   absl::Status ResumeNode(int32_t node);
   // Removes a node that holds nothing, for ever. Errors: FAILED_PRECONDITION (NODE_IN_USE).
@@ -260,6 +278,9 @@ class CAIRN_EXPORT Admin {
   // Says that the clock of a node is right which nobody else can tell the time: it deletes old
   // records again. Errors: FAILED_PRECONDITION when other clocks say that it is wrong.
   absl::Status ConfirmClock(int32_t node);
+  // Changes cluster-wide settings, and returns all of them. Errors: INVALID_ARGUMENT;
+  // FAILED_PRECONDITION (MIXED_VERSIONS); UNIMPLEMENTED from a server before 0.4.
+  absl::StatusOr<ClusterSettings> AlterCluster(const ClusterSettingsChange& change);
 
   absl::StatusOr<AccessPolicyInfo> GetAccessPolicy();
   // For all nodes at once. `expected_version`: only if that one is set now. The answer has no

@@ -17,6 +17,8 @@ Json PartJson(const std::vector<PartitionMember>& members) {
                 {"reachable", member.reachable}};
     if (member.damaged) row["damaged"] = true;
     if (member.lag_entries) row["lag_batches"] = *member.lag_entries;
+    if (member.lag_bytes) row["lag_bytes"] = *member.lag_bytes;
+    row["in_sync"] = member.in_sync;
     rows.push_back(std::move(row));
   }
   return rows;

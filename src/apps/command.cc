@@ -29,6 +29,8 @@ std::string HintFor(const absl::Status& status, const std::string& reason) {
     return "free up space in the broker's data directory; the broker recovers automatically";
   if (reason == "DAMAGED_LOG") return "run `cairn log verify` on the broker's data directory";
   if (reason == "NODE_IN_USE") return "drain it first: `cairn cluster drain NODE`";
+  // No election will help, and the message says what does.
+  if (ErrorMetadata(status).contains("unreachable_nodes")) return "";
   if (reason == "NOT_LEADER")
     return "`cairn cluster status` shows the leaders; an election takes about a second";
   if (reason == "TOPIC_EXISTS") return "inspect it with `cairn topic describe NAME`";

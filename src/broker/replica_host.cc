@@ -120,6 +120,8 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
       .group_commit = &shard.group_commit,
       .stable = dependencies_.stable,
       .peers = dependencies_.peers,
+      .copies = dependencies_.copies,
+      .archive = dependencies_.archive,
       .counters = &counters_.raft,
       .on_closed = dependencies_.on_closed,
       .tracer = dependencies_.tracer};

@@ -73,6 +73,8 @@ class ReplicaHost {
     std::vector<env::Executor*> openers;
     consensus::StableStore* stable;
     consensus::PeerLink* peers;
+    consensus::CopyBudget* copies;
+    consensus::ArchiveLink* archive;  // null: followers get no references to the archive
     // Told on a shard's loop when the leader of a group changed, as far as this node knows.
     std::function<void(GroupId group, NodeId leader)> on_leader;
     // Told on a shard's loop that a replica closed after a fault, and why.

@@ -283,6 +283,12 @@ PartitionMember FromProto(const v1::PartitionMember& from) {
   to.reachable = from.reachable();
   to.damaged = from.damaged();
   if (from.has_lag_entries()) to.lag_entries = from.lag_entries();
+  if (from.has_lag_bytes()) to.lag_bytes = from.lag_bytes();
+  // Servers before 0.4 judge by the number of entries.
+  constexpr uint64_t kLegacyLimit = 1024;
+  to.in_sync = from.has_in_sync()
+                   ? from.in_sync()
+                   : to.reachable && !to.damaged && from.lag_entries() <= kLegacyLimit;
   return to;
 }
 
@@ -345,10 +351,13 @@ absl::StatusOr<int32_t> Admin::TransferLeadership(const std::string& topic, int3
   return response.leader();
 }
 
-absl::Status Admin::DrainNode(int32_t node) {
+absl::Status Admin::DrainNode(int32_t node) { return StartDrain(node).status(); }
+
+absl::StatusOr<std::vector<std::string>> Admin::StartDrain(int32_t node) {
   v1::DrainNodeRequest request;
   request.set_node(node);
-  return Call(client_->impl(), &Stub::DrainNode, request).status();
+  CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::DrainNode, request));
+  return std::vector<std::string>(response.warnings().begin(), response.warnings().end());
 }
 
 absl::Status Admin::ResumeNode(int32_t node) {
@@ -367,6 +376,15 @@ absl::Status Admin::ConfirmClock(int32_t node) {
   v1::ConfirmClockRequest request;
   request.set_node(node);
   return Call(client_->impl(), &Stub::ConfirmClock, request).status();
+}
+
+absl::StatusOr<ClusterSettings> Admin::AlterCluster(const ClusterSettingsChange& change) {
+  v1::AlterClusterRequest request;
+  if (change.grace_ms) request.set_grace_ms(*change.grace_ms);
+  if (change.copy_rate_mib) request.set_copy_rate_mib(*change.copy_rate_mib);
+  CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::AlterCluster, request));
+  return ClusterSettings{.grace_ms = response.grace_ms(),
+                         .copy_rate_mib = response.copy_rate_mib()};
 }
 
 // ---- gossip ----

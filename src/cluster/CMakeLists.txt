@@ -4,7 +4,8 @@ cairn_layer(cluster
           peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
           replicas/entries_codec.cc replicas/repairer.cc
-  COLD archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
+  COLD archive/archive_loader.cc node/archive_references.cc plan/drain_warnings.cc plan/lost_majority.cc replicas/lag_table.cc
+       archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
        membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
        metadata/controller.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/health_check.cc
        node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
@@ -21,4 +22,5 @@ cairn_test(cluster
           peers/peers_test.cc peers/peer_span_test.cc peers/produce_codec_test.cc reads/remote_log_test.cc plan/apply_test.cc plan/clock_judgement_test.cc plan/cluster_report_test.cc
           plan/codec_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/features_test.cc plan/network_faults_test.cc plan/next_step_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/user_commands_test.cc
+          archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})

@@ -493,6 +493,10 @@ TEST_F(ClusterConsoleTest, EveryNodeShowsTheClusterAndSaysWhenItIsAlone) {
   EXPECT_TRUE(alone["nodes"][1]["reachable"].is_null());
   EXPECT_EQ(alone["topics"].size(), 2u);
   EXPECT_TRUE(alone["topics"][1]["under_replicated"].is_null());
+  EXPECT_TRUE(Await([&] {
+    const Json totals = StatusOf(0)["totals"];
+    return totals["leaderless"] == totals["partitions"];
+  })) << StatusOf(0);
   // Committed records can still be read.
   EXPECT_EQ(Get(Address(0), "/records.json?topic=orders").status, 200);
 }

@@ -37,12 +37,13 @@ std::string_view NameOf(v1::NodeState state) {
 Json MembersOf(const google::protobuf::RepeatedPtrField<v1::PartitionMember>& members) {
   Json rows = Json::array();
   for (const v1::PartitionMember& member : members) {
-    rows.push_back(
-        {{"node", member.node()},
-         {"voter", member.role() == v1::MEMBER_ROLE_VOTER},
-         {"reachable", member.reachable()},
-         {"damaged", member.damaged()},
-         {"lag_entries", member.has_lag_entries() ? Json(member.lag_entries()) : Json()}});
+    rows.push_back({{"node", member.node()},
+                    {"voter", member.role() == v1::MEMBER_ROLE_VOTER},
+                    {"reachable", member.reachable()},
+                    {"damaged", member.damaged()},
+                    {"lag_entries", member.has_lag_entries() ? Json(member.lag_entries()) : Json()},
+                    {"lag_bytes", member.has_lag_bytes() ? Json(member.lag_bytes()) : Json()},
+                    {"in_sync", member.in_sync()}});
   }
   return rows;
 }
@@ -218,11 +219,21 @@ class StatusWriter {
     return LeaderAsKnownHere(topic.group(static_cast<size_t>(state.partition())));
   }
 
+  // The last known leader stays known after it has died or lost its majority.
+  bool CanLead(NodeId leader, GroupId group) const {
+    const cluster::Node& node = sources_.node;
+    if (leader == node.id()) return node.LeadershipOf(group).leads_here;
+    const std::vector<NodeId>& replicas = view_->metadata.FindPartition(group)->replicas;
+    const auto heard =
+        std::ranges::count_if(replicas, [&node](NodeId replica) { return node.Hears(replica); });
+    return node.Hears(leader) && 2 * static_cast<size_t>(heard) > replicas.size();
+  }
+
   // For a partition without a leader from the controller: the leader that this node knows, unless
   // that node is gone. 0: none.
   int32_t LeaderAsKnownHere(GroupId group) const {
     const NodeId leader = sources_.node.LeaderOf(group);
-    if (!sources_.report.ok()) return leader.value();
+    if (!sources_.report.ok()) return CanLead(leader, group) ? leader.value() : 0;
     const std::vector<NodeId>& reachable = sources_.report->reachable;
     const bool there = std::find(reachable.begin(), reachable.end(), leader) != reachable.end();
     return there ? leader.value() : 0;

@@ -5,6 +5,6 @@ cairn_layer(kafka_rpc
           PkgConfig::cairn_re2)
 cairn_test(kafka_rpc
   SOURCES configs_test.cc consumer_group_calls_test.cc delete_records_test.cc fetch_waits_test.cc group_calls_test.cc kafka_server_test.cc
-          partitions_test.cc passed_calls_test.cc refused_partitions_test.cc repeats_test.cc
+          partitions_test.cc passed_calls_test.cc refused_partitions_test.cc repeats_test.cc replica_list_test.cc
   DEPENDS cairn::env_testing)
 cairn_test_with_server(kafka_gateway_test.cc kafka_port_test.cc)

@@ -13,6 +13,7 @@
 #include "env/host_port.h"
 #include "groups/groups_topic.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/replica_list.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -180,12 +181,19 @@ class MetadataAnswer {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       MetadataResponse::Partition& partition = told.partitions.emplace_back();
       partition.partition = static_cast<int32_t>(i);
-      for (const NodeId replica : topic.partitions[i].replicas) {
-        AddReplica(replica, partition);
-        if (listed_.contains(replica.value())) partition.in_sync.push_back(BrokerId(replica));
-      }
-      AddMissingReplicas(topic.partitions[i].replicas, factor, partition);
       const cluster::GroupLeadership leads = services_.node.LeadershipOf(topic.group(i));
+      const NodeId leader = listed_.contains(leads.leader.value()) ? leads.leader : NodeId();
+      const std::vector<NodeId> lagging =
+          services_.node.LaggingReplicas(topic.group(i), leads.leader);
+      const std::vector<NodeId> replicas =
+          ListedReplicas(topic.partitions[i].replicas, leader, lagging, factor);
+      for (const NodeId replica : replicas) {
+        AddReplica(replica, partition);
+        if (listed_.contains(replica.value()) && !cluster::Contains(lagging, replica)) {
+          partition.in_sync.push_back(BrokerId(replica));
+        }
+      }
+      AddMissingReplicas(replicas, factor, partition);
       // Clients of a gateway need no epochs: they come to the same address whoever leads.
       const bool is_direct = services_.gateway == nullptr;
       if (is_direct && leads.term.value() > 0) partition.leader_epoch = leads.term.value();

@@ -81,6 +81,22 @@ tests:
       - { eval_time: 32m, alertname: CairnGroupFallsBehind, exp_alerts: [] }
       - { eval_time: 55m, alertname: CairnGroupFallsBehind, exp_alerts: [] }
 
+  # A follower is out of sync for a moment, and another one permanently.
+  - interval: 1m
+    input_series:
+      - series: 'cairn_raft_follower_lag_bytes{instance="a", topic="orders", partition="0"}'
+        values: '0 0 4096 0+0x7'
+      - series: 'cairn_raft_follower_lag_bytes{instance="a", topic="orders", partition="1"}'
+        values: '2097152+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: CairnFollowerLags
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, topic: orders, partition: "1" }
+            exp_annotations:
+              summary: a replica of orders/1 is out of sync, and 2MiB behind
+              runbook: docs/ops/runbook.md#cairnfollowerlags
+
   # Two weeks are 1,209,600 s. Without a list of an authority the value is 0.
   - interval: 1m
     input_series:

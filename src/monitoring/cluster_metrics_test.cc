@@ -90,6 +90,10 @@ TEST_F(ClusterMetricsTest, ShowThatANodeIsGone) {
     const auto lag = monitoring::OfPartition("cairn_raft_follower_lag_entries", "orders");
     return At(left)[lag] + At((leader + 2) % kNodes)[lag] > 0;
   }));
+  EXPECT_TRUE(Await([&] {
+    const auto lag = monitoring::OfPartition("cairn_raft_follower_lag_bytes", "orders");
+    return At(left)[lag] + At((leader + 2) % kNodes)[lag] > 0;
+  }));
   StartNode(leader);
 }
 

@@ -41,6 +41,14 @@ uint64_t FollowerLag(const ReplicaStatus& status) {
   return lag;
 }
 
+uint64_t FollowerLagBytes(const ReplicaStatus& status) {
+  uint64_t lag = 0;
+  for (const auto& [node, follower] : status.followers) {
+    if (follower.sync == consensus::FollowerSync::kBehind) lag = std::max(lag, follower.lag_bytes);
+  }
+  return lag;
+}
+
 void AddPartition(Samples& samples, const broker::HostedReplica& hosted,
                   const ReplicaStatus& status, const rpc::ConsumerLags& consumers,
                   const cluster::ArchiveService::Archived& archived) {
@@ -54,6 +62,7 @@ void AddPartition(Samples& samples, const broker::HostedReplica& hosted,
   add(Metric::kRaftTerm, static_cast<double>(status.term.value()));
   add(Metric::kRaftCommitLag, Behind(status.last_index, status.commit_index));
   add(Metric::kRaftFollowerLag, FollowerLag(status));
+  add(Metric::kRaftFollowerLagBytes, FollowerLagBytes(status));
   const auto log = hosted.replica->log();
   add(Metric::kHighWatermark, hosted.partition->high_watermark().value());
   add(Metric::kLogStart, log->start_offset().value());
@@ -114,6 +123,8 @@ void AddCounters(Samples& samples, const broker::NodeCounters& counters) {
   samples.Add(Metric::kLeaderChanges, counters.raft.leader_changes.value());
   samples.Add(Metric::kSnapshotsSent, counters.raft.snapshots_sent.value());
   samples.Add(Metric::kSnapshotsReceived, counters.raft.snapshots_received.value());
+  samples.Add(Metric::kSentEntryBytes, counters.raft.sent_entry_bytes.value());
+  samples.Add(Metric::kLoadedEntryBytes, counters.raft.loaded_entry_bytes.value());
 }
 
 void AddPeers(Samples& samples, const consensus::PeerCounters& counters) {

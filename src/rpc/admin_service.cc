@@ -75,6 +75,7 @@ void AdminService::AddTo(MethodTable& methods) {
   add("/cairn.v1.Admin/ResumeNode", &AdminService::ResumeNode);
   add("/cairn.v1.Admin/RemoveNode", &AdminService::RemoveNode);
   add("/cairn.v1.Admin/ConfirmClock", &AdminService::ConfirmClock);
+  add("/cairn.v1.Admin/AlterCluster", &AdminService::AlterCluster);
   add("/cairn.v1.Admin/GetAccessPolicy", &AdminService::GetAccessPolicy);
   add("/cairn.v1.Admin/SetAccessPolicy", &AdminService::SetAccessPolicy);
   add("/cairn.v1.Admin/SetUser", &AdminService::SetUser);

@@ -42,6 +42,8 @@ class AdminService final {
                   v1::RemoveNodeResponse* response);
   void ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                     v1::ConfirmClockResponse* response);
+  void AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
+                    v1::AlterClusterResponse* response);
   void GetAccessPolicy(UnaryCall* call, const v1::GetAccessPolicyRequest* request,
                        v1::GetAccessPolicyResponse* response);
   void SetAccessPolicy(UnaryCall* call, const v1::SetAccessPolicyRequest* request,

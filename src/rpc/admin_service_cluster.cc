@@ -4,6 +4,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/membership/gossip_membership.h"
+#include "cluster/plan/drain_warnings.h"
 #include "rpc/admin_service.h"
 #include "rpc/cluster_codec.h"
 #include "rpc/describe_archive.h"
@@ -119,10 +120,20 @@ void AdminService::TransferLeadership(UnaryCall* call, const v1::TransferLeaders
 }
 
 void AdminService::DrainNode(UnaryCall* call, const v1::DrainNodeRequest* request,
-                             v1::DrainNodeResponse* /*response*/) {
+                             v1::DrainNodeResponse* response) {
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.commands().Run(StateOf(request->node(), cluster::NodeState::kDraining),
-                               AnswerWithOutcome(call));
+  context_.node.commands().Run(
+      StateOf(request->node(), cluster::NodeState::kDraining),
+      [this, call, request, response](const absl::StatusOr<cluster::CommandResult>& result) {
+        if (result.ok()) {
+          const auto view = context_.node.metadata();
+          for (std::string& warning :
+               cluster::DrainWarnings(view->metadata, NodeId(request->node()))) {
+            response->add_warnings(std::move(warning));
+          }
+        }
+        call->End(result.status());
+      });
 }
 
 void AdminService::ResumeNode(UnaryCall* call, const v1::ResumeNodeRequest* request,
@@ -145,6 +156,24 @@ void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* 
   if (!call->May(security::Action::kCluster)) return;
   context_.node.clock_desk().ConfirmClock(
       NodeId(request->node()), [call](const absl::Status& status) { call->End(status); });
+}
+
+void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
+                                v1::AlterClusterResponse* response) {
+  if (!call->May(security::Action::kCluster)) return;
+  cluster::ChangeSettings change;
+  if (request->has_grace_ms()) change.grace_ms = request->grace_ms();
+  if (request->has_copy_rate_mib()) change.copy_rate_mib = request->copy_rate_mib();
+  // An empty change is committed, too, so that the answer is current.
+  context_.node.commands().Run(
+      change, [this, call, response](const absl::StatusOr<cluster::CommandResult>& result) {
+        if (result.ok()) {
+          const auto view = context_.node.metadata();
+          response->set_grace_ms(view->metadata.settings.grace_ms);
+          response->set_copy_rate_mib(view->metadata.settings.copy_rate_mib);
+        }
+        call->End(result.status());
+      });
 }
 
 }  // namespace cairn::rpc

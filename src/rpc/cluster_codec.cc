@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/plan/next_step.h"
-
 namespace cairn::rpc {
 namespace {
 
@@ -28,11 +26,7 @@ v1::NodeState ToProto(NodeState state) {
 // How many of the replicas vote, answer and keep up.
 size_t CountInSync(const GroupView& view, const std::vector<NodeId>& replicas) {
   return static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), [&](NodeId node) {
-    if (!view.configuration.IsVoter(node)) return false;
-    if (node == view.leader) return true;
-    const auto seen = view.members.find(node);
-    return seen != view.members.end() && seen->second.reachable && !seen->second.damaged &&
-           seen->second.lag_entries.value_or(UINT64_MAX) <= cluster::kPromoteLagEntries;
+    return view.configuration.IsVoter(node) && view.KeepsUp(node);
   }));
 }
 
@@ -40,11 +34,13 @@ void WriteMember(const GroupView& view, const consensus::Member& member, v1::Par
   to.set_node(member.node.value());
   to.set_role(member.role == MemberRole::kVoter ? v1::MEMBER_ROLE_VOTER : v1::MEMBER_ROLE_STANDBY);
   to.set_reachable(member.node == view.leader);
+  to.set_in_sync(view.KeepsUp(member.node));
   const auto seen = view.members.find(member.node);
   if (seen == view.members.end()) return;
   to.set_reachable(to.reachable() || seen->second.reachable);
   to.set_damaged(seen->second.damaged);
   if (seen->second.lag_entries) to.set_lag_entries(*seen->second.lag_entries);
+  if (seen->second.lag_bytes) to.set_lag_bytes(*seen->second.lag_bytes);
 }
 
 void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterReport& report,

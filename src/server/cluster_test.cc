@@ -271,6 +271,28 @@ TEST_F(ClusterTest, ADrainedNodeIsEmptied) {
   })) << log_lines_.str();
 }
 
+TEST_F(ClusterTest, ADrainWarnsOfTopicsThatNeedTheNode) {
+  ASSERT_TRUE(admin_->CreateTopic({.name = "t", .replication_factor = 3}).ok());
+  const auto warnings = admin_->StartDrain(3);
+  ASSERT_TRUE(warnings.ok()) << warnings.status();
+  ASSERT_FALSE(warnings->empty());
+  EXPECT_TRUE(warnings->front().starts_with("topic t needs 3 replicas")) << warnings->front();
+}
+
+TEST_F(ClusterTest, AShorterGraceTimeAppliesWithoutARestart) {
+  EXPECT_TRUE(absl::IsInvalidArgument(admin_->AlterCluster({.copy_rate_mib = 0}).status()));
+  ASSERT_TRUE(admin_->AlterCluster({.copy_rate_mib = 7}).ok());
+  const auto settings = admin_->AlterCluster({.grace_ms = 4'000});
+  ASSERT_TRUE(settings.ok()) << settings.status();
+  EXPECT_EQ(settings->grace_ms, 4'000);
+  EXPECT_EQ(settings->copy_rate_mib, 7);
+  StopNode(2);
+  EXPECT_TRUE(Await([&] {
+    const auto cluster = admin_->DescribeCluster();
+    return cluster.ok() && cluster->nodes[2].state == NodeState::kDead;
+  }));
+}
+
 TEST_F(ClusterTest, TheReplicationFactorCanBeRaised) {
   const auto created = admin_->CreateTopic({.name = "t", .replication_factor = 1});
   ASSERT_TRUE(created.ok()) << created.status();

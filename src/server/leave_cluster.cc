@@ -21,6 +21,9 @@ constexpr milliseconds kPoll(10);
 // node says so.
 constexpr milliseconds kAskAgain(500);
 
+// The other nodes may be stopping, too. A connection that was only interrupted is back by then.
+constexpr milliseconds kAloneFor(3'000);
+
 // The outcome of the requests; shared with late answers.
 struct Asked {
   std::atomic<bool> waits{false};
@@ -30,6 +33,14 @@ struct Asked {
 bool HasOthers(const cluster::Metadata& metadata, NodeId self) {
   return std::any_of(metadata.nodes.begin(), metadata.nodes.end(), [self](const auto& entry) {
     return entry.first != self && entry.second.state == cluster::NodeState::kActive;
+  });
+}
+
+// This node's metadata does not change without a controller, and may show nodes that have exited.
+bool CanHandOver(const cluster::Node& node, const cluster::Metadata& metadata) {
+  return !node.LacksMajority() && std::ranges::any_of(metadata.nodes, [&node](const auto& entry) {
+    return entry.first != node.id() && entry.second.state == cluster::NodeState::kActive &&
+           node.Hears(entry.first);
   });
 }
 
@@ -51,6 +62,7 @@ void AskToDrain(cluster::Node& node, const std::shared_ptr<Asked>& asked) {
 void LeaveCluster(cluster::Node& node, monitoring::Logger& logger) {
   const auto deadline = steady_clock::now() + milliseconds(kLeaveMs);
   auto ask_at = steady_clock::now();
+  auto supported_at = steady_clock::now();
   const auto asked = std::make_shared<Asked>();
   if (const absl::Status stored = node.standing().BeginToLeave(); !stored.ok()) {
     logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
@@ -67,6 +79,11 @@ void LeaveCluster(cluster::Node& node, monitoring::Logger& logger) {
     if (asked->removed || node.ended() || self->state == cluster::NodeState::kRemoved) {
       return logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo,
                         "left the cluster", {{"node_id", int64_t{node.id().value()}}});
+    }
+    if (CanHandOver(node, view->metadata)) supported_at = steady_clock::now();
+    if (steady_clock::now() - supported_at >= kAloneFor) {
+      return logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
+                        "not leaving: the nodes that could take over do not answer");
     }
     if (steady_clock::now() < ask_at) continue;
     ask_at = steady_clock::now() + kAskAgain;

@@ -39,6 +39,8 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Reach", cluster::calls::Reach::kMethod},
     {"Kafka", cluster::calls::Kafka::kMethod},
     {"Clean", cluster::calls::Clean::kMethod},
+    {"Lagging", cluster::calls::Lagging::kMethod},
+    {"LoadEntries", cluster::calls::LoadEntries::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.

@@ -15,7 +15,7 @@ TEST_F(DamagedLogTest, IsRepairedBeforeItTakesPartAgain) {
   for (int i = 0; i < 5; ++i) {
     ASSERT_NO_FATAL_FAILURE(Produce(15));
     ASSERT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
-    ASSERT_TRUE(rotten.Rot(Machine::Rotting::kFirstEntry));
+    ASSERT_TRUE(rotten.Rot(Machine::Rotting::kFirstEntry, "/t~"));
     rotten.FailNext(env::SimOp::kWrite, "/t~");
     ASSERT_NO_FATAL_FAILURE(Produce(1));
     EXPECT_TRUE(RunUntil([&] { return !rotten.RotRemains() && Settled(); }))

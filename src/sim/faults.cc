@@ -11,13 +11,14 @@ namespace cairn::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaults> kNames = {
-    "crash",   "cluster-crash", "wipe",      "pause",   "slow-disk", "eio",     "enospc", "rot",
-    "delay",   "reset",         "cut",       "one-way", "clock",     "store",   "client", "drain",
-    "overlap", "scale",         "move",      "copy",    "restore",   "refound", "away",   "fill",
-    "starve",  "topics",        "read-only", "hang",    "volume"};
+    "crash",   "cluster-crash", "wipe",      "pause",  "slow-disk", "eio",       "enospc",
+    "rot",     "delay",         "reset",     "cut",    "one-way",   "clock",     "store",
+    "client",  "drain",         "overlap",   "scale",  "move",      "copy",      "restore",
+    "refound", "away",          "fill",      "starve", "topics",    "read-only", "hang",
+    "volume",  "slow-link",     "small-disk"};
 // How often each comes, relative to the others.
-constexpr std::array<uint64_t, kFaults> kWeights = {20, 2, 2, 8, 6, 4, 4, 4, 8, 10, 10, 8, 4, 6, 8,
-                                                    3,  8, 8, 6, 2, 4, 2, 3, 4, 6,  3,  4, 4, 2};
+constexpr std::array<uint64_t, kFaults> kWeights = {
+    20, 2, 2, 8, 6, 4, 4, 4, 8, 10, 10, 8, 4, 6, 8, 3, 8, 8, 6, 2, 4, 2, 3, 4, 6, 3, 4, 4, 2, 5, 3};
 // Between two faults.
 constexpr int64_t kLeastPauseMs = 200;
 constexpr int64_t kMostPauseMs = 4'000;
@@ -26,6 +27,8 @@ constexpr int64_t kLossPauseMs = 250;
 constexpr int kLossTries = 120;
 // A crash in the middle of the disk's work comes within this many changes.
 constexpr uint64_t kCrashWithinMutations = 400;
+// Less than the clients write. Faster links have up to 32 times this speed.
+constexpr uint64_t kSlowestLinkBytesPerSecond = 32 << 10;
 // How far clocks jump, in either direction: some retention times are shorter, some longer.
 constexpr int64_t kClockJumpsMs[] = {100'000, 3 * 3'600'000, 800 * int64_t{86'400'000}};
 
@@ -214,7 +217,23 @@ void Faults::Do(Fault fault) {
       return Later(500, 40'000, [&machine] { machine.SetHangs(false); });
     case Fault::kVolume:
       return operators_->InsertOldVolume();
+    case Fault::kSlowLink:
+      return SlowDownLink(number);
+    case Fault::kSmallDisk:
+      machine.SetDiskSize(machine.used_bytes() + consensus::kReservedFreeBytes +
+                          world_.dice.Below(500'000));
+      return Later(10'000, 60'000, [&machine] { machine.SetDiskSize(UINT64_MAX); });
   }
+}
+
+void Faults::SlowDownLink(size_t number) {
+  env::SimNetwork& network = world_.network;
+  const std::string host = cluster_.machine(number).host();
+  network.SetLinkSpeed(host, kSlowestLinkBytesPerSecond << world_.dice.Below(6));
+  Later(5'000, 40'000, [&network, host] { network.SetLinkSpeed(host, 0); });
+  if (!world_.Chance(300)) return;
+  PowerCut(number);
+  Restart(number, 2'000, 10'000);
 }
 
 void Faults::JumpClock(Machine& machine) {
@@ -393,6 +412,7 @@ void Faults::Heal() {
   world_.Note("heal");
   world_.network.HealAll();
   world_.network.EndDelays();
+  world_.network.EndLinkSpeeds();
   world_.store.SetFailure(absl::OkStatus());
   world_.store.SetDelay(kMs);
   world_.store.LoseAnswers(0);
@@ -406,7 +426,7 @@ void Faults::Heal() {
     machine.SetDiskLatency(kUsualDiskNs);
     machine.SetReadErrors(0);
     machine.SetIoErrors(0);
-    machine.SetFreeBytes(UINT64_MAX);
+    machine.SetDiskSize(UINT64_MAX);
     machine.SetReadOnly(false);
     machine.SetHangs(false);
     machine.SetOverlaps(false);

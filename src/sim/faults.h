@@ -24,32 +24,34 @@ enum class Fault : uint8_t {
   kWipe,          // comes back with an empty disk, as a new node
   kPause,         // stands still, and goes on as if nothing had happened
   kSlowDisk,
-  kEio,       // disk and stable store fail now and then
-  kEnospc,    // the disk is full
-  kRot,       // a bit of a closed segment flips
-  kDelay,     // of one direction between two machines
-  kReset,     // of connections
-  kCut,       // machines are split into two groups
-  kOneWay,    // one direction between two machines
-  kClock,     // a wall clock jumps, by seconds or by years, and may be set right
-  kStore,     // all is archived, in a store that fails, is slow and loses answers
-  kClient,    // clients call over HTTP/2, and their connections are reset, cut and delayed
-  kDrain,     // a node is drained, and taken back or removed
-  kOverlap,   // a node's threads run in the middle of each other's changes to the disk
-  kScale,     // machines come and go
-  kMove,      // nodes come back under other addresses: one, two that swap, or all
-  kCopy,      // a second node starts with a copy of a data directory
-  kRestore,   // a node that was removed starts with an old copy of its data directory
-  kRefound,   // a disk is lost, and the node comes back with the flags that found a cluster
-  kAway,      // off for longer than the grace time, and back
-  kFill,      // disks are full until somebody makes room
-  kStarve,    // runs for moments only
-  kTopics,    // many topics are made and deleted
-  kReadOnly,  // a disk takes no writes for a while
-  kHang,      // a disk answers nothing for a while
-  kVolume,    // a node starts with the data directory of another cluster
+  kEio,        // disk and stable store fail now and then
+  kEnospc,     // the disk is full
+  kRot,        // a bit of a closed segment flips
+  kDelay,      // of one direction between two machines
+  kReset,      // of connections
+  kCut,        // machines are split into two groups
+  kOneWay,     // one direction between two machines
+  kClock,      // a wall clock jumps, by seconds or by years, and may be set right
+  kStore,      // all is archived, in a store that fails, is slow and loses answers
+  kClient,     // clients call over HTTP/2, and their connections are reset, cut and delayed
+  kDrain,      // a node is drained, and taken back or removed
+  kOverlap,    // a node's threads run in the middle of each other's changes to the disk
+  kScale,      // machines come and go
+  kMove,       // nodes come back under other addresses: one, two that swap, or all
+  kCopy,       // a second node starts with a copy of a data directory
+  kRestore,    // a node that was removed starts with an old copy of its data directory
+  kRefound,    // a disk is lost, and the node comes back with the flags that found a cluster
+  kAway,       // off for longer than the grace time, and back
+  kFill,       // disks are full until somebody makes room
+  kStarve,     // runs for moments only
+  kTopics,     // many topics are made and deleted
+  kReadOnly,   // a disk takes no writes for a while
+  kHang,       // a disk answers nothing for a while
+  kVolume,     // a node starts with the data directory of another cluster
+  kSlowLink,   // a machine's network link is slow, perhaps while it catches up after a power cut
+  kSmallDisk,  // a disk is so small that records fill it
 };
-inline constexpr size_t kFaults = 29;
+inline constexpr size_t kFaults = 31;
 // From here on people do it, and ask what the cluster waits for.
 inline constexpr Fault kFirstOfOperators = Fault::kScale;
 std::string_view ToString(Fault fault);
@@ -108,6 +110,7 @@ class Faults {
   void Do(Fault fault);
   void Crash(size_t number);
   void ClusterCrash();
+  void SlowDownLink(size_t number);
   void JumpClock(Machine& machine);
   void Starve(Machine& machine, int64_t until_ms);
   void TroubleClient(const std::string& node);

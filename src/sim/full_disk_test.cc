@@ -52,7 +52,8 @@ TEST_F(FullDiskTest, IsToldByEveryNodeUntilThereIsRoom) {
   cluster_.machine(1).SetFreeBytes(10'000);
   EXPECT_TRUE(told(1));
   for (const size_t full : {1, 2}) cluster_.machine(full).SetFreeBytes(UINT64_MAX);
-  EXPECT_TRUE(RunUntil([&] { return Settled() && !Says(0, "its disk is full"); }));
+  EXPECT_TRUE(RunUntil([&] { return !Says(0, "its disk is full"); }));
+  EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
 }
 
 }  // namespace

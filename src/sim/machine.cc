@@ -20,6 +20,11 @@ constexpr int64_t kFoundAfterMs = 1'500;
 // Short, so that a short run has many objects.
 constexpr int64_t kArchiveDelayMs = 3'000;
 constexpr int64_t kLeastArchivedMs = 20'000;  // the store's late writes are there by then
+// Small, so that the logs of a short run fill the window and are loaded from the archive.
+constexpr consensus::CopyLimits kSmallCopyLimits{.message_bytes = 32 << 10,
+                                                 .window_bytes = 64 << 10,
+                                                 .max_window_bytes = 256 << 10,
+                                                 .reference_bytes = 64 << 10};
 
 }  // namespace
 
@@ -185,6 +190,8 @@ void Machine::Boot() {
   };
   node.timeouts = options_.timeouts;
   node.compaction.steps = world_.compaction_steps;
+  node.copies = kSmallCopyLimits;
+  node.replication_steps = world_.replication_steps;
   node.metadata_log = options_.metadata_log;
   node.description = {.name = name(), .rpc_address = address(), .rack = "", .version = "sim"};
   if (founding_ != Founding::kNever) {
@@ -204,6 +211,7 @@ void Machine::Boot() {
     return Crash(false);
   }
   founded_ = true;
+  SetDiskSize(disk_bytes_);
   auto listener = boot_->network->Listen(address());
   CAIRN_CHECK(listener.ok(), "a machine that starts has its port to itself");
   boot_->listener = *std::move(listener);
@@ -356,6 +364,7 @@ void Machine::Wipe() {
   Bury();
   world_.Note(base::StrCat(name(), " is wiped"));
   crash_at_ = 0;
+  disk_bytes_ = UINT64_MAX;
   rotten_ = false;
   flipped_.clear();
   fs_ = std::make_unique<env::SimFileSystem>(dice_.Next());
@@ -432,6 +441,11 @@ void Machine::FailNext(env::SimOp op, const std::string& path_part) {
 void Machine::SetFreeBytes(uint64_t bytes) {
   disk_hurt_ = disk_hurt_ || bytes != UINT64_MAX;
   fs_->SetFreeBytes(bytes == UINT64_MAX ? kRoomyDisk : bytes);
+}
+
+void Machine::SetDiskSize(uint64_t bytes) {
+  disk_bytes_ = bytes;
+  SetFreeBytes(bytes == UINT64_MAX ? bytes : bytes - std::min(bytes, used_bytes()));
 }
 
 bool Machine::disk_full() {

@@ -20,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "archive/store_gate.h"
@@ -133,6 +134,9 @@ class Machine {
   void FailNext(env::SimOp op, const std::string& path_part);
   // The disk is full except for this many bytes; UINT64_MAX: it has room again.
   void SetFreeBytes(uint64_t bytes);
+  // The disk's capacity, also after a restart, until it is wiped; UINT64_MAX: no limit.
+  void SetDiskSize(uint64_t bytes);
+  uint64_t used_bytes() const { return fs_->used_bytes(); }
   // It has no room for a single entry.
   bool disk_full();
   void SetStableStoreFails(bool fails);
@@ -147,9 +151,9 @@ class Machine {
   int64_t wall_offset_ms() const { return wall_offset_ms_; }
   // Flips one bit: in the committed entries of the first of several segments of a log; in the
   // header of its first entry, which holds the term; or in any segment or small file of which the
-  // node has two copies. False when there is no such place.
+  // node has two copies. The file has `path_part` in its path. False when there is no such place.
   enum class Rotting { kBeginning, kFirstEntry, kAnything };
-  bool Rot(Rotting what);
+  bool Rot(Rotting what, std::string_view path_part = "");
   bool rotten() const { return rotten_; }
   uint64_t flips() const { return flips_; }
   // How often the node said that it has repaired a log.
@@ -279,6 +283,7 @@ class Machine {
   };
   std::vector<FlippedBit> flipped_;
   int64_t disk_latency_ns_;
+  uint64_t disk_bytes_ = UINT64_MAX;
   uint64_t io_error_permille_ = 0;
   uint64_t read_error_permille_ = 0;
   bool read_only_ = false;

@@ -14,7 +14,7 @@ constexpr uint64_t kLeastRottenBytes = 2000;
 
 }  // namespace
 
-bool Machine::Rot(Rotting what) {
+bool Machine::Rot(Rotting what, std::string_view path_part) {
   if (!works()) return false;
   struct Candidate {
     std::string path;
@@ -24,7 +24,7 @@ bool Machine::Rot(Rotting what) {
   std::vector<Candidate> candidates;
   const auto consider = [&](const std::string& path, uint64_t from, uint64_t least) {
     const auto info = fs_->Stat(path);
-    if (info.ok() && info->size_bytes >= least) {
+    if (info.ok() && info->size_bytes >= least && path.find(path_part) != std::string::npos) {
       candidates.push_back({path, from, info->size_bytes});
     }
   };

@@ -4,12 +4,15 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/plan/observed.h"
 #include "cluster/replicas/compaction_steps.h"
+#include "cluster/replicas/replication_steps.h"
 #include "kafka/message_codec.h"
 #include "kafka/record_batch.h"
 #include "log/records.h"
@@ -61,6 +64,29 @@ template <typename Steps>
 void PlantInCompaction(World& world) {
   static const Steps kSteps;
   world.compaction_steps = &kSteps;
+}
+
+// A follower counts as in sync while it lacks few entries, whatever their age and size.
+class LagByEntries final : public cluster::ReplicationSteps {
+ public:
+  bool IsBehind(consensus::FollowerSync /*sync*/, uint64_t lag_entries) const override {
+    return lag_entries > cluster::kLegacyInSyncEntries;
+  }
+};
+
+// A follower stores whatever the archive has at the place that its leader refers to.
+class UncomparedReference final : public cluster::ReplicationSteps {
+ public:
+  bool Matches(const consensus::EntriesReference& /*reference*/,
+               std::span<const log::Entry> /*entries*/) const override {
+    return true;
+  }
+};
+
+template <typename Steps>
+void PlantInReplication(World& world) {
+  static const Steps kSteps;
+  world.replication_steps = &kSteps;
 }
 
 // A Produce request loses its producer id, so a retry is not recognized.
@@ -141,6 +167,7 @@ inline constexpr std::array kPlantedFaults = {
     PlantedFault{"lost-tombstones", PlantInKafka<LoseTombstones>},
     PlantedFault{"hidden-drops", HideDroppedTombstones},
     PlantedFault{"hidden-end", HidePartitionEnd},
+    PlantedFault{"lag-by-entries", PlantInReplication<LagByEntries>},
 };
 
 }  // namespace cairn::sim

@@ -15,6 +15,7 @@
 #include "sim/group_member.h"
 #include "sim/heirs.h"
 #include "sim/last_values.h"
+#include "sim/replication_check.h"
 #include "sim/why_check.h"
 #include "sim/workload.h"
 
@@ -46,7 +47,8 @@ class Run {
         cluster_(world_, options.nodes),
         workload_(cluster_),
         faults_(cluster_, options.faults),
-        why_(cluster_, workload_) {
+        why_(cluster_, workload_),
+        replication_(cluster_) {
     world_.archives = options.faults.Has(Fault::kStore);
     if (options.prepare != nullptr) options.prepare(world_);
   }
@@ -90,10 +92,12 @@ class Run {
     if (options_.faults.Has(Fault::kClient)) workload_.StartHttp();
     faults_.Start();
     WatchTable();
+    replication_.Start();
     if (options_.faults.HasOperators()) why_.Start();
     world_.RunUntil(options_.duration_ms, [] { return std::string("not over"); });
     if (world_.failed()) return;
     why_.Stop();
+    replication_.Stop();
     faults_.Heal();
     Settle();
   }
@@ -183,6 +187,7 @@ class Run {
       return cluster_.Unsettled(true);
     });
     settled_ms_ = world_.now_ms() - healed_ms;
+    replication_.CheckSentBytes();
     ReadAllAgain();
     if (world_.archives) ExpectArchived();
     if (world_.archives && !world_.failed()) LoseAll();
@@ -245,6 +250,7 @@ class Run {
   Faults faults_;
   WhyCheck why_;
   std::unique_ptr<BackupWorkload> backups_;
+  ReplicationCheck replication_;
   uint64_t restored_ = 0;
   std::map<size_t, uint64_t> compacted_;  // records, by machine
   int64_t served_ms_ = 0;

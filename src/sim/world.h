@@ -22,6 +22,9 @@
 namespace cairn::log {
 struct StoredBatch;
 }
+namespace cairn::cluster {
+class ReplicationSteps;
+}  // namespace cairn::cluster
 
 namespace cairn::sim {
 
@@ -96,6 +99,7 @@ class World {
   std::vector<std::string> callers;     // hosts of clients that use the network
   // Of all machines from their next start on; null: the standard steps.
   const cluster::CompactionSteps* compaction_steps = nullptr;
+  const cluster::ReplicationSteps* replication_steps = nullptr;
   // May change each Kafka request, with its length, on its way to a node; null: there is no proxy.
   void (*kafka_proxy)(std::string& frame) = nullptr;
   // Gets every event of note; may be empty.

@@ -127,6 +127,27 @@ TEST_F(ReturningNodes, AClusterWhoseNodesAllLeaveOnStopComesBackAsAWhole) {
   EXPECT_EQ(Run({"consume", "default"}).out, "before\n");
 }
 
+TEST_F(ReturningNodes, TheLastNodeNamesTheOthersAndDoesNotWaitToLeave) {
+  ASSERT_NO_FATAL_FAILURE(StartNode(0, {"--leave-on-stop"}));
+  for (size_t node = 1; node < kNodes; ++node) {
+    ASSERT_NO_FATAL_FAILURE(StartNode(node, {"--start-join-addrs", nodes_[0]->address()}));
+  }
+  ASSERT_TRUE(AwaitAtRest(kNodes)) << Explain();
+  nodes_[1]->Kill();
+  nodes_[2]->Kill();
+  std::string why;
+  EXPECT_TRUE(Await([&] {
+    why =
+        RunCommand(Cairn({"cluster", "why", "--timeout", "2", "--addr", nodes_[0]->address()})).err;
+    return why.find("have stopped") != std::string::npos;
+  })) << why;
+  EXPECT_THAT(why,
+              AllOf(HasSubstr("(n2)"), HasSubstr("(n3)"), ::testing::Not(HasSubstr("election"))));
+  nodes_[0]->Signal(SIGTERM);
+  EXPECT_EQ(nodes_[0]->Wait(), 0) << nodes_[0]->events();
+  EXPECT_THAT(nodes_[0]->log(), HasSubstr("the nodes that could take over do not answer"));
+}
+
 TEST_F(ReturningNodes, ANodeWithTheVolumeOfAnotherClusterEndsAndNamesBoth) {
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   ASSERT_NO_FATAL_FAILURE(StartNode(1));

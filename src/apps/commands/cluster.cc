@@ -1,4 +1,4 @@
-// cairn cluster status|why|may-stop|transfer|drain|resume|remove|confirm-clock
+// cairn cluster status|why|may-stop|transfer|drain|resume|remove|set|confirm-clock
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -30,6 +30,7 @@ struct ClusterFlags {
   std::string topic;
   std::string node;
   int32_t partition = 0;
+  ClusterSettingsChange settings;
 };
 
 // A node by its number or its name.
@@ -102,11 +103,15 @@ void PrintText(const PartitionStateInfo& partition) {
   for (const PartitionMember& member : partition.members) {
     if (member.node == partition.leader) continue;
     std::string what;
+    if (!member.in_sync) what = "is out of sync";
     if (!member.votes) what = "catches up";
     if (member.damaged) what = "repairs its log";
     if (!member.reachable) what = "does not answer";
     if (member.lag_entries.value_or(0) > 0) {
       what += base::StrCat(what.empty() ? "" : ", ", WithCommas(*member.lag_entries), " behind");
+      if (const uint64_t mib = member.lag_bytes.value_or(0) >> 20; mib > 0) {
+        what += base::StrCat(" (about ", WithCommas(mib), " MiB)");
+      }
     }
     if (!what.empty()) std::cout << "; node " << member.node << " " << what;
   }
@@ -176,10 +181,7 @@ cluster::VotingGroup ToVotingGroup(std::string name, int32_t leader,
   cluster::VotingGroup group{.name = std::move(name), .led = leader != 0};
   for (const PartitionMember& member : members) {
     if (!member.votes) continue;
-    const bool keeps_up =
-        member.node == leader || (member.reachable && !member.damaged &&
-                                  member.lag_entries.value_or(0) <= cluster::kPromoteLagEntries);
-    group.voters.push_back({.node = NodeId(member.node), .keeps_up = keeps_up});
+    group.voters.push_back({.node = NodeId(member.node), .keeps_up = member.in_sync});
   }
   return group;
 }
@@ -216,7 +218,35 @@ absl::Status MayStop(Admin& admin, const ClusterFlags& flags) {
   return absl::OkStatus();
 }
 
-// drain, resume and remove: makes the change, and prints `text` when it is done.
+absl::Status DrainNode(Admin& admin, const ClusterFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> warnings, admin.StartDrain(node));
+  if (flags.client.output == OutputFormat::kJson) {
+    Json json = {{"draining", node}};
+    if (!warnings.empty()) json["warnings"] = warnings;
+    std::cout << base::DumpJson(json) << '\n';
+    return absl::OkStatus();
+  }
+  std::cout << "node " << node
+            << " is being drained; run `cairn cluster why` to follow the progress\n";
+  for (const std::string& warning : warnings) std::cerr << "warning: " << warning << '\n';
+  return absl::OkStatus();
+}
+
+absl::Status SetSettings(Admin& admin, const ClusterFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const ClusterSettings settings, admin.AlterCluster(flags.settings));
+  if (flags.client.output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(Json{{"grace_ms", settings.grace_ms},
+                                     {"copy_rate_mib", settings.copy_rate_mib}})
+              << '\n';
+  } else {
+    std::cout << "grace_ms " << settings.grace_ms << "\ncopy_rate_mib " << settings.copy_rate_mib
+              << '\n';
+  }
+  return absl::OkStatus();
+}
+
+// resume, remove and confirm-clock: makes the change, and prints `text` when it is done.
 absl::Status ChangeNode(Admin& admin, const ClusterFlags& flags,
                         absl::Status (Admin::*change)(int32_t), const char* key, const char* text) {
   CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
@@ -272,11 +302,11 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
                    "ID or name of the new leader (default: any eligible replica)")
       ->type_name("NODE");
 
-  AddNodeCommand(
+  auto [drain, drain_flags] = AddAdminSubcommand<ClusterFlags>(
       *cluster, chosen, "drain",
       "Decommission a node: move its replicas to other nodes, then remove it from the cluster",
-      &Admin::DrainNode, "draining",
-      "is being drained; run `cairn cluster why` to follow the progress");
+      DrainNode);
+  drain->add_option("NODE", drain_flags->node, "Node ID or name")->required();
   AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain in progress", &Admin::ResumeNode,
                  "resumed", "accepts replicas again");
   AddNodeCommand(*cluster, chosen, "remove", "Permanently remove a node that holds no replicas",
@@ -285,6 +315,16 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
       *cluster, chosen, "confirm-clock",
       "Confirm that a node's clock is correct, so that the node resumes time-based retention",
       &Admin::ConfirmClock, "confirmed", "has resumed time-based retention");
+
+  auto [set, set_flags] = AddAdminSubcommand<ClusterFlags>(
+      *cluster, chosen, "set", "Change cluster-wide settings without a restart, and show them",
+      SetSettings);
+  AddNumber(*set, "--grace-ms", set_flags->settings.grace_ms, Unit::kMilliseconds,
+            "How long a node may be unreachable before its replicas are rebuilt on other nodes "
+            "(initially 5m)");
+  AddNumber(*set, "--copy-rate-mib", set_flags->settings.copy_rate_mib,
+            "MiB per second that each node may spend on filling new replicas (initially 100)")
+      ->type_name("N");
   AddRecoverCommand(*cluster, chosen);
   AddGossipCommands(*cluster, chosen);
 }

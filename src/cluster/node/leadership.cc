@@ -6,6 +6,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
 
 namespace cairn::cluster {
@@ -73,11 +74,15 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   });
 }
 
-// Returns the next replica that answers and does not lead, or 0.
+// Returns the next replica that answers and does not lead, preferably one in sync; or 0.
 NodeId Leadership::OtherReplica(GroupId group, const std::vector<NodeId>& replicas) const {
   const NodeId leader = core_.LeaderOf(group);
   const int64_t now_ms = core_.NowMs();
-  for (const NodeId node : replicas) {
+  const std::vector<NodeId> lagging = core_.lags.Find(group, leader, now_ms);
+  std::vector<NodeId> candidates = replicas;
+  std::stable_partition(candidates.begin(), candidates.end(),
+                        [&](NodeId node) { return !Contains(lagging, node); });
+  for (const NodeId node : candidates) {
     if (node == leader) continue;
     if (node == core_.id()) return node;
     const auto heard = core_.transport->LastHeardMs(node);
@@ -106,21 +111,37 @@ void Leadership::OnTransfer(const TransferRequest& request,
     return done(base::MakeError(absl::StatusCode::kUnavailable, "no replica of this group here",
                                 base::reason::kNotLeader));
   }
-  hosted->loop->Post([self = core_.id(), hosted, to = request.to,
-                      then = std::move(done)]() mutable {
-    if (absl::Status begun = hosted->replica->Transfer(to); !begun.ok())
-      return then(std::move(begun));
-    const auto follows = [hosted, self] {
-      const NodeId leader = hosted->replica->leader();
-      return leader.value() != 0 && leader != self;
-    };
+  // A replica that has just returned gets a moment to catch up.
+  const auto in_sync = [this, hosted, to = request.to] {
+    return hosted->replica->SyncOf(to) != consensus::FollowerSync::kBehind &&
+           !core_.lags.HasDiskTrouble(to, core_.NowMs());
+  };
+  hosted->loop->Post([this, hosted, in_sync, to = request.to, then = std::move(done)]() mutable {
     env::WaitUntil(
-        *hosted->loop, kTransferPolling, follows, [respond = std::move(then)](bool moved) mutable {
-          if (moved) return respond(absl::OkStatus());
-          respond(absl::AbortedError(
-              "the other replica did not take over in time; this node remains the leader"));
+        *hosted->loop, kTransferPolling, in_sync,
+        [this, hosted, to, respond = std::move(then)](bool ready) mutable {
+          if (ready) return BeginTransfer(hosted, to, std::move(respond));
+          respond(absl::FailedPreconditionError(base::StrCat(
+              "node ", to.value(), " is not in sync; it will take over once it has caught up")));
         });
   });
+}
+
+void Leadership::BeginTransfer(const std::shared_ptr<const broker::HostedReplica>& hosted,
+                               NodeId to, absl::AnyInvocable<void(absl::Status)> done) const {
+  if (absl::Status begun = hosted->replica->Transfer(to); !begun.ok()) {
+    return done(std::move(begun));
+  }
+  const auto follows = [hosted, self = core_.id()] {
+    const NodeId leader = hosted->replica->leader();
+    return leader.value() != 0 && leader != self;
+  };
+  env::WaitUntil(
+      *hosted->loop, kTransferPolling, follows, [respond = std::move(done)](bool moved) mutable {
+        if (moved) return respond(absl::OkStatus());
+        respond(absl::AbortedError(
+            "the other replica did not take over in time; this node remains the leader"));
+      });
 }
 
 void Leadership::OnGroupLeader(GroupId group, NodeId leader) {

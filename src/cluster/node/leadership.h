@@ -4,6 +4,7 @@
 // Thread-safe.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -19,8 +20,8 @@ class Leadership {
 
   // Makes `to` the leader and the preferred leader; 0 picks another replica. `done` gets the new
   // leader, on any thread. Errors: NOT_FOUND as Topics::FindGroup; FAILED_PRECONDITION with
-  // NOT_A_REPLICA, or when `to` cannot lead; UNAVAILABLE with NOT_LEADER while no node leads;
-  // ABORTED when `to` did not take over.
+  // NOT_A_REPLICA, or when `to` is not in sync or cannot lead; UNAVAILABLE with NOT_LEADER while no
+  // node leads; ABORTED when `to` did not take over.
   using LeaderDone = absl::AnyInvocable<void(absl::StatusOr<NodeId>)>;
   void Transfer(std::string_view topic, PartitionId partition, NodeId to, LeaderDone done);
   // As broker::ReplicaHost::Dependencies::on_leader.
@@ -30,6 +31,8 @@ class Leadership {
   NodeId OtherReplica(GroupId group, const std::vector<NodeId>& replicas) const;
   void TransferGroup(GroupId group, NodeId to, LeaderDone done);
   void OnTransfer(const TransferRequest& request, absl::AnyInvocable<void(absl::Status)> done);
+  void BeginTransfer(const std::shared_ptr<const broker::HostedReplica>& hosted, NodeId to,
+                     absl::AnyInvocable<void(absl::Status)> done) const;  // on the replica's loop
   void OnMembers(GroupId group, absl::AnyInvocable<void(absl::StatusOr<GroupMembers>)> done);
 
   NodeCore& core_;

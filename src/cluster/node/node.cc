@@ -78,6 +78,8 @@ absl::Status Node::Start() {
           .openers = core_.dependencies.openers,
           .stable = core_.stable.get(),
           .peers = &core_,
+          .copies = &core_.copies,
+          .archive = &references_,
           .on_leader = [this](GroupId group,
                               NodeId leader) { leadership_.OnGroupLeader(group, leader); },
           .on_closed = [this](GroupId group,
@@ -202,6 +204,8 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
           .group_commit = &core_.host->group_commit(kControllerGroup),
           .stable = core_.stable.get(),
           .peers = &core_,
+          .copies = &core_.controller_copies,
+          .archive = nullptr,
           .counters = &core_.host->counters().raft,
           .on_closed = [this](GroupId group,
                               const absl::Status& why) { OnGroupClosed(group, why); }},
@@ -229,6 +233,10 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .lost = core_.lost,
       .shortages = &core_.shortages,
       .answering = &core_.answering,
+      .lags = &core_.lags,
+      .steps = &core_.replication_steps(),
+      .disk_trouble =
+          [this] { return core_.host->disk_full() || !core_.disk_watch->state().status.ok(); },
       .free_bytes = [this] { return core_.disk_watch->state().free_bytes; },
       .empty_nodes = [this] { return compaction_marks_->empty_nodes(); },
       .tidy =
@@ -298,6 +306,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
       core_.transport->RemovePeer(node);
     }
   }
+  core_.copies.SetRate(static_cast<uint64_t>(view->metadata.settings.copy_rate_mib) << 20);
   const AccessPolicy& policy = view->metadata.access_policy;
   if (policy.version != 0 && core_.dependencies.on_access_policy)
     core_.dependencies.on_access_policy(policy);
@@ -379,6 +388,7 @@ void Node::Stop() {
     core_.loop().Post([&] {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
       repair_desk_.Stop();
+      references_.Stop();
       if (core_.compactor != nullptr) core_.compactor->Stop();
       if (compaction_marks_ != nullptr) compaction_marks_->Stop();
       core_.scope.Stop();

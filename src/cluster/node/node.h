@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "cluster/node/archive_references.h"
 #include "cluster/node/clock_desk.h"
 #include "cluster/node/commands.h"
 #include "cluster/node/health_check.h"
@@ -122,6 +123,14 @@ class Node final : public broker::Broker {
   std::string AddressOf(NodeId node) const { return core_.AddressOf(node); }
   // Whether the other node answers this one.
   bool Answers(NodeId node) const { return core_.answering.Has(node); }
+  // As Answers, but false for silent nodes even while this node hears no majority.
+  bool Hears(NodeId node) const { return core_.answering.Hears(node); }
+  // True while too many of the controller's voters are silent for it to be elected.
+  bool LacksMajority() const { return !core_.answering.missing_voters().empty(); }
+  // The replicas of the partition that `leader` reports as out of sync, including standbys.
+  std::vector<NodeId> LaggingReplicas(GroupId group, NodeId leader) const {
+    return core_.lags.Find(group, leader, core_.NowMs());
+  }
   // True if the node can serve without other nodes: it is the only voter of the controller's Raft
   // group, or waits to found a cluster. Waits for the loop.
   bool StandsAlone() const;
@@ -178,6 +187,7 @@ class Node final : public broker::Broker {
   Reports reports_{core_, standing_};
   ClockDesk clock_desk_{core_};
   RepairDesk repair_desk_;
+  ArchiveReferences references_{core_};
   std::shared_ptr<CompactionMarks> compaction_marks_;
   CompactionCounters compaction_counters_;
   bool gossips_ = false;  // the membership knows this node

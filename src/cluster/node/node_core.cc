@@ -9,6 +9,8 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/membership/gossip_membership.h"
+#include "cluster/plan/lost_majority.h"
+#include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/supervisor.h"
 
 namespace cairn::cluster {
@@ -81,6 +83,11 @@ GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
   return {.leader = told.leader, .term = told.term};
 }
 
+const ReplicationSteps& NodeCore::replication_steps() const {
+  static const ReplicationSteps kStandard;
+  return options.replication_steps != nullptr ? *options.replication_steps : kStandard;
+}
+
 std::string NodeCore::AddressOf(NodeId node) const {
   const auto view = metadata();
   const NodeInfo* info = view->metadata.FindNode(node);
@@ -146,6 +153,9 @@ absl::Status NodeCore::NoLeader(GroupId group) const {
     if (member) {
       const auto damages = controller->replica().log()->damages();
       if (!damages.empty()) return log::DamagedWithoutLeader(damages.front());
+    }
+    if (const std::vector<NodeId> missing = answering.missing_voters(); !missing.empty()) {
+      return LostMajorityError(view->metadata, missing, answering.heard());
     }
     why = "the cluster currently has no controller; try again";
     for (const auto& [node, what] : shortages.Now(NowMs())) {

@@ -18,10 +18,12 @@
 #include "cluster/peers/answering_nodes.h"
 #include "cluster/peers/peer_addresses.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/replicas/lag_table.h"
 #include "cluster/replicas/leader_table.h"
 #include "cluster/upkeep/disk_watch.h"
 #include "cluster/upkeep/node_clock.h"
 #include "cluster/upkeep/shortages.h"
+#include "consensus/peer/copy_budget.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/stable_store.h"
 #include "env/scope.h"
@@ -74,6 +76,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
 
   // The leader of a partition's Raft group.
   GroupLeadership LeadershipOf(GroupId group) const;
+  const ReplicationSteps& replication_steps() const;
   std::string AddressOf(NodeId node) const;
   std::vector<NodeId> OtherMembers() const;
   // The addresses where this node may ask to be let in.
@@ -130,6 +133,9 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::atomic<bool> ended{false};   // by End
   env::Scope scope;                 // on the controller's loop; stopped with the node
 
+  consensus::CopyBudget copies{options.copies};  // of all partitions
+  // The metadata waits for no partition, and has no rate limit.
+  consensus::CopyBudget controller_copies{options.copies};
   std::unique_ptr<broker::DataDirectory> directory;
   std::unique_ptr<env::KeyValueStore> store;
   std::unique_ptr<consensus::StableStore> stable;
@@ -138,6 +144,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   Peers peers;
   std::unique_ptr<consensus::PeerTransport> transport;
   LeaderTable leaders;
+  LagTable lags;
   PeerAddresses addresses;
   AnsweringNodes answering;
   Shortages shortages;

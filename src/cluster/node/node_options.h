@@ -16,6 +16,7 @@
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/peers.h"
 #include "cluster/replicas/compaction_limits.h"
+#include "consensus/peer/copy_limits.h"
 #include "consensus/peer/peer_transport.h"
 #include "env/key_value_store.h"
 #include "telemetry/tracer.h"
@@ -23,12 +24,16 @@
 namespace cairn::cluster {
 
 class GossipMembership;
+class ReplicationSteps;
 
 struct NodeOptions {
   broker::BrokerOptions broker;
   consensus::RaftTimeouts timeouts;
   MetadataLogOptions metadata_log;
   CompactionLimits compaction;
+  consensus::CopyLimits copies;
+  const ReplicationSteps* replication_steps =
+      nullptr;                              // outlives the node; null: the standard steps
   NodeDescription description;              // name, rpc_address, rack, version
   std::vector<std::string> join_addresses;  // empty: do not join
   // Found a cluster if no node at the join addresses belongs to one.

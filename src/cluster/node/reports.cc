@@ -4,14 +4,20 @@
 
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 #include "cluster/upkeep/supervisor.h"
 
 namespace cairn::cluster {
 
 Reports::Reports(NodeCore& core, const Standing& standing) : core_(core), standing_(standing) {
-  core.peers.Serve<calls::Explain>(core.scope, [this](NodeId, NoPayload, auto respond) {
-    core_.supervisor->WhenLooked(
-        [this, then = std::move(respond)]() mutable { then(ReportHere()); });
+  core.peers.Serve<calls::Explain>(core.scope, [this](NodeId from, NoPayload, auto respond) {
+    core_.supervisor->WhenLooked([this, from, then = std::move(respond)]() mutable {
+      absl::StatusOr<ClusterReport> report = ReportHere();
+      if (report.ok()) {
+        report->legacy_format = !Supports(core_.metadata()->metadata, from, feature::kLagReports);
+      }
+      then(std::move(report));
+    });
   });
   core.peers.Serve<calls::Inquire>([this](NodeId, Inquiry inquiry, auto respond) {
     AnswerInquiry(std::move(inquiry), std::move(respond));
@@ -36,7 +42,14 @@ std::vector<ServerView> Reports::Servers() const {
 
 void Reports::Report(ReportDone done) {
   if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
-  core_.peers.CallLeader<calls::Explain>(kControllerGroup, {}, std::move(done));
+  core_.peers.CallLeader<calls::Explain>(
+      kControllerGroup, {},
+      [this, then = std::move(done)](absl::StatusOr<ClusterReport> report) mutable {
+        // A standby remembers its last leader, however long that node has been silent.
+        const bool lost = !report.ok() && !core_.answering.missing_voters().empty();
+        if (lost) return then(core_.NoLeader(kControllerGroup));
+        then(std::move(report));
+      });
 }
 
 absl::StatusOr<ClusterReport> Reports::ReportHere() const {

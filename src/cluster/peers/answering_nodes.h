@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/types.h"
@@ -16,10 +17,11 @@ namespace cairn::cluster {
 class AnsweringNodes {
  public:
   // `members` counts all nodes, this one included. `heard` holds the nodes that answer.
-  void Update(size_t members, std::set<NodeId> heard) {
+  void Update(size_t members, std::set<NodeId> heard, std::vector<NodeId> missing_voters) {
     const base::MutexLock lock(mutex_);
     knows_ = heard.size() > members / 2;
     heard_ = std::move(heard);
+    missing_voters_ = std::move(missing_voters);
   }
 
   bool Has(NodeId node) const {
@@ -31,11 +33,21 @@ class AnsweringNodes {
     const base::MutexLock lock(mutex_);
     return heard_.contains(node);
   }
+  std::set<NodeId> heard() const {
+    const base::MutexLock lock(mutex_);
+    return heard_;
+  }
+  // The controller's silent voters, if the others are no majority. Otherwise empty.
+  std::vector<NodeId> missing_voters() const {
+    const base::MutexLock lock(mutex_);
+    return missing_voters_;
+  }
 
  private:
   mutable base::Mutex mutex_;
   bool knows_ CAIRN_GUARDED_BY(mutex_) = false;
   std::set<NodeId> heard_ CAIRN_GUARDED_BY(mutex_);
+  std::vector<NodeId> missing_voters_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::cluster

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/archive/reference_codec.h"
 #include "cluster/peers/peer_call.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/produce_codec.h"
@@ -17,6 +18,7 @@
 #include "cluster/reads/read_codec.h"
 #include "cluster/replicas/clean_report.h"
 #include "cluster/replicas/entries_codec.h"
+#include "cluster/replicas/lag_table.h"
 
 namespace cairn::cluster::calls {
 
@@ -74,5 +76,9 @@ using Reach = PeerCall<21, ReachReport, NoPayload, 5'000>;
 using Kafka = PeerCall<22, std::string, std::string, 0>;
 // How far the sender's compacted logs are clean, to their leaders.
 using Clean = PeerCall<23, CleanReport, CleanAnswer, 10'000>;
+// The replicas that are out of sync in the sender's partitions, to all nodes.
+using Lagging = PeerCall<24, LagReport, NoPayload, 5'000>;
+// A leader's reference to archived entries. Answered when the follower's replica has them.
+using LoadEntries = PeerCall<25, LoadRequest, LoadAnswer, 30'000>;
 
 }  // namespace cairn::cluster::calls

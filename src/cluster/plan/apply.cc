@@ -394,6 +394,7 @@ Result ApplyTo(Metadata& metadata, const ChangeSettings& c) {
       c.default_replication_factor.value_or(settings.default_replication_factor);
   settings.grace_ms = c.grace_ms.value_or(settings.grace_ms);
   settings.controller_voters = c.controller_voters.value_or(settings.controller_voters);
+  settings.copy_rate_mib = c.copy_rate_mib.value_or(settings.copy_rate_mib);
   CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(settings));
   metadata.settings = settings;
   return CommandResult{};

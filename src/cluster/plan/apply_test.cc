@@ -274,6 +274,7 @@ TEST(ApplyTest, SettingsHaveRanges) {
   EXPECT_EQ(metadata.settings.controller_voters, 3);
   EXPECT_TRUE(absl::IsInvalidArgument(Refused(metadata, ChangeSettings{.controller_voters = 4})));
   EXPECT_TRUE(absl::IsInvalidArgument(Refused(metadata, ChangeSettings{.grace_ms = 0})));
+  EXPECT_TRUE(absl::IsInvalidArgument(Refused(metadata, ChangeSettings{.copy_rate_mib = 0})));
 }
 
 TEST(ApplyTest, APolicyReplacesTheOneThatWasExpected) {

@@ -14,7 +14,7 @@ namespace {
 using consensus::Member;
 using consensus::MemberRole;
 
-Json MemberJson(NodeId node, const GroupView& view) {
+Json MemberJson(NodeId node, const GroupView& view, bool legacy_format) {
   Json json = {{"node", node.value()},
                {"voter", view.configuration.IsVoter(node) ? 1 : 0},
                {"reachable", 0},
@@ -24,6 +24,10 @@ Json MemberJson(NodeId node, const GroupView& view) {
   json["reachable"] = seen->second.reachable ? 1 : 0;
   json["damaged"] = seen->second.damaged ? 1 : 0;
   if (seen->second.lag_entries) json["lag"] = *seen->second.lag_entries;
+  if (legacy_format) return json;
+  json["behind"] = seen->second.behind ? 1 : 0;
+  if (seen->second.disk_trouble) json["disk_trouble"] = 1;
+  if (seen->second.lag_bytes) json["lag_bytes"] = *seen->second.lag_bytes;
   return json;
 }
 
@@ -44,6 +48,12 @@ GroupView ReadGroup(FieldReader& fields, const char* members_key) {
     if (member.Has("lag")) {
       seen.lag_entries = static_cast<uint64_t>(member.Integer("lag", 0, INT64_MAX));
     }
+    seen.behind = member.Has("behind") ? member.Integer("behind", 0, 1) == 1
+                                       : seen.lag_entries.value_or(0) > kLegacyInSyncEntries;
+    seen.disk_trouble = member.Has("disk_trouble") && member.Integer("disk_trouble", 0, 1) == 1;
+    if (member.Has("lag_bytes")) {
+      seen.lag_bytes = static_cast<uint64_t>(member.Integer("lag_bytes", 0, INT64_MAX));
+    }
     member.Finish();
   }
   if (fields.ok()) view.configuration = consensus::Configuration(std::move(members));
@@ -61,7 +71,7 @@ std::string Encode(const ClusterReport& report) {
   for (const auto& [group, view] : report.groups) {
     Json members = Json::array();
     for (const Member& member : view.configuration.members()) {
-      members.push_back(MemberJson(member.node, view));
+      members.push_back(MemberJson(member.node, view, report.legacy_format));
     }
     json["groups"].push_back(
         {{"group", group.value()}, {"leader", view.leader.value()}, {"members", members}});

@@ -23,6 +23,8 @@ struct ClusterReport {
   // As their leaders report them, where that is not long ago. Without times.
   std::map<GroupId, GroupView> groups;
   std::vector<Wait> waits;
+  // The receiver runs a release before 0.4, which rejects the newer fields of members.
+  bool legacy_format = false;
 };
 
 std::string Encode(const ClusterReport& report);

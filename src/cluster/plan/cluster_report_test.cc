@@ -23,6 +23,8 @@ ClusterReport Example() {
   view.members[NodeId(1)] = {.reachable = true, .lag_entries = 0};
   view.members[NodeId(2)] = {.reachable = true, .lag_entries = {}, .damaged = true};
   view.members[NodeId(3)] = {.reachable = false, .lag_entries = 1'203'112};
+  view.members[NodeId(1)].behind = view.members[NodeId(2)].disk_trouble = true;
+  view.members[NodeId(3)].lag_bytes = 7;
   report.groups[GroupOf(TopicNumber(7), PartitionId(3))] = view;
   report.waits = {{"node 3 (c)", "has been silent for 42 s"}};
   return report;
@@ -43,10 +45,26 @@ TEST(ClusterReportTest, SurvivesTheWire) {
     EXPECT_EQ(view.members.at(node).reachable, member.reachable);
     EXPECT_EQ(view.members.at(node).damaged, member.damaged);
     EXPECT_EQ(view.members.at(node).lag_entries, member.lag_entries);
+    EXPECT_EQ(view.members.at(node).lag_bytes, member.lag_bytes);
+    EXPECT_EQ(view.members.at(node).behind, member.behind);
+    EXPECT_EQ(view.members.at(node).disk_trouble, member.disk_trouble);
   }
   ASSERT_EQ(decoded->waits.size(), 1u);
   EXPECT_EQ(decoded->waits[0].about, "node 3 (c)");
   EXPECT_EQ(decoded->waits[0].why, "has been silent for 42 s");
+}
+
+TEST(ClusterReportTest, OlderReleasesGetNoNewFieldsAndAreJudgedByEntries) {
+  ClusterReport report = Example();
+  report.legacy_format = true;
+  const std::string text = Encode(report);
+  for (const char* field : {"behind", "disk_trouble", "lag_bytes"}) {
+    EXPECT_EQ(text.find(field), std::string::npos) << field;
+  }
+  const auto decoded = DecodeClusterReport(text);
+  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  EXPECT_FALSE(decoded->groups.begin()->second.members.at(NodeId(1)).behind);
+  EXPECT_TRUE(decoded->groups.begin()->second.members.at(NodeId(3)).behind);
 }
 
 TEST(ClusterReportTest, RefusesWhatItDidNotWrite) {

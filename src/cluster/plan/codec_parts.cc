@@ -41,9 +41,14 @@ Json ToJson(const std::vector<NodeId>& nodes) {
 }
 
 Json ToJson(const ClusterSettings& settings) {
-  return {{"default_replication_factor", settings.default_replication_factor},
-          {"grace_ms", settings.grace_ms},
-          {"controller_voters", settings.controller_voters}};
+  Json json = {{"default_replication_factor", settings.default_replication_factor},
+               {"grace_ms", settings.grace_ms},
+               {"controller_voters", settings.controller_voters}};
+  // Releases before 0.4 reject the member.
+  if (settings.copy_rate_mib != ClusterSettings().copy_rate_mib) {
+    json["copy_rate_mib"] = settings.copy_rate_mib;
+  }
+  return json;
 }
 
 // The first releases stop at an unknown member. So a newer member is written only when it is used,
@@ -85,6 +90,10 @@ ClusterSettings ReadClusterSettings(FieldReader reader) {
   settings.grace_ms = reader.Integer("grace_ms", INT64_MIN, INT64_MAX);
   settings.controller_voters =
       static_cast<int32_t>(reader.Integer("controller_voters", INT32_MIN, INT32_MAX));
+  if (reader.Has("copy_rate_mib")) {
+    settings.copy_rate_mib =
+        static_cast<int32_t>(reader.Integer("copy_rate_mib", INT32_MIN, INT32_MAX));
+  }
   reader.Finish();
   return settings;
 }

@@ -261,5 +261,12 @@ TEST(InquiryCodecTest, EveryQuestionSurvivesAndNothingElseIsTaken) {
   }
 }
 
+TEST(CopyRateCodecTest, IsWrittenOnlyAfterItWasChanged) {
+  Metadata metadata = TestCluster(1);
+  EXPECT_EQ(metadata.Encode().find("copy_rate_mib"), std::string::npos);
+  Do(metadata, DecodeCommand(Encode(Command(ChangeSettings{.copy_rate_mib = 7}))).value());
+  EXPECT_EQ(Metadata::Decode(metadata.Encode()).value().settings.copy_rate_mib, 7);
+}
+
 }  // namespace
 }  // namespace cairn::cluster

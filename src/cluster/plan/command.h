@@ -148,6 +148,7 @@ struct ChangeSettings {
   std::optional<int32_t> default_replication_factor;
   std::optional<int64_t> grace_ms;
   std::optional<int32_t> controller_voters;
+  std::optional<int32_t> copy_rate_mib = {};
   friend bool operator==(const ChangeSettings&, const ChangeSettings&) = default;
 };
 

@@ -261,6 +261,7 @@ struct Codec<ChangeSettings> {
     }
     if (c.grace_ms) json["grace_ms"] = *c.grace_ms;
     if (c.controller_voters) json["controller_voters"] = *c.controller_voters;
+    if (c.copy_rate_mib) json["copy_rate_mib"] = *c.copy_rate_mib;
   }
   static void Read(FieldReader& reader, ChangeSettings& c) {
     if (reader.Has("default_replication_factor")) {
@@ -271,6 +272,9 @@ struct Codec<ChangeSettings> {
     if (reader.Has("controller_voters")) {
       c.controller_voters =
           static_cast<int32_t>(reader.Integer("controller_voters", INT32_MIN, INT32_MAX));
+    }
+    if (reader.Has("copy_rate_mib")) {
+      c.copy_rate_mib = static_cast<int32_t>(reader.Integer("copy_rate_mib", INT32_MIN, INT32_MAX));
     }
   }
 };

@@ -93,6 +93,9 @@ absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
   if (std::holds_alternative<SetUser>(command) || std::holds_alternative<DeleteUser>(command)) {
     return Require(metadata, feature::kUsers);
   }
+  if (const auto* change = std::get_if<ChangeSettings>(&command); change && change->copy_rate_mib) {
+    return Require(metadata, feature::kCopyRate);
+  }
   return absl::OkStatus();
 }
 

@@ -45,6 +45,17 @@ TEST(FeaturesTest, AppendTimeAndAnEmptyCleanupPolicyWaitForVersion4) {
   }
 }
 
+TEST(FeaturesTest, TheCopyRateWaitsForVersion4ButTheGraceTimeDoesNot) {
+  ChangeSettings change;
+  change.grace_ms = 1'000;
+  Command command = change;
+  EXPECT_TRUE(FitToAllNodes(ClusterOf("0.4.0", "0.3.0"), command).ok());
+  change.copy_rate_mib = 10;
+  command = change;
+  EXPECT_TRUE(absl::IsFailedPrecondition(FitToAllNodes(ClusterOf("0.4.0", "0.3.0"), command)));
+  EXPECT_TRUE(FitToAllNodes(ClusterOf("0.4.0", "0.4.0"), command).ok());
+}
+
 TEST(FeaturesTest, LeavesCommandsAsTheyAreWhereAllNodesKnowThem) {
   for (const auto& [first, second] :
        {std::pair("0.2.0", "0.2.1"), {"0.10.0", "1.0.0"}, {"built-by-hand", "0.2.0"}}) {

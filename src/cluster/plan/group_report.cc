@@ -10,7 +10,15 @@ namespace cairn::cluster {
 namespace {
 
 enum : uint8_t { kMayChange = 1 };
-enum : uint8_t { kReachable = 1, kDamaged = 2, kLagKnown = 4 };
+enum : uint8_t {
+  kReachable = 1,
+  kDamaged = 2,
+  kLagKnown = 4,
+  kJudgedByTime = 8,
+  kMemberBehind = 16,
+  kDiskTrouble = 32,
+  kHasLagBytes = 64,
+};
 
 class Reader {
  public:
@@ -41,7 +49,26 @@ absl::StatusOr<MemberView> TakeMember(Reader& reader) {
   member.reachable = (flags & kReachable) != 0;
   member.damaged = (flags & kDamaged) != 0;
   if ((flags & kLagKnown) != 0) member.lag_entries = lag;
+  member.behind =
+      (flags & kJudgedByTime) != 0 ? (flags & kMemberBehind) != 0 : lag > kLegacyInSyncEntries;
+  member.disk_trouble = (flags & kDiskTrouble) != 0;
+  if ((flags & kHasLagBytes) != 0) {
+    CAIRN_ASSIGN_OR_RETURN(member.lag_bytes, reader.Take<uint64_t>());
+  }
   return member;
+}
+
+// Older releases ignore flags that they do not know.
+void AppendMember(const MemberView& member, std::string& bytes) {
+  const bool has_lag_bytes = member.lag_bytes.has_value();
+  const int flags = (member.reachable ? kReachable : 0) | (member.damaged ? kDamaged : 0) |
+                    (member.lag_entries ? kLagKnown : 0) | kJudgedByTime |
+                    (member.behind ? kMemberBehind : 0) | (member.disk_trouble ? kDiskTrouble : 0) |
+                    (has_lag_bytes ? kHasLagBytes : 0);
+  base::AppendLittleEndian(bytes, static_cast<uint8_t>(flags));
+  base::AppendLittleEndian<int64_t>(bytes, member.reachable_for_ms);
+  base::AppendLittleEndian<uint64_t>(bytes, member.lag_entries.value_or(0));
+  if (has_lag_bytes) base::AppendLittleEndian<uint64_t>(bytes, *member.lag_bytes);
 }
 
 absl::StatusOr<GroupView> TakeGroup(Reader& reader) {
@@ -72,11 +99,7 @@ std::string Encode(const GroupReport& report) {
     base::AppendLittleEndian(bytes, static_cast<uint16_t>(view.members.size()));
     for (const auto& [node, member] : view.members) {
       base::AppendLittleEndian<int32_t>(bytes, node.value());
-      base::AppendLittleEndian(bytes, static_cast<uint8_t>((member.reachable ? kReachable : 0) |
-                                                           (member.damaged ? kDamaged : 0) |
-                                                           (member.lag_entries ? kLagKnown : 0)));
-      base::AppendLittleEndian<int64_t>(bytes, member.reachable_for_ms);
-      base::AppendLittleEndian<uint64_t>(bytes, member.lag_entries.value_or(0));
+      AppendMember(member, bytes);
     }
   }
   return bytes;

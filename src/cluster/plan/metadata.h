@@ -120,6 +120,8 @@ struct ClusterSettings {
   int64_t grace_ms = 300'000;
   // Voters of group 0; odd. All other nodes are its standbys.
   int32_t controller_voters = 3;
+  // The MiB per second that a node sends to new replicas, or loads for them from the archive.
+  int32_t copy_rate_mib = 100;
 
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };

@@ -1,6 +1,7 @@
 #include "cluster/plan/next_step.h"
 
 #include <algorithm>
+#include <string_view>
 #include <tuple>
 
 #include "base/strings.h"
@@ -25,6 +26,7 @@ class Planner {
       Note("the last leader or membership change is not committed yet");
       return Wait();
     }
+    if (auto step = LeaveTroubledDisk()) return Do(*step);
     if (auto step = DropStandby()) return Do(*step);
     if (auto step = AddStandby()) return Do(*step);
     if (auto step = Promote()) return Do(*step);
@@ -70,6 +72,17 @@ class Planner {
     return Contains(target_.voters, node) || Contains(target_.standbys, node);
   }
 
+  // Notes why a member that answers does not keep up. `who` names it.
+  void NoteLag(const std::string& who, const MemberView& view, std::string_view state) {
+    if (view.disk_trouble) return Note(who + " has a full or failing disk");
+    if (!view.lag_entries.has_value()) return Note(who + " has not reported its progress");
+    if (*view.lag_entries == 0) return Note(who + " is running, but its replica does not answer");
+    const uint64_t mib = view.lag_bytes.value_or(0) >> 20;
+    Note(base::StrCat(who, state, " is ", WithCommas(*view.lag_entries), " entries behind",
+                      mib == 0 ? "" : base::StrCat(" (about ", WithCommas(mib), " MiB)")),
+         who + " is behind");
+  }
+
   // Of a configuration to be: can it commit?
   bool HasLiveMajority(const Configuration& to) const {
     size_t live = 0;
@@ -77,6 +90,19 @@ class Planner {
       if (member.role == MemberRole::kVoter && IsLive(member.node)) ++live;
     }
     return live > to.voter_count() / 2;
+  }
+
+  // Whether a new leader could commit. One that cannot would serve no reads, either.
+  bool MajorityKeepsUp() const {
+    const auto healthy = std::ranges::count_if(now_.members(), [this](const Member& member) {
+      if (member.role != MemberRole::kVoter) return false;
+      return member.node == view_.leader ? !LeaderHasDiskTrouble() : view_.KeepsUp(member.node);
+    });
+    return static_cast<size_t>(healthy) > now_.voter_count() / 2;
+  }
+  bool LeaderHasDiskTrouble() const {
+    const auto own = view_.members.find(view_.leader);
+    return own != view_.members.end() && own->second.disk_trouble;
   }
 
   std::optional<MembershipStep> DropStandby() {
@@ -116,11 +142,8 @@ class Planner {
         NoteSilent(node, who + " does not answer");
       } else if (view.damaged) {
         Note(who + " is repairing its damaged log");
-      } else if (!view.lag_entries.has_value()) {
-        Note(who + " has not reported its progress");
-      } else if (*view.lag_entries > kPromoteLagEntries) {
-        Note(base::StrCat(who, " is ", WithCommas(*view.lag_entries), " entries behind"),
-             who + " is behind");
+      } else if (!view.keeps_up()) {
+        NoteLag(who, view, "");
       } else if (!HasLiveMajority(to)) {
         Note(who + " has caught up, but adding it would leave too few live voters");
       } else {
@@ -154,19 +177,33 @@ class Planner {
     return std::nullopt;
   }
 
-  // The leader is to go: to the preferred leader, or whoever is closest.
-  std::optional<MembershipStep> HandOver() {
+  // The preferred leader, or the closest voter, among those that keep up and have answered for
+  // `stable_ms`.
+  std::optional<MembershipStep> ChooseSuccessor(int64_t stable_ms) const {
     std::optional<NodeId> best;
     std::tuple<bool, uint64_t> best_cost;
     for (const NodeId node : target_.voters) {
       const MemberView view = ViewOf(node);
-      if (!IsLive(node) || view.lag_entries.value_or(UINT64_MAX) > kPromoteLagEntries) continue;
+      if (node == view_.leader || !now_.IsVoter(node) || !view.keeps_up()) continue;
+      if (view.offered_lead || view.reachable_for_ms < stable_ms) continue;
       const std::tuple cost(node != target_.preferred_leader, *view.lag_entries);
       if (best.has_value() && cost >= best_cost) continue;
       best = node;
       best_cost = cost;
     }
-    if (best.has_value()) return MembershipStep{Kind::kTransfer, *best, now_};
+    if (!best.has_value()) return std::nullopt;
+    return MembershipStep{Kind::kTransfer, *best, now_};
+  }
+
+  // Otherwise the next record of an idle partition would be rejected.
+  std::optional<MembershipStep> LeaveTroubledDisk() const {
+    if (!LeaderHasDiskTrouble() || !MajorityKeepsUp()) return std::nullopt;
+    return ChooseSuccessor(kPreferredLeaderStableMs);
+  }
+
+  // The leader is to go.
+  std::optional<MembershipStep> HandOver() {
+    if (auto step = ChooseSuccessor(0)) return step;
     Note(base::StrCat("leader ", view_.leader.value(),
                       " must be removed, but no other voter has caught up to take over"));
     return std::nullopt;
@@ -181,8 +218,14 @@ class Planner {
       NoteSilent(node, who + "does not answer");
     } else if (view.damaged) {
       Note(who + "is repairing its damaged log");
-    } else if (view.lag_entries.value_or(UINT64_MAX) > kPromoteLagEntries) {
+    } else if (view.disk_trouble) {
+      Note(who + "has a full or failing disk");
+    } else if (!view.keeps_up()) {
       Note(who + "has not caught up");
+    } else if (!MajorityKeepsUp()) {
+      Note(who + "will take over once a majority of the replicas is in sync");
+    } else if (view.offered_lead) {
+      Note(who + "has not taken over; the transfer will be repeated");
     } else if (view.reachable_for_ms < kPreferredLeaderStableMs) {
       Note(base::StrCat(who, "will take over once it has been responsive for ",
                         kPreferredLeaderStableMs / 1000, " s"));
@@ -199,10 +242,8 @@ class Planner {
       const std::string who = base::StrCat("node ", node.value());
       if (!view.reachable) {
         NoteSilent(node, who + " does not answer the leader");
-      } else if (!view.damaged && view.lag_entries.value_or(0) > kPromoteLagEntries) {
-        Note(base::StrCat(who, " is catching up: it is ", WithCommas(*view.lag_entries),
-                          " entries behind"),
-             who + " is catching up");
+      } else if (!view.damaged && view.behind) {
+        NoteLag(who, view, " is catching up: it");
       }
     }
   }

@@ -1,7 +1,7 @@
 // NextStep: how the leader of a group brings its membership to what the metadata wants.
 //
 // Pure. The leader calls it whenever something changed and every few seconds, does the one step it
-// names, and calls it again. A replica is added as standby, promoted when it has caught up, and
+// names, and calls it again. A replica is added as standby, promoted when it keeps up, and
 // only then another is removed. No step leaves fewer live voters than the new configuration's
 // majority, and a leader never removes or demotes itself: it hands over first.
 #pragma once
@@ -18,9 +18,6 @@
 
 namespace cairn::cluster {
 
-// A standby this close is promoted: what is on its way to a healthy follower of a busy group. More
-// would make the commits behind the promotion wait for it.
-inline constexpr uint64_t kPromoteLagEntries = 1024;
 // Leadership goes back to the preferred leader when it has answered for this long, so that a node
 // that comes and goes does not take the leadership with it each time.
 inline constexpr int64_t kPreferredLeaderStableMs = 10'000;

@@ -54,6 +54,7 @@ TEST(NextStepTest, AddsThenPromotesThenRemoves) {
 TEST(NextStepTest, WaitsUntilAStandbyHasCaughtUp) {
   GroupView view = Group({1, 2, 3}, {4});
   view.members[NodeId(4)].lag_entries = 1'203'112;
+  view.members[NodeId(4)].behind = true;
   EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 is 1,203,112 entries behind");
   view.members[NodeId(4)].lag_entries = std::nullopt;
   EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 has not reported its progress");
@@ -63,13 +64,49 @@ TEST(NextStepTest, WaitsUntilAStandbyHasCaughtUp) {
   EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 is repairing its damaged log");
 }
 
-TEST(NextStepTest, NamesAVoterThatIsFarBehind) {
+TEST(NextStepTest, JudgesAVoterByTimeAndNotByEntries) {
   GroupView view = Group({1, 2, 3});
-  view.members[NodeId(3)].lag_entries = kPromoteLagEntries;
+  view.members[NodeId(3)].lag_entries = 5'000;
   EXPECT_EQ(Next(view, Target({1, 2, 3})), "waits: ");
-  view.members[NodeId(3)].lag_entries = 1'203'112;
+  view.members[NodeId(3)].lag_entries = 200;
+  view.members[NodeId(3)].lag_bytes = 200 << 20;
+  view.members[NodeId(3)].behind = true;
   EXPECT_EQ(Next(view, Target({1, 2, 3})),
-            "waits: node 3 is catching up: it is 1,203,112 entries behind");
+            "waits: node 3 is catching up: it is 200 entries behind (about 200 MiB)");
+  EXPECT_EQ(Next(view, Target({3, 1, 2})), "waits: node 3 should lead and has not caught up");
+  view.members[NodeId(3)].lag_entries = 0;
+  EXPECT_EQ(Next(view, Target({1, 2, 3})),
+            "waits: node 3 is running, but its replica does not answer");
+}
+
+TEST(NextStepTest, ANodeWithAFullDiskIsNeitherPromotedNorOfferedTheLead) {
+  GroupView view = Group({1, 2, 3}, {4});
+  view.members[NodeId(4)].disk_trouble = true;
+  EXPECT_EQ(Next(view, Target({1, 2, 4})), "waits: standby 4 has a full or failing disk");
+  view = Group({1, 2, 3});
+  view.members[NodeId(3)].disk_trouble = true;
+  EXPECT_EQ(Next(view, Target({3, 1, 2})),
+            "waits: node 3 should lead and has a full or failing disk");
+}
+
+TEST(NextStepTest, ALeaderWithAFullDiskHandsOverIfAMajorityHasRoom) {
+  GroupView view = Group({1, 2, 3});
+  view.members[NodeId(1)].disk_trouble = true;
+  EXPECT_EQ(Next(view, Target({1, 2, 3})), "transfer 2: 1 2 3");
+  // A new leader could commit nothing, and would therefore serve no reads.
+  view.members[NodeId(2)].disk_trouble = true;
+  EXPECT_EQ(Next(view, Target({1, 2, 3})), "waits: ");
+  EXPECT_EQ(
+      Next(view, Target({3, 1, 2})),
+      "waits: node 3 should lead and will take over once a majority of the replicas is in sync");
+}
+
+TEST(NextStepTest, AFailedTransferIsNotRepeatedAtOnce) {
+  GroupView view = Group({1, 2, 3, 4});
+  view.members[NodeId(2)].offered_lead = true;
+  EXPECT_EQ(Next(view, Target({2, 1, 3, 4})),
+            "waits: node 2 should lead and has not taken over; the transfer will be repeated");
+  EXPECT_EQ(Next(view, Target({2, 3, 4})), "transfer 3: 1 2 3 4");
 }
 
 TEST(NextStepTest, NamesAVoterThatTheLeaderDoesNotReach) {
@@ -110,7 +147,7 @@ TEST(NextStepTest, NeverLeavesFewerThanALiveMajority) {
 TEST(NextStepTest, ALeaderHandsOverBeforeItGoes) {
   EXPECT_EQ(Next(Group({1, 2, 3, 4}), Target({4, 2, 3})), "transfer 4: 1 2 3 4");
   GroupView view = Group({1, 2, 3, 4});
-  view.members[NodeId(4)].lag_entries = 5000;
+  view.members[NodeId(4)].behind = true;
   view.members[NodeId(2)].lag_entries = 3;
   EXPECT_EQ(Next(view, Target({4, 2, 3})), "transfer 3: 1 2 3 4");
   view.members[NodeId(2)].lag_entries = view.members[NodeId(3)].lag_entries = std::nullopt;

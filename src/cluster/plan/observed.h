@@ -31,7 +31,23 @@ struct MemberView {
   // It has not said that it holds nothing of a compacted topic. Its records may be older than
   // deletions that the members do not have any more.
   bool may_hold_old_log = false;
+  // Its replica does not answer, or lacks entries that the leader had consensus::kInSyncMs ago.
+  bool behind = false;
+  bool disk_trouble = false;               // its node reports a full or failing disk
+  std::optional<uint64_t> lag_bytes = {};  // an estimate; nullopt: unknown
+  // It has not taken a recent offer of leadership. Only the leader knows; it is not reported.
+  bool offered_lead = false;
+
+  // The only test for "in sync" (docs/adr/0037).
+  bool keeps_up() const {
+    return reachable && !damaged && !disk_trouble && lag_entries.has_value() && !behind;
+  }
+  // Differs from !keeps_up() while a new leader has not heard from the member yet.
+  bool lags() const { return !reachable || damaged || disk_trouble || behind; }
 };
+
+// Releases before 0.4 report no more than a member's lag in entries, and accept this much.
+inline constexpr uint64_t kLegacyInSyncEntries = 1024;
 
 // A group, as its leader reports it. Also the input of NextStep, which that leader calls.
 struct GroupView {
@@ -41,6 +57,12 @@ struct GroupView {
   // The leader has committed an entry of its own term, and no configuration is uncommitted.
   bool may_change = true;
   std::map<NodeId, MemberView> members;  // also of nodes that are not members yet
+
+  // Whether the node is the leader, or a member that keeps up with it.
+  bool KeepsUp(NodeId node) const {
+    const auto member = members.find(node);
+    return node == leader || (member != members.end() && member->second.keeps_up());
+  }
 };
 
 // What gossip says of a node. Anybody who can send packets can have it say so: for operators to

@@ -24,6 +24,8 @@ std::vector<NodeId> Without(std::vector<NodeId> nodes, NodeId node) {
 
 // So long after the last word of its leader a group may need an operator.
 constexpr int64_t kLeaderlessMs = 10'000;
+// A round stops looking for moves after this many have met a busy node, which bounds its time.
+constexpr size_t kMaxDeferredChoices = 1'000;
 
 class Reconciler {
  public:
@@ -204,6 +206,10 @@ class Reconciler {
       advice +=
           base::StrCat(", or ", Plural(loss.movable, "replica"), loss.movable == 1 ? " is" : " are",
                        " rebuilt on other nodes after ", metadata_.settings.grace_ms / 1000, " s");
+      if (loss.leaderless == 0) {
+        advice += base::StrCat("; if it will not return, `cairn cluster drain ", node.value(),
+                               "` rebuilds ", loss.movable == 1 ? "it" : "them", " now");
+      }
     }
     if (loss.leaderless > 0 && silent_ms >= kLeaderlessMs) {
       advice += "; if it is permanently lost: cairn cluster recover --help";
@@ -298,7 +304,8 @@ class Reconciler {
     for (const Change& change : changes_) Decide(change);
     if (deferred_ > 0) {
       Note("cluster", base::StrCat(Plural(deferred_, "more partition"), " must change; at most ",
-                                   kMaxMoves, " change at a time"));
+                                   kMaxMoves, " change at a time, and a node receives at most ",
+                                   kMaxCopiesPerNode, " copies at a time"));
     }
   }
 
@@ -323,7 +330,9 @@ class Reconciler {
     if (!settled) {
       if (IsUnderWay(partition, *view, next)) ++moving_;
       for (const NodeId node : partition.replicas) {
-        if (!view->configuration.IsVoter(node)) promised_bytes_[node] += CopyBytes(group);
+        if (view->configuration.IsVoter(node)) continue;
+        promised_bytes_[node] += CopyBytes(group);
+        if (IsLarge(group)) ++copies_[node];
       }
       Redirect(group, partition, *view);
       return;
@@ -353,6 +362,24 @@ class Reconciler {
   uint64_t CopyBytes(GroupId group) const {
     const auto size = observed_.log_bytes.find(group);
     return size == observed_.log_bytes.end() ? 0 : size->second + size->second / 4;
+  }
+  bool IsLarge(GroupId group) const {
+    const auto size = observed_.log_bytes.find(group);
+    return size != observed_.log_bytes.end() && size->second >= kSmallLogBytes;
+  }
+  // Counts the copy for the node that is new in `replicas`. False when that node is busy: the move
+  // waits for it, because another node would be a worse place permanently.
+  bool AdmitCopy(GroupId group, const PartitionInfo& partition,
+                 const std::vector<NodeId>& replicas) {
+    const auto added = std::ranges::find_if(
+        replicas, [&](NodeId node) { return !Contains(partition.replicas, node); });
+    if (added == replicas.end() || !IsLarge(group)) return true;
+    if (copies_[*added] < kMaxCopiesPerNode) {
+      ++copies_[*added];
+      return true;
+    }
+    promised_bytes_[*added] -= CopyBytes(group);
+    return false;
   }
   // Usable nodes whose disks have no room for another copy.
   std::set<NodeId> FullFor(GroupId group) {
@@ -395,7 +422,7 @@ class Reconciler {
   void Decide(const Change& change) {
     const Topic& topic = metadata_.topics.at(TopicOf(change.group));
     const PartitionInfo& partition = *metadata_.FindPartition(change.group);
-    if (moving_ >= kMaxMoves) {
+    if (moving_ >= kMaxMoves || deferred_ >= kMaxDeferredChoices) {
       ++deferred_;
       return;
     }
@@ -408,6 +435,10 @@ class Reconciler {
       replicas = Replaced(topic, change.group, partition, change.node);
     }
     if (!replicas.has_value()) return;
+    if (!AdmitCopy(change.group, partition, *replicas)) {
+      ++deferred_;
+      return;
+    }
     ++moving_;
     Set(change.group, *std::move(replicas));
   }
@@ -537,6 +568,7 @@ class Reconciler {
   std::vector<Change> changes_;
   std::map<NodeId, uint64_t> promised_bytes_;  // for copies that are under way, or planned now
   std::map<NodeId, int64_t> replica_counts_;   // see ReplicasOn
+  std::map<NodeId, size_t> copies_;            // of large logs, likewise
   size_t moving_ = 0;
   size_t deferred_ = 0;
   size_t unsaid_ = 0;

@@ -22,9 +22,11 @@
 
 namespace cairn::cluster {
 
-// Partitions that change at one time, over the whole cluster: each of them streams a log, and
-// serving must go on meanwhile.
-inline constexpr size_t kMaxMoves = 8;
+// Partitions that change at one time, over the whole cluster.
+inline constexpr size_t kMaxMoves = 64;
+// Logs that one node receives at a time: it has to serve meanwhile. Smaller logs do not count.
+inline constexpr size_t kMaxCopiesPerNode = 4;
+inline constexpr uint64_t kSmallLogBytes = 1 << 20;
 // More are summed up in one.
 inline constexpr size_t kMaxWaits = 1000;
 

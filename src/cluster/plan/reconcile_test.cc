@@ -47,9 +47,11 @@ TEST(ReconcileTest, ADeadNodeIsReplacedWhenTheGraceTimeIsOver) {
   cluster.Kill(NodeId(3));
   cluster.Run(4);
   EXPECT_EQ(cluster.TakeTranscript(), "");
-  EXPECT_EQ(cluster.Why(),
-            "node 3 (c): has not answered for 40 s; 1 partition has a new leader, and writes "
-            "continue; restart it, or 1 replica is rebuilt on other nodes after 300 s\n");
+  EXPECT_EQ(
+      cluster.Why(),
+      "node 3 (c): has not answered for 40 s; 1 partition has a new leader, and writes "
+      "continue; restart it, or 1 replica is rebuilt on other nodes after 300 s; if it will not "
+      "return, `cairn cluster drain 3` rebuilds it now\n");
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.TakeTranscript(),
             "680 s controller: node 3 (c) is dead\n"
@@ -231,12 +233,21 @@ TEST(ReconcileTest, AMoveWhoseTargetDiesGoesElsewhere) {
   EXPECT_EQ(cluster.Why(), "");
 }
 
-TEST(ReconcileTest, OnlySoManyPartitionsMoveAtOnce) {
+TEST(ReconcileTest, SmallLogsMoveUpToTheLimitOfTheCluster) {
+  ToyCluster cluster = AtRest(1, 70);
+  cluster.log_bytes_ = kSmallLogBytes - 1;
+  cluster.Add();
+  cluster.Run(1);
+  EXPECT_THAT(cluster.Why(), HasSubstr("cluster: 6 more partitions must change; at most 64 "));
+}
+
+TEST(ReconcileTest, ANodeReceivesFourCopiesAtOnce) {
   ToyCluster cluster = AtRest(1, 20);
   cluster.Add();
   cluster.Run(1);
   EXPECT_THAT(cluster.Why(),
-              HasSubstr("cluster: 12 more partitions must change; at most 8 change at a time"));
+              HasSubstr("cluster: 16 more partitions must change; at most 64 change at a time, and "
+                        "a node receives at most 4 copies at a time"));
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.Why(), "");
   std::map<NodeId, int> leaders;
@@ -310,11 +321,11 @@ TEST(ReconcileTest, OneSilentNodeIsOneLine) {
 }
 
 TEST(ReconcileTest, PartitionsThatWaitForTheSameAreOneLine) {
-  ToyCluster cluster = AtRest(1, 6);
+  ToyCluster cluster = AtRest(1, 4);
   cluster.Add();
   cluster.Run(2);
   EXPECT_EQ(cluster.Why(),
-            "partition orders/0 and 5 others: standby 2 is 3,000,000 entries behind\n");
+            "partition orders/0 and 3 others: standby 2 is 3,000,000 entries behind\n");
 }
 
 // While 10,000 partitions open, or a disk has no room for them, nobody leads them either.

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "cluster/plan/next_step.h"
 
 namespace cairn::cluster {
 namespace {
@@ -35,12 +34,7 @@ VotingGroup ToVotingGroup(std::string name, const GroupView* view) {
   group.led = view->leader.value() != 0;
   for (const consensus::Member& member : view->configuration.members()) {
     if (member.role != consensus::MemberRole::kVoter) continue;
-    const auto seen = view->members.find(member.node);
-    const bool keeps_up =
-        member.node == view->leader ||
-        (seen != view->members.end() && seen->second.reachable && !seen->second.damaged &&
-         seen->second.lag_entries.value_or(0) <= kPromoteLagEntries);
-    group.voters.push_back({.node = member.node, .keeps_up = keeps_up});
+    group.voters.push_back({.node = member.node, .keeps_up = view->KeepsUp(member.node)});
   }
   return group;
 }

@@ -16,7 +16,7 @@ namespace cairn::cluster {
 
 struct Voter {
   NodeId node;
-  bool keeps_up = false;  // it answers the leader, and has what the leader has
+  bool keeps_up = false;  // GroupView::KeepsUp
 };
 struct VotingGroup {
   std::string name;  // "partition orders/2"

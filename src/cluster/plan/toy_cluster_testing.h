@@ -196,6 +196,7 @@ class ToyCluster {
       member.reachable_for_ms = member.reachable ? now_ms_ - up_since_ms_.at(node) : 0;
       const auto lag = group.lag.find(node);
       if (lag != group.lag.end()) member.lag_entries = lag->second;
+      member.behind = member.lag_entries.value_or(0) > 0;
     }
     return view;
   }
@@ -206,7 +207,7 @@ class ToyCluster {
     for (const auto& [node, bytes] : free_bytes_) observed.nodes[node].free_bytes = bytes;
     for (const auto& [id, group] : groups_) {
       observed.groups[id] = ViewOf(group);
-      observed.log_bytes[id] = kLogBytes;
+      observed.log_bytes[id] = log_bytes_;
     }
     return observed;
   }
@@ -237,8 +238,7 @@ class ToyCluster {
     EXPECT_EQ(group.configuration.Without(node), step->to.Without(node)) << "two changes at once";
     EXPECT_TRUE(HasMajorityUp(step->to)) << metadata_.GroupText(id) << " cannot commit";
     if (step->kind == StepKind::kPromote) {
-      EXPECT_LE(group.lag[node], kPromoteLagEntries);
-      group.lag[node] = 0;
+      EXPECT_EQ(group.lag[node], 0U);
     }
     if (step->kind == StepKind::kAddStandby) group.lag[node] = kLogEntries;
     if (step->kind == StepKind::kRemove) group.lag.erase(node);
@@ -282,6 +282,7 @@ class ToyCluster {
   Observed last_view_;
 
  public:
+  uint64_t log_bytes_ = kLogBytes;
   bool log_controller_ = false;  // the steps of group 0 are told too
   bool observes_late_ = false;   // the controller sees what was true one tick ago
 };

@@ -24,6 +24,8 @@ inline constexpr size_t kMaxAccessModelBytes = 64 << 10;
 inline constexpr size_t kMaxAccessPolicyBytes = 1 << 20;
 // An operator who wants "never" drains by hand; this keeps sums with clock readings in range.
 inline constexpr int64_t kMaxGraceMs = 366LL * 24 * 3600 * 1000;
+// More than any network carries.
+inline constexpr int32_t kMaxCopyRateMib = 1'000'000;
 
 // Errors of all: INVALID_ARGUMENT naming the value and the rule.
 absl::Status ValidateDescription(const NodeDescription& description);

@@ -12,6 +12,7 @@
 #include "cluster/plan/controller_target.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/plan/lost_majority.h"
 #include "cluster/plan/next_step.h"
 #include "env/by_executor.h"
 
@@ -30,6 +31,8 @@ constexpr int64_t kDamageFreshMs = 5'000;
 // How long a report of unreachable nodes holds without a repeat.
 constexpr int64_t kReachFreshMs = 5'000;
 constexpr int64_t kRoomEveryMs = 5'000;
+// A report of lagging replicas has to fit kafka::kMaxElements.
+constexpr size_t kMaxLaggingReplicas = 100'000;
 
 }  // namespace
 
@@ -56,6 +59,9 @@ void Supervisor::Start() {
   peers.Listen<calls::Room>(scope_, std::bind_front(&Supervisor::TakeRoom, this));
   peers.Listen<calls::Reach>(scope_, std::bind_front(&Supervisor::TakeReach, this));
   peers.Listen<calls::Farewell>(scope_, [this](NodeId from, NoPayload) { TakeFarewell(from); });
+  peers.Listen<calls::Lagging>(scope_, [this](NodeId from, const LagReport& report) {
+    dependencies_.lags->Take(from, report, NowMs());
+  });
   peers.Serve<calls::Probe>(
       [](NodeId, const std::string&, auto respond) { respond(absl::OkStatus()); });
   scope_.Post([this] {
@@ -129,6 +135,7 @@ void Supervisor::Tick() {
   AnnounceLeads(view->metadata, now_ms);
   if (now_ms - tidied_ms_ >= kTidyEveryMs) {
     tidied_ms_ = now_ms;
+    disk_trouble_ = dependencies_.disk_trouble();
     SendReach(view->metadata);
     dependencies_.tidy();
   }
@@ -148,6 +155,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   });
   size_t members = 0;  // without those that are known to be gone
   std::set<NodeId> answering;
+  std::set<NodeId> silent;  // without those that have had no time to answer
   awaits_node_ = false;
   for (const auto& [id, node] : metadata.nodes) {
     if (!node.is_member()) continue;
@@ -164,12 +172,19 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     seen.trouble = dependencies_.peers->transport().Trouble(id);
     const auto shortage = shortages.find(id);
     seen.shortage = shortage == shortages.end() ? "" : shortage->second;
+    if (seen.reachable && !dependencies_.peers->transport().IsGone(id)) {
+      answering.insert(id);
+    } else if (heard || known_ms > kSilentMs) {
+      silent.insert(id);
+    }
     if (!seen.reachable) continue;
-    if (!dependencies_.peers->transport().IsGone(id)) answering.insert(id);
+    if (dependencies_.lags->HasDiskTrouble(id, now_ms)) looked->disk_trouble.insert(id);
     const auto before = reachability_->since_ms.find(id);
     looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
   }
-  dependencies_.answering->Update(members, std::move(answering));
+  dependencies_.answering->Update(
+      members, std::move(answering),
+      MissingMajority(dependencies_.controller->replica().Status().configuration, silent));
   ForgetDamage(now_ms);
   std::erase_if(observed_.unreached, [&](const auto& said) {
     return said.second.empty() || now_ms - reach_said_ms_[said.first] > kReachFreshMs;
@@ -184,7 +199,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
 // Takes at most one step for a group, and returns its state. Runs on the group's loop.
 GroupView Supervisor::Keep(consensus::RaftReplica& replica, const GroupTarget& target,
                            bool informed, bool compacted, const Reachability& reachability,
-                           NodeId self, int64_t now_ms) {
+                           NodeId self, const ReplicationSteps& steps, int64_t now_ms) {
   const consensus::ReplicaStatus status = replica.Status();
   GroupView view;
   view.leader = self;
@@ -198,10 +213,18 @@ GroupView Supervisor::Keep(consensus::RaftReplica& replica, const GroupTarget& t
     member.damaged = damaged != reachability.damaged.end() && damaged->second.contains(node);
     member.may_hold_old_log =
         compacted && !reachability.empty.Has(replica.group(), status.configuration_index, node);
+    // The controller's group writes to space that is reserved for it.
+    member.disk_trouble =
+        replica.group() != kControllerGroup && reachability.disk_trouble.contains(node);
+    const auto follower = status.followers.find(node);
     if (node == self) {
       member.lag_entries = 0;
-    } else if (const auto match = status.match.find(node); match != status.match.end()) {
-      member.lag_entries = status.last_index - std::min(match->second, status.last_index);
+    } else if (follower != status.followers.end() &&
+               follower->second.sync != consensus::FollowerSync::kUnknown) {
+      member.lag_entries = status.last_index - std::min(status.match.at(node), status.last_index);
+      member.lag_bytes = follower->second.lag_bytes;
+      member.behind = steps.IsBehind(follower->second.sync, *member.lag_entries);
+      member.offered_lead = follower->second.offered_lead;
     }
     view.members[node] = member;
   };
@@ -229,6 +252,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   GroupReport gone;
   views_.swap(gone);
   const base::Gather<GroupReport> round([this](GroupReport views) {
+    AnnounceLags(views);
     TakeViews(std::move(views));
     OnLooked();
   });
@@ -238,7 +262,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
       controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
   for (auto& [loop, groups] : led) {
     loop->Post([self = dependencies_.self, view, informed, now_ms, groups = std::move(groups),
-                reachability = reachability_,
+                reachability = reachability_, steps = dependencies_.steps,
                 done = scope_.Bind(round.Part(
                     [](GroupReport& all, GroupReport found) { all.merge(found); }))]() mutable {
       GroupReport views;
@@ -247,8 +271,9 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
         const PartitionInfo* partition = view->metadata.FindPartition(group);
         if (partition == nullptr || !hosted->replica->is_leader()) continue;
         const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
-        views[group] = Keep(*hosted->replica, TargetOf(*partition), informed,
-                            broker::MayLackRecords(topic.settings), *reachability, self, now_ms);
+        views[group] =
+            Keep(*hosted->replica, TargetOf(*partition), informed,
+                 broker::MayLackRecords(topic.settings), *reachability, self, *steps, now_ms);
       }
       done(std::move(views));
     });
@@ -270,8 +295,9 @@ void Supervisor::KeepController(const Metadata& metadata, int64_t now_ms) {
   // be undone and redone for ever.
   view.leader = dependencies_.self;
   view.configuration = replica.Status().configuration;
-  view = Keep(replica, ControllerTarget(metadata, observed_), /*informed=*/true,
-              /*compacted=*/false, *reachability_, dependencies_.self, now_ms);
+  view =
+      Keep(replica, ControllerTarget(metadata, observed_), /*informed=*/true,
+           /*compacted=*/false, *reachability_, dependencies_.self, *dependencies_.steps, now_ms);
 }
 
 void Supervisor::LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms) {
@@ -327,6 +353,11 @@ void Supervisor::SendReport() {
   if (controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
   reported_to_ = controller;
   reported_ms_ = now_ms;
+  if (!Supports(dependencies_.controller->view()->metadata, controller, feature::kLagReports)) {
+    for (auto& [group, view] : views_) {
+      for (auto& [node, member] : view.members) member.lag_bytes.reset();
+    }
+  }
   for (auto next = views_.begin(); next != views_.end();) {
     GroupReport report;
     for (; next != views_.end() && report.size() < kMaxGroupsPerReport; ++next) {
@@ -435,6 +466,27 @@ void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
     dependencies_.peers->Notify<calls::Leads>(id, led_);
   }
   led_.clear();
+}
+
+void Supervisor::AnnounceLags(const GroupReport& views) {
+  LagReport report{.replicas = {}, .disk_trouble = disk_trouble_};
+  for (const auto& [group, view] : views) {
+    for (const auto& [node, member] : view.members) {
+      const bool lags = node != view.leader && (member.lags() || !view.configuration.IsVoter(node));
+      if (lags && report.replicas.size() < kMaxLaggingReplicas) {
+        report.replicas.push_back({group, node});
+      }
+    }
+  }
+  const int64_t now_ms = NowMs();
+  if (report == announced_lags_ && now_ms - announced_lags_ms_ < LagTable::kRepeatMs) return;
+  announced_lags_ = std::move(report);
+  announced_lags_ms_ = now_ms;
+  const auto view = dependencies_.controller->view();
+  for (const auto& [node, since_ms] : reachability_->since_ms) {
+    if (!Supports(view->metadata, node, feature::kLagReports)) continue;
+    dependencies_.peers->Notify<calls::Lagging>(node, announced_lags_);
+  }
 }
 
 }  // namespace cairn::cluster

@@ -26,6 +26,8 @@
 #include "cluster/plan/reconcile.h"
 #include "cluster/plan/room_report.h"
 #include "cluster/replicas/compaction_marks.h"
+#include "cluster/replicas/lag_table.h"
+#include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/shortages.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -51,6 +53,10 @@ class Supervisor {
     // The shortages that nodes have reported.
     const Shortages* shortages;
     AnsweringNodes* answering;  // gets the nodes that answer
+    LagTable* lags;             // gets the reports of all nodes, this one included
+    const ReplicationSteps* steps;
+    // Whether this node's disk is full or fails.
+    std::function<bool()> disk_trouble;
     // Free space on the disk of the logs; nullopt if unknown.
     std::function<std::optional<uint64_t>()> free_bytes;
     // Nodes that may be added to the groups of compacted topics: CompactionMarks::empty_nodes.
@@ -89,6 +95,7 @@ class Supervisor {
   struct Reachability {
     std::map<NodeId, int64_t> since_ms;  // absent: does not answer
     std::map<GroupId, std::set<NodeId>> damaged;
+    std::set<NodeId> disk_trouble;
     EmptyNodes empty;
     MemberView ViewOf(NodeId node, int64_t now_ms) const;
   };
@@ -105,7 +112,7 @@ class Supervisor {
   // group belongs to a compacted topic.
   static GroupView Keep(consensus::RaftReplica& replica, const GroupTarget& target, bool informed,
                         bool compacted, const Reachability& reachability, NodeId self,
-                        int64_t now_ms);
+                        const ReplicationSteps& steps, int64_t now_ms);
   void TakeViews(GroupReport views);
   void OnLooked();
   void OnNodesHeard();
@@ -123,6 +130,7 @@ class Supervisor {
   void SendReach(const Metadata& metadata);
   void Reconcile(const Metadata& metadata, int64_t now_ms);
   void AnnounceLeads(const Metadata& metadata, int64_t now_ms);
+  void AnnounceLags(const GroupReport& views);
 
   Dependencies dependencies_;
   env::Scope scope_;
@@ -154,6 +162,9 @@ class Supervisor {
   std::map<NodeId, int64_t> reach_said_ms_;  // of Observed::unreached
   std::vector<LedGroup> led_;                // to be announced
   int64_t announced_ms_ = 0;
+  bool disk_trouble_ = false;
+  LagReport announced_lags_;
+  int64_t announced_lags_ms_ = 0;
 };
 
 }  // namespace cairn::cluster

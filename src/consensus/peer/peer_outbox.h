@@ -1,89 +1,151 @@
-// PeerOutbox: what a group's leader has still to send to one follower.
+// PeerOutbox: sends one follower the entries of one group, for one term (docs/adr/0036).
 //
-// The core says which entries a follower should get, as ranges; an outbox turns them into messages
-// of bounded size, with entries from memory or from the store files, as fast as the connection
-// takes them. It holds ranges, not entries: a slow follower costs no memory. Ranges that a newer
-// message covers are dropped, because the engine repeats everything outstanding to a silent
-// follower.
+// The core names ranges of the log, and repeats them while they are unacknowledged. The outbox
+// keeps two indexes instead: how far the core wants the follower to be, and how far entries were
+// sent. So each entry is sent once, and a slow follower costs no memory.
+//
+// Heartbeats continue from the last sent entry. A follower that has lost a message rejects them,
+// and only a rejection makes the outbox go back. After a rejection, and while the follower is
+// silent, it sends heartbeats only.
+//
+// New entries are sent at once. The backlog (entries that are committed, or no longer in memory)
+// waits for the node's CopyBudget, or is replaced by references to the archive.
 //
 // Belongs to the shard's loop.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/statusor.h"
+#include "base/backoff.h"
 #include "base/lazy_deque.h"
 #include "base/types.h"
+#include "consensus/peer/archive_link.h"
+#include "consensus/peer/copy_budget.h"
+#include "consensus/peer/outbox_source.h"
 #include "consensus/peer/peer_link.h"
+#include "consensus/raft/raft_counters.h"
 #include "consensus/raft/raft_message.h"
+#include "env/clock.h"
 #include "env/executor.h"
 #include "log/entry.h"
 
 namespace cairn::consensus {
 
-// About this many bytes of entries go into one message, at least one entry: large enough to cost
-// little per byte, small enough for another group's heartbeat to wait behind it.
-inline constexpr size_t kAppendMessageBytes = 512 << 10;
-// More waiting ranges than this are never useful: the oldest go.
-inline constexpr size_t kMaxWaitingAppends = 1024;
-
 class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
  public:
-  // The leader's log, as far as an outbox needs it. On the loop.
-  class Source {
-   public:
-    using ReadCallback = absl::AnyInvocable<void(absl::StatusOr<std::vector<log::Entry>>)>;
-    virtual ~Source() = default;
-    // Entries [from, limit), about max_bytes and at least one, when they are in memory.
-    virtual std::optional<std::vector<log::Entry>> EntriesInMemory(Index from, Index limit,
-                                                                   size_t max_bytes) = 0;
-    // The same from the disk; `done` runs on the loop, never inline.
-    virtual void ReadEntries(Index from, Index limit, size_t max_bytes, ReadCallback done) = 0;
-    // `entries` go to `to` now, or soon again: gives those that are traced the context that goes
-    // along.
-    virtual void OnSend(NodeId to, std::span<log::Entry> entries) = 0;
-    // Whether this node still leads in `term`.
-    virtual bool LeadsIn(Term term) const = 0;
-    virtual Term TermAt(Index index) const = 0;  // 0 when it is not known any more
-    virtual Index commit_index() const = 0;
+  // All dependencies outlive the outbox or its Close.
+  struct Dependencies {
+    OutboxSource* source;
+    PeerLink* link;
+    ArchiveLink* archive;  // null: no references are sent
+    CopyBudget* budget;
+    RaftCounters* counters;
+    const env::Clock* clock;
+    env::Executor* loop;
+  };
+  struct Options {
+    NodeId to;
+    GroupId group;
+    Term term;
+    int64_t heartbeat_ms = 0;
+    // The copy rate applies to the entries before this one: the entry that added a standby.
+    Index throttled_before = {};
   };
 
-  // `source` and `link` outlive the outbox or its Close.
-  PeerOutbox(NodeId to, GroupId group, Source& source, PeerLink& link, env::Executor& loop)
-      : to_(to), group_(group), source_(source), link_(link), loop_(loop) {}
+  PeerOutbox(Dependencies dependencies, Options options)
+      : dependencies_(dependencies), options_(options) {}
 
-  // `urgency` is that of a message without entries; entries always go at once.
-  void Push(Message message, Urgency urgency = Urgency::kNow);
+  // The core's messages. `urgency` is that of a heartbeat; entries are always urgent.
+  void Push(const AppendEntries& range, Urgency urgency);
+  void Push(InstallSnapshot snapshot);
+  // Sends the commit index, unless entries will carry it.
+  void AnnounceCommit();
+  // The follower has answered in this term. `match` is the core's match index after that answer.
+  void OnResult(const AppendEntriesResult& result, Index match);
 
-  // Drops everything; nothing is sent or asked any more.
+  // Returns the budget; nothing is sent or read any more.
   void Close();
 
-  size_t waiting() const { return queue_.size(); }
+  bool has_answered() const { return has_answered_; }
+  // How long the follower has left messages unanswered; 0: it owes no answer.
+  int64_t SilentMs() const { return asked_ms_ ? NowMs() - *asked_ms_ : 0; }
 
  private:
-  void PushAppend(AppendEntries append);
+  // The entries after `sent` and up to `wanted` are still to be sent.
+  struct Cursor {
+    Index sent;
+    Index wanted;
+    Offset next_offset = {};  // of the entry after `sent`, or a lower one
+  };
+  struct Unacknowledged {
+    Index last;
+    size_t bytes;
+  };
+
+  int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  bool IsInLog(Index index) const;
+  void MoveCursor(const AppendEntries& range);
+  void AdvanceTo(Index index);
+  void DropCursor();
+  void AbandonWindow();
+  void PauseIfFruitless();
+
+  bool MaySendEntries() const;
   void Pump();
-  // Sends what the head of the queue still lacks. False when it has to wait.
-  bool SendHead(AppendEntries& head);
-  bool SendEntries(AppendEntries& head, std::vector<log::Entry> entries);
+  // The index after the last one that the next message may have.
+  Index NextLimit() const;
+  std::optional<std::vector<log::Entry>> NextInMemory() const;
+  // These return false when the outbox has to wait.
+  bool SendNext();
+  bool SendBacklog();
+  bool SendEntries(std::vector<log::Entry> entries);
+  bool Send(const Message& message, Urgency urgency);
+  void SendHeartbeat(Urgency urgency);
+
+  bool IsThrottled() const { return cursor_->sent + 1 < options_.throttled_before; }
+  // The end of what references may name now; 0: the next entries are sent directly.
+  Offset ReferableEnd() const;
+  void Read(Offset referable_end);
+  void SendReference(std::vector<log::Entry> entries, Offset referable_end);
+  void OnReferenceResult(ReferenceResult result, Index last, uint64_t generation);
+
+  void LeaveQueue();
+  void WakeAfter(int64_t delay_ms);
   void WaitForRoom();
 
-  const NodeId to_;
-  const GroupId group_;
-  Source& source_;
-  PeerLink& link_;
-  env::Executor& loop_;
-  base::LazyDeque<Message> queue_;  // AppendEntries and InstallSnapshot, whose order matters
-  bool reading_ = false;            // entries of the head are on their way from the disk
-  bool blocked_ = false;            // waits for the link
-  bool notice_asked_ = false;       // the link calls back
+  const Dependencies dependencies_;
+  const Options options_;
+  std::optional<Cursor> cursor_;  // absent until the core names a range
+  uint64_t generation_ = 0;       // changes when the cursor jumps; earlier reads are then dropped
+  std::optional<InstallSnapshot> snapshot_;  // waits for the link
+  Index match_;
+  bool probing_ = false;  // the follower has not accepted a message since its last rejection
+  bool has_answered_ = false;
+  std::optional<int64_t> asked_ms_;  // of the first message since the last answer
+  std::optional<int64_t> sent_ms_;   // of the last message at this cursor
+  uint64_t messages_ = 0;            // that the link has taken
+
+  base::LazyDeque<Unacknowledged> window_;  // reserved in the budget
+  std::vector<log::Entry> held_;            // the next message, waiting for the window
+  bool queued_ = false;                     // in the budget's queue
+  bool reading_ = false;
+  bool sleeping_ = false;  // a timer calls Pump
+  // A follower that loses its backlog again and again gets it after growing pauses.
+  std::optional<Index> lost_at_;
+  base::Backoff pauses_ms_{500, 8'000};
+  int64_t paused_until_ms_ = 0;
+
+  bool referring_ = false;  // the last backlog went as a reference
+  bool reference_pending_ = false;
+  int64_t direct_until_ms_ = 0;
+
+  bool blocked_ = false;       // the link refused the last message
+  bool notice_asked_ = false;  // the link calls back
   bool closed_ = false;
-  Urgency urgency_ = Urgency::kNow;  // of a message without entries that is in the queue
 };
 
 }  // namespace cairn::consensus

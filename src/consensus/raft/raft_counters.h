@@ -14,7 +14,10 @@ struct RaftCounters {
   telemetry::Counter leader_changes;
   telemetry::Counter snapshots_sent;
   telemetry::Counter snapshots_received;
-  std::atomic<bool> no_space{false};  // a write has found the disk full since the start
+  telemetry::Counter sent_entry_bytes;      // to followers
+  telemetry::Counter followed_entry_bytes;  // appended as a follower
+  telemetry::Counter loaded_entry_bytes;    // read from the archive for a leader's references
+  std::atomic<bool> no_space{false};        // a write has found the disk full since the start
 };
 
 }  // namespace cairn::consensus

@@ -10,6 +10,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "consensus/peer/peer_outbox.h"
 
 namespace cairn::consensus {
 namespace {
@@ -58,6 +59,9 @@ void RaftReplica::StartCore(const CoreState& state) {
   ends_.push_back({stored_last_, next_offset_});
   reads_end_ = false;
   read_end_.reset();
+  append_times_.Clear();
+  // The members of a new group get time to open their logs.
+  if (stored_last_ == Index(1)) append_times_.Note(stored_last_, NowMs());
   // Forget commits beyond this disk's durable entries. After a failed truncation, the reopened log
   // may hold other entries there, which were never committed.
   commit_index_ = std::min(commit_index_, persisted_);
@@ -167,13 +171,12 @@ void RaftReplica::ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) {
 absl::Status RaftReplica::ChangeConfiguration(const Configuration& to) {
   if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
   CAIRN_RETURN_IF_ERROR(core_->ChangeConfiguration(to, NowMs()));
-  Drain();
-  return absl::OkStatus();
-}
-
-absl::Status RaftReplica::Transfer(NodeId to) {
-  if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
-  CAIRN_RETURN_IF_ERROR(core_->Transfer(to, NowMs()));
+  // A node that is added again starts with a new outbox.
+  std::erase_if(outboxes_, [&to](const auto& outbox) {
+    if (to.Contains(outbox.first)) return false;
+    outbox.second->Close();
+    return true;
+  });
   Drain();
   return absl::OkStatus();
 }
@@ -193,7 +196,7 @@ void RaftReplica::CheckDamage() {
   core_->SetPassive(passive);
   // Any successor has all committed entries. If there is none now, this leader takes no more
   // writes, and the next check tries again.
-  if (passive && leads) core_->Transfer(NodeId(), NowMs()).IgnoreError();
+  if (passive && leads) core_->Transfer(BestSuccessor(), NowMs()).IgnoreError();
   Drain();
 }
 
@@ -205,7 +208,14 @@ void RaftReplica::Receive(NodeId from, Message message) {
   // Only heartbeats of the known leader count. A new leader waits for the first answers.
   answering_heartbeat_ = append != nullptr && append->entries.empty() &&
                          append->term == core_->term() && from == core_->leader();
+  std::optional<AppendEntriesResult> result;
+  if (const auto* given = std::get_if<AppendEntriesResult>(&message)) result = *given;
   core_->Receive(from, std::move(message), NowMs());
+  if (result && LeadsIn(result->term)) {
+    if (const auto outbox = outboxes_.find(from); outbox != outboxes_.end()) {
+      outbox->second->OnResult(*result, core_->MatchIndex(from).value_or(Index()));
+    }
+  }
   if (!traces_.empty()) {
     if (const auto match = core_->MatchIndex(from)) traces_.OnAcknowledged(from, *match);
   }
@@ -230,7 +240,10 @@ ReplicaStatus RaftReplica::Status() const {
   status.configuration_committed = core_->configuration_committed();
   status.own_term_committed = core_->own_term_committed();
   for (const Member& member : status.configuration.members()) {
-    if (const auto match = core_->MatchIndex(member.node)) status.match[member.node] = *match;
+    const auto match = core_->MatchIndex(member.node);
+    if (!match) continue;
+    status.match[member.node] = *match;
+    if (member.node != options_.self) status.followers[member.node] = StatusOf(member.node, *match);
   }
   return status;
 }
@@ -266,7 +279,9 @@ void RaftReplica::NoteStored(StoreEntries& store) {
     if (first < next_offset_) owner_.OnTruncated(first);
     traces_.OnTruncated(store.first);
   }
+  append_times_.Note(store.first, NowMs());
   for (log::Entry& entry : store.entries) {
+    if (!leading) dependencies_.counters->followed_entry_bytes.Add(entry.size_bytes());
     if (store.made_here) {
       entry.header.base_offset = next_offset_;
       entry.header.base_timestamp_ms = dependencies_.clock->WallMs();
@@ -366,8 +381,7 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
   const Term old_term = Term(term_.exchange(change.term.value(), std::memory_order_acq_rel));
   const NodeId old = NodeId(leader_.exchange(change.leader.value(), std::memory_order_acq_rel));
   if (led && !leads) {
-    for (auto& [node, outbox] : outboxes_) outbox->Close();
-    outboxes_.clear();
+    CloseOutboxes();
     owner_.OnAbandoned(failure_.ok() ? NotLeader() : failure_);
     traces_.Abandon(failure_.ok() ? NotLeader() : failure_);
   }

@@ -22,10 +22,12 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/lazy_deque.h"
 #include "base/mutex.h"
+#include "consensus/peer/outbox_source.h"
 #include "consensus/peer/peer_link.h"
-#include "consensus/peer/peer_outbox.h"
+#include "consensus/raft/append_times.h"
 #include "consensus/raft/group_commit.h"
 #include "consensus/raft/raft_core.h"
 #include "consensus/raft/raft_counters.h"
@@ -40,6 +42,23 @@
 #include "log/log.h"
 
 namespace cairn::consensus {
+
+class ArchiveLink;
+class CopyBudget;
+class PeerOutbox;
+
+enum class FollowerSync : uint8_t {
+  kUnknown,  // it has had no time to answer this leader
+  kInSync,   // its replica answers, and has acknowledged what the leader had kInSyncMs ago
+  kBehind,
+};
+
+struct FollowerStatus {
+  FollowerSync sync = FollowerSync::kUnknown;
+  uint64_t lag_bytes = 0;  // an estimate
+  // It was offered leadership and has not taken it. The next offer should wait.
+  bool offered_lead = false;
+};
 
 // The state of a group, for operators and for the reconcile loop.
 struct ReplicaStatus {
@@ -56,12 +75,13 @@ struct ReplicaStatus {
   Index configuration_index;  // the index of its entry; identifies a change of members
   bool configuration_committed = false;
   bool own_term_committed = false;
-  std::map<NodeId, Index> match;  // of the other members; on the leader
+  std::map<NodeId, Index> match;               // of the other members; on the leader
+  std::map<NodeId, FollowerStatus> followers;  // likewise
 };
 
 class RaftReplica final : public Replica,
                           public GroupCommit::Source,
-                          public PeerOutbox::Source,
+                          public OutboxSource,
                           public std::enable_shared_from_this<RaftReplica> {
  public:
   struct Dependencies {
@@ -74,6 +94,8 @@ class RaftReplica final : public Replica,
     GroupCommit* group_commit;
     StableStore* stable;
     PeerLink* peers;
+    CopyBudget* copies;
+    ArchiveLink* archive;  // null: followers get no references to the archive
     RaftCounters* counters;
     // Called on the loop with the cause when the replica closes and will be reopened. May be empty.
     std::function<void(GroupId group, const absl::Status& why)> on_closed = {};
@@ -111,6 +133,8 @@ class RaftReplica final : public Replica,
   // As RaftCore::ChangeConfiguration and Transfer.
   absl::Status ChangeConfiguration(const Configuration& to);
   absl::Status Transfer(NodeId to);
+  // kUnknown on any node but the leader.
+  FollowerSync SyncOf(NodeId node) const;
   // Stands for election at once if there is no leader. A new group's preferred leader calls it.
   void Campaign();
   // Checks the log for damage. A damaged replica neither votes nor leads, unless it is the only
@@ -142,7 +166,7 @@ class RaftReplica final : public Replica,
   std::shared_ptr<log::Log> writable_log() override { return log_; }
   void OnPersisted(const LogWork& work, const absl::Status& status) override;
 
-  // ---- PeerOutbox::Source ----
+  // ---- OutboxSource ----
   std::optional<std::vector<log::Entry>> EntriesInMemory(Index from, Index limit,
                                                          size_t max_bytes) override;
   void ReadEntries(Index from, Index limit, size_t max_bytes, ReadCallback done) override;
@@ -150,11 +174,19 @@ class RaftReplica final : public Replica,
   bool LeadsIn(Term term) const override;
   Term TermAt(Index index) const override;
   Index commit_index() const override;
+  bool IsNeededForMajority(NodeId node) const override;
+  uint64_t BytesAfter(Index index) const override;
 
  private:
   struct EntryEnd {
     Index index;
     Offset end;
+  };
+  // The last offer of leadership to a follower.
+  struct Offer {
+    // A leader rejects writes during a transfer, so it does not repeat a failed one sooner.
+    base::Backoff pauses_ms{10'000, 300'000};
+    int64_t until_ms = 0;
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
@@ -189,6 +221,10 @@ class RaftReplica final : public Replica,
   void ReadEndOf(Index index);
   void SetInflightLimit(const std::vector<log::Entry>& entries);
   void TellFollowersOfCommit();
+  PeerOutbox& OutboxOf(NodeId node);
+  void CloseOutboxes();
+  FollowerStatus StatusOf(NodeId node, Index match) const;
+  NodeId BestSuccessor() const;
 
   bool MayUseLog() const;
   void Enter(ReplicaPhase phase);
@@ -259,6 +295,8 @@ class RaftReplica final : public Replica,
 
   // Ordered by node, so that every run sends in the same order.
   std::map<NodeId, std::shared_ptr<PeerOutbox>> outboxes_;
+  std::map<NodeId, Offer> offers_;  // in this term
+  AppendTimes append_times_;
   bool commit_notice_ = false;  // a task that tells followers of the commit is posted
   bool publishes_later_ = false;
 

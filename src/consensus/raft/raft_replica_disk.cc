@@ -117,6 +117,7 @@ void RaftReplica::Reset(const ResetLog& reset) {
   dependencies_.counters->snapshots_received.Add();
   unwritten_.clear();
   ends_.clear();
+  append_times_.Clear();
   next_offset_ = snapshot.start_offset;
   stored_last_ = snapshot.last_index;
   persisted_ = Index();
@@ -200,8 +201,7 @@ void RaftReplica::LetGo(ReplicaPhase phase, const absl::Status& why) {
   outputs_.clear();
   stable_write_ = false;
   pending_ = {};
-  for (auto& [node, outbox] : outboxes_) outbox->Close();
-  outboxes_.clear();
+  CloseOutboxes();
   is_leader_.store(false, std::memory_order_release);
   serves_.store(false, std::memory_order_release);
   if (phase != ReplicaPhase::kFull) waits_alone_.store(false, std::memory_order_release);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "consensus/peer/peer_outbox.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::consensus {
@@ -17,25 +18,57 @@ constexpr uint64_t kMaxInflightEntries = 8192;
 }  // namespace
 
 void RaftReplica::Send(SendMessage send) {
-  if (auto* snapshot = std::get_if<InstallSnapshot>(&send.message)) {
-    const log::LogStart first = log_->first();
-    // Retention was faster; the core will send it again.
-    if (first.index != snapshot->last_index + 1) return;
-    snapshot->start_offset = first.offset;
-    snapshot->state = owner_.SnapshotState();
-    dependencies_.counters->snapshots_sent.Add();
-  }
-  auto& outbox = outboxes_[send.to];
-  if (outbox == nullptr) {
-    outbox = std::make_shared<PeerOutbox>(send.to, options_.group, *this, *dependencies_.peers,
-                                          *dependencies_.loop);
-  }
-  // Heartbeats, and the answers to them, of many groups go together.
   const auto* append = std::get_if<AppendEntries>(&send.message);
-  const bool routine =
-      (append != nullptr && append->count == 0 && core_->own_term_committed()) ||
-      (answering_heartbeat_ && std::holds_alternative<AppendEntriesResult>(send.message));
-  outbox->Push(std::move(send.message), routine ? Urgency::kSoon : Urgency::kNow);
+  auto* snapshot = std::get_if<InstallSnapshot>(&send.message);
+  if (append == nullptr && snapshot == nullptr) {
+    // The answers to heartbeats of many groups go together. The sender repeats what is lost.
+    const bool routine =
+        answering_heartbeat_ && std::holds_alternative<AppendEntriesResult>(send.message);
+    (void)dependencies_.peers->Send(send.to, options_.group, send.message,
+                                    routine ? Urgency::kSoon : Urgency::kNow);
+    return;
+  }
+  // The action may have waited for the stable store.
+  if (!LeadsIn(append != nullptr ? append->term : snapshot->term) || !core_->MatchIndex(send.to)) {
+    return;
+  }
+  if (append != nullptr) {
+    // So do the heartbeats.
+    const bool routine = append->count == 0 && core_->own_term_committed();
+    return OutboxOf(send.to).Push(*append, routine ? Urgency::kSoon : Urgency::kNow);
+  }
+  const log::LogStart first = log_->first();
+  // Retention was faster; the core will send it again.
+  if (first.index != snapshot->last_index + 1) return;
+  snapshot->start_offset = first.offset;
+  snapshot->state = owner_.SnapshotState();
+  dependencies_.counters->snapshots_sent.Add();
+  OutboxOf(send.to).Push(std::move(*snapshot));
+}
+
+PeerOutbox& RaftReplica::OutboxOf(NodeId node) {
+  std::shared_ptr<PeerOutbox>& outbox = outboxes_[node];
+  if (outbox != nullptr) return *outbox;
+  const bool throttled = !core_->configuration().IsVoter(node);
+  outbox = std::make_shared<PeerOutbox>(
+      PeerOutbox::Dependencies{.source = this,
+                               .link = dependencies_.peers,
+                               .archive = dependencies_.archive,
+                               .budget = dependencies_.copies,
+                               .counters = dependencies_.counters,
+                               .clock = dependencies_.clock,
+                               .loop = dependencies_.loop},
+      PeerOutbox::Options{.to = node,
+                          .group = options_.group,
+                          .term = core_->term(),
+                          .heartbeat_ms = options_.timeouts.heartbeat_ms,
+                          .throttled_before = throttled ? core_->configuration_index() : Index()});
+  return *outbox;
+}
+
+void RaftReplica::CloseOutboxes() {
+  for (const auto& [node, outbox] : std::exchange(outboxes_, {})) outbox->Close();
+  offers_.clear();
 }
 
 void RaftReplica::TellFollowersOfCommit() {
@@ -44,18 +77,7 @@ void RaftReplica::TellFollowersOfCommit() {
   dependencies_.loop->PostAfter(kCommitNoticeNs, [self = shared_from_this()] {
     self->commit_notice_ = false;
     if (self->core_ == nullptr || self->core_->state() != RaftState::kLeader) return;
-    for (auto& [node, outbox] : self->outboxes_) {
-      const auto match = self->core_->MatchIndex(node);
-      if (!match || match->value() == 0 || outbox->waiting() > 0) continue;
-      const Term term = self->core_->TermAt(*match);
-      if (term.value() == 0) continue;
-      AppendEntries notice;
-      notice.term = self->core_->term();
-      notice.prev_index = *match;
-      notice.prev_term = term;
-      notice.commit = std::min(self->core_->commit_index(), *match);
-      outbox->Push(std::move(notice));
-    }
+    for (const auto& [node, outbox] : self->outboxes_) outbox->AnnounceCommit();
   });
 }
 

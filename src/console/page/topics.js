@@ -111,7 +111,8 @@ function replicaState(row, id) {
   if (member === undefined) return ["pending", "warn"];
   if (member.damaged) return ["damaged", "bad"];
   if (!member.reachable) return ["unreachable", "bad"];
-  if (member.lag_entries > 0) return [`${short(member.lag_entries)} behind`, member.lag_entries > 1000 ? "warn" : "plain"];
+  if (member.lag_entries > 0) return [`${short(member.lag_entries)} behind`, member.in_sync ? "plain" : "warn"];
+  if (member.in_sync === false) return ["out of sync", "warn"];
   return member.voter ? ["", "plain"] : ["standby", "plain"];
 }
 

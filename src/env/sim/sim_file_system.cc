@@ -238,6 +238,11 @@ void SimFileSystem::SetFreeBytes(uint64_t bytes) {
   core_->tree().set_free_bytes(bytes);
 }
 
+uint64_t SimFileSystem::used_bytes() const {
+  base::MutexLock lock(core_->mutex);
+  return core_->tree().used_bytes();
+}
+
 uint64_t SimFileSystem::call_count() const { return core_->call_count(); }
 uint64_t SimFileSystem::call_count(SimOp op) const { return core_->call_count(op); }
 

@@ -80,6 +80,7 @@ class SimFileSystem final : public FileSystem {
   // The disk has this much room from now on. Writes that need more write what fits and then fail
   // with RESOURCE_EXHAUSTED; what is removed or cut off gives its room back.
   void SetFreeBytes(uint64_t bytes);
+  uint64_t used_bytes() const;
 
   // Calls so far, in all or of one kind.
   uint64_t call_count() const;

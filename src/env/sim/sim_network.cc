@@ -205,6 +205,28 @@ std::shared_ptr<SimNetwork::Host> SimNetwork::FindHost(const std::string& name) 
   return at == hosts_.end() ? nullptr : at->second;
 }
 
+void SimNetwork::SetLinkSpeed(const std::string& host, uint64_t bytes_per_second) {
+  if (bytes_per_second == 0) {
+    slow_links_.erase(host);
+  } else {
+    slow_links_[host].bytes_per_second = bytes_per_second;
+  }
+}
+
+int64_t SimNetwork::PassLinks(const std::string& from, const std::string& to, size_t bytes) {
+  int64_t passed_ns = clock_.MonotonicNs();
+  const auto pass = [&](const std::string& host, int64_t SlowLink::*busy_until_ns) {
+    const auto link = slow_links_.find(host);
+    if (link == slow_links_.end()) return;
+    const uint64_t takes_ns = uint64_t{bytes} * 1'000'000'000 / link->second.bytes_per_second;
+    passed_ns = std::max(passed_ns, link->second.*busy_until_ns) + static_cast<int64_t>(takes_ns);
+    link->second.*busy_until_ns = passed_ns;
+  };
+  pass(from, &SlowLink::sends_until_ns);
+  pass(to, &SlowLink::receives_until_ns);
+  return passed_ns;
+}
+
 int64_t SimNetwork::Latency(const std::string& from, const std::string& to) {
   const auto spread = static_cast<uint64_t>(options_.max_latency_ns - options_.min_latency_ns);
   const auto drawn = static_cast<int64_t>(random_.Below(spread + 1));

@@ -76,6 +76,11 @@ class SimNetwork {
   // Segments from `from` to `to` take this much longer from now on; 0 ends it.
   void SetDelay(const std::string& from, const std::string& to, int64_t extra_ns);
   void EndDelays() { delays_.clear(); }
+  // The host sends at most this much per second over all its streams, and receives at most as
+  // much; 0 ends the limit.
+  void SetLinkSpeed(const std::string& host, uint64_t bytes_per_second);
+  void EndLinkSpeeds() { slow_links_.clear(); }
+  bool HasSlowLink(const std::string& host) const { return slow_links_.contains(host); }
   // Whether what one of the two sends gets to the other, in both directions.
   bool Connects(const std::string& a, const std::string& b) const {
     return !IsCut(a, b) && !IsCut(b, a);
@@ -113,6 +118,8 @@ class SimNetwork {
     return cuts_.contains({from, to});
   }
   int64_t Latency(const std::string& from, const std::string& to);
+  // Queues `bytes` on the links of both hosts, and returns the time at which they have passed.
+  int64_t PassLinks(const std::string& from, const std::string& to, size_t bytes);
   // Runs `task` in the fabric after `delay_ns`.
   template <typename Task>
   void After(int64_t delay_ns, Task task);
@@ -135,6 +142,12 @@ class SimNetwork {
   std::map<std::string, std::shared_ptr<Host>> hosts_;
   std::set<Link> cuts_;
   std::map<Link, int64_t> delays_;
+  struct SlowLink {
+    uint64_t bytes_per_second = 0;
+    int64_t sends_until_ns = 0;
+    int64_t receives_until_ns = 0;
+  };
+  std::map<std::string, SlowLink> slow_links_;  // by host
   uint64_t next_stream_ = 1;
   std::map<uint64_t, std::weak_ptr<Stream>> streams_;  // in the order of their making
   uint64_t delivered_bytes_ = 0;

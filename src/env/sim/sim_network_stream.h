@@ -276,7 +276,8 @@ class SimNetwork::Stream : public std::enable_shared_from_this<Stream> {
   void Send(int side, std::string bytes, bool fin) {
     End& end = ends_[side];
     const int64_t now_ns = net_.clock_.MonotonicNs();
-    int64_t due_ns = now_ns + net_.Latency(NameOf(side), NameOf(1 - side));
+    int64_t due_ns = net_.PassLinks(NameOf(side), NameOf(1 - side), bytes.size()) +
+                     net_.Latency(NameOf(side), NameOf(1 - side));
     if (net_.options_.bytes_per_second > 0) {
       const auto transfer_ns =
           static_cast<int64_t>(static_cast<double>(bytes.size()) * 1e9 /

@@ -289,6 +289,26 @@ TEST_F(SimNetworkTest, BandwidthIsALimit) {
   EXPECT_NEAR(static_cast<double>(server->data.size()), 5 << 20, 1 << 20);
 }
 
+TEST_F(SimNetworkTest, AllStreamsOfAHostShareItsLink) {
+  SimNetwork fabric(clock_, executor_, random_);
+  const auto x = fabric.AddHost("x", executor_);
+  const auto y = fabric.AddHost("y", executor_);
+  const auto listener = y->Listen("y:0").value();
+  std::unique_ptr<Reader> servers[2];
+  std::unique_ptr<Connection> clients[2];
+  for (int i = 0; i < 2; ++i) {
+    listener->Accept([&](auto c) { servers[i] = std::make_unique<Reader>(std::move(c).value()); });
+    x->Connect(listener->local_address(), [&](auto c) { clients[i] = std::move(c).value(); });
+    executor_.RunFor(kSecond);
+  }
+  fabric.SetLinkSpeed("y", 1 << 20);
+  for (const auto& client : clients) Write(*client, Pattern(3 << 20));
+  executor_.RunFor(2 * kSecond);
+  for (const auto& server : servers) {
+    EXPECT_NEAR(static_cast<double>(server->data.size()), 1 << 20, 1 << 18);
+  }
+}
+
 // Everything a run shows, as text.
 std::string Trace(uint64_t seed) {
   SimClock clock;

@@ -66,6 +66,7 @@ class SimTree {
   // Gives the space of a file back that has neither a name nor an open File any more.
   void ReleaseIfUnused(SimInode& file);
   uint64_t free_bytes() const;
+  uint64_t used_bytes() const { return used_bytes_; }
   void set_free_bytes(uint64_t bytes) { capacity_bytes_ = used_bytes_ + bytes; }
 
   // The state after a power cut. Everything in it is durable.

@@ -1,0 +1,61 @@
+// LagTable: the replicas that are not in sync, as their leaders have announced it. Every node has
+// one, because Kafka clients ask any node for the in-sync replicas.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/types.h"
+
+namespace cairn::cluster {
+
+// The payload of calls::Lagging. It replaces the sender's last report.
+struct LagReport {
+  struct Replica {
+    GroupId group;
+    NodeId node;
+
+    friend bool operator==(const Replica&, const Replica&) = default;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("group", self.group);
+      v("node", self.node);
+    }
+  };
+  std::vector<Replica> replicas;
+  bool disk_trouble = false;  // the sender's own disk is full or fails
+
+  friend bool operator==(const LagReport&, const LagReport&) = default;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("replicas", self.replicas);
+    v("disk_trouble", self.disk_trouble);
+  }
+};
+
+// Thread-safe. Times are monotonic.
+class LagTable {
+ public:
+  // A node reports each change at once, and repeats its report for nodes that have missed it.
+  static constexpr int64_t kRepeatMs = 2'000;
+
+  void Take(NodeId from, const LagReport& report, int64_t now_ms);
+  // The replicas of the group that `leader` has recently reported.
+  std::vector<NodeId> Find(GroupId group, NodeId leader, int64_t now_ms) const;
+  bool HasDiskTrouble(NodeId node, int64_t now_ms) const;
+
+ private:
+  struct Reported {
+    int64_t at_ms = 0;
+    bool disk_trouble = false;
+    std::map<GroupId, std::vector<NodeId>> lagging;
+  };
+  mutable base::Mutex mutex_;
+  std::map<NodeId, Reported> reports_ CAIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,97 @@
+// RaftReplica: how a leader judges its followers, and to which of them it offers leadership.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "consensus/peer/peer_outbox.h"
+#include "consensus/raft/raft_replica.h"
+
+namespace cairn::consensus {
+namespace {
+
+uint64_t ShareOf(uint64_t bytes, uint64_t part, uint64_t whole) {
+  if (part >= whole) return bytes;
+  return static_cast<uint64_t>(static_cast<double>(bytes) * static_cast<double>(part) /
+                               static_cast<double>(whole));
+}
+
+}  // namespace
+
+// Assumes that the entries within a segment have the same size.
+uint64_t RaftReplica::BytesAfter(Index index) const {
+  const Index from = index + 1;
+  const Index end = log_->end_index();
+  if (from >= end) return 0;
+  uint64_t bytes = 0;
+  uint64_t active_bytes = log_->size_bytes();
+  Index active_first = log_->first_index();
+  for (const auto& segment : log_->sealed_segments()) {
+    active_bytes -= std::min(active_bytes, segment->size_bytes());
+    active_first = segment->end_index();
+    if (from >= segment->end_index()) continue;
+    bytes += ShareOf(segment->size_bytes(), segment->end_index() - from,
+                     segment->end_index() - segment->base_index());
+  }
+  return active_first >= end ? bytes
+                             : bytes + ShareOf(active_bytes, end - from, end - active_first);
+}
+
+FollowerSync RaftReplica::SyncOf(NodeId node) const {
+  const auto match = Runs() ? core_->MatchIndex(node) : std::nullopt;
+  if (!match) return FollowerSync::kUnknown;
+  if (node == options_.self) return FollowerSync::kInSync;
+  const auto outbox = outboxes_.find(node);
+  const bool asked = outbox != outboxes_.end();
+  if (asked && outbox->second->SilentMs() >= kInSyncMs) return FollowerSync::kBehind;
+  if (*match >= append_times_.DueIndex(core_->last_index(), NowMs())) return FollowerSync::kInSync;
+  return asked && outbox->second->has_answered() ? FollowerSync::kBehind : FollowerSync::kUnknown;
+}
+
+bool RaftReplica::IsNeededForMajority(NodeId node) const {
+  const Configuration configuration = core_->configuration();
+  const auto others = std::ranges::count_if(configuration.members(), [&](const Member& member) {
+    return member.role == MemberRole::kVoter && member.node != node &&
+           SyncOf(member.node) == FollowerSync::kInSync;
+  });
+  return configuration.IsVoter(node) &&
+         static_cast<size_t>(others) <= configuration.voter_count() / 2;
+}
+
+FollowerStatus RaftReplica::StatusOf(NodeId node, Index match) const {
+  const auto offer = offers_.find(node);
+  return {.sync = SyncOf(node),
+          .lag_bytes = BytesAfter(match),
+          .offered_lead = offer != offers_.end() && NowMs() < offer->second.until_ms};
+}
+
+// The voter in sync with the most entries, preferably one that answers promptly; 0 if there is
+// none.
+NodeId RaftReplica::BestSuccessor() const {
+  NodeId best;
+  std::pair<bool, Index> best_rank;
+  const Configuration configuration = core_->configuration();
+  for (const auto& [node, outbox] : outboxes_) {
+    if (!configuration.IsVoter(node) || SyncOf(node) != FollowerSync::kInSync) continue;
+    const std::pair rank(outbox->SilentMs() < options_.timeouts.election_ms,
+                         core_->MatchIndex(node).value_or(Index()));
+    if (best.value() != 0 && rank <= best_rank) continue;
+    best = node;
+    best_rank = rank;
+  }
+  return best;
+}
+
+absl::Status RaftReplica::Transfer(NodeId to) {
+  if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
+  // A leader that must go has nothing to lose: without a voter in sync, the core tries any.
+  const absl::Status begun = core_->Transfer(to.value() != 0 ? to : BestSuccessor(), NowMs());
+  if (!begun.ok()) return begun;
+  if (to.value() != 0) {
+    Offer& offer = offers_[to];
+    offer.until_ms = NowMs() + offer.pauses_ms.Next();
+  }
+  Drain();
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::consensus

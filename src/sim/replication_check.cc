@@ -1,0 +1,163 @@
+#include "sim/replication_check.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+
+namespace cairn::sim {
+namespace {
+
+constexpr int64_t kReplicationLookMs = 250;
+// A leader has consensus::kInSyncMs to notice a lag, and needs no report for that.
+constexpr int64_t kLacksForOfferMs = 3'000;
+// The bytes in flight at changes of leadership, which matter in a short run.
+constexpr uint64_t kSentBytesSlack = 256 << 10;
+
+}  // namespace
+
+void ReplicationCheck::Start() {
+  world_.After(kReplicationLookMs, [this] {
+    if (stopped_) return;
+    Look();
+    Start();
+  });
+}
+
+bool ReplicationCheck::IsDisturbed() {
+  uint64_t disturbances = 0;
+  bool paused = false;
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    const Machine& machine = cluster_.machine(i);
+    disturbances += machine.boot_number() + machine.pauses();
+    paused = paused || machine.paused();
+  }
+  return std::exchange(disturbances_, disturbances) != disturbances || paused ||
+         !world_.network.whole();
+}
+
+void ReplicationCheck::Look() {
+  lagging_.clear();
+  if (IsDisturbed()) return followers_.clear();
+  std::set<Key> seen;
+  for (const size_t number : cluster_.InService()) {
+    Machine& machine = cluster_.machine(number);
+    if (!machine.works() || !cluster_.Belongs(machine) || machine.ended()) continue;
+    for (const auto& hosted : machine.node().host().All()) {
+      if (hosted->replica == nullptr || !hosted->replica->serves()) continue;
+      LookAtLeader(machine, *hosted->replica, seen);
+    }
+  }
+  std::erase_if(followers_, [&](const auto& follower) { return !seen.contains(follower.first); });
+  if (!lagging_.empty()) AskController();
+}
+
+void ReplicationCheck::LookAtLeader(Machine& leader, const consensus::RaftReplica& replica,
+                                    std::set<Key>& seen) {
+  const consensus::ReplicaStatus status = replica.Status();
+  for (const auto& [node, judged] : status.followers) {
+    const auto number = cluster_.MachineOf(node);
+    // A disk that rots may lose what it has acknowledged.
+    if (!number || cluster_.machine(*number).rotten()) continue;
+    const auto hosted = cluster_.machine(*number).node().host().Find(replica.group());
+    if (hosted == nullptr || hosted->replica == nullptr) continue;
+    const Key key(replica.group(), status.term, node);
+    seen.insert(key);
+    const auto [place, is_new] = followers_.try_emplace(key);
+    Follower& follower = place->second;
+    const bool offered = !std::exchange(follower.offered_lead, judged.offered_lead) &&
+                         judged.offered_lead && !is_new;
+    if (is_new || hosted->replica->log()->end_offset() >= follower.goal) {
+      follower.goal = status.high_watermark;
+      follower.since_ms = world_.now_ms();
+    }
+    if (offered && world_.now_ms() - follower.since_ms >= kLacksForOfferMs) {
+      return world_.Find(base::StrCat(Describe(key), ", and was offered leadership"));
+    }
+    if (!Lags(key)) continue;
+    ++lagging_seen_;
+    if (world_.network.HasSlowLink(leader.host())) continue;  // its reports are late
+    CheckInSyncLists(leader, key);
+    lagging_.emplace(key, leader.node().id());
+  }
+}
+
+bool ReplicationCheck::Lags(const Key& key) const {
+  const auto follower = followers_.find(key);
+  return follower != followers_.end() && world_.now_ms() - follower->second.since_ms >= kLacksMs;
+}
+
+std::string ReplicationCheck::Describe(const Key& key) const {
+  const Follower& follower = followers_.at(key);
+  return base::StrCat("node ", std::get<NodeId>(key).value(), " has lacked records of group ",
+                      std::get<GroupId>(key).value(), " before offset ", follower.goal.value(),
+                      " for ", world_.now_ms() - follower.since_ms, " ms");
+}
+
+void ReplicationCheck::CheckInSyncLists(const Machine& leader, const Key& key) {
+  const GroupId group = std::get<GroupId>(key);
+  const auto view = leader.node().metadata();
+  if (view->metadata.FindPartition(group) == nullptr) return;  // it is being deleted
+  for (const auto& [id, node] : view->metadata.nodes) {
+    const auto number = node.holds_name() ? cluster_.MachineOf(id) : std::nullopt;
+    if (!number) continue;
+    const Machine& asked = cluster_.machine(*number);
+    if (world_.network.HasSlowLink(asked.host()) || asked.ended() || !leader.node().Hears(id) ||
+        asked.node().controller_replica() == nullptr) {
+      continue;
+    }
+    const auto lagging = asked.node().LaggingReplicas(group, leader.node().id());
+    if (std::ranges::count(lagging, std::get<NodeId>(key)) > 0) continue;
+    return world_.Find(base::StrCat(Describe(key), ", and ", asked.name(), " lists it as in sync"));
+  }
+}
+
+void ReplicationCheck::AskController() {
+  for (const size_t number : cluster_.InService()) {
+    Machine& machine = cluster_.machine(number);
+    if (!machine.works() || !cluster_.Belongs(machine)) continue;
+    const auto replica = machine.node().controller_replica();
+    if (replica == nullptr || !replica->serves() || world_.network.HasSlowLink(machine.host())) {
+      continue;
+    }
+    machine.node().reports().Report([this, lagging = lagging_](
+                                        absl::StatusOr<cluster::ClusterReport> answer) {
+      if (!answer.ok()) return;
+      world_.fabric.Post([this, lagging, report = *std::move(answer)] { Judge(report, lagging); });
+    });
+  }
+}
+
+void ReplicationCheck::Judge(const cluster::ClusterReport& report,
+                             const std::map<Key, NodeId>& lagging) {
+  for (const auto& [key, leader] : lagging) {
+    const auto view = report.groups.find(std::get<GroupId>(key));
+    if (!Lags(key) || view == report.groups.end() || view->second.leader != leader) continue;
+    if (view->second.KeepsUp(std::get<NodeId>(key))) {
+      return world_.Find(base::StrCat(Describe(key), ", and counts for may-stop"));
+    }
+    if (report.waits.empty()) {
+      return world_.Find(base::StrCat(Describe(key), ", and all is said to be well"));
+    }
+  }
+}
+
+void ReplicationCheck::CheckSentBytes() {
+  uint64_t sent = 0;
+  uint64_t stored = 0;
+  uint64_t loaded = 0;
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    Machine& machine = cluster_.machine(i);
+    if (!machine.up() || machine.boot_number() != 1) return;
+    if (machine.node().peer_counters().disconnects > 0) return;
+    const consensus::RaftCounters& counters = machine.node().host().counters().raft;
+    sent += counters.sent_entry_bytes.value();
+    stored += counters.followed_entry_bytes.value();
+    loaded += counters.loaded_entry_bytes.value();
+  }
+  const uint64_t lacked = stored - std::min(stored, loaded);
+  if (sent <= lacked + lacked / 5 + kSentBytesSlack) return;
+  world_.Find(base::StrCat("leaders sent ", sent, " bytes of entries; followers lacked ", lacked));
+}
+
+}  // namespace cairn::sim
