@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/gather.h"
+#include "env/scope.h"
 #include "kafka/record_batch.h"
 #include "kafka_rpc/fetch_waits.h"
 #include "kafka_rpc/fetched_topics.h"
@@ -90,7 +92,10 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       if (IsElsewhere(part))
         part.target.partition->Find(broker::LogPlace::End()).IgnoreError();  // asks
     }
-    Collect();
+    if (std::ranges::none_of(parts_, [this](const Part& part) { return IsBeyondLog(part); })) {
+      return Collect();
+    }
+    ConfirmLeads();
   }
 
  private:
@@ -100,6 +105,37 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     int64_t asked = 0;       // the client's position
     Offset seen = {};  // where it waits for more: the high watermark, or where the archive is asked
   };
+
+  bool IsBeyondLog(const Part& part) const {
+    return part.target.error == ErrorCode::kNone && part.target.leads.serves_here &&
+           part.asked > static_cast<int64_t>(part.target.partition->high_watermark().value()) &&
+           part.asked > static_cast<int64_t>(LogEnd(part.target.group).value());
+  }
+
+  // A leader that was replaced without noticing lacks its successor's records. OFFSET_OUT_OF_RANGE
+  // would reset the consumer, so a majority confirms the leader first.
+  void ConfirmLeads() {
+    using Errors = std::vector<std::pair<size_t, ErrorCode>>;  // by the place in parts_
+    collecting_ = true;
+    const base::Gather<Errors> round(
+        env::On(call_->loop(), [self = shared_from_this()](const Errors& errors) {
+          for (const auto& [place, error] : errors) {
+            Target& target = self->parts_[place].target;
+            target.error = error;
+            target.leads = self->services_.node.LeadershipOf(target.group);
+          }
+          self->collecting_ = false;
+          self->Collect();
+        }));
+    for (size_t i = 0; i < parts_.size(); ++i) {
+      if (!IsBeyondLog(parts_[i])) continue;
+      parts_[i].target.partition->AwaitPlace(
+          broker::LogPlace::End(), broker::EndIs::kProven,
+          round.Part([i](Errors& errors, const absl::Status& status) {
+            if (!status.ok()) errors.emplace_back(i, kafka::CodeOf(status));
+          }));
+    }
+  }
 
   void Collect() {
     if (call_->abandoned()) return End();
@@ -176,7 +212,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     const Offset from(static_cast<uint64_t>(asked.offset));
     auto fetched = partition.ReadNow(from, room, source);
     if (!fetched.ok()) {
-      out.error = Code(CodeOf(fetched.status()));
+      out.error = Code(CodeOfRead(fetched.status()));
       // An offset that the leader holds but has not committed yet is no error: consumers would
       // reset their position.
       if (out.error == Code(ErrorCode::kOffsetOutOfRange) && asked.offset >= 0 &&
@@ -306,7 +342,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   size_t bytes_ = 0;         // of the records in response_
   bool failed_ = false;      // a partition in response_ has an error
   bool hurry_ = false;       // no more waiting
-  bool collecting_ = false;  // a worker runs Collect
+  bool collecting_ = false;  // a worker runs Collect, or ConfirmLeads waits
   bool done_ = false;
   env::Executor::TimerId timer_ = 0;
 };

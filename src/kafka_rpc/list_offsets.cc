@@ -111,7 +111,7 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
     const auto log = LogOf(node, target.group);
     const auto largest =
         FindLargestTime(*target.partition, log == nullptr ? 0 : log->newest_timestamp_ms());
-    out.error = Code(CodeOf(largest.status()));
+    out.error = Code(CodeOfRead(largest.status()));
     time_ms = largest.value_or(std::nullopt);
   } else if (asked.timestamp < 0) {
     out.error = Code(ErrorCode::kInvalidRequest);
@@ -154,7 +154,7 @@ OffsetForLeaderEpochResponse::Partition FindEpochEnd(
     return out;
   }
   out.error = Code(
-      CodeOf(FindEnd(*log, Term(asked.leader_epoch), target.partition->high_watermark(), out)));
+      CodeOfRead(FindEnd(*log, Term(asked.leader_epoch), target.partition->high_watermark(), out)));
   return out;
 }
 
@@ -220,7 +220,7 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
         [self = shared_from_this(), &one](const absl::StatusOr<broker::FetchResult>& fetched) {
           auto& out = self->listing_.response.topics[one.topic].partitions[one.place];
           out.error =
-              Code(CodeOf(fetched.ok() ? TellFirstRecord(*fetched, out) : fetched.status()));
+              Code(CodeOfRead(fetched.ok() ? TellFirstRecord(*fetched, out) : fetched.status()));
           // Post the next read: an error may arrive within the call, and thousands of them would
           // overflow the stack.
           self->listing_.call->loop().Post([self] { self->ReadNext(); });

@@ -23,6 +23,10 @@ ErrorCode CheckLeads(const Services& services, const cluster::GroupLeadership& l
                                     : ErrorCode::kUnknownLeaderEpoch;
 }
 
+ErrorCode CodeOfRead(const absl::Status& status) {
+  return absl::IsInternal(status) ? ErrorCode::kStorageError : kafka::CodeOf(status);
+}
+
 void TargetFinder::SetTopic(std::string_view name) {
   name_ = name;
   refusal_ = client_.Check(action_, name) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "broker/partition.h"
 #include "cluster/node/node.h"
 #include "kafka/error_code.h"
@@ -50,5 +51,9 @@ class TargetFinder {
 // clients of a gateway, which know no epochs: whether some node leads. kNone: yes.
 kafka::ErrorCode CheckLeads(const Services& services, const cluster::GroupLeadership& leads,
                             int32_t epoch);
+
+// As kafka::CodeOf, for the result of reading a log. An I/O error becomes KAFKA_STORAGE_ERROR,
+// which consumers retry.
+kafka::ErrorCode CodeOfRead(const absl::Status& status);
 
 }  // namespace cairn::kafka_rpc

@@ -11,4 +11,4 @@ cairn_layer(sim
 add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)
 
-cairn_test(sim SOURCES compaction_test.cc controller_members_test.cc cut_network_test.cc damaged_log_test.cc deleted_records_test.cc failing_disk_test.cc full_disk_test.cc kafka_test.cc lost_disk_test.cc lost_node_test.cc metadata_log_test.cc moved_nodes_test.cc moving_replica_test.cc new_leader_test.cc new_topic_test.cc old_metadata_test.cc other_cluster_test.cc producers_test.cc replication_test.cc sim_test.cc trace_test.cc archive_test.cc archived_log_test.cc wrong_clock_test.cc)
+cairn_test(sim SOURCES compaction_test.cc controller_members_test.cc cut_network_test.cc damaged_log_test.cc deleted_records_test.cc failing_disk_test.cc full_disk_test.cc kafka_fetch_test.cc kafka_test.cc lost_disk_test.cc lost_node_test.cc metadata_log_test.cc moved_nodes_test.cc moving_replica_test.cc new_leader_test.cc new_topic_test.cc old_metadata_test.cc other_cluster_test.cc producers_test.cc replication_test.cc sim_test.cc trace_test.cc archive_test.cc archived_log_test.cc wrong_clock_test.cc)

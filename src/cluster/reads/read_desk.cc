@@ -25,10 +25,14 @@ class RemoteRead : public std::enable_shared_from_this<RemoteRead> {
 
   void Start() {
     const auto end_if_not_proven = request_.await_end ? broker::EndIs::kKnown : broker::EndIs::kAny;
+    // A leader that was replaced without noticing must not report an offset as out of range.
+    const bool beyond_log = request_.of_leader && request_.from >= 0 &&
+                            Offset(static_cast<uint64_t>(request_.from)) > place_.log_end();
+    const bool proves = request_.barrier || beyond_log;
     place_.partition->Read(
         request_.find_time ? broker::LogPlace::Time(request_.timestamp_ms)
                            : broker::LogPlace::Start(),
-        0, {.end = request_.barrier ? broker::EndIs::kProven : end_if_not_proven}, workers_,
+        0, {.end = proves ? broker::EndIs::kProven : end_if_not_proven}, workers_,
         [self = shared_from_this()](const absl::StatusOr<broker::FetchResult>& place) {
           if (!place.ok()) return self->done_(place.status());
           self->ReadRecords(*place);

@@ -1,0 +1,75 @@
+// A Kafka consumer gets an error that it retries when the node that it asks is at fault.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "kafka/error_code.h"
+#include "sim/kafka_connection.h"
+#include "sim/sim_cluster_testing.h"
+
+namespace cairn::sim {
+namespace {
+
+class KafkaFetchTest : public SimClusterTest {
+ protected:
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(SimClusterTest::SetUp());
+    ASSERT_NO_FATAL_FAILURE(CreateTopic());
+    group_ = topic()->group(0);
+    ASSERT_NO_FATAL_FAILURE(Produce(3));
+  }
+
+  bool Serves(Machine& machine) const { return machine.node().LeadershipOf(group_).serves_here; }
+  Machine* FindLeader() {
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      Machine& machine = cluster_.machine(at);
+      if (Serves(machine)) return &machine;
+    }
+    return nullptr;
+  }
+
+  // Without a leader epoch, like older clients and those of a gateway.
+  kafka::ErrorCode FetchError(const Machine& asked, int64_t offset) {
+    const auto connection = std::make_shared<KafkaConnection>(world_, "client");
+    connection->Open(*client_network_, asked.address());
+    kafka::FetchRequest request;
+    request.topics.push_back({.name = "t", .partitions = {{.offset = offset, .max_bytes = 1000}}});
+    std::optional<int16_t> error;
+    connection->Send<kafka::FetchResponse>(request, 11,
+                                           [&error](const kafka::FetchResponse* response) {
+                                             ASSERT_NE(response, nullptr);
+                                             error = response->topics.at(0).partitions.at(0).error;
+                                           });
+    EXPECT_TRUE(RunUntil([&] { return error.has_value(); }));
+    return static_cast<kafka::ErrorCode>(error.value_or(-1));
+  }
+
+  std::unique_ptr<env::Network> client_network_ = world_.network.AddHost("client", world_.fabric);
+  GroupId group_;
+};
+
+TEST_F(KafkaFetchTest, OnlyAConfirmedLeaderReportsAnOffsetBeyondItsLog) {
+  Machine& leader = *FindLeader();
+  EXPECT_EQ(FetchError(leader, 1'000), kafka::ErrorCode::kOffsetOutOfRange);
+  for (size_t at = 0; at < cluster_.size(); ++at) {
+    const Machine& other = cluster_.machine(at);
+    if (&other != &leader) world_.network.CutBoth(leader.host(), other.host());
+  }
+  ASSERT_TRUE(Serves(leader));
+  EXPECT_EQ(FetchError(leader, 1'000), kafka::ErrorCode::kNotLeader);
+}
+
+TEST_F(KafkaFetchTest, AFailedReadIsAStorageError) {
+  // The restart empties the caches.
+  for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).Crash(false);
+  for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).Boot();
+  ASSERT_TRUE(RunUntil([&] { return Settled(); }));
+  Machine& leader = *FindLeader();
+  leader.SetReadErrors(1'000);
+  EXPECT_EQ(FetchError(leader, 0), kafka::ErrorCode::kStorageError);
+}
+
+}  // namespace
+}  // namespace cairn::sim
