@@ -437,7 +437,9 @@ TEST_F(SecureConsoleTest, WritesDownWhoWasRefusedRecords) {
   std::ifstream file(File("audit.jsonl"));
   std::vector<Json> lines;
   for (std::string line; std::getline(file, line);) lines.push_back(Json::parse(line));
-  ASSERT_EQ(lines.size(), 1u);
+  ASSERT_EQ(lines.size(), 2u);
+  EXPECT_EQ(lines[0]["action"], "create") << "of the topic";
+  lines.erase(lines.begin());
   EXPECT_EQ(lines[0]["subject"], "mallory");
   EXPECT_EQ(lines[0]["action"], "consume");
   EXPECT_EQ(lines[0]["object"], "orders");

@@ -11,9 +11,11 @@ bool ClientIdentity::Check(security::Action action, std::string_view topic) cons
   return guards_.access == nullptr || guards_.access->Check(caller_, action, {.topic = topic}).ok();
 }
 
-bool ClientIdentity::CheckCluster(std::string_view operation) const {
+bool ClientIdentity::CheckCluster(std::string_view operation, std::string_view user) const {
   return guards_.access == nullptr ||
-         guards_.access->Check(caller_, security::Action::kCluster, {.operation = operation}).ok();
+         guards_.access
+             ->Check(caller_, security::Action::kCluster, {.operation = operation, .user = user})
+             .ok();
 }
 
 bool ClientIdentity::May(security::Action action, std::string_view topic) const {

@@ -40,7 +40,7 @@ class ClientIdentity {
   // Whether the client may do this with a topic, and says so to the auditor.
   bool Check(security::Action action, std::string_view topic) const;
   // The same for what is done to the cluster, which the audit log calls `operation`.
-  bool CheckCluster(std::string_view operation) const;
+  bool CheckCluster(std::string_view operation, std::string_view user = {}) const;
   // The same for lists that leave out what the client may not see.
   bool May(security::Action action, std::string_view topic) const;
   // Whether it may produce to any topic, there or not. May take milliseconds.

@@ -196,9 +196,18 @@ void Handle(const Services& services, const CallPtr& call,
 
 void Handle(const Services& services, const CallPtr& call,
             const AlterUserScramCredentialsRequest& request) {
-  if (call->client().CheckCluster("SetUser")) {
-    return std::make_shared<UserChange>(services, call, request)->Next();
+  // Each user gets a line in the audit log.
+  bool may = true;
+  for (const auto& deletion : request.deletions) {
+    may = may && call->client().CheckCluster("DeleteUser", deletion.name);
   }
+  for (const auto& upsertion : request.upsertions) {
+    may = may && call->client().CheckCluster("SetUser", upsertion.name);
+  }
+  if (request.deletions.empty() && request.upsertions.empty()) {
+    may = call->client().CheckCluster("SetUser");
+  }
+  if (may) return std::make_shared<UserChange>(services, call, request)->Next();
   std::set<std::string_view> names;
   for (const auto& deletion : request.deletions) names.insert(deletion.name);
   for (const auto& upsertion : request.upsertions) names.insert(upsertion.name);

@@ -37,7 +37,7 @@ absl::StatusOr<PasswordRecords> ReadPasswordRecords(
 
 void AdminService::SetUser(UnaryCall* call, const v1::SetUserRequest* request,
                            v1::SetUserResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
+  if (!call->May(security::Action::kCluster, request->name())) return;
   const auto fresh = ReadPasswordRecords(request->passwords());
   const auto current = ReadPasswordRecords(request->with_current_salts());
   if (!fresh.ok() || !current.ok())
@@ -82,7 +82,7 @@ void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*requ
 
 void AdminService::DeleteUser(UnaryCall* call, const v1::DeleteUserRequest* request,
                               v1::DeleteUserResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
+  if (!call->May(security::Action::kCluster, request->name())) return;
   context_.node.commands().Run(cluster::DeleteUser{request->name()}, EndCall(call));
 }
 

@@ -62,12 +62,15 @@ absl::Status CallGuard::Ask(security::Action action, const security::Object& obj
 }
 
 absl::Status CallGuard::Check(security::Action action, std::string_view topic) const {
-  return Ask(action, ObjectOf(topic));
+  security::Object object = ObjectOf(topic);
+  // The actions `consume` and `delete` alone would not identify these changes in the audit log.
+  if (operation_ == "ResetOffsets" || operation_ == "DeleteRecords") object.operation = operation_;
+  return Ask(action, object);
 }
 
-absl::Status CallGuard::CheckNoTopic(security::Action action) const {
+absl::Status CallGuard::CheckNoTopic(security::Action action, std::string_view user) const {
   if (action != security::Action::kCluster) return Ask(action, {});
-  return Ask(action, {.operation = operation_});
+  return Ask(action, {.operation = operation_, .user = user});
 }
 
 absl::Status CallGuard::CheckAnyRight() const {

@@ -38,8 +38,8 @@ class CallGuard {
   // `topic` as the request has it: "" means the default one. Errors: UNAUTHENTICATED,
   // PERMISSION_DENIED.
   absl::Status Check(security::Action action, std::string_view topic) const;
-  // For requests that are about no topic.
-  absl::Status CheckNoTopic(security::Action action) const;
+  // For requests that are about no topic. `user`: the user that the request changes, if any.
+  absl::Status CheckNoTopic(security::Action action, std::string_view user = {}) const;
   // For what every client may that has any right. May take milliseconds. Errors as of Check.
   absl::Status CheckAnyRight() const;
   // For what every client may that we let in. Errors: UNAUTHENTICATED.

@@ -65,8 +65,8 @@ class CallReport {
   absl::Status Check(security::Action action, std::string_view topic) const {
     return Check(span_, action, topic);
   }
-  absl::Status CheckNoTopic(security::Action action) const {
-    return Authorise(span_, action, [&] { return guard_.CheckNoTopic(action); });
+  absl::Status CheckNoTopic(security::Action action, std::string_view user = {}) const {
+    return Authorise(span_, action, [&] { return guard_.CheckNoTopic(action, user); });
   }
 
   // How many records were appended or read, when that is known.

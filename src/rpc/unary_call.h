@@ -19,7 +19,9 @@ class UnaryCall : public CallEvents {
   bool MayUse(security::Action action, std::string_view topic) {
     return Passes(report_.Check(action, topic));
   }
-  bool May(security::Action action) { return Passes(report_.CheckNoTopic(action)); }
+  bool May(security::Action action, std::string_view user = {}) {
+    return Passes(report_.CheckNoTopic(action, user));
+  }
   bool IsKnown() { return Passes(report_.guard().CheckIdentity()); }
 
   void End(absl::Status status) {

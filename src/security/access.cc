@@ -21,6 +21,17 @@ constexpr std::array<std::string_view, 7> kActionNames = {"produce", "consume", 
 constexpr std::array kImplyDescribe = {Action::kProduce, Action::kConsume, Action::kAlter,
                                        Action::kDelete};
 
+// These require the action `cluster`, but change nothing.
+constexpr std::array<std::string_view, 4> kReadOnlyOperations = {
+    "GetAccessPolicy", "ListUsers", "GetDiagnostics", "DescribeArchive"};
+
+bool IsChange(Action action, const Object& object) {
+  if (action == Action::kCreate || action == Action::kDelete || action == Action::kAlter)
+    return true;
+  return !object.operation.empty() &&
+         std::ranges::count(kReadOnlyOperations, object.operation) == 0;
+}
+
 // The fields of all rules, whatever they mean.
 std::set<std::string, std::less<>> TextsOf(std::string_view policy) {
   const auto fields = base::ItemsOf(policy, ",;\r\n");
@@ -101,26 +112,34 @@ Access::Verdict Access::Decide(const casbin::Enforcer& enforcer, const Caller& c
 }
 
 absl::Status Access::Check(const Caller& caller, Action action, const Object& object) const {
-  if (!enforced()) return absl::OkStatus();
-  const bool audited = auditor_.wants != nullptr;
+  const bool has_policy = enforced();
+  const bool audited_change = auditor_.changes && IsChange(action, object);
+  if (!has_policy && !audited_change) return absl::OkStatus();
+  const auto audited = [&](bool allowed) {
+    return audited_change || (auditor_.wants != nullptr && auditor_.wants(allowed));
+  };
   Verdict verdict;
-  if (caller.subject.empty()) {
+  if (!has_policy) {
+    verdict.allowed = true;
+    verdict.rule = "allowed: there is no policy";
+  } else if (caller.subject.empty()) {
     verdict.rule = "denied: no certificate with a common name was presented";
   } else {
     const auto enforcer = Current();
     verdict = Decide(*enforcer, caller, action, object, false);
     // Words cost ten times what the decision does.
-    if (audited && auditor_.wants(verdict.allowed)) {
+    if (audited(verdict.allowed)) {
       verdict = Decide(*enforcer, caller, action, object, true);
     }
   }
-  if (audited && auditor_.wants(verdict.allowed)) {
+  if (audited(verdict.allowed)) {
     auditor_.record({.caller = caller,
                      .action = ToString(action),
                      .object = object.topic,
                      .operation = object.operation,
                      .allowed = verdict.allowed,
-                     .rule = std::move(verdict.rule)});
+                     .rule = std::move(verdict.rule),
+                     .user = object.user});
   }
   if (verdict.allowed) return absl::OkStatus();
   if (caller.subject.empty()) {
@@ -151,7 +170,6 @@ bool Access::May(const Caller& caller, Action action, const Object& object) cons
   return !caller.subject.empty() && Decide(*Current(), caller, action, object, false).allowed;
 }
 
-// What the caller may do this to; nullopt: nothing.
 std::optional<std::string> Access::FindAllowed(const Caller& caller, Action action) const {
   if (May(caller, action, {})) return std::string(kNoTopic);
   if (caller.subject.empty()) return std::nullopt;

@@ -41,8 +41,9 @@ struct Object {
   // "*" are then allowed, too, unless a rule about the default topic forbids them. Proglog's
   // requests name no topic, and its policies name "*".
   bool unnamed = false;
-  // For the audit log: the operation on the cluster, such as "DrainNode".
+  // For the audit log: an administrative operation, such as "DrainNode", and the user it changes.
   std::string_view operation = {};
+  std::string_view user = {};
 };
 
 // The audit log's action for a client or node whose certificate is refused at the handshake, or on
@@ -54,9 +55,10 @@ struct AccessDecision {
   const Caller& caller;
   std::string_view action;  // as ToString has it, or kConnect
   std::string_view object;
-  std::string_view operation;  // on the cluster; "" for other objects
+  std::string_view operation;  // as in Object
   bool allowed;
-  std::string rule;  // as Enforcer::Explain says it
+  std::string rule;            // as Enforcer::Explain says it
+  std::string_view user = {};  // as in Object
 };
 
 // Thread-safe. Until the first policy is loaded, everything is allowed. From then on, only the
@@ -67,8 +69,12 @@ class Access {
   struct Auditor {
     std::function<bool(bool allowed)> wants;
     std::function<void(const AccessDecision& decision)> record;
+    // Also record every request that changes a topic, a group, a user or the cluster, even while
+    // there is no policy.
+    bool changes = false;
   };
-  explicit Access(Auditor auditor = {}) : auditor_(std::move(auditor)) {}
+  Access() : Access(Auditor()) {}
+  explicit Access(Auditor auditor) : auditor_(std::move(auditor)) {}
 
   // Takes a model and a policy together, or neither: after an error the last good pair stays.
   // Errors: INVALID_ARGUMENT: those of the files, naming file and line, and a model whose requests
@@ -101,9 +107,10 @@ class Access {
   // The same for any action: whether the policy gives the caller any right at all.
   absl::Status CheckAnyRight(const Caller& caller) const;
 
- private:
+  // Returns an object to which the caller may do this; nullopt: there is none. Not audited.
   std::optional<std::string> FindAllowed(const Caller& caller, Action action) const;
 
+ private:
   struct Verdict {
     bool allowed = false;
     bool by_rule = false;

@@ -195,6 +195,41 @@ TEST_F(AccessTest, TellsTheAuditorWhatItAsksFor) {
   EXPECT_EQ(heard_.size(), 3u);
 }
 
+TEST(AuditedChangesTest, AreRecordedWithAndWithoutAPolicy) {
+  std::vector<std::string> lines;
+  Access access({.wants = [](bool allowed) { return !allowed; },
+                 .record =
+                     [&lines](const AccessDecision& decision) {
+                       lines.push_back(
+                           std::string(decision.action) + " " + std::string(decision.object) + " " +
+                           std::string(decision.operation) + " " + std::string(decision.user));
+                     },
+                 .changes = true});
+  for (const bool with_policy : {false, true}) {
+    if (with_policy) {
+      std::string policy;
+      for (const std::string_view action : ActionNames()) {
+        policy += "p, alice, *, " + std::string(action) + ", allow\n";
+      }
+      ASSERT_TRUE(access.Load(kModel, "model.conf", policy, "policy.csv").ok());
+    }
+    lines.clear();
+    const std::pair<Action, Object> requests[] = {
+        {Action::kProduce, {.topic = "orders"}},
+        {Action::kConsume, {.topic = "group:billing"}},
+        {Action::kCluster, {.operation = "ListUsers"}},
+        {Action::kDelete, {.topic = "orders"}},
+        {Action::kConsume, {.topic = "group:billing", .operation = "ResetOffsets"}},
+        {Action::kCluster, {.operation = "SetUser", .user = "bob"}}};
+    for (const auto& [action, object] : requests) {
+      EXPECT_TRUE(access.Check(Named("alice"), action, object).ok());
+    }
+    EXPECT_EQ(lines,
+              (std::vector<std::string>{"delete orders  ", "consume group:billing ResetOffsets ",
+                                        "cluster * SetUser bob"}));
+  }
+}
+
 // Tries every truncation, and changed bytes. A policy is taken whole or not at all, and never lets
 // in a subject that no rule names.
 TEST_F(AccessTest, BrokenPoliciesNeverLetAnybodyIn) {

@@ -34,6 +34,7 @@ void AppendRecord(const AuditRecord& record, std::string& text) {
                {"action", record.action},
                {"object", record.object}};
   if (!record.operation.empty()) json["operation"] = record.operation;
+  if (!record.user.empty()) json["user"] = record.user;
   json["allowed"] = record.allowed;
   json["rule"] = record.rule;
   AppendLine(json, text);
@@ -67,7 +68,7 @@ absl::StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(env::FileSystem& fs,
 void AuditLog::Record(AuditRecord record) {
   if (record.allowed && which_ == AuditedDecisions::kDenials) return;
   for (std::string* text : {&record.subject, &record.address, &record.action, &record.object,
-                            &record.operation, &record.rule}) {
+                            &record.operation, &record.rule, &record.user}) {
     Shorten(*text);
   }
   const int64_t time_ms = record.time_ms;

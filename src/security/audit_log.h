@@ -31,22 +31,23 @@ struct AuditRecord {
   std::string address;  // of the peer
   std::string action;
   std::string object;
-  std::string operation;  // on the cluster; "" of others, which have no such field
+  std::string operation;  // of administrative requests; other lines have no such field
   bool allowed = false;
-  std::string rule;  // what decided, as Enforcer::Explain says it
+  std::string rule;       // what decided, as Enforcer::Explain says it
+  std::string user = {};  // the user that the operation changes; "": no such field
 };
 
 // Longer than every subject (64 bytes), topic and rule that a person wrote; bounds what a full
 // queue takes.
 inline constexpr size_t kMaxAuditTextBytes = 1024;
 
-enum class AuditedDecisions { kDenials, kAll };
+enum class AuditedDecisions { kDenials, kAll, kChanges };  // kChanges includes the denials
 
 using AuditSync = env::LineSync;
 
 struct AuditLogOptions {
   std::string path;
-  AuditedDecisions which = AuditedDecisions::kDenials;
+  AuditedDecisions which = AuditedDecisions::kChanges;
   // Records that wait, those being written included; further ones are dropped. Over half a second
   // of denials at 100,000 a second; some 20 MB with usual names.
   size_t max_queued = 65'536;

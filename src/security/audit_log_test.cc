@@ -96,7 +96,7 @@ TEST_F(AuditLogTest, ADecisionIsALineOfJson) {
 }
 
 TEST_F(AuditLogTest, PermissionsAreLeftOutWhenOnlyDenialsCount) {
-  Open();
+  Open({.which = AuditedDecisions::kDenials});
   AuditRecord allowed = Denial("bills");
   allowed.allowed = true;
   log_->Record(allowed);

@@ -109,7 +109,7 @@ class AuditTest : public AccessTest {
   }
 };
 
-TEST_F(AuditTest, DenialsAreWrittenDownOneForEachDecision) {
+TEST_F(AuditTest, ChangesAndDenialsAreWrittenDownOneForEachDecision) {
   ReloadPolicy("p, root, a, create, allow\np, root, a, describe, allow\n");
   CreateAs("root", "a");
   const auto mallory = ChannelOf("mallory");
@@ -119,7 +119,11 @@ TEST_F(AuditTest, DenialsAreWrittenDownOneForEachDecision) {
   std::ifstream file(File("audit.jsonl"));
   std::vector<nlohmann::json> lines;
   for (std::string line; std::getline(file, line);) lines.push_back(nlohmann::json::parse(line));
-  ASSERT_EQ(lines.size(), 2u);
+  ASSERT_EQ(lines.size(), 3u);
+  EXPECT_EQ(lines[0]["subject"], "root");
+  EXPECT_EQ(lines[0]["action"], "create");
+  EXPECT_EQ(lines[0]["allowed"], true);
+  lines.erase(lines.begin());
   EXPECT_EQ(lines[0]["subject"], "mallory");
   EXPECT_EQ(lines[0]["action"], "produce");
   EXPECT_EQ(lines[0]["object"], "a");

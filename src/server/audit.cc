@@ -22,6 +22,7 @@ absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(const ServerConfig
       }));
   const bool all = config.audit.which == security::AuditedDecisions::kAll;
   auditor.wants = [all](bool allowed) { return all || !allowed; };
+  auditor.changes = config.audit.which != security::AuditedDecisions::kDenials;
   auditor.record = [audit = log.get()](const security::AccessDecision& decision) {
     audit->Record({.time_ms = env::SystemClock().WallMs(),
                    .subject = decision.caller.subject,
@@ -30,7 +31,8 @@ absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(const ServerConfig
                    .object = std::string(decision.object),
                    .operation = std::string(decision.operation),
                    .allowed = decision.allowed,
-                   .rule = decision.rule});
+                   .rule = decision.rule,
+                   .user = std::string(decision.user)});
   };
   return log;
 }

@@ -157,7 +157,7 @@ absl::Status SetWord(Enum& value, const std::array<std::string_view, kCount>& wo
   return absl::OkStatus();
 }
 
-constexpr std::array<std::string_view, 2> kAuditedDecisions = {"denials", "all"};
+constexpr std::array<std::string_view, 3> kAuditedDecisions = {"denials", "all", "changes"};
 constexpr std::array<std::string_view, 3> kAuditSyncs = {"never", "interval", "batch"};
 
 absl::Status SetAuditLog(ServerConfig& config, std::string_view text) {
@@ -300,7 +300,9 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"audit_log", "FILE",
      "Write authorization decisions to this file as JSON lines; SIGHUP reopens it", SetAuditLog,
      ShowAuditLog},
-    {"audit_decisions", "WHICH", "Decisions to record in the audit log: denials or all",
+    {"audit_decisions", "WHICH",
+     "Decisions to record in the audit log: denials, changes (denials, and every request that "
+     "changes a topic, a group, a user or the cluster) or all",
      SetAuditDecisions, ShowAuditDecisions},
     {"audit_sync", "WHEN",
      "When to sync the audit log to disk: never, interval (every second) or batch (after each "

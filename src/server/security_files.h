@@ -66,8 +66,9 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
 
   // nullptr when TLS is not configured.
   const security::CurrentTls* tls() const { return tls_ ? &*tls_ : nullptr; }
+  // nullptr when there is neither a policy to enforce nor a change to audit.
   const security::Access* access() const {
-    return options_.model_file.empty() ? nullptr : &access_;
+    return options_.model_file.empty() && !options_.auditor.changes ? nullptr : &access_;
   }
 
   // Null when passwords are off.

@@ -79,7 +79,7 @@ absl::Status Server::Impl::Start() {
                {"gossip_address", node_->membership().address()},
                {"node", node_name_},
                {"tls", IsTls()},
-               {"acl", security_->access() != nullptr},
+               {"acl", !config_.acl_model_file.empty()},
                {"data_dir", config_.data_dir},
                {"shards", static_cast<int64_t>(shards_.size())},
                {"partitions", static_cast<int64_t>(node_->stats().partitions)},

@@ -95,8 +95,16 @@ void GroupsService::DescribeGroup(UnaryCall* call, const v1::DescribeGroupReques
 
 void GroupsService::ResetOffsets(UnaryCall* call, const v1::ResetOffsetsRequest* request,
                                  v1::ResetOffsetsResponse* response) {
-  if (!MayUseGroup(*call, security::Action::kConsume, request->group())) return;
-  if (!call->MayUse(security::Action::kConsume, request->topic())) return;
+  // A permitted dry run must not appear in the audit log as a change.
+  const CallGuard& guard = call->report().guard();
+  const bool previews =
+      request->dry_run() && CheckGroupName(request->group()).ok() &&
+      guard.May(security::Action::kConsume, GroupObject(base::UnescapeName(request->group()))) &&
+      guard.May(security::Action::kConsume, request->topic());
+  if (!previews && (!MayUseGroup(*call, security::Action::kConsume, request->group()) ||
+                    !call->MayUse(security::Action::kConsume, request->topic()))) {
+    return;
+  }
   StartResetOffsets(context_, *request, *response,
                     [call](absl::Status status) { call->End(std::move(status)); });
 }
