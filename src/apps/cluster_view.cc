@@ -31,7 +31,7 @@ constexpr std::string_view kConnections = "cairn_connections";
 constexpr std::string_view kFsync = "cairn_fsync_duration_seconds";
 constexpr std::string_view kProduce = "cairn_produce_duration_seconds";
 constexpr std::string_view kLeftOut = "cairn_metrics_partitions_left_out_total";
-constexpr std::string_view kHighWatermark = "cairn_partition_high_watermark";
+constexpr std::string_view kGroupLag = "cairn_group_lag_records";
 constexpr std::string_view kGroupState = "cairn_group_state";
 constexpr std::string_view kGroupMembers = "cairn_group_members";
 constexpr std::string_view kGroupCommitted = "cairn_group_committed_offset";
@@ -40,7 +40,7 @@ constexpr std::array kMetrics = {
     kProducedRecords, kProducedBytes, kConsumedRecords, kConsumedBytes,  kSize,
     kConsumers,       kLag,           kReady,           kReplicas,       kCpu,
     kMemory,          kConnections,   kFsync,           kProduce,        kLeftOut,
-    kHighWatermark,   kGroupState,    kGroupMembers,    kGroupCommitted, kGroupsLeftOut};
+    kGroupLag,        kGroupState,    kGroupMembers,    kGroupCommitted, kGroupsLeftOut};
 // Of kGroupState, by its value.
 constexpr std::array<std::string_view, 4> kGroupStates = {"Empty", "PreparingRebalance",
                                                           "CompletingRebalance", "Stable"};
@@ -210,29 +210,29 @@ std::map<std::string, TopicRow> MakeTopics(const ClusterSample* before, const Cl
   return topics;
 }
 
-// The offset at which each group reads on. The coordinator tells it; while another one takes over
-// there may be two, of which the later has more.
+// A metric of each group and partition. While one coordinator takes over from another, both may
+// report it, and the larger value counts.
 using ByGroup = std::map<std::string, ByPartition>;
-ByGroup CommittedOffsets(const ClusterSample& sample) {
-  ByGroup committed;
+ByGroup PerGroup(const ClusterSample& sample, std::string_view name) {
+  ByGroup values;
   for (const auto& [id, node] : sample.nodes) {
     if (!node.metrics.ok()) continue;
-    for (const ParsedSample& one : node.metrics->of(kGroupCommitted)) {
+    for (const ParsedSample& one : node.metrics->of(name)) {
       const PartitionName partition(one.label("topic"), one.label("partition"));
-      double& offset = committed[std::string(one.label("group"))][partition];
-      offset = std::max(offset, one.value);
+      double& value = values[std::string(one.label("group"))][partition];
+      value = std::max(value, one.value);
     }
   }
-  return committed;
+  return values;
 }
 
-void AddOffsets(ConsumerGroupRow& row, const ByPartition& committed, const ByPartition& ends) {
-  row.partitions = committed.size();
-  for (const auto& [partition, offset] : committed) {
-    const auto end = ends.find(partition);
-    if (end == ends.end()) continue;
-    // The end may have been read before the offset was committed.
-    const double lag = std::max(0.0, end->second - offset);
+// The total is unknown if the lag of any committed partition is, because a partial sum is too low.
+void AddLag(ConsumerGroupRow& row, const ByPartition& committed, const ByPartition& lags) {
+  const auto unknown = std::ranges::count_if(
+      committed, [&lags](const auto& offset) { return !lags.contains(offset.first); });
+  row.partitions = lags.size() + static_cast<size_t>(unknown);
+  if (unknown > 0) return;
+  for (const auto& [partition, lag] : lags) {
     AddTo(row.lag_records, lag);
     row.topics[partition.first] += lag;
   }
@@ -270,16 +270,14 @@ std::map<std::string, ConsumerGroupRow> MakeGroups(const ClusterSample* before,
       if (state == static_cast<double>(i)) row.state = kGroupStates[i];
     }
   });
-  const ByPartition ends = Largest(now, kHighWatermark);
-  const ByGroup committed = CommittedOffsets(now);
-  const ByGroup earlier = before == nullptr ? ByGroup() : CommittedOffsets(*before);
+  ByGroup lags = PerGroup(now, kGroupLag);
+  ByGroup committed = PerGroup(now, kGroupCommitted);
+  const ByGroup earlier = before == nullptr ? ByGroup() : PerGroup(*before, kGroupCommitted);
   for (auto& [name, row] : groups) {
-    const auto found = committed.find(name);
-    if (found == committed.end()) continue;
-    AddOffsets(row, found->second, ends);
+    AddLag(row, committed[name], lags[name]);
     const auto past = earlier.find(name);
     if (past == earlier.end() || now.time_ms <= before->time_ms) continue;
-    row.read_records = ReadBetween(past->second, found->second) * 1000 /
+    row.read_records = ReadBetween(past->second, committed[name]) * 1000 /
                        static_cast<double>(now.time_ms - before->time_ms);
   }
   return groups;
@@ -385,11 +383,17 @@ ClusterView MakeView(const ClusterSample* before, const ClusterSample& now) {
     }
     view.nodes.push_back(std::move(row));
   }
+  for (auto& [name, group] : MakeGroups(before, now)) view.groups.push_back(std::move(group));
   for (auto& [name, topic] : MakeTopics(before, now)) {
+    // A topic's lag is that of its slowest group or stream.
+    for (const ConsumerGroupRow& group : view.groups) {
+      if (const auto lag = group.topics.find(name); lag != group.topics.end()) {
+        topic.lag_records = std::max(topic.lag_records.value_or(0), lag->second);
+      }
+    }
     view.under_replicated += topic.under_replicated;
     view.topics.push_back(std::move(topic));
   }
-  for (auto& [name, group] : MakeGroups(before, now)) view.groups.push_back(std::move(group));
   if (now.waits.ok()) {
     view.waits = *now.waits;
   } else {

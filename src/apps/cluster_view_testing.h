@@ -51,7 +51,9 @@ inline std::string NodeText(double times) {
       Series("cairn_consumer_lag_records", "orders", 0, 1234),
       Series("cairn_partition_size_bytes", "orders", 0, 5e6),
       Series("cairn_partition_size_bytes", "orders", 1, 1e6),
-      Series("cairn_partition_high_watermark", "orders", 0, 1000 * times),
+      base::StrCat(R"(cairn_group_lag_records{group="billing",topic="orders",partition="0"} )",
+                   100 * times, "\n"),
+      "cairn_group_lag_records{group=\"billing\",topic=\"orders\",partition=\"1\"} 5\n",
       "cairn_group_state{group=\"billing\"} 3\ncairn_group_members{group=\"billing\"} 2\n",
       "cairn_group_state{group=\"nightly\"} 0\ncairn_group_members{group=\"nightly\"} 0\n",
       CommittedSeries("billing", "orders", 0, 900 * times),
@@ -89,8 +91,7 @@ inline ClusterSample SampleAt(double second) {
       .at_s = second,
       .metrics = ParseMetrics("cairn_ready 0\ncairn_replicas{role=\"leader\"} 2\n" +
                               Series("cairn_partition_size_bytes", "orders", 0, 4e6) +
-                              Series("cairn_partition_size_bytes", "orders", 1, 2e6) +
-                              Series("cairn_partition_high_watermark", "orders", 1, 15))};
+                              Series("cairn_partition_size_bytes", "orders", 1, 2e6))};
   sample.nodes[3].metrics = absl::UnavailableError("node 3 does not answer: no connection");
   return sample;
 }

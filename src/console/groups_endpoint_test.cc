@@ -73,7 +73,7 @@ TEST_F(GroupsEndpointTest, EveryNodeKnowsWhoIsInAGroupAndWhatIsLeft) {
                                       {"partition", 2},
                                       {"committed", nullptr},
                                       {"end", 0},
-                                      {"lag", nullptr},
+                                      {"lag", 0},
                                       {"member", member}}}},
                                    {"left_out", 0}};
   for (int node = 0; node < kNodes; ++node) {

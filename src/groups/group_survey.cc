@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/gather.h"
+#include "kafka/subscription.h"
 
 namespace cairn::groups {
 namespace {
@@ -25,8 +26,14 @@ void Survey(Coordinator& coordinator, size_t max_offsets,
     then(std::move(found));
   });
   for (const Coordinator::Description& one : coordinator.List()) {
-    survey->groups.push_back(
-        {.id = one.group.id, .state = one.state, .members = one.group.members.size()});
+    GroupSummary& summary = survey->groups.emplace_back();
+    summary.id = one.group.id;
+    summary.state = one.state;
+    summary.members = one.group.members.size();
+    if (one.group.protocol_type != kafka::kConsumerProtocol) continue;
+    for (const GroupMember& member : one.group.members) {
+      summary.assignments.push_back(member.assignment);
+    }
   }
   const auto room = std::make_shared<size_t>(max_offsets);
   for (GroupSummary& group : survey->groups) {

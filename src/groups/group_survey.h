@@ -18,7 +18,8 @@ struct GroupSummary {
   std::string id;
   std::string state;  // as Kafka calls it
   size_t members = 0;
-  size_t partitions = 0;  // whose offsets are committed
+  std::vector<std::string> assignments;  // of the members, if they are consumers
+  size_t partitions = 0;                 // whose offsets are committed
   // These, in the order of topic and partition; none when the survey had no room for all of them.
   std::vector<CommittedOffset> offsets;
 };

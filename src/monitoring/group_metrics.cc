@@ -4,6 +4,8 @@
 #include <array>
 #include <chrono>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_format.h"
@@ -13,12 +15,13 @@
 #include "base/strings.h"
 #include "groups/group.h"
 #include "groups/groups_topic.h"
+#include "groups/lag.h"
 #include "monitoring/group_offsets.h"
+#include "rpc/log_ranges.h"
 
 namespace cairn::monitoring {
 namespace {
 
-using groups::CommittedOffset;
 using groups::GroupState;
 using groups::GroupSummary;
 using telemetry::Metric;
@@ -29,6 +32,50 @@ constexpr std::chrono::seconds kPatience(1);
 constexpr size_t kMaxLabelBytes = 255;
 constexpr std::array kStates = {GroupState::kEmpty, GroupState::kPreparing, GroupState::kCompleting,
                                 GroupState::kStable};
+
+rpc::LogRanges AwaitLogRanges(cluster::Node& node, const std::set<rpc::TopicPartition>& wanted) {
+  struct Result {
+    base::Mutex mutex;
+    base::CondVar changed;
+    std::optional<rpc::LogRanges> ranges CAIRN_GUARDED_BY(mutex);
+  };
+  const auto result = std::make_shared<Result>();  // shared, because the response may be late
+  rpc::FetchLogRanges(node, wanted, [result](rpc::LogRanges ranges) {
+    const base::MutexLock lock(result->mutex);
+    result->ranges = std::move(ranges);
+    result->changed.NotifyAll();
+  });
+  // The requests time out first, unless the node is stopping.
+  const auto until =
+      std::chrono::steady_clock::now() + std::chrono::nanoseconds(2 * rpc::kLogRangesTimeoutNs);
+  const base::MutexLock lock(result->mutex);
+  while (!result->ranges && std::chrono::steady_clock::now() < until) {
+    result->changed.WaitFor(result->mutex, until - std::chrono::steady_clock::now());
+  }
+  return std::move(result->ranges).value_or(rpc::LogRanges());
+}
+
+void AddGroupSamples(Samples& samples, const GroupSummary& group, const GroupOffsets& offsets,
+                     const rpc::LogRanges& ranges) {
+  const std::string name = GroupLabel(group.id);
+  const auto* state = std::find_if(kStates.begin(), kStates.end(),
+                                   [&](GroupState one) { return ToString(one) == group.state; });
+  if (state != kStates.end()) {
+    samples.Add(Metric::kGroupState, static_cast<double>(*state), {name});
+  }
+  samples.Add(Metric::kGroupMembers, uint64_t{group.members}, {name});
+  for (const auto& [place, committed] : offsets) {
+    const std::string partition = std::to_string(place.second);
+    if (committed) {
+      samples.Add(Metric::kGroupCommitted, static_cast<double>(*committed),
+                  {name, place.first, partition});
+    }
+    if (const auto range = ranges.find(place); range != ranges.end()) {
+      samples.Add(Metric::kGroupLag, static_cast<double>(groups::LagOf(committed, range->second)),
+                  {name, place.first, partition});
+    }
+  }
+}
 
 }  // namespace
 
@@ -56,7 +103,7 @@ struct GroupMetrics::Answers {
   std::vector<GroupSummary> groups CAIRN_GUARDED_BY(mutex);
 };
 
-GroupMetrics::GroupMetrics(groups::Coordinators& coordinators, const cluster::Node& node)
+GroupMetrics::GroupMetrics(groups::Coordinators& coordinators, cluster::Node& node)
     : coordinators_(coordinators), node_(node), answers_(std::make_shared<Answers>()) {}
 
 std::vector<GroupSummary> GroupMetrics::Ask(size_t max_offsets, bool& complete) {
@@ -104,32 +151,23 @@ void GroupMetrics::AddTo(Samples& samples) {
             [](const GroupSummary& a, const GroupSummary& b) { return a.id < b.id; });
   std::map<std::string_view, uint64_t> counts;
   for (const GroupState state : kStates) counts[ToString(state)] = 0;
+  std::vector<std::pair<const GroupSummary*, GroupOffsets>> shown;
+  std::set<rpc::TopicPartition> partitions;
   for (const GroupSummary& group : all) {
     ++counts[group.state];
-    if (samples.AdmitGroup(group.partitions) && group.offsets.size() == group.partitions) {
-      Add(samples, group);
+    GroupOffsets offsets = CurrentOffsets(node_, group.offsets, group.assignments);
+    if (!samples.AdmitGroup(std::max(group.partitions, offsets.size())) ||
+        group.offsets.size() != group.partitions) {
+      continue;
     }
+    for (const auto& [place, committed] : offsets) partitions.insert(place);
+    shown.emplace_back(&group, std::move(offsets));
   }
+  // The ends are read after the offsets, so that no offset is beyond its end.
+  const rpc::LogRanges ranges = AwaitLogRanges(node_, partitions);
+  for (const auto& [group, offsets] : shown) AddGroupSamples(samples, *group, offsets, ranges);
   if (!complete) return;
   for (const auto& [state, count] : counts) samples.Add(Metric::kGroups, count, {state});
-}
-
-void GroupMetrics::Add(Samples& samples, const GroupSummary& group) const {
-  const std::string name = GroupLabel(group.id);
-  const auto* state = std::find_if(kStates.begin(), kStates.end(),
-                                   [&](GroupState one) { return ToString(one) == group.state; });
-  if (state != kStates.end()) {
-    samples.Add(Metric::kGroupState, static_cast<double>(*state), {name});
-  }
-  samples.Add(Metric::kGroupMembers, uint64_t{group.members}, {name});
-  for (const CommittedOffset& offset : CurrentOffsets(node_, group.offsets)) {
-    const std::string partition = std::to_string(offset.partition);
-    samples.Add(Metric::kGroupCommitted, static_cast<double>(offset.offset),
-                {name, offset.topic, partition});
-    const auto lag = LagOf(offset.offset, KnownEnd(node_, offset.topic, offset.partition));
-    if (!lag) continue;
-    samples.Add(Metric::kGroupLag, static_cast<double>(*lag), {name, offset.topic, partition});
-  }
 }
 
 }  // namespace cairn::monitoring

@@ -24,10 +24,10 @@ std::string GroupLabel(std::string_view group);
 class GroupMetrics {
  public:
   // Both outlive the last scrape.
-  GroupMetrics(groups::Coordinators& coordinators, const cluster::Node& node);
+  GroupMetrics(groups::Coordinators& coordinators, cluster::Node& node);
 
   // Waits for a round to a majority. After a change of leaders it waits up to a second, while the
-  // groups' logs are read.
+  // groups' logs are read, and as long for a partition leader that does not respond.
   void AddTo(telemetry::Samples& samples);
 
  private:
@@ -35,10 +35,9 @@ class GroupMetrics {
 
   // Returns the groups that answer in time. `complete`: no group is missing.
   std::vector<groups::GroupSummary> Ask(size_t max_offsets, bool& complete);
-  void Add(telemetry::Samples& samples, const groups::GroupSummary& group) const;
 
   groups::Coordinators& coordinators_;
-  const cluster::Node& node_;
+  cluster::Node& node_;
   const std::shared_ptr<Answers> answers_;  // shared with pending requests
 };
 

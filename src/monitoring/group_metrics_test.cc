@@ -67,6 +67,7 @@ TEST_F(GroupMetricsTest, TellHowFarAGroupIsBehindAndWhoIsInIt) {
   EXPECT_EQ(scrape[OfGroup("cairn_group_members", "billing")], 1);
   EXPECT_EQ(scrape[OfGroup("cairn_group_state", "billing")], 3);
   EXPECT_EQ(scrape[OfGroup(kLag, "billing", "orders", 0)], 4);
+  EXPECT_TRUE(scrape.Has(OfGroup(kLag, "billing", "orders", 1))) << "assigned, without a commit";
   EXPECT_EQ(scrape["cairn_groups{state=\"Empty\"}"], 0);
   EXPECT_EQ(scrape["cairn_groups{state=\"Stable\"}"], 1);
 }
@@ -75,7 +76,7 @@ TEST_F(GroupMetricsTest, SayNothingOfWhatIsNotKnown) {
   Commit("ahead", 9);
   Commit("gone", 2);
   EXPECT_EQ(Now()[OfGroup(kCommitted, "ahead", "orders", 0)], 9);
-  EXPECT_FALSE(Now().Has(OfGroup(kLag, "ahead", "orders", 0))) << "the log ends at 5";
+  EXPECT_EQ(Now()[OfGroup(kLag, "ahead", "orders", 0)], 0) << "the log ends at 5";
   grpc::ClientContext context;
   SetDeadline(context);
   cairn::v1::DeleteTopicRequest request;
@@ -172,7 +173,7 @@ TEST_F(ClusterGroupMetricsTest, ComeFromTheNodeThatCoordinatesTheGroup) {
   StartNode(coordinator);
 }
 
-TEST_F(ClusterGroupMetricsTest, HaveNoLagWhereTheNodeHasNoReplica) {
+TEST_F(ClusterGroupMetricsTest, HaveTheLagWhereTheNodeHasNoReplica) {
   const auto created =
       admin_->CreateTopic({.name = "single", .partition_count = 1, .replication_factor = 1});
   ASSERT_TRUE(created.ok()) << created.status();
@@ -186,10 +187,14 @@ TEST_F(ClusterGroupMetricsTest, HaveNoLagWhereTheNodeHasNoReplica) {
     coordinator = Commit(group, "single", 0);
   }
   ASSERT_NE(coordinator, holder);
+  const std::string lag = OfGroup(kLag, group, "single", 0);
+  EXPECT_TRUE(Await([&] { return monitoring::ScrapeOf(Address(coordinator))[lag] == 1; }));
+  StopNode(holder);
   EXPECT_TRUE(Await([&] {
-    return monitoring::ScrapeOf(Address(coordinator)).Has(OfGroup(kCommitted, group, "single", 0));
-  }));
-  EXPECT_FALSE(monitoring::ScrapeOf(Address(coordinator)).Has(OfGroup(kLag, group, "single", 0)));
+    const monitoring::Scrape scrape = monitoring::ScrapeOf(Address(coordinator));
+    return scrape.Has(OfGroup(kCommitted, group, "single", 0)) && !scrape.Has(lag);
+  })) << "without a leader, the lag is unknown";
+  StartNode(holder);
 }
 
 }  // namespace

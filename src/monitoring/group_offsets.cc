@@ -1,38 +1,33 @@
 #include "monitoring/group_offsets.h"
 
-#include <algorithm>
+#include "kafka/subscription.h"
 
 namespace cairn::monitoring {
 
-std::optional<int64_t> KnownEnd(const cluster::Node& node, std::string_view topic,
-                                int32_t partition) {
-  // Other nodes are not asked, because a scrape may have thousands of partitions.
+GroupOffsets CurrentOffsets(const cluster::Node& node,
+                            const std::vector<groups::CommittedOffset>& offsets,
+                            const std::vector<std::string>& assignments) {
   const auto view = node.metadata();
-  const cluster::Topic* const known = view->metadata.FindTopic(topic);
-  const auto number = static_cast<size_t>(partition);
-  if (known == nullptr || partition < 0 || number >= known->partitions.size()) return std::nullopt;
-  const auto& replicas = known->partitions[number].replicas;
-  if (std::ranges::find(replicas, node.id()) == replicas.end()) return std::nullopt;
-  const auto found = node.FindPartition(topic, PartitionId(partition));
-  if (!found.ok()) return std::nullopt;
-  const auto end = (*found)->Find(broker::LogPlace::End());
-  if (!end.ok()) return std::nullopt;
-  return static_cast<int64_t>(end->value());
-}
-
-std::optional<int64_t> LagOf(int64_t committed, std::optional<int64_t> end) {
-  if (!end || *end < committed) return std::nullopt;
-  return *end - committed;
-}
-
-std::vector<groups::CommittedOffset> CurrentOffsets(const cluster::Node& node,
-                                                    std::vector<groups::CommittedOffset> offsets) {
-  const auto view = node.metadata();
-  std::erase_if(offsets, [&](const groups::CommittedOffset& offset) {
+  GroupOffsets current;
+  for (const groups::CommittedOffset& offset : offsets) {
     const cluster::Topic* topic = view->metadata.FindTopic(offset.topic);
-    return topic == nullptr || topic->id != offset.topic_id;
-  });
-  return offsets;
+    if (topic == nullptr || topic->id != offset.topic_id) continue;
+    current[{offset.topic, offset.partition}] = offset.offset;
+  }
+  for (const std::string& bytes : assignments) {
+    // Members write the assignments, so these may be any bytes and name any partition.
+    const auto assignment = kafka::DecodeAssignment(bytes);
+    if (!assignment.ok()) continue;
+    for (const kafka::TopicPartitions& assigned : *assignment) {
+      const cluster::Topic* topic = view->metadata.FindTopic(assigned.topic);
+      for (const int32_t partition : assigned.partitions) {
+        if (topic == nullptr || static_cast<size_t>(partition) >= topic->partitions.size())
+          continue;
+        current.try_emplace({assigned.topic, partition});
+      }
+    }
+  }
+  return current;
 }
 
 }  // namespace cairn::monitoring

@@ -1,26 +1,25 @@
-// A consumer group's committed offsets, compared with the ends of the logs.
+// The partitions that count towards a consumer group's lag.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <string_view>
+#include <string>
 #include <vector>
 
 #include "cluster/node/node.h"
 #include "groups/group_records.h"
+#include "rpc/log_ranges.h"
 
 namespace cairn::monitoring {
 
-// The partition's high watermark; nullopt where this node has no replica that knows it.
-std::optional<int64_t> KnownEnd(const cluster::Node& node, std::string_view topic,
-                                int32_t partition);
+// The committed offset of each partition; nullopt: the partition is only assigned.
+using GroupOffsets = std::map<rpc::TopicPartition, std::optional<int64_t>>;
 
-// The records left to read. nullopt when the end is unknown, or the local replica is behind the
-// group's offset.
-std::optional<int64_t> LagOf(int64_t committed, std::optional<int64_t> end);
-
-// Leaves out the offsets of deleted topics, because a recreated topic begins without offsets.
-std::vector<groups::CommittedOffset> CurrentOffsets(const cluster::Node& node,
-                                                    std::vector<groups::CommittedOffset> offsets);
+// The existing partitions that have a committed offset or are in one of the members' `assignments`,
+// as in the RPC DescribeGroup. A recreated topic begins without offsets.
+GroupOffsets CurrentOffsets(const cluster::Node& node,
+                            const std::vector<groups::CommittedOffset>& offsets,
+                            const std::vector<std::string>& assignments);
 
 }  // namespace cairn::monitoring

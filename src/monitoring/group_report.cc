@@ -2,6 +2,7 @@
 
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -11,6 +12,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_survey.h"
+#include "groups/lag.h"
 #include "kafka/subscription.h"
 #include "monitoring/group_offsets.h"
 
@@ -51,11 +53,13 @@ GroupJson OrNull(const std::optional<T>& value) {
   return value ? GroupJson(*value) : GroupJson();
 }
 
-GroupJson DetailsJson(const groups::GroupDetails& details, const cluster::Node& node) {
+// `offsets`: the committed offsets alone.
+GroupJson DetailsJson(const groups::GroupDetails& details, const GroupOffsets& offsets,
+                      const rpc::LogRanges& ranges) {
   const groups::GroupRecord& group = details.description.group;
   PartitionsOfGroup partitions;
-  for (const groups::CommittedOffset& offset : CurrentOffsets(node, details.offsets)) {
-    if (auto* row = partitions.At(offset.topic, offset.partition)) row->committed = offset.offset;
+  for (const auto& [place, committed] : offsets) {
+    if (auto* row = partitions.At(place.first, place.second)) row->committed = committed;
   }
   // Other groups, such as Kafka Connect's, assign other things than partitions.
   const bool consumes = group.protocol_type == kafka::kConsumerProtocol;
@@ -86,13 +90,15 @@ GroupJson DetailsJson(const groups::GroupDetails& details, const cluster::Node& 
   }
   GroupJson rows = GroupJson::array();
   for (const auto& [place, partition] : partitions.rows()) {
-    const std::optional<int64_t> end = KnownEnd(node, place.first, place.second);
+    const auto range = ranges.find(place);
+    const bool known = range != ranges.end();
     rows.push_back(
         {{"topic", place.first},
          {"partition", place.second},
          {"committed", OrNull(partition.committed)},
-         {"end", OrNull(end)},
-         {"lag", partition.committed ? OrNull(LagOf(*partition.committed, end)) : GroupJson()},
+         {"end", known ? GroupJson(range->second.end) : GroupJson()},
+         {"lag",
+          known ? GroupJson(groups::LagOf(partition.committed, range->second)) : GroupJson()},
          {"member", partition.member == nullptr ? GroupJson() : GroupJson(*partition.member)}});
   }
   return {{"group", group.id},
@@ -155,8 +161,8 @@ std::string HideTopics(const std::string& report,
   return base::DumpJson(json);
 }
 
-void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
-                 const std::string& group, cluster::InquiryDone done) {
+void ReportGroup(groups::Coordinators& coordinators, cluster::Node& node, const std::string& group,
+                 cluster::InquiryDone done) {
   groups::AskAboutGroup(
       coordinators, group,
       [&node, group, done = std::move(done)](const groups::GroupDetails& details) mutable {
@@ -169,7 +175,21 @@ void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
         if (details.description.state == "Dead") {
           return done(absl::NotFoundError("there is no such consumer group"));
         }
-        done(base::DumpJson(DetailsJson(details, node)));
+        const groups::GroupRecord& record = details.description.group;
+        std::vector<std::string> assignments;
+        for (const groups::GroupMember& member : record.members) {
+          if (record.protocol_type != kafka::kConsumerProtocol) break;
+          assignments.push_back(member.assignment);
+        }
+        GroupOffsets offsets = CurrentOffsets(node, details.offsets, assignments);
+        std::set<rpc::TopicPartition> partitions;
+        for (const auto& [place, committed] : offsets) partitions.insert(place);
+        std::erase_if(offsets, [](const auto& one) { return !one.second.has_value(); });
+        rpc::FetchLogRanges(node, partitions,
+                            [details, committed = std::move(offsets),
+                             respond = std::move(done)](const rpc::LogRanges& ranges) mutable {
+                              respond(base::DumpJson(DetailsJson(details, committed, ranges)));
+                            });
       });
 }
 

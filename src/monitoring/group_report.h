@@ -35,10 +35,10 @@ std::string HideTopics(const std::string& report,
 
 // {"group", "state", "protocol", "generation", "members": [{"id", "instance", "client_id", "host",
 // "reads": [{"topic", "partitions"}]}], "partitions": [{"topic", "partition", "committed", "end",
-// "lag", "member"}], "left_out"}. Unknown and absent values are null. `done` runs on the
-// coordinators' executor. Errors: NOT_FOUND when there is no such group; UNAVAILABLE (NOT_LEADER)
+// "lag", "member"}], "left_out"}. Unknown and absent values are null. `done` runs on any
+// thread. Errors: NOT_FOUND when there is no such group; UNAVAILABLE (NOT_LEADER)
 // when this node does not coordinate it, or not yet.
-void ReportGroup(groups::Coordinators& coordinators, const cluster::Node& node,
-                 const std::string& group, cluster::InquiryDone done);
+void ReportGroup(groups::Coordinators& coordinators, cluster::Node& node, const std::string& group,
+                 cluster::InquiryDone done);
 
 }  // namespace cairn::monitoring

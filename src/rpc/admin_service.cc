@@ -1,14 +1,18 @@
 #include "rpc/admin_service.h"
 
+#include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "base/error_info.h"
 #include "base/strings.h"
 #include "groups/groups_topic.h"
 #include "rpc/cluster_codec.h"
 #include "rpc/consume_call.h"
 #include "rpc/delete_records.h"
+#include "rpc/log_ranges.h"
 #include "rpc/restore_topic.h"
 #include "rpc/topic_codec.h"
 #include "rpc/unary_call.h"
@@ -28,7 +32,7 @@ auto AnswerWithTopic(UnaryCall* call, Response* response) {
 // Fills in the log's range for a row of DescribeTopic. Reading at the end costs no disk access, and
 // returns the error of a partition that does not serve. An unknown end is an error, too: clients
 // would take the log for empty.
-void DescribePartition(broker::Partition& partition, v1::Partition& to) {
+absl::Status DescribePartition(broker::Partition& partition, v1::Partition& to) {
   absl::Status status =
       partition.ReadNow(partition.high_watermark(), 1, broker::ReadSource::kMemory).status();
   if (status.ok()) status = partition.Find(broker::LogPlace::End()).status();
@@ -37,22 +41,40 @@ void DescribePartition(broker::Partition& partition, v1::Partition& to) {
   to.set_log_start(partition.log_start().value());
   to.set_high_watermark(partition.high_watermark().value());
   if (!status.ok()) to.set_error(std::string(base::StdView(status.message())));
+  return status;
 }
 
-absl::Status DescribePartitions(const broker::Broker& broker, const cluster::Node& node,
-                                v1::DescribeTopicResponse& response) {
-  v1::Topic& topic = *response.mutable_topic();
+// Ends `call`. The leaders report the offsets of partitions that are read on other nodes.
+void DescribePartitions(const ServiceContext& context, UnaryCall* call,
+                        v1::DescribeTopicResponse* response) {
+  v1::Topic& topic = *response->mutable_topic();
   for (int32_t i = 0; i < topic.partition_count(); ++i) {
     topic.add_partitions()->set_partition(i);
   }
   // Write the leaders first: a node that is named as leader must then know the end.
-  WriteLeaders(node, response);
+  WriteLeaders(context.node, *response);
+  const v1::CleanupPolicy policy = topic.settings().cleanup_policy();
+  const bool compacted =
+      policy == v1::CLEANUP_POLICY_COMPACT || policy == v1::CLEANUP_POLICY_COMPACT_AND_DELETE;
+  std::set<TopicPartition> elsewhere;
   for (v1::Partition& row : *topic.mutable_partitions()) {
-    auto partition = broker.FindPartition(topic.name(), PartitionId(row.partition()));
-    if (!partition.ok()) return partition.status();  // deleted meanwhile
-    DescribePartition(**partition, row);
+    auto partition = context.broker.FindPartition(topic.name(), PartitionId(row.partition()));
+    if (!partition.ok()) return call->End(partition.status());  // deleted meanwhile
+    const auto error = base::GetErrorInfo(DescribePartition(**partition, row));
+    const bool remote = compacted || std::ranges::count(row.replicas(), response->node()) == 0;
+    if (remote && error && error->reason == base::reason::kNotLeader) {
+      elsewhere.emplace(topic.name(), row.partition());
+    }
   }
-  return absl::OkStatus();
+  FetchLogRanges(context.node, elsewhere, [call, &topic](const LogRanges& ranges) {
+    for (const auto& [name, range] : ranges) {
+      v1::Partition& row = *topic.mutable_partitions(name.second);
+      row.set_log_start(static_cast<uint64_t>(range.start));
+      row.set_high_watermark(static_cast<uint64_t>(range.end));
+      row.clear_error();
+    }
+    call->End(absl::OkStatus());
+  });
 }
 
 }  // namespace
@@ -146,9 +168,8 @@ void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest
   WriteTopic(*topic, *response->mutable_topic());
   // Clients take a row as final, so a node that has just started opens its logs first.
   context_.node.topics().AfterStart(request->name(), [&context = context_, call, response] {
-    const bool queued = context.readers.Submit([&context, call, response] {
-      call->End(DescribePartitions(context.broker, context.node, *response));
-    });
+    const bool queued = context.readers.Submit(
+        [&context, call, response] { DescribePartitions(context, call, response); });
     if (!queued) call->End(broker::TooManyReads());
   });
 }

@@ -185,8 +185,8 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
     {Metric::kGroupCommitted, "cairn_group_committed_offset", kGauge, "offset",
      "Last committed offset of the group", kGroupAndPartition},
     {Metric::kGroupLag, "cairn_group_lag_records", kGauge, "record",
-     "Consumer lag: records between the committed offset and the high watermark. Absent if this "
-     "node has no replica of the partition, or is a follower of a compacted partition",
+     "Consumer lag: readable offsets from the committed offset to the leader's high watermark, for "
+     "each committed or assigned partition. Absent while the partition has no reachable leader",
      kGroupAndPartition},
     {Metric::kPeerMessagesSent, "cairn_peer_messages_sent_total", kCounter, "message",
      "Raft messages queued for sending to other nodes"},
