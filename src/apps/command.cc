@@ -8,6 +8,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "apps/new_password.h"
 #include "apps/report.h"
 #include "apps/usage.h"
 #include "base/json.h"
@@ -49,7 +50,7 @@ void AddOutputFlag(CLI::App& command, OutputFormat& output) {
                                                                {"json", OutputFormat::kJson}};
   command
       .add_option_function<std::string>(
-          "--output", [&output](const std::string& name) { output = kFormats.at(name); },
+          "-o,--output", [&output](const std::string& name) { output = kFormats.at(name); },
           "Output format: text or json")
       ->check(CLI::IsMember({"text", "json"}))
       ->type_name("FORMAT")
@@ -57,6 +58,11 @@ void AddOutputFlag(CLI::App& command, OutputFormat& output) {
 }
 
 void AddClientFlags(CLI::App& command, ClientFlags& flags) {
+  // RunProgram applies the profile before the other flags are parsed.
+  command
+      .add_option("--profile", "Take the connection options from this profile; see `cairn profile`")
+      ->envname("CAIRN_PROFILE")
+      ->type_name("NAME");
   command
       .add_option("--addr", flags.address, "Node address, or a comma-separated list of addresses")
       ->envname("CAIRN_ADDR")
@@ -81,7 +87,9 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags) {
                       "Authenticate as this user instead of with a client certificate")
           ->envname("CAIRN_USER")
           ->type_name("NAME");
-  command.add_option("--password-file", flags.password_file, "File containing the user's password")
+  command
+      .add_option("--password-file", flags.password_file,
+                  "File containing the user's password; a terminal prompts for it otherwise")
       ->envname("CAIRN_PASSWORD_FILE")
       ->type_name("FILE")
       ->needs(user);
@@ -122,6 +130,10 @@ void OnChosen(CLI::App& command, Chosen& chosen, const OutputFormat& output,
 absl::StatusOr<std::string> PasswordOf(const ClientFlags& flags) {
   if (flags.user.empty()) return std::string();
   if (flags.password_file.empty()) {
+    if (isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1) {
+      static const std::string kTyped = AskPassword(flags.user);  // once, for all connections
+      return kTyped;
+    }
     return absl::InvalidArgumentError("--user needs --password-file");
   }
   return security::ReadPasswordFile(*env::NewPosixFileSystem(), flags.password_file);

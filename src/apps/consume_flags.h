@@ -3,10 +3,13 @@
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "apps/command.h"
+#include "decoding/record_decoder.h"
+#include "decoding/registry_http.h"
 
 namespace cairn::apps {
 
@@ -15,17 +18,23 @@ struct ConsumeFlags {
   std::vector<std::string> topics;  // several with a group alone
   int32_t partition = -1;
   std::string from = "earliest";
+  std::string until;
   std::string group;
   uint64_t count = std::numeric_limits<uint64_t>::max();
   bool follow = false;
   bool linearizable = false;
+  std::optional<std::string> key;
   std::string find;
   std::string field;
   std::string format = "value";
   std::string key_separator;
   std::string record_schemas;
+  decoding::RegistryOptions registry;
   std::string traceparent;
 };
+
+// The schemas that the flags name. Their decoders print each distinct note to stderr once.
+decoding::SchemaSources SchemasOf(const ConsumeFlags& flags);
 
 // As a member of flags.group, until its partitions are read, --count records are printed or an
 // interrupt comes; what was printed is then committed.

@@ -43,7 +43,8 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
                          ParseStartAt("--from", flags.from, absl::Now(), absl::LocalTimeZone()));
   CAIRN_RETURN_IF_ERROR(CheckGroupFlags(flags, start));
   if (!start.note.empty()) std::cerr << "--from " << start.note << '\n';
-  CAIRN_ASSIGN_OR_RETURN(const WantedRecords wanted, WantedRecords::Make(flags.find, flags.field));
+  CAIRN_ASSIGN_OR_RETURN(const WantedRecords wanted,
+                         WantedRecords::Make(flags.find, flags.field, flags.key));
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
   CAIRN_ASSIGN_OR_RETURN(const auto consumer,
                          GroupConsumer::Create(std::move(client), {.group = flags.group,
@@ -55,8 +56,9 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
                                                                        ReconnectMs(flags.follow)}));
   const RecordPrinter printer(flags.format, flags.key_separator);
   std::map<std::string, decoding::RecordDecoder, std::less<>> decoders;  // by topic
+  const decoding::SchemaSources schemas = SchemasOf(flags);
   for (const std::string& topic : flags.topics) {
-    decoders.try_emplace(topic, flags.record_schemas, topic);
+    decoders.try_emplace(topic, schemas, topic);
   }
   SharedOutput output(STDOUT_FILENO);
   OutputBuffer out(output);

@@ -42,6 +42,11 @@ std::string ReadLine(const std::string& question) {
 
 }  // namespace
 
+std::string AskPassword(const std::string& user) {
+  const Silence silence;
+  return ReadLine("Password for " + base::Printable(user) + ": ");
+}
+
 absl::StatusOr<std::string> AskNewPassword(const std::string& user) {
   std::string password;
   if (isatty(STDIN_FILENO) == 1) {

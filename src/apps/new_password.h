@@ -1,4 +1,4 @@
-// Asks for a password that is to be set.
+// Prompts for passwords.
 #pragma once
 
 #include <string>
@@ -10,5 +10,8 @@ namespace cairn::apps {
 // On a terminal: asks for it twice, and shows nothing of it. Else the first line of standard input.
 // Errors: INVALID_ARGUMENT when the two differ, and as security::ValidatePassword. Blocking.
 absl::StatusOr<std::string> AskNewPassword(const std::string& user);
+
+// Prompts for an existing password on the terminal, without showing it. Blocking.
+std::string AskPassword(const std::string& user);
 
 }  // namespace cairn::apps

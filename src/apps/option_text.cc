@@ -69,7 +69,18 @@ std::string HelpFormatter::make_option_opts(const CLI::Option* option) const {
 }
 
 std::string HelpFormatter::make_option_desc(const CLI::Option* option) const {
-  return OptionText(*option);
+  constexpr size_t kLineColumns = 100;
+  std::string text = OptionText(*option);
+  // CLI11 indents the lines that follow.
+  const size_t width = kLineColumns - get_column_width();
+  for (size_t begin = 0; text.size() - begin > width;) {
+    size_t space = text.rfind(' ', begin + width);
+    if (space == std::string::npos || space < begin) space = text.find(' ', begin);
+    if (space == std::string::npos) break;
+    text[space] = '\n';
+    begin = space + 1;
+  }
+  return text;
 }
 
 }  // namespace cairn::apps

@@ -3,9 +3,12 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <iostream>
+#include <string>
+#include <vector>
 
 #include "apps/command.h"
 #include "apps/option_text.h"
+#include "apps/profiles.h"
 #include "apps/safe_output.h"
 #include "apps/usage.h"
 #include "base/malloc_tuning.h"
@@ -24,15 +27,17 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
   app->footer(
       "Exit codes: 0 success, 1 failure, 2 usage error, 3 denied (`acl check`). Logs and progress "
       "go to stderr.\n"
-      "Run `cairn COMMAND --help` for help on a command.");
+      "Run `cairn help COMMAND` for help on a command.");
   // In the order of the help text.
   for (const auto add :
-       {AddServerCommand, AddProduceCommand, AddConsumeCommand, AddTopicCommand, AddGroupCommand,
-        AddClusterCommand, AddBackupCommand, AddRestoreCommand, AddTopCommand, AddDebugCommand,
-        AddLogCommand, AddCertsCommand, AddArchiveCommand, AddAclCommand, AddUserCommand,
-        AddBenchCommand, AddSimCommand, AddDocsCommand, AddVersionCommand}) {
+       {AddServerCommand,  AddProduceCommand, AddConsumeCommand, AddTopicCommand, AddGroupCommand,
+        AddClusterCommand, AddBackupCommand,  AddRestoreCommand, AddTopCommand,   AddDebugCommand,
+        AddLogCommand,     AddCertsCommand,   AddArchiveCommand, AddAclCommand,   AddUserCommand,
+        AddBenchCommand,   AddSimCommand,     AddProfileCommand, AddDocsCommand,  AddVersionCommand,
+        AddHelpCommand}) {
     add(*app, chosen);
   }
+  AddExamples(*app);
   return app;
 }
 
@@ -47,9 +52,17 @@ int RunProgram(int argc, char** argv) {
   const auto app = MakeApp(chosen);
   const SafeOutput safe_output(std::cout);
   const SafeOutput safe_errors(std::cerr);
+  const std::vector<std::string> arguments = WithCommandFirst(*app, {argv + 1, argv + argc});
+  const CLI::App& command = *FindCommand(*app, arguments).first;
+  if (command.get_option_no_throw("--profile") != nullptr) {
+    if (const absl::Status applied = ApplyProfile(arguments); !applied.ok()) {
+      chosen.name = CommandPath(command);
+      return Fail(chosen, applied);
+    }
+  }
   // CLI11 reports errors by exceptions, which end here.
   try {
-    app->parse(argc, argv);
+    app->parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) {
       return app->exit(error);  // --help, --version

@@ -39,7 +39,11 @@ void AddUserCommand(CLI::App& app, Chosen& chosen);
 void AddBenchCommand(CLI::App& app, Chosen& chosen);
 void AddSimCommand(CLI::App& app, Chosen& chosen);
 void AddDocsCommand(CLI::App& app, Chosen& chosen);
+void AddProfileCommand(CLI::App& app, Chosen& chosen);
 void AddVersionCommand(CLI::App& app, Chosen& chosen);
+void AddHelpCommand(CLI::App& app, Chosen& chosen);
+// Appends examples to the help texts, once all commands are added.
+void AddExamples(CLI::App& app);
 
 // Returns the tree of all commands and their flags.
 std::unique_ptr<CLI::App> MakeApp(Chosen& chosen);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
@@ -54,6 +55,27 @@ std::string HumanSeconds(double seconds) {
 
 std::string HumanBytes(double bytes) { return Human(bytes, "B"); }
 std::string HumanCount(double count) { return Human(count, ""); }
+
+std::string ExactDuration(uint64_t ms) {
+  constexpr std::pair<uint64_t, const char*> kTimeUnits[] = {
+      {86'400'000, " day"}, {3'600'000, " hour"}, {60'000, " minute"}, {1'000, " second"}};
+  for (const auto& [size, name] : kTimeUnits) {
+    if (ms > 0 && ms % size == 0) return WithCommas(ms / size) + name + (ms == size ? "" : "s");
+  }
+  return WithCommas(ms) + " ms";
+}
+
+std::string ExactBytes(uint64_t bytes) {
+  constexpr std::pair<uint64_t, const char*> kSizeUnits[] = {
+      {1ULL << 40, " TiB"}, {1'000'000'000'000, " TB"},
+      {1ULL << 30, " GiB"}, {1'000'000'000, " GB"},
+      {1ULL << 20, " MiB"}, {1'000'000, " MB"},
+      {1ULL << 10, " KiB"}, {1'000, " kB"}};
+  for (const auto& [size, name] : kSizeUnits) {
+    if (bytes > 0 && bytes % size == 0) return WithCommas(bytes / size) + name;
+  }
+  return WithCommas(bytes) + (bytes == 1 ? " byte" : " bytes");
+}
 
 std::string Rfc3339(int64_t timestamp_ms) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(timestamp_ms),

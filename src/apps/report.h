@@ -18,6 +18,11 @@ std::string HumanSeconds(double seconds);
 // "1.5 M": powers of 1000, three digits.
 std::string HumanCount(double count);
 
+// Settings, without rounding, in the largest unit that divides them: "30 days", "90 seconds".
+std::string ExactDuration(uint64_t ms);
+// "10 GB", "64 MiB", "1,234 bytes".
+std::string ExactBytes(uint64_t bytes);
+
 // "2026-11-22T10:00:00.123Z".
 std::string Rfc3339(int64_t timestamp_ms);
 

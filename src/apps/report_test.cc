@@ -37,5 +37,14 @@ TEST(ReportTest, AnErrorStaysInItsLine) {
 
 TEST(ReportTest, WritesTimes) { EXPECT_EQ(Rfc3339(1500), "1970-01-01T00:00:01.500Z"); }
 
+TEST(ReportTest, ShowsSettingsInTheLargestExactUnit) {
+  EXPECT_EQ(ExactDuration(2'592'000'000), "30 days");
+  EXPECT_EQ(ExactDuration(3'600'000), "1 hour");
+  EXPECT_EQ(ExactDuration(1'500), "1,500 ms");
+  EXPECT_EQ(ExactBytes(10'000'000'000), "10 GB");
+  EXPECT_EQ(ExactBytes(64 << 20), "64 MiB");
+  EXPECT_EQ(ExactBytes(0), "0 bytes");
+}
+
 }  // namespace
 }  // namespace cairn::apps

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "apps/command.h"
 #include "apps/report.h"
 #include "base/nearest_name.h"
 
@@ -19,7 +20,6 @@ std::vector<std::string> OptionNames(const CLI::App& app) {
   std::vector<std::string> names;
   for (const CLI::Option* option : app.get_options()) {
     for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-    for (const std::string& name : option->get_snames()) names.push_back("-" + name);
   }
   return names;
 }
@@ -32,6 +32,7 @@ std::vector<std::string> CommandNames(const CLI::App& app) {
 
 std::string DidYouMean(std::string_view word, const std::vector<std::string>& candidates) {
   const std::string nearest = Nearest(word, candidates);
+  if (nearest == word) return " at this position; put it after the command";
   return nearest.empty() ? "" : "; did you mean '" + nearest + "'?";
 }
 
@@ -41,6 +42,47 @@ std::string CommandPath(const CLI::App& command) {
   if (command.get_parent() == nullptr) return "";
   const std::string above = CommandPath(*command.get_parent());
   return above.empty() ? command.get_name() : above + " " + command.get_name();
+}
+
+std::pair<const CLI::App*, size_t> FindCommand(const CLI::App& app,
+                                               const std::vector<std::string>& words) {
+  const CLI::App* command = &app;
+  size_t used = 0;
+  for (; used < words.size(); ++used) {
+    const auto below = command->get_subcommands(
+        [&](const CLI::App* one) { return one->get_name() == words[used]; });
+    if (below.empty()) break;
+    command = below.front();
+  }
+  return {command, used};
+}
+
+std::vector<std::string> WithCommandFirst(const CLI::App& app, std::vector<std::string> arguments) {
+  CLI::App model;
+  model.set_help_flag();
+  ClientFlags flags;
+  AddClientFlags(model, flags);
+  size_t leading = 0;
+  while (leading < arguments.size() && arguments[leading].starts_with('-')) {
+    const size_t equals = arguments[leading].find('=');
+    if (model.get_option_no_throw(arguments[leading].substr(0, equals)) == nullptr) break;
+    leading += equals == std::string::npos ? 2 : 1;
+  }
+  if (leading >= arguments.size()) return arguments;
+  const auto rest = arguments.begin() + static_cast<ptrdiff_t>(leading);
+  const size_t words = FindCommand(app, {rest, arguments.end()}).second;
+  std::rotate(arguments.begin(), rest, rest + static_cast<ptrdiff_t>(words));
+  return arguments;
+}
+
+std::string HelpOf(const CLI::App& command) {
+  const std::string path = CommandPath(command);
+  return command.get_formatter()->make_help(&command, path.empty() ? "cairn" : "cairn " + path,
+                                            CLI::AppFormatMode::Normal);
+}
+
+std::string UnknownCommand(const CLI::App& parent, const std::string& word) {
+  return "unknown command '" + word + "'" + DidYouMean(word, CommandNames(parent));
 }
 
 std::string Nearest(std::string_view word, const std::vector<std::string>& candidates) {
@@ -59,12 +101,16 @@ std::string Nearest(std::string_view word, const std::vector<std::string>& candi
 std::string ExplainParseError(const CLI::App& app, const CLI::ParseError& error) {
   const CLI::App& command = Innermost(app);
   std::string message = error.what();
+  const bool lacks_command = !CommandNames(command).empty() && app.remaining(true).empty();
+  if (lacks_command && error.get_name() == "RequiredError") return HelpOf(command);
   for (const std::string& rest : app.remaining(true)) {
     if (rest.size() > 1 && rest[0] == '-') {
       const std::string name = rest.substr(0, rest.find('='));
-      message = "unknown option '" + name + "'" + DidYouMean(name, OptionNames(command));
+      message = "unknown option '" + name + "'";
+      // One letter is no basis for a guess.
+      if (name.size() > 2) message += DidYouMean(name, OptionNames(command));
     } else if (!CommandNames(command).empty()) {
-      message = "unknown command '" + rest + "'" + DidYouMean(rest, CommandNames(command));
+      message = UnknownCommand(command, rest);
     } else {
       message = "unexpected argument '" + rest + "'";
     }

@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "console/json_answer.h"
 #include "console/page_files.h"
+#include "console/permissions_endpoint.h"
 
 namespace cairn::console {
 namespace {
@@ -70,6 +71,7 @@ void Console::AddTo(http::RouteTable& routes) {
   records_->AddTo(routes);
   search_->AddTo(routes);
   groups_->AddTo(routes);
+  AddPermissionsRoute(routes, guard_, own_hosts_ ? &*own_hosts_ : nullptr);
   for (const PageFile& file : PageFiles()) {
     routes.Add("GET", file.name == kIndex ? "/" : base::StrCat("/console/", file.name),
                [this, &file](const http::Request& request) {

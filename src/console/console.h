@@ -43,7 +43,7 @@ class Console {
     std::string node_name;
     // The host names that browsers may use for this node; nullopt when TLS proves its identity.
     std::optional<monitoring::OwnHosts> own_hosts;
-    std::string record_schemas = {};  // the folder for RecordDecoder; "": none
+    decoding::SchemaSources record_schemas = {};
   };
   // All options outlive Stop. The executor and the clock outlive the console.
   explicit Console(Options options);

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "base/json.h"
 #include "base/json_bytes.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 
 namespace cairn::console {
@@ -16,22 +17,18 @@ namespace {
 
 using Json = nlohmann::json;
 
-// A name may contain dots: "http.status" is one field, or a nested field.
-const Json* Find(const Json& in, const std::string& path) {
-  if (in.is_array()) {
-    const size_t end = std::min(path.find('.'), path.size());
-    size_t index = 0;
-    if (!absl::SimpleAtoi(path.substr(0, end), &index) || index >= in.size()) return nullptr;
-    return end == path.size() ? &in[index] : Find(in[index], path.substr(end + 1));
-  }
-  if (!in.is_object()) return nullptr;
-  if (const auto found = in.find(path); found != in.end()) return &*found;
-  for (size_t dot = path.find('.'); dot != path.npos; dot = path.find('.', dot + 1)) {
-    const auto outer = in.find(path.substr(0, dot));
-    const Json* found = outer == in.end() ? nullptr : Find(*outer, path.substr(dot + 1));
-    if (found != nullptr) return found;
-  }
-  return nullptr;
+bool IsJsonNumber(std::string_view text) {
+  static const RE2* const kNumber = new RE2(R"(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?)");
+  return RE2::FullMatch(re2::StringPiece(text.data(), text.size()), *kNumber);
+}
+
+bool HasExponent(std::string_view number) { return number.find_first_of("eE") != number.npos; }
+
+// "1.70" becomes "1.7", and "100.0" becomes "100".
+std::string_view WithoutTrailingZeros(std::string_view number) {
+  if (number.find('.') == number.npos || HasExponent(number)) return number;
+  number = number.substr(0, number.find_last_not_of('0') + 1);
+  return number.ends_with('.') ? number.substr(0, number.size() - 1) : number;
 }
 
 }  // namespace
@@ -50,7 +47,14 @@ absl::StatusOr<RecordFilter> RecordFilter::Make(std::string_view text, std::stri
     if (!base::IsUtf8(one)) return absl::InvalidArgumentError("the search text is not valid UTF-8");
   }
   RecordFilter filter;
-  filter.field_ = field;
+  CAIRN_ASSIGN_OR_RETURN(filter.field_, FieldPath::Parse(field));
+  if (!field.empty() && IsJsonNumber(text)) {
+    filter.number_ = WithoutTrailingZeros(text);
+    filter.number_pattern_ =
+        std::make_unique<RE2>(HasExponent(text) ? std::string(R"(\d)")
+                                                : RE2::QuoteMeta(filter.number_) +
+                                                      R"(|[:,\[\s]-?\d+(\.\d+)?[eE][-+]?\d)");
+  }
   if (!text.empty()) {
     RE2::Options options;
     options.set_case_sensitive(false);
@@ -73,18 +77,34 @@ bool RecordFilter::Matches(const log::RecordView& record) const {
 }
 
 bool MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
-                    const decoding::RecordDecoder& decoder) {
+                    const decoding::RecordDecoder& decoder, std::string* failure) {
+  const auto json_of = [failure](decoding::DecodedRecord decoded) {
+    if (failure != nullptr && decoded.json.empty() && !decoded.note.empty())
+      *failure = decoded.note;
+    return std::move(decoded.json);
+  };
+  if (filter.key() && record.key != *filter.key()) {
+    const std::string json = json_of(decoder.Key(record.key.value_or("")));
+    if (json.empty()) return false;
+    const Json key = base::ParseJson(json);
+    if (json != *filter.key() && key != Json(*filter.key())) return false;
+  }
   if (filter.Matches(record)) return true;
   if (!decoder.may_decode()) return false;
-  const std::string key = decoder.Key(record.key.value_or("")).json;
-  const std::string value = decoder.Value(record.value.value_or("")).json;
+  const std::string key = json_of(decoder.Key(record.key.value_or("")));
+  const std::string value = json_of(decoder.Value(record.value.value_or("")));
   return (!key.empty() || !value.empty()) && filter.Matches({.key = key, .value = value});
 }
 
 bool RecordFilter::MayMatch(std::string_view records) const {
+  return (!key_ || records.find(*key_) != records.npos) && MayHaveText(records);
+}
+
+bool RecordFilter::MayHaveText(std::string_view bytes) const {
   // Any letter of a JSON string may be written as an escape.
-  const bool has_escapes = !field_.empty() && records.find('\\') != records.npos;
-  return pattern_ == nullptr || has_escapes || Has(records);
+  if (pattern_ == nullptr || (!field_.empty() && bytes.find('\\') != bytes.npos)) return true;
+  if (number_pattern_ == nullptr) return Has(bytes);
+  return RE2::PartialMatch(re2::StringPiece(bytes.data(), bytes.size()), *number_pattern_);
 }
 
 bool RecordFilter::Has(std::string_view bytes) const {
@@ -94,13 +114,23 @@ bool RecordFilter::Has(std::string_view bytes) const {
 bool RecordFilter::FieldMatches(std::string_view text) const {
   const size_t first = text.find_first_not_of(" \t\r\n");
   if (first == text.npos || (text[first] != '{' && text[first] != '[')) return false;
-  if (!MayMatch(text)) return false;  // rejects most records without parsing them
-  const Json document = base::ParseJson(text);
-  const Json* found = Find(document, field_);
-  if (found == nullptr || pattern_ == nullptr) return found != nullptr;
-  if (found->is_structured()) return false;
-  const std::string its = found->is_string() ? found->get<std::string>() : found->dump();
-  return RE2::FullMatch(its, *pattern_);
+  if (!MayHaveText(text)) return false;  // rejects most records without parsing them
+  return field_.AnyOf(base::ParseJson(text), [this](const Json& value) { return Equals(value); });
+}
+
+bool RecordFilter::Equals(const Json& value) const {
+  if (pattern_ == nullptr) return true;
+  if (value.is_structured()) return false;
+  const std::string text = value.is_string() ? value.get<std::string>() : base::DumpJson(value);
+  if (RE2::FullMatch(text, *pattern_)) return true;
+  if (number_.empty()) return false;
+  // Integers are compared as text, because a double has too few digits for an ID.
+  if (value.is_number_float() || (value.is_number() && HasExponent(number_))) {
+    double wanted = 0;
+    return absl::SimpleAtod(number_, &wanted) && wanted == value.get<double>();
+  }
+  // Decimals and Protobuf's 64-bit integers are decoded as strings.
+  return IsJsonNumber(text) && WithoutTrailingZeros(text) == number_;
 }
 
 }  // namespace cairn::console

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
+#include "console/field_path.h"
 #include "decoding/record_decoder.h"
 #include "log/records.h"
 
@@ -22,16 +25,22 @@ class RecordFilter {
  public:
   // Without `field`, a record matches if its key, value or headers contain `text`, in any letter
   // case. With `field`, its value (or else its key) must be a JSON object whose field equals
-  // `text`, or merely has the field if `text` is empty. A nested field is "customer.id", and the
-  // first item of a list "items.0.name". Errors: INVALID_ARGUMENT for text that is longer than
-  // kMaxFilterBytes or not UTF-8.
+  // `text`, or merely has the field if `text` is empty. Numbers are compared by value. Errors: as
+  // FieldPath::Parse; INVALID_ARGUMENT for text that is longer than kMaxFilterBytes or not UTF-8.
   static absl::StatusOr<RecordFilter> Make(std::string_view text, std::string_view field);
 
   RecordFilter(RecordFilter&&) noexcept;
   RecordFilter& operator=(RecordFilter&&) noexcept;
   ~RecordFilter();
 
-  bool takes_all() const { return pattern_ == nullptr && field_.empty(); }
+  // Also requires the key, or its decoded form, to be exactly `key`.
+  void RequireKey(std::string key) { key_ = std::move(key); }
+  const std::optional<std::string>& key() const { return key_; }
+
+  bool takes_all() const { return !has_condition() && !key_; }
+  // True if there is a text or a field.
+  bool has_condition() const { return pattern_ != nullptr || !field_.empty(); }
+  // Checks the text and the field; MatchesDecoded also checks the key.
   bool Matches(const log::RecordView& record) const;
   // False: none of the records in these bytes matches.
   bool MayMatch(std::string_view records) const;
@@ -40,13 +49,20 @@ class RecordFilter {
   RecordFilter();
   bool Has(std::string_view bytes) const;
   bool FieldMatches(std::string_view json) const;
+  bool MayHaveText(std::string_view bytes) const;
+  bool Equals(const nlohmann::json& value) const;
 
   std::unique_ptr<re2::RE2> pattern_;  // null: there is no text
-  std::string field_;
+  FieldPath field_;
+  std::optional<std::string> key_;
+  // Set if a field is compared with a number.
+  std::string number_;                        // without trailing zeros
+  std::unique_ptr<re2::RE2> number_pattern_;  // finds the ways to write it
 };
 
-// Like filter.Matches, on the raw record or on its decoded form.
+// Like filter.Matches, on the raw record or on its decoded form. If the record cannot be
+// decoded, the reason is stored in `failure`.
 bool MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
-                    const decoding::RecordDecoder& decoder);
+                    const decoding::RecordDecoder& decoder, std::string* failure = nullptr);
 
 }  // namespace cairn::console

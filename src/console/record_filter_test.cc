@@ -47,6 +47,32 @@ TEST(RecordFilterTest, FindsFieldsOfJson) {
   EXPECT_FALSE(Of("", "a").Matches(Valued("no JSON: a")));
 }
 
+TEST(RecordFilterTest, AcceptsOrRejectsTheNotationsOfJqAndJsonPath) {
+  const log::RecordView record =
+      Valued(R"({"id":7,"$ref":7,"a[b]":7,"x.y":7,"items":[{"sku":1},{"sku":7}]})");
+  for (const char* field : {"$.id", ".id", "$['id']", R"(.["x.y"])", "items[1].sku", "items[*].sku",
+                            ".items[].sku", "$ref", "a[b]"}) {
+    EXPECT_TRUE(Of("7", field).Matches(record)) << field;
+  }
+  EXPECT_FALSE(Of("7", "items[0].sku").Matches(record));
+  for (const char* field : {"$..sku", "items[-1]", "items[0:1]", "items[?(@.sku)]", "items[0"}) {
+    EXPECT_FALSE(RecordFilter::Make("", field).ok()) << field;
+  }
+}
+
+TEST(RecordFilterTest, ComparesNumbersByValue) {
+  for (const char* json : {R"({"n":1e+05})", R"({"n":100000})", R"({"n":100000.0})"}) {
+    for (const char* text : {"100000", "100000.00", "1e5"}) {
+      EXPECT_TRUE(Of(text, "n").Matches(Valued(json))) << json << text;
+      EXPECT_TRUE(Of(text, "n").MayMatch(json)) << json << text;
+    }
+    EXPECT_FALSE(Of("10000", "n").Matches(Valued(json))) << json;
+  }
+  EXPECT_TRUE(Of("1.71", "n").Matches(Valued(R"({"n":"1.7100"})")));
+  EXPECT_FALSE(Of("123", "n").Matches(Valued(R"({"n":"0123"})")));
+  EXPECT_FALSE(Of("9007199254740993", "n").Matches(Valued(R"({"n":9007199254740992,"m":1e1})")));
+}
+
 TEST(RecordFilterTest, ManyBracketsAreNoTrouble) {
   const std::string deep = R"({"a":)" + std::string(500'000, '[') + std::string(500'000, ']') + "}";
   EXPECT_FALSE(Of("x", "a").Matches(Valued(deep)));

@@ -20,7 +20,6 @@ namespace {
 constexpr size_t kReadBytes = 32 << 20;
 constexpr size_t kMostReadBytes = 1 << 20;
 constexpr size_t kLeastReadBytes = 64 << 10;
-constexpr size_t kMaxFoundBytes = 8 << 20;  // approximate limit of an answer
 
 // Makes the search's own thread the worker of one read.
 class SearchWorker final : public env::Workers {
@@ -147,18 +146,35 @@ absl::Status RecordSearch::Scan(PartitionId number, Place& place) {
     if (offset < place.next) continue;
     place.next = offset + 1;
     ++scanned_;
-    if (query_.from_ms && record.timestamp_ms < *query_.from_ms) continue;
-    if (query_.until_ms && record.timestamp_ms >= *query_.until_ms) continue;
-    if (!MatchesDecoded(query_.filter, record, decoder_)) continue;
-    rows_ += base::StrCat(found_++ == 0 ? "\n" : ",\n", "{\"partition\":", number.value(), ",");
-    std::string row;
-    AppendRecord(record, offset, query_.cut_bytes, decoder_, row);
-    rows_ += std::string_view(row).substr(1);
+    if (Wants(record)) AddRow(RowOf(number, record, offset));
   }
   return absl::OkStatus();
 }
 
+bool RecordSearch::Wants(const log::RecordView& record) {
+  if (query_.from_ms && record.timestamp_ms < *query_.from_ms) return false;
+  if (query_.until_ms && record.timestamp_ms >= *query_.until_ms) return false;
+  return MatchesDecoded(query_.filter, record, decoder_, &note_);
+}
+
+std::string RecordSearch::RowOf(PartitionId number, const log::RecordView& record,
+                                Offset offset) const {
+  std::string row;
+  AppendRecord(record, offset, query_.cut_bytes, decoder_, row);
+  return row.insert(1, base::StrCat("\"partition\":", number.value(), ","));
+}
+
+void RecordSearch::AddRow(const std::string& row) {
+  rows_ += found_++ == 0 ? "\n" : ",\n";
+  rows_ += row;
+}
+
+bool RecordSearch::IsFull() const {
+  return found_ >= query_.limit || rows_.size() >= kMaxFoundBytes;
+}
+
 void RecordSearch::Run() {
+  if (query_.newest_first) return RunNewestFirst();
   const size_t bytes =
       std::clamp(kReadBytes / std::max<size_t>(places_.size(), 1), kLeastReadBytes, kMostReadBytes);
   // The partitions, ordered by the time of their next batch.
@@ -178,9 +194,10 @@ void RecordSearch::Run() {
       errors_[number] = std::move(known);
       continue;
     }
+    ends_[number] = place.end;
     line_up(number, place);
   }
-  while (!order.empty() && found_ < query_.limit && rows_.size() < kMaxFoundBytes && !IsLate()) {
+  while (!order.empty() && !IsFull() && !IsLate()) {
     const PartitionId number = order.begin()->second;
     order.erase(order.begin());
     Place& place = places_[number];
@@ -210,10 +227,15 @@ std::string RecordSearch::Json() const {
     }
     errors += '}';
   }
+  std::string more = base::StrCat(R"(,"ends":")", WritePlaces(ends_), "\"");
+  if (!note_.empty()) {
+    more += ',';
+    base::AppendJsonBytes("note", note_, more);
+  }
   return base::StrCat(R"({"topic":")", query_.topic, R"(","done":)",
                       left_.empty() ? "true" : "false", R"(,"at":")", WritePlaces(left_),
-                      R"(","scanned":)", scanned_, ",\"left\":", unseen_, ",\"errors\":[", errors,
-                      "],\"records\":[", rows_, "]}\n");
+                      R"(","scanned":)", scanned_, ",\"left\":", unseen_, more, ",\"errors\":[",
+                      errors, "],\"records\":[", rows_, "]}\n");
 }
 
 }  // namespace cairn::console

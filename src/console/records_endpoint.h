@@ -16,6 +16,7 @@
 #include "broker/broker.h"
 #include "console/records_json.h"
 #include "console/records_query.h"
+#include "decoding/record_decoder.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "http/route_table.h"
@@ -39,7 +40,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
     rpc::RpcObserver* observer;  // gets each request like an RPC
     monitoring::HttpGuard guard;
     const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
-    std::string record_schemas;             // the folder for RecordDecoder
+    decoding::SchemaSources record_schemas;
   };
   // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit RecordsEndpoint(Dependencies dependencies);

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "broker/broker.h"
 #include "console/search_query.h"
+#include "decoding/record_decoder.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "http/route_table.h"
@@ -35,7 +36,7 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
     rpc::RpcObserver* observer;
     monitoring::HttpGuard guard;
     const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
-    std::string record_schemas;             // the folder for RecordDecoder
+    decoding::SchemaSources record_schemas;
   };
   // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit SearchEndpoint(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}

@@ -14,8 +14,9 @@
 namespace cairn::console {
 namespace {
 
-constexpr std::array<std::string_view, 9> kSearchParameters = {
-    "topic", "partition", "from_ms", "until_ms", "at", "text", "field", "limit", "cut"};
+constexpr std::array<std::string_view, 11> kSearchParameters = {
+    "topic", "partition", "from_ms", "until_ms", "at",   "text",
+    "field", "limit",     "cut",     "key",      "order"};
 
 absl::StatusOr<std::map<PartitionId, Offset>> ReadPlaces(const std::string& text) {
   std::map<PartitionId, Offset> at;
@@ -49,6 +50,7 @@ absl::StatusOr<SearchQuery> SearchQuery::Parse(std::string_view text) {
   CAIRN_ASSIGN_OR_RETURN(const http::Query query, http::Query::Parse(text, kSearchParameters));
   CAIRN_ASSIGN_OR_RETURN(RecordFilter filter,
                          RecordFilter::Make(TextOf(query, "text"), TextOf(query, "field")));
+  if (const std::string* key = query.Find("key")) filter.RequireKey(*key);
   SearchQuery result{.topic = std::string(TextOf(query, "topic")),
                      .partition = {},
                      .from_ms = {},
@@ -68,6 +70,11 @@ absl::StatusOr<SearchQuery> SearchQuery::Parse(std::string_view text) {
   CAIRN_ASSIGN_OR_RETURN(const int64_t limit,
                          query.Number("limit", kRecordsShown, 1, kMaxRecordsShown));
   CAIRN_ASSIGN_OR_RETURN(const int64_t cut, query.Number("cut", kCutBytes, 0, kMaxAnswerBytes));
+  const std::string_view order = TextOf(query, "order");
+  if (!order.empty() && order != "oldest" && order != "newest") {
+    return absl::InvalidArgumentError(R"("order" must be "oldest" or "newest")");
+  }
+  result.newest_first = order == "newest";
   result.limit = static_cast<size_t>(limit);
   result.cut_bytes = static_cast<size_t>(cut);
   return result;

@@ -25,11 +25,13 @@ struct SearchQuery {
   std::optional<int64_t> until_ms;       // records before this time
   std::map<PartitionId, Offset> at;      // positions from an earlier answer; empty: a new search
   RecordFilter filter;
+  bool newest_first = false;     // `at` then holds the offsets before which the search continues
   size_t limit = kRecordsShown;  // records; 1 … kMaxRecordsShown
   size_t cut_bytes = kCutBytes;  // longer keys, values and headers are cut
 
-  // Parses "topic=T&partition=P&from_ms=M&until_ms=M&at=P:N,P:N&text=X&field=F&limit=K&cut=C". Only
-  // the topic is required. Errors: INVALID_ARGUMENT.
+  // Parses
+  // "topic=T&partition=P&from_ms=M&until_ms=M&at=P:N,P:N&text=X&field=F&key=K&order=oldest|newest&limit=K&cut=C".
+  // Only the topic is required. Errors: INVALID_ARGUMENT.
   static absl::StatusOr<SearchQuery> Parse(std::string_view query);
 };
 

@@ -88,6 +88,30 @@ TEST_F(SearchTest, GoesOnWhereTheLastAnswerEnded) {
   EXPECT_EQ(first["scanned"].get<int>() + first["left"].get<int>(), 100);
 }
 
+TEST_F(SearchTest, ReturnsTheNewestRecordsOfAllPartitionsFirst) {
+  ASSERT_TRUE(CreateTopic("orders", 4).ok());
+  std::vector<std::string> expected;
+  std::vector<int> next(3);
+  for (int i = 0; i < 100; ++i) {
+    const int partition = i < 60 ? i % 3 : 0;  // uneven, and one partition stays empty
+    Store(partition, i % 40 == 1 ? "SKU-1" : "SKU-17", base::StrCat("v", i), 1'000 + i);
+    expected.insert(expected.begin(), base::StrCat(partition, ":", next[partition]++));
+  }
+  int answers = 0;
+  for (const char* limit : {"1", "7", "500"}) {
+    EXPECT_EQ(SearchAll(base::StrCat("topic=orders&order=newest&limit=", limit), answers),
+              expected);
+  }
+  EXPECT_THAT(SearchAll("topic=orders&order=newest&key=SKU-1&limit=1", answers),
+              testing::ElementsAre("0:41", "2:13", "1:0"));
+  EXPECT_THAT(SearchAll("topic=orders&order=newest&key=sku-1", answers), IsEmpty());
+  EXPECT_THAT(SearchAll("topic=orders&order=newest&from_ms=1027&until_ms=1029", answers),
+              testing::ElementsAre("1:9", "0:9"));
+  const Json first = Search("topic=orders&order=newest&limit=7");
+  EXPECT_EQ(first["scanned"].get<int>() + first["left"].get<int>(), 100);
+  EXPECT_EQ(first["ends"], "0:60,1:20,2:20,3:0");
+}
+
 TEST_F(SearchTest, SaysWhatIsWrongWithAQuestion) {
   const std::pair<const char*, const char*> wrong[] = {
       {"text=x", "a topic is required"},

@@ -1,10 +1,12 @@
 #include "console/status_endpoint.h"
 
 #include <array>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
 #include "base/error_info.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "broker/topic.h"
 #include "console/json_answer.h"
@@ -14,8 +16,8 @@
 namespace cairn::console {
 namespace {
 
-constexpr std::array<std::string_view, 5> kStatusParameters = {"topic", "find", "unwell", "skip",
-                                                               "limit"};
+constexpr std::array<std::string_view, 7> kStatusParameters = {
+    "topic", "find", "unwell", "skip", "limit", "internal", "permitted"};
 
 absl::StatusOr<TopicPage> ReadPage(const http::Query& query) {
   TopicPage page;
@@ -24,6 +26,8 @@ absl::StatusOr<TopicPage> ReadPage(const http::Query& query) {
   CAIRN_ASSIGN_OR_RETURN(const int64_t skip, query.Number("skip", 0, 0, INT32_MAX));
   CAIRN_ASSIGN_OR_RETURN(const int64_t limit,
                          query.Number("limit", kMaxTopicsShown, 0, kMaxTopicsShown));
+  CAIRN_ASSIGN_OR_RETURN(const int64_t internal, query.Number("internal", 1, 0, 1));
+  page.internal = internal == 1;
   page.unwell = unwell == 1;
   page.skip = static_cast<size_t>(skip);
   page.limit = static_cast<size_t>(limit);
@@ -65,8 +69,16 @@ absl::Status StatusEndpoint::Admit(const http::Request& request, Question& quest
                          http::Query::Parse(request.query, kStatusParameters));
   const std::string* topic = query.Find("topic");
   if (topic == nullptr) {
-    CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, security::Action::kDescribe, {}));
+    CAIRN_ASSIGN_OR_RETURN(const int64_t permitted, query.Number("permitted", 0, 0, 1));
+    if (permitted == 0) {
+      CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, security::Action::kDescribe, {}));
+    }
     CAIRN_ASSIGN_OR_RETURN(question.page, ReadPage(query));
+    if (permitted == 1) {
+      question.page.may_see = [guard = dependencies_.guard, request](const std::string& name) {
+        return guard.May(request, security::Action::kDescribe, {.topic = name});
+      };
+    }
     return absl::OkStatus();
   }
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(*topic));
@@ -107,16 +119,27 @@ void StatusEndpoint::AnswerWhenComplete(const QuestionPtr& question) {
   question->answered = true;
   dependencies_.executor->Cancel(question->timer);
   if (stopped_) return question->respond(JsonError(ShuttingDown()));
-  question->respond(JsonAnswer(StatusJson({.node = *dependencies_.node,
-                                           .node_name = dependencies_.node_name,
-                                           .topic = std::move(question->topic),
-                                           .page = std::move(question->page),
-                                           .report = *std::move(question->report),
-                                           .gossip = dependencies_.node->membership().Observe(),
-                                           .members = *std::move(question->members),
-                                           .checks = dependencies_.checks(),
-                                           .with_checks = question->with_checks,
-                                           .now_ms = dependencies_.clock->WallMs()})));
+  nlohmann::json status = StatusJson({.node = *dependencies_.node,
+                                      .node_name = dependencies_.node_name,
+                                      .topic = std::move(question->topic),
+                                      .page = std::move(question->page),
+                                      .report = *std::move(question->report),
+                                      .gossip = dependencies_.node->membership().Observe(),
+                                      .members = *std::move(question->members),
+                                      .checks = dependencies_.checks(),
+                                      .with_checks = question->with_checks,
+                                      .now_ms = dependencies_.clock->WallMs()});
+  const auto listed = ListedPartitions(status);
+  rpc::FetchLogRanges(
+      *dependencies_.node, listed,
+      [executor = dependencies_.executor, question,
+       json = std::move(status)](rpc::LogRanges ranges) mutable {
+        executor->Post([question, answer = std::move(json), known = std::move(ranges)]() mutable {
+          AddLogRanges(known, answer);
+          // Names and tags of foreign members may be any bytes.
+          question->respond(JsonAnswer(base::DumpJson(answer) + "\n"));
+        });
+      });
 }
 
 void StatusEndpoint::Stop(absl::AnyInvocable<void()> done) {

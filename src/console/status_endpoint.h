@@ -1,5 +1,5 @@
 // StatusEndpoint: GET /status.json returns the state of the cluster. The caller needs the right to
-// describe the cluster.
+// describe the cluster, or asks only for the topics that it may describe.
 //
 // It stands between the HTTP server, on the network's loop, and the node, which asks the
 // controller. The console's own executor gathers and writes each answer.

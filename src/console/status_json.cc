@@ -8,8 +8,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "base/json.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "cairn/v1/admin.pb.h"
 #include "rpc/cluster_codec.h"
 
@@ -67,6 +67,12 @@ class StatusWriter {
     AddTopics(json);
     if (!sources_.report.ok()) json["controller_error"] = Text(sources_.report.status());
     if (!sources_.topic.empty()) return json;
+    if (!sources_.with_checks) {
+      // The caller may see some topics, but nothing about the cluster.
+      for (const char* name : {"controller", "controller_members", "nodes"}) json.erase(name);
+      json["totals"] = {{"topics_found", json["totals"]["topics_found"]}};
+      return json;
+    }
     json["waits"] = Waits();
     json["members"] = Members();
     return json;
@@ -139,6 +145,13 @@ class StatusWriter {
     size_t count() const { return static_cast<size_t>(end - begin); }
   };
 
+  static bool IsInternal(const cluster::Topic& topic) {
+    broker::TopicInfo info;
+    info.name = topic.name;
+    info.partition_count = static_cast<int32_t>(topic.partitions.size());
+    return broker::IsInternal(info);
+  }
+
   // Adds the totals over all partitions, and the requested topics.
   void AddTopics(Json& json) const {
     const TopicPage& page = sources_.page;
@@ -163,7 +176,9 @@ class StatusWriter {
       all.leaderless += rows.leaderless;
       all.under_replicated += rows.under_replicated;
       if (page.unwell && rows.leaderless + rows.under_replicated == 0) continue;
-      if (absl::StrContains(absl::AsciiStrToLower(name), find)) found.push_back(rows);
+      if (!page.internal && IsInternal(*rows.topic)) continue;
+      if (!absl::StrContains(absl::AsciiStrToLower(name), find)) continue;
+      if (!page.may_see || page.may_see(name)) found.push_back(rows);
     }
     AddPage(found, json);
     if (!sources_.topic.empty()) return;
@@ -209,6 +224,8 @@ class StatusWriter {
     return {{"name", topic.name},
             {"partition_count", topic.partitions.size()},
             {"replication_factor", view_->metadata.ReplicationFactor(topic)},
+            {"internal", IsInternal(topic)},
+            {"compacted", broker::IsCompacted(topic.settings)},
             {"leaderless", rows.leaderless},
             {"under_replicated", UnderReplicated(rows)},
             {"partitions", detailed ? std::move(partitions) : Json()}};
@@ -241,22 +258,13 @@ class StatusWriter {
 
   Json OnePartition(const cluster::Topic& topic, const v1::PartitionState& state) const {
     const bool reported = sources_.report.ok();
-    Json row = {{"partition", state.partition()},
-                {"leader", NodeOrNull(LeaderOf(topic, state))},
-                {"replicas", state.replicas()},
-                {"under_replicated", reported ? Json(state.under_replicated()) : Json()},
-                {"members", MembersOf(state.members())},
-                {"log_start", nullptr},
-                {"high_watermark", nullptr}};
-    const auto& replicas = state.replicas();
-    const bool here =
-        std::find(replicas.begin(), replicas.end(), sources_.node.id().value()) != replicas.end();
-    if (!here) return row;
-    const auto partition = sources_.node.FindPartition(topic.name, PartitionId(state.partition()));
-    if (!partition.ok()) return row;  // deleted meanwhile
-    row["log_start"] = (*partition)->log_start().value();
-    row["high_watermark"] = (*partition)->high_watermark().value();
-    return row;
+    return {{"partition", state.partition()},
+            {"leader", NodeOrNull(LeaderOf(topic, state))},
+            {"replicas", state.replicas()},
+            {"under_replicated", reported ? Json(state.under_replicated()) : Json()},
+            {"members", MembersOf(state.members())},
+            {"log_start", nullptr},
+            {"high_watermark", nullptr}};
   }
 
   const StatusSources& sources_;
@@ -266,9 +274,29 @@ class StatusWriter {
 
 }  // namespace
 
-std::string StatusJson(const StatusSources& sources) {
-  // Names and tags of foreign members may be any bytes.
-  return base::DumpJson(StatusWriter(sources).Write()) + "\n";
+Json StatusJson(const StatusSources& sources) { return StatusWriter(sources).Write(); }
+
+std::set<rpc::TopicPartition> ListedPartitions(const Json& status) {
+  std::set<rpc::TopicPartition> listed;
+  for (const Json& topic : status["topics"]) {
+    for (const Json& row : topic["partitions"]) {
+      if (row["leader"].is_null()) continue;
+      listed.emplace(topic["name"].get<std::string>(), row["partition"].get<int32_t>());
+    }
+  }
+  return listed;
+}
+
+void AddLogRanges(const rpc::LogRanges& ranges, Json& status) {
+  for (Json& topic : status["topics"]) {
+    for (Json& row : topic["partitions"]) {
+      const auto range =
+          ranges.find({topic["name"].get<std::string>(), row["partition"].get<int32_t>()});
+      if (range == ranges.end()) continue;
+      row["log_start"] = range->second.start;
+      row["high_watermark"] = range->second.end;
+    }
+  }
 }
 
 }  // namespace cairn::console

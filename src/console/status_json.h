@@ -1,7 +1,10 @@
 // The answer of GET /status.json.
 #pragma once
 
+#include <functional>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,6 +14,7 @@
 #include "cluster/node/node.h"
 #include "cluster/plan/cluster_report.h"
 #include "http/health_routes.h"
+#include "rpc/log_ranges.h"
 
 namespace cairn::console {
 
@@ -25,6 +29,8 @@ struct TopicPage {
   bool unwell = false;  // only topics with a partition that lacks a leader or a replica
   size_t skip = 0;      // how many matching topics to skip
   size_t limit = kMaxTopicsShown;
+  bool internal = true;                                   // false: omit internal topics
+  std::function<bool(const std::string& topic)> may_see;  // empty: all topics
 };
 
 struct StatusSources {
@@ -37,11 +43,15 @@ struct StatusSources {
   std::map<NodeId, cluster::GossipObservation> gossip;
   absl::StatusOr<std::vector<cluster::GossipMember>> members;
   std::vector<http::HealthCheck> checks;
-  bool with_checks = true;  // false: tell only whether the node is ready
+  bool with_checks = true;  // false: the caller may not describe the cluster
   int64_t now_ms = 0;       // the wall clock
 };
 
 // One object; docs/ops/console.md has its fields. Topics are sorted by name.
-std::string StatusJson(const StatusSources& sources);
+nlohmann::json StatusJson(const StatusSources& sources);
+
+// The partitions that `status` lists with a leader. Their offsets are null until AddLogRanges.
+std::set<rpc::TopicPartition> ListedPartitions(const nlohmann::json& status);
+void AddLogRanges(const rpc::LogRanges& ranges, nlohmann::json& status);
 
 }  // namespace cairn::console

@@ -1,11 +1,13 @@
 #include "decoding/avro_schema.h"
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <utility>
 
-#include "absl/numeric/int128.h"
+#include "absl/strings/escaping.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -22,13 +24,62 @@ const std::map<std::string, Kind, std::less<>> kPrimitives = {
     {"bytes", Kind::kBytes}, {"string", Kind::kString}};
 
 constexpr size_t kMaxSchemaDepth = 100;  // of nested types; real schemas have far fewer
-// 38 digits, the most that databases have.
-constexpr size_t kMaxDecimalBytes = 16;
-constexpr int kMaxScale = 38;
+
+struct AvroTimeType {
+  std::string_view name;
+  Kind kind;
+  AvroType::Time time;
+};
+constexpr AvroTimeType kAvroTimeTypes[] = {
+    {"date", Kind::kInt, {absl::Hours(24), TimeForm::kDate}},
+    {"time-millis", Kind::kInt, {absl::Milliseconds(1), TimeForm::kTimeOfDay}},
+    {"time-micros", Kind::kLong, {absl::Microseconds(1), TimeForm::kTimeOfDay}},
+    {"timestamp-millis", Kind::kLong, {absl::Milliseconds(1), TimeForm::kUtc}},
+    {"timestamp-micros", Kind::kLong, {absl::Microseconds(1), TimeForm::kUtc}},
+    {"timestamp-nanos", Kind::kLong, {absl::Nanoseconds(1), TimeForm::kUtc}},
+    {"local-timestamp-millis", Kind::kLong, {absl::Milliseconds(1), TimeForm::kLocal}},
+    {"local-timestamp-micros", Kind::kLong, {absl::Microseconds(1), TimeForm::kLocal}},
+    {"local-timestamp-nanos", Kind::kLong, {absl::Nanoseconds(1), TimeForm::kLocal}}};
 
 std::string TextOf(const Json& of, const char* name) {
   const auto found = of.find(name);
   return found != of.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+// The specification requires readers to ignore a logical type that is unknown or invalid.
+void SetLogicalType(const Json& schema, AvroType& type) {
+  const std::string name = TextOf(schema, "logicalType");
+  for (const AvroTimeType& known : kAvroTimeTypes) {
+    if (known.name == name && known.kind == type.kind) type.time = known.time;
+  }
+  type.is_uuid = name == "uuid" && type.kind == Kind::kFixed && type.size == 16;
+  if (name != "decimal") return;
+  const Json scale = schema.value("scale", Json(0U));
+  const Json precision = schema.value("precision", scale);
+  if (scale.is_number_unsigned() && precision.is_number_unsigned() && scale <= precision) {
+    type.scale = scale.get<uint64_t>();
+  }
+}
+
+// Avro's Java library accepts comments in schemas.
+std::string WithoutJsonComments(std::string_view text) {
+  std::string json;
+  bool quoted = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const std::string_view next = text.substr(i, 2);
+    if (!quoted && (next == "//" || next == "/*")) {
+      const std::string_view end = next == "//" ? "\n" : "*/";
+      i = std::min(text.find(end, i + 2), text.size()) + end.size() - 1;
+      json += ' ';
+    } else if (quoted && text[i] == '\\') {
+      json += next;
+      ++i;
+    } else {
+      if (text[i] == '"') quoted = !quoted;
+      json += text[i];
+    }
+  }
+  return json;
 }
 
 // Builds types from a schema's JSON.
@@ -46,6 +97,7 @@ class SchemaParser {
     AvroType& type = types_.emplace_back();
     if (schema.is_array()) {
       type.kind = Kind::kUnion;
+      type.name = "union";
       for (const Json& branch : schema) CAIRN_RETURN_IF_ERROR(Add(branch, space, depth, type));
       return &type;
     }
@@ -57,6 +109,7 @@ class SchemaParser {
     if (!what.is_string()) return Parse(what, space, depth + 1);
     const std::string name = what.get<std::string>();
     if (name == "array" || name == "map") {
+      type.name = name;
       type.kind = name == "map" ? Kind::kMap : Kind::kArray;
       CAIRN_RETURN_IF_ERROR(
           Add(schema.value(name == "map" ? "values" : "items", Json()), space, depth, type));
@@ -65,19 +118,13 @@ class SchemaParser {
     const auto primitive = kPrimitives.find(name);
     if (primitive != kPrimitives.end()) {
       type.kind = primitive->second;
+      type.name = name;
     } else if (name == "record" || name == "error" || name == "enum" || name == "fixed") {
       CAIRN_RETURN_IF_ERROR(ParseNamed(schema, name, space, depth, type));
     } else {
       return Named(name, space);
     }
-    if (TextOf(schema, "logicalType") == "decimal") {
-      const Json scale = schema.value("scale", Json(0));
-      if (!scale.is_number_unsigned() || scale > kMaxScale) {
-        return absl::InvalidArgumentError(
-            "the scale of a decimal must be a number no greater than 38");
-      }
-      type.scale = scale.get<int>();
-    }
+    SetLogicalType(schema, type);
     return &type;
   }
 
@@ -85,7 +132,7 @@ class SchemaParser {
   // A primitive type, or one that has been defined before.
   absl::StatusOr<const AvroType*> Named(const std::string& name, const std::string& space) {
     if (const auto primitive = kPrimitives.find(name); primitive != kPrimitives.end()) {
-      types_.push_back({.kind = primitive->second});
+      types_.push_back({.kind = primitive->second, .name = name});
       return &types_.back();
     }
     auto found = named_.find(FullName(name, space));
@@ -101,6 +148,7 @@ class SchemaParser {
       return absl::InvalidArgumentError(base::StrCat("a type \"", what, "\" has no name"));
     const std::string own = schema.contains("namespace") ? TextOf(schema, "namespace") : space;
     const std::string full = FullName(name, own);
+    type.name = full;
     named_[full] = &type;  // its fields may refer to it
     if (what == "fixed") {
       type.kind = Kind::kFixed;
@@ -139,22 +187,72 @@ class SchemaParser {
   std::map<std::string, const AvroType*> named_;
 };
 
-// Writes bytes, or the decimal number that they encode: a big-endian integer in two's complement,
-// with its last `scale` digits after the point.
-absl::Status WriteBytes(std::string_view bytes, int scale, JsonText& out) {
-  if (scale < 0 || bytes.empty() || bytes.size() > kMaxDecimalBytes) return out.Bytes(bytes);
-  absl::int128 number = static_cast<int8_t>(bytes.front());
-  for (const char byte : bytes.substr(1)) number = number * 256 + static_cast<uint8_t>(byte);
-  const bool negative = number < 0;
-  auto rest = static_cast<absl::uint128>(number);
-  if (negative) rest = ~rest + 1;
-  std::string digits;
-  for (; rest > 0 || digits.size() <= static_cast<size_t>(scale); rest /= 10) {
-    if (digits.size() == static_cast<size_t>(scale) && scale > 0) digits += '.';
-    digits += static_cast<char>('0' + static_cast<int>(rest % 10));
+absl::Status WriteBytes(std::string_view bytes, const AvroType& type, JsonText& out) {
+  if (type.is_uuid) {
+    std::string text = absl::BytesToHexString(base::AbslView(bytes));
+    for (const size_t at : {20U, 16U, 12U, 8U}) text.insert(at, 1, '-');
+    return out.Text(text);
   }
-  if (negative) digits += '-';
-  return out.Text(std::string(digits.rbegin(), digits.rend()));
+  if (!type.scale) return out.Bytes(bytes);
+  CAIRN_ASSIGN_OR_RETURN(const std::string decimal, DecimalText(bytes, *type.scale));
+  return out.Text(decimal);
+}
+
+// The first character of a value's JSON, for the kinds whose values can be mistaken for another's.
+char AvroJsonShape(const AvroType& type) {
+  switch (type.kind) {
+    case Kind::kRecord:
+    case Kind::kMap:
+      return '{';
+    case Kind::kBytes:
+    case Kind::kString:
+    case Kind::kFixed:
+    case Kind::kEnum:
+      return '"';
+    default:
+      return type.time ? '"' : '\0';
+  }
+}
+
+void AppendCanonicalForm(const AvroType& type, std::set<const AvroType*>& defined,
+                         std::string& out) {
+  const bool named =
+      type.kind == Kind::kRecord || type.kind == Kind::kEnum || type.kind == Kind::kFixed;
+  const auto append_each = [&out](size_t count, const auto& append) {
+    out += '[';
+    for (size_t i = 0; i < count; ++i) {
+      if (i > 0) out += ',';
+      append(i);
+    }
+    out += ']';
+  };
+  if (type.kind == Kind::kUnion) {
+    return append_each(type.of.size(),
+                       [&](size_t i) { AppendCanonicalForm(*type.of[i], defined, out); });
+  }
+  if (named ? !defined.insert(&type).second : type.of.empty()) {
+    out += base::StrCat("\"", type.name, "\"");
+    return;
+  }
+  if (named) out += base::StrCat(R"({"name":")", type.name, R"(","type":)");
+  if (type.kind == Kind::kFixed) {
+    out += base::StrCat(R"("fixed","size":)", type.size);
+  } else if (type.kind == Kind::kEnum) {
+    out += R"("enum","symbols":)";
+    append_each(type.names.size(),
+                [&](size_t i) { out += base::StrCat("\"", type.names[i], "\""); });
+  } else if (type.kind == Kind::kRecord) {
+    out += R"("record","fields":)";
+    append_each(type.of.size(), [&](size_t i) {
+      out += base::StrCat(R"({"name":")", type.names[i], R"(","type":)");
+      AppendCanonicalForm(*type.of[i], defined, out);
+      out += '}';
+    });
+  } else {
+    out += type.kind == Kind::kMap ? R"({"type":"map","values":)" : R"({"type":"array","items":)";
+    AppendCanonicalForm(*type.of.front(), defined, out);
+  }
+  out += '}';
 }
 
 absl::StatusOr<std::string_view> TakeSized(ByteReader& bytes) {
@@ -180,12 +278,32 @@ absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
 
 }  // namespace
 
-absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view text) {
-  const Json parsed = base::ParseJson(text);
-  if (parsed.is_discarded()) return absl::InvalidArgumentError("it is not valid JSON");
+absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view json,
+                                             const std::vector<std::string>& references) {
   AvroSchema schema;
-  CAIRN_ASSIGN_OR_RETURN(schema.root_, SchemaParser(schema.types_).Parse(parsed, "", 0));
+  SchemaParser parser(schema.types_);
+  const auto parse = [&parser](std::string_view text) -> absl::StatusOr<const AvroType*> {
+    const Json parsed = base::ParseJson(WithoutJsonComments(text));
+    if (parsed.is_discarded()) return absl::InvalidArgumentError("it is not valid JSON");
+    return parser.Parse(parsed, "", 0);
+  };
+  for (const std::string& reference : references) CAIRN_RETURN_IF_ERROR(parse(reference).status());
+  CAIRN_ASSIGN_OR_RETURN(schema.root_, parse(json));
   return schema;
+}
+
+// See "Schema Fingerprints" in the specification.
+uint64_t AvroSchema::Fingerprint() const {
+  constexpr uint64_t kPolynomial = 0xc15d213aa4d7a795;
+  std::set<const AvroType*> defined;
+  std::string form;
+  AppendCanonicalForm(*root_, defined, form);
+  uint64_t crc = kPolynomial;
+  for (const char byte : form) {
+    crc ^= static_cast<uint8_t>(byte);
+    for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) != 0 ? kPolynomial : 0);
+  }
+  return crc;
 }
 
 absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText& out) {
@@ -201,7 +319,12 @@ absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText&
     case Kind::kInt:
     case Kind::kLong: {
       CAIRN_ASSIGN_OR_RETURN(const int64_t value, bytes.ZigZag());
-      return out.Integer(value);
+      if (type.kind == Kind::kInt && value != static_cast<int32_t>(value)) {
+        return absl::InvalidArgumentError("it contains an int of more than 32 bits");
+      }
+      const auto time =
+          type.time ? TimeText(type.time->unit * value, type.time->form) : std::nullopt;
+      return time ? out.Text(*time) : out.Integer(value);
     }
     case Kind::kFloat:
       return WriteReal<float>(bytes, out);
@@ -209,11 +332,11 @@ absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText&
       return WriteReal<double>(bytes, out);
     case Kind::kBytes: {
       CAIRN_ASSIGN_OR_RETURN(const std::string_view value, TakeSized(bytes));
-      return WriteBytes(value, type.scale, out);
+      return WriteBytes(value, type, out);
     }
     case Kind::kFixed: {
       CAIRN_ASSIGN_OR_RETURN(const std::string_view value, bytes.Take(type.size));
-      return WriteBytes(value, type.scale, out);
+      return WriteBytes(value, type, out);
     }
     case Kind::kString: {
       CAIRN_ASSIGN_OR_RETURN(const std::string_view value, TakeSized(bytes));
@@ -225,7 +348,14 @@ absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText&
     }
     case Kind::kUnion: {
       CAIRN_ASSIGN_OR_RETURN(const size_t index, ReadIndex(bytes, type.of.size(), "branch"));
-      return Read(*type.of[index], bytes, out);
+      const AvroType& branch = *type.of[index];
+      const char shape = AvroJsonShape(branch);
+      const auto read = [&] { return Read(branch, bytes, out); };
+      const auto same_shape = [shape](const AvroType* other) {
+        return AvroJsonShape(*other) == shape;
+      };
+      const bool ambiguous = shape != '\0' && std::ranges::count_if(type.of, same_shape) > 1;
+      return ambiguous ? out.Wrap(branch.name, read) : read();
     }
     case Kind::kArray:
     case Kind::kMap:

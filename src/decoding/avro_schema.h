@@ -5,15 +5,19 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "decoding/byte_reader.h"
 #include "decoding/json_text.h"
+#include "decoding/value_text.h"
 
 namespace cairn::decoding {
 
@@ -34,22 +38,37 @@ struct AvroType {
     kUnion,
     kRecord
   };
+  // The meaning of an int or long with a logical type.
+  struct Time {
+    absl::Duration unit;
+    TimeForm form = TimeForm::kUtc;
+  };
   Kind kind = Kind::kNull;
-  size_t size = 0;                  // kFixed: bytes
-  int scale = -1;                   // of a decimal in kBytes or kFixed; -1: plain bytes
-  std::vector<std::string> names;   // kEnum: symbols; kRecord: fields
-  std::vector<const AvroType*> of;  // kRecord: field types; kUnion: branches; kArray, kMap: item
+  std::string name = {};               // the full name, or that of the kind
+  size_t size = 0;                     // kFixed: bytes
+  std::optional<uint64_t> scale = {};  // of a decimal in kBytes or kFixed
+  std::optional<Time> time = {};
+  bool is_uuid = false;                 // kFixed
+  std::vector<std::string> names = {};  // kEnum: symbols; kRecord: fields
+  std::vector<const AvroType*> of =
+      {};  // kRecord: field types; kUnion: branches; kArray, kMap: item
 };
 
 // Immutable; any thread.
 class AvroSchema {
  public:
-  // Parses a schema's JSON, as in an .avsc file. Errors: INVALID_ARGUMENT, naming the fault.
-  static absl::StatusOr<AvroSchema> Parse(std::string_view json);
+  // Parses a schema's JSON, as in an .avsc file; it may have comments. `references` are schemas
+  // that define the types it names, each after its own references. Errors: INVALID_ARGUMENT, naming
+  // the fault.
+  static absl::StatusOr<AvroSchema> Parse(std::string_view json,
+                                          const std::vector<std::string>& references = {});
 
-  // Writes the next record of `bytes` to `out`. The value of a union is shown without its type, a
-  // decimal number as a text, bytes in base64. Errors: INVALID_ARGUMENT when the bytes do not fit;
-  // those of JsonText.
+  // The CRC-64-AVRO of the Parsing Canonical Form, which the single-object encoding carries.
+  uint64_t Fingerprint() const;
+
+  // Writes the next record of `bytes` to `out`. The value of a union is wrapped as {"TYPE":VALUE}
+  // only if another branch could look the same. Decimals, dates and times become strings, and bytes
+  // base64. Errors: INVALID_ARGUMENT when the bytes do not fit; those of JsonText.
   absl::Status Decode(ByteReader& bytes, JsonText& out) const { return Read(*root_, bytes, out); }
 
  private:

@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/self_described.h"
+#include "decoding/value_text.h"
 
 namespace cairn::decoding {
 namespace {
@@ -79,7 +80,7 @@ absl::Status WriteCborSimple(const CborHead& head, JsonText& out) {
       return out.Real(value);
     }
     default:  // unassigned simple values
-      return out.Unsigned(*head.argument);
+      return out.Wrap("simple", [&] { return out.Unsigned(*head.argument); });
   }
 }
 
@@ -112,11 +113,68 @@ absl::Status WriteCborKey(ByteReader& bytes, JsonText& out) {
   return out.KeyOf(key);
 }
 
+// From IANA's registry of CBOR tags.
+enum CborTag : uint16_t {
+  kTagTimeText = 0,
+  kTagEpochTime = 1,
+  kTagBignum = 2,
+  kTagNegativeBignum = 3,
+  kTagStringReference = 25,
+  kTagStringTable = 256,
+  kTagSelfDescribed = 55799,
+};
+
+// Reads the number after the tag for epoch times. nullopt: it is no such time, and nothing is read.
+std::optional<std::string> TakeCborTime(ByteReader& bytes) {
+  const auto major = static_cast<CborMajor>(bytes.empty() ? kCborTag : bytes.Peek() >> 5);
+  if (major != kCborUnsigned && major != kCborNegative && major != kCborSimple) return std::nullopt;
+  ByteReader rest = bytes;
+  JsonText number;
+  absl::Duration since;
+  // The digits are parsed, because the binary fraction of 0.1 s is not exact.
+  if (!DecodeCbor(rest, number).ok() || !absl::ParseDuration(number.text() + "s", &since)) {
+    return std::nullopt;
+  }
+  std::optional<std::string> text = TimeText(since, TimeForm::kUtc);
+  if (text) bytes = rest;
+  return text;
+}
+
+absl::Status WriteCborTagged(uint64_t tag, ByteReader& bytes, JsonText& out) {
+  if (tag == kTagStringReference) {
+    return absl::InvalidArgumentError(
+        "it uses CBOR string references (tag 25), which are not supported");
+  }
+  if (const auto time = tag == kTagEpochTime ? TakeCborTime(bytes) : std::nullopt)
+    return out.Text(*time);
+  if ((tag == kTagBignum || tag == kTagNegativeBignum) && !bytes.empty() &&
+      bytes.Peek() >> 5 == kCborBytes) {
+    CAIRN_ASSIGN_OR_RETURN(const CborHead head, ReadCborHead(bytes));
+    CAIRN_ASSIGN_OR_RETURN(const std::string magnitude, ReadCborString(head, bytes));
+    const bool negative = tag == kTagNegativeBignum;
+    CAIRN_ASSIGN_OR_RETURN(const std::string digits, DigitsOf(magnitude, negative ? 1 : 0));
+    // As a string, because most JSON parsers would round it.
+    return out.Text(negative ? "-" + digits : digits);
+  }
+  CAIRN_RETURN_IF_ERROR(out.Begin('{'));
+  CAIRN_RETURN_IF_ERROR(out.Key("tag"));
+  CAIRN_RETURN_IF_ERROR(out.Unsigned(tag));
+  CAIRN_RETURN_IF_ERROR(out.Key("value"));
+  CAIRN_RETURN_IF_ERROR(DecodeCbor(bytes, out));
+  out.End();
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status DecodeCbor(ByteReader& bytes, JsonText& out) {
   CAIRN_ASSIGN_OR_RETURN(CborHead head, ReadCborHead(bytes));
   while (head.major == kCborTag) {
+    const uint64_t tag = *head.argument;
+    // These add nothing to the meaning of their value.
+    if (tag != kTagTimeText && tag != kTagStringTable && tag != kTagSelfDescribed) {
+      return WriteCborTagged(tag, bytes, out);
+    }
     CAIRN_ASSIGN_OR_RETURN(head, ReadCborHead(bytes));
   }
   switch (head.major) {

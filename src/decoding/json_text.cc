@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cmath>
+#include <limits>
 
 #include "absl/strings/escaping.h"
 #include "base/json_bytes.h"
@@ -21,7 +22,14 @@ template <typename Number>
 std::string RealText(Number value) {
   if (std::isnan(value)) return "\"NaN\"";
   if (std::isinf(value)) return value < 0 ? "\"-Infinity\"" : "\"Infinity\"";
-  return Digits(value);
+  // 100000 instead of the shorter 1e+05, as far as all digits are significant.
+  const Number size = std::abs(value);
+  if (size < static_cast<Number>(1e-5) ||
+      size >= std::pow(Number{10}, std::numeric_limits<Number>::digits10 + 1)) {
+    return Digits(value);
+  }
+  char text[40];
+  return {text, std::to_chars(text, text + sizeof(text), value, std::chars_format::fixed).ptr};
 }
 
 }  // namespace
@@ -63,6 +71,9 @@ absl::Status JsonText::Key(std::string_view name) {
 
 absl::Status JsonText::KeyOf(const JsonText& key) {
   const std::string& json = key.text();
+  if (json.front() == '{') {
+    return absl::InvalidArgumentError("it contains a key that is neither a string nor a number");
+  }
   CAIRN_RETURN_IF_ERROR(Literal(json.front() == '"' ? json : base::StrCat("\"", json, "\"")));
   text_ += ':';
   return absl::OkStatus();

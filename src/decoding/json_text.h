@@ -25,6 +25,16 @@ class JsonText {
   absl::Status Begin(char bracket);
   void End();
 
+  // Writes {"NAME":VALUE}, where `value` writes the value.
+  template <typename Write>
+  absl::Status Wrap(std::string_view name, const Write& value) {
+    absl::Status status = Begin('{');
+    if (status.ok()) status = Key(name);
+    if (status.ok()) status = value();
+    if (status.ok()) End();
+    return status;
+  }
+
   // Call it before each value of an object.
   absl::Status Key(std::string_view name);
   // Like Key, for a text, number or other scalar that was written to `key`.

@@ -1,8 +1,10 @@
 #include <cstring>
+#include <optional>
 #include <string>
 
 #include "base/status_macros.h"
 #include "decoding/self_described.h"
+#include "decoding/value_text.h"
 
 namespace cairn::decoding {
 namespace {
@@ -81,9 +83,27 @@ absl::Status WritePackReal(const PackItem& item, JsonText& out) {
   return out.Real(value);
 }
 
+// The timestamp extension has 32 bits of seconds; 30 of nanoseconds and 34 of seconds; or 32
+// and 64.
+std::optional<std::string> PackTimeText(std::string_view content) {
+  if (content.size() != 4 && content.size() != 8 && content.size() != 12) return std::nullopt;
+  ByteReader reader(content);
+  uint64_t nanoseconds = content.size() == 12 ? *reader.BigEndian(4) : 0;
+  uint64_t seconds = *reader.BigEndian(reader.size());
+  if (content.size() == 8) {
+    nanoseconds = seconds >> 34;
+    seconds &= (uint64_t{1} << 34) - 1;
+  }
+  if (nanoseconds > 999'999'999) return std::nullopt;
+  return TimeText(absl::Seconds(static_cast<int64_t>(seconds)) +
+                      absl::Nanoseconds(static_cast<int64_t>(nanoseconds)),
+                  TimeForm::kUtc);
+}
+
 absl::Status WriteExtension(const PackItem& item, ByteReader& bytes, JsonText& out) {
   CAIRN_ASSIGN_OR_RETURN(const uint64_t type, bytes.BigEndian(1));
   CAIRN_ASSIGN_OR_RETURN(const std::string_view content, bytes.Take(item.argument));
+  if (const auto time = type == 0xff ? PackTimeText(content) : std::nullopt) return out.Text(*time);
   CAIRN_RETURN_IF_ERROR(out.Begin('{'));
   CAIRN_RETURN_IF_ERROR(out.Key("type"));
   CAIRN_RETURN_IF_ERROR(out.Integer(static_cast<int8_t>(type)));

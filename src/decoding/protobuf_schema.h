@@ -26,6 +26,12 @@ struct DecodedRecord {
   std::string note;
 };
 
+// A schema as text, and the name by which other schemas import it.
+struct NamedSchema {
+  std::string name;
+  std::string text;
+};
+
 // Immutable; any thread.
 class ProtobufSchema {
  public:
@@ -33,11 +39,14 @@ class ProtobufSchema {
   // was given. Errors: INVALID_ARGUMENT, naming the fault.
   static absl::StatusOr<ProtobufSchema> Parse(const std::string& descriptors,
                                               std::string_view message);
+  // The same for .proto files as a schema registry returns them: source text, or a descriptor in
+  // base64. Each file follows its imports, and the last one declares the messages.
+  static absl::StatusOr<ProtobufSchema> ParseSources(const std::vector<NamedSchema>& files);
   ProtobufSchema(ProtobufSchema&&) noexcept;
   ~ProtobufSchema();
 
   // `path` selects a message of the file, and then nested messages, by index. An empty path selects
-  // the schema's message.
+  // the schema's message. If that was given by name, `path` refers to the file that declares it.
   DecodedRecord Decode(std::string_view bytes, const std::vector<int64_t>& path) const;
 
  private:
@@ -48,6 +57,7 @@ class ProtobufSchema {
   std::unique_ptr<google::protobuf::DynamicMessageFactory> messages_;
   const google::protobuf::FileDescriptor* file_ = nullptr;
   const google::protobuf::Descriptor* message_ = nullptr;
+  bool named_ = false;
 };
 
 }  // namespace cairn::decoding

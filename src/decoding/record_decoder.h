@@ -1,5 +1,5 @@
-// RecordDecoder: shows binary records of a topic as JSON, using the schemas in a folder. The
-// console's pages and search use it, and so does `cairn consume`.
+// RecordDecoder: shows binary records of a topic as JSON, using the schemas in a folder or a
+// registry. The console's pages and search use it, and so does `cairn consume`.
 //
 //   orders.avsc      values of the topic "orders" are Avro, of this schema
 //   orders.desc      Protobuf, of this descriptor file; orders.message names the message, if it is
@@ -11,30 +11,41 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "decoding/protobuf_schema.h"
 
 namespace cairn::decoding {
 
-// The format of a key or value.
 class RecordFormat;
+class SchemaRegistry;
+
+struct SchemaSources {
+  std::string folder = {};                        // "": none
+  std::shared_ptr<SchemaRegistry> registry = {};  // null: none. Decoders share its cache
+  // Gets each decoded key or value that has a note, on the decoding thread. May be empty.
+  std::function<void(const DecodedRecord&)> on_note = {};
+};
 
 // Thread-safe. The constructor reads the topic's files. A file in ids/ is read when a record names
-// it.
+// it, and takes precedence over the registry. Decoding may block for both.
 class RecordDecoder {
  public:
-  // An empty `folder` means no schemas. Blocks for the disk. The fault of a file is reported with
+  // Blocks for the disk. The fault of a file is reported with
   // each record.
-  RecordDecoder(std::string folder, const std::string& topic);
+  RecordDecoder(SchemaSources sources, const std::string& topic);
   ~RecordDecoder();
 
   // False if no key or value can be decoded, whatever it holds.
-  bool may_decode() const { return key_ != nullptr || value_ != nullptr || has_ids_; }
+  bool may_decode() const {
+    return key_ != nullptr || value_ != nullptr || has_ids_ || sources_.registry != nullptr;
+  }
 
   // Both json and note are empty when there is no schema.
   DecodedRecord Key(std::string_view bytes) const { return Decode(key_.get(), bytes); }
@@ -42,15 +53,17 @@ class RecordDecoder {
 
  private:
   DecodedRecord Decode(const RecordFormat* format, std::string_view bytes) const;
-  // nullptr: there is no such file.
-  const RecordFormat* Registered(uint32_t id) const;
+  DecodedRecord DecodeWithId(uint32_t id, const RecordFormat* format, std::string_view bytes) const;
+  // nullptr: there is no such file, and no registry. Errors: as SchemaRegistry::Find.
+  absl::StatusOr<std::shared_ptr<const RecordFormat>> Registered(uint32_t id) const;
 
-  std::string folder_;
+  const SchemaSources sources_;
   std::unique_ptr<RecordFormat> key_;  // null: no file gives its format
   std::unique_ptr<RecordFormat> value_;
   bool has_ids_ = false;
   mutable base::Mutex mutex_;
-  mutable std::map<uint32_t, std::unique_ptr<RecordFormat>> registered_ CAIRN_GUARDED_BY(mutex_);
+  mutable std::map<uint32_t, std::shared_ptr<const RecordFormat>> registered_
+      CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::decoding

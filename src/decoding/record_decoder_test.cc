@@ -3,12 +3,14 @@
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
 #include <fstream>
 #include <string>
 
+#include "absl/strings/escaping.h"
 #include "env/temporary_directory_testing.h"
 #include "log/v1/log.pb.h"
 
@@ -54,17 +56,17 @@ class RecordDecoderTest : public testing::Test {
     std::ofstream(path) << content;
   }
   DecodedRecord Value(const std::string& bytes, const std::string& topic = "orders") {
-    return RecordDecoder(folder_.path(), topic).Value(bytes);
+    return RecordDecoder({.folder = folder_.path()}, topic).Value(bytes);
   }
 
   env::TemporaryDirectory folder_;
 };
 
 TEST_F(RecordDecoderTest, ReadsAvroOfItsTopicAlone) {
-  EXPECT_FALSE(RecordDecoder(folder_.path(), "orders").may_decode());
+  EXPECT_FALSE(RecordDecoder({.folder = folder_.path()}, "orders").may_decode());
   Put("orders.avsc", kOrder);
-  EXPECT_TRUE(RecordDecoder(folder_.path(), "orders").may_decode());
-  EXPECT_FALSE(RecordDecoder(folder_.path(), "other").may_decode());
+  EXPECT_TRUE(RecordDecoder({.folder = folder_.path()}, "orders").may_decode());
+  EXPECT_FALSE(RecordDecoder({.folder = folder_.path()}, "other").may_decode());
   EXPECT_EQ(Value(kOrderBytes).json, kOrderJson);
   EXPECT_EQ(Value(kOrderBytes).note, "");
   EXPECT_EQ(Value(kOrderBytes, "other").json, "");
@@ -120,7 +122,7 @@ TEST_F(RecordDecoderTest, FollowsTheNumbersOfARegistry) {
 
 TEST_F(RecordDecoderTest, ReadsKeysByTheirOwnSchemas) {
   Put("keys/orders.avsc", R"("long")");
-  const RecordDecoder decoder(folder_.path(), "orders");
+  const RecordDecoder decoder({.folder = folder_.path()}, "orders");
   EXPECT_EQ(decoder.Key("\x22").json, "17");
   EXPECT_EQ(decoder.Value("\x22").json, "");
 }
@@ -139,6 +141,72 @@ TEST_F(RecordDecoderTest, ReadsSelfDescribedRecordsWhereAFileSaysSo) {
                   "metrics")
                 .json,
             R"({"a":1})");
+}
+
+TEST_F(RecordDecoderTest, ShowsLogicalTypesAndAmbiguousBranchesOfAvro) {
+  struct Case {
+    const char* schema;
+    const char* hex;
+    const char* json;
+  };
+  const Case cases[] = {
+      {R"({"type":"bytes","logicalType":"decimal","precision":76,"scale":38})",
+       "220080a566ecaf47bb7ec3833fb000000000", R"("1.71000000000000000000000000000000000000")"},
+      {R"({"type":"bytes","logicalType":"decimal","precision":4,"scale":3})", "02ff",
+       R"("-0.001")"},
+      {R"({"type":"bytes","logicalType":"decimal","precision":4})", "04ff00", R"("-256")"},
+      {R"({"type":"bytes","logicalType":"decimal","precision":64,"scale":127})", "0201",
+       R"("AQ==")"},
+      {R"({"type":"int","logicalType":"date"})", "01", R"("1969-12-31")"},
+      {R"({"type":"int","logicalType":"time-millis"})", "02", R"("00:00:00.001")"},
+      {R"({"type":"long","logicalType":"timestamp-millis"})", "d00f", R"("1970-01-01T00:00:01Z")"},
+      {R"({"type":"long","logicalType":"local-timestamp-micros"})", "02",
+       R"("1970-01-01T00:00:00.000001")"},
+      {R"({"type":"long","logicalType":"timestamp-millis"})", "feffffffffffffffff01",
+       "9223372036854775807"},
+      {R"("double")", "00000000006af840", "100000"},
+      {R"(["null","string","long"])", "020241", R"("A")"},
+      {R"([{"type":"record","name":"Created","fields":[]},{"type":"record","name":"Deleted","fields":[]}])",
+       "02", R"({"Deleted":{}})"},
+  };
+  for (const Case& one : cases) {
+    Put("orders.avsc", one.schema);
+    EXPECT_EQ(Value(absl::HexStringToBytes(one.hex)).json, one.json) << one.schema;
+  }
+}
+
+TEST_F(RecordDecoderTest, AcceptsAvroAsItsToolsWriteIt) {
+  Put("orders.avsc", "/* names */ {\"type\":\"string\",\"doc\":\"http://x\"} // all\n");
+  EXPECT_EQ(Value(absl::HexStringToBytes("0241")).json, R"("A")");
+  EXPECT_EQ(Value(absl::HexStringToBytes("c301c70345637248018f0241")).json, R"("A")");
+  EXPECT_THAT(Value(absl::HexStringToBytes("c301000345637248018f0241")).note,
+              HasSubstr("another Avro schema"));
+  Put("orders.avsc", absl::HexStringToBytes("fffe220069006e0074002200"));  // "int" in UTF-16
+  EXPECT_EQ(Value("\x0e").json, "7");
+  Put("orders.avsc", kOrder);
+  EXPECT_EQ(Value(absl::HexStringToBytes("c30109e3527dd3c69330") + kOrderBytes).json, kOrderJson);
+}
+
+TEST_F(RecordDecoderTest, SaysWhenAPrefixIsAGuess) {
+  Put("orders.avsc", R"({"type":"record","name":"R","fields":[{"name":"sensor","type":"int"},
+      {"name":"samples","type":{"type":"array","items":"int"}}]})");
+  const DecodedRecord plain = Value(absl::HexStringToBytes("00082818000000"));
+  EXPECT_EQ(plain.json, R"({"sensor":0,"samples":[20,12,0,0]})");
+  EXPECT_EQ(plain.note, "");
+  Put("orders.avsc", R"({"type":"fixed","name":"F","size":6})");
+  EXPECT_THAT(Value(absl::HexStringToBytes("000000000207")).note,
+              HasSubstr("wrong if it was written with registry schema 2"));
+}
+
+TEST_F(RecordDecoderTest, LooksForAMessageInTheFileThatDeclaresTheNamedOne) {
+  google::protobuf::FileDescriptorSet files;
+  ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(R"(
+      file { name: "order.proto" message_type { name: "Order" field { name: "id" number: 1 type: TYPE_INT32 } } }
+      file { name: "refund.proto" message_type { name: "Refund" field { name: "cents" number: 1 type: TYPE_INT32 } } })",
+                                                            &files));
+  Put("ids/3.desc", files.SerializeAsString());
+  Put("ids/3.message", "Order");
+  EXPECT_EQ(Value(absl::HexStringToBytes("0000000003000807")).json, R"({"id":7})");
 }
 
 // The file that declares `message`, after the files that it imports.
@@ -160,7 +228,8 @@ TEST_F(RecordDecoderTest, ReadsProtobufByADescriptorFile) {
   record.set_value("v");
   record.set_timestamp_ms(5);
   const std::string bytes = record.SerializeAsString();
-  EXPECT_EQ(Value(bytes).json, R"({"value":"dg==","timestamp_ms":"5"})");
+  EXPECT_EQ(Value(bytes).json,
+            R"({"value":"dg==","offset":"0","term":"0","type":0,"headers":[],"timestamp_ms":"5"})");
   EXPECT_EQ(Value(bytes + "\xfa\x7f\x01z").note,
             "4 of its 9 bytes are fields that log.v1.Record does not have");
   EXPECT_EQ(Value("\xfa\x7f\x01z").note, "it has no field of log.v1.Record");

@@ -12,11 +12,13 @@
 
 namespace cairn::decoding {
 
-// Writes the next value of `bytes` to `out`. A tag is left out, and its value shown. Errors:
+// Writes the next value of `bytes` to `out`. Times and bignums become strings, and a value with
+// another tag {"tag":32,"value":…}. Errors:
 // INVALID_ARGUMENT when the bytes are not CBOR; those of JsonText.
 absl::Status DecodeCbor(ByteReader& bytes, JsonText& out);
 
-// An extension, such as a time, is {"type":-1,"bytes":"base64"}. Errors: as above.
+// A timestamp becomes a string, and another extension {"type":5,"bytes":"base64"}. Errors: as
+// above.
 absl::Status DecodeMessagePack(ByteReader& bytes, JsonText& out);
 
 }  // namespace cairn::decoding

@@ -33,12 +33,21 @@ TEST(SelfDescribedTest, ReadsCbor) {
       {"f90001", "5.960464477539063e-08"},
       {"f9c400", "-4"},
       {"f97c00", "\"Infinity\""},
-      {"fa47c35000", "1e+05"},
+      {"fa47c35000", "100000"},
       {"fb3ff199999999999a", "1.1"},
       {"f5", "true"},
       {"f6", "null"},
       {"f7", "null"},
-      {"c11a514b67b0", "1363896240"},
+      {"c11a514b67b0", R"("2013-03-21T20:04:00Z")"},
+      {"c1fb41d452d9ec200000", R"("2013-03-21T20:04:00.5Z")"},
+      {"c249010000000000000000", R"("18446744073709551616")"},
+      {"c349010000000000000000", R"("-18446744073709551617")"},
+      {"d82063616263", R"({"tag":32,"value":"abc"})"},
+      {"d9d9f701", "1"},
+      {"f0", R"({"simple":16})"},
+      {"a1f000", "it contains a key that is neither a string nor a number"},
+      {"d9010082644f736c6fd81900",
+       "it uses CBOR string references (tag 25), which are not supported"},
       {"4401020304", "\"AQIDBA==\""},
       {"62c3bc", "\"\xc3\xbc\""},
       {"7f657374726561646d696e67ff", "\"streaming\""},
@@ -67,7 +76,10 @@ TEST(SelfDescribedTest, ReadsMessagePack) {
       {"c403010203", R"("AQID")"},
       {"82a16101a162920203", R"({"a":1,"b":[2,3]})"},
       {"8101c3", R"({"1":true})"},
-      {"d6ff00000001", R"({"type":-1,"bytes":"AAAAAQ=="})"},
+      {"d6ff00000001", R"("1970-01-01T00:00:01Z")"},
+      {"d7ff7735940000000001", R"("1970-01-01T00:00:01.5Z")"},
+      {"c70cff00000000ffffffffffffffff", R"("1969-12-31T23:59:59Z")"},
+      {"d60500000001", R"({"type":5,"bytes":"AAAAAQ=="})"},
       {"dc0002c0c0", "[null,null]"},
   };
   for (const auto& [hex, json] : cases) EXPECT_EQ(Read(DecodeMessagePack, hex), json) << hex;
@@ -92,7 +104,8 @@ TEST(SelfDescribedTest, RefusesWhatIsBrokenOrTooDeep) {
   EXPECT_EQ(DecodeCbor(cbor, json).message(), "it is more than 64 levels deep");
   const std::string tags(1'000'000, '\xc1');
   ByteReader tagged(tags);
-  EXPECT_EQ(DecodeCbor(tagged, json).message(), "it ends too early");
+  JsonText other;
+  EXPECT_EQ(DecodeCbor(tagged, other).message(), "it is more than 64 levels deep");
 }
 
 }  // namespace

@@ -19,6 +19,13 @@ bool HttpGuard::May(const http::Request& request, security::Action action,
          access_->May({.subject = request.subject, .address = request.address}, action, object);
 }
 
+bool HttpGuard::MaySomewhere(const http::Request& request, security::Action action) const {
+  if (!CheckIdentity(request).ok()) return false;
+  return !enforced() ||
+         access_->FindAllowed({.subject = request.subject, .address = request.address}, action)
+             .has_value();
+}
+
 absl::Status HttpGuard::CheckPassword(const http::Request& request) const {
   if (users_ == nullptr || request.password_changed == 0) return absl::OkStatus();
   return users_->Check({.user = request.subject, .changed = request.password_changed});

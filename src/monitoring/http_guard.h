@@ -28,6 +28,15 @@ class HttpGuard {
   // The same without message and audit, for lists that omit items the caller may not see.
   bool May(const http::Request& request, security::Action action,
            const security::Object& object) const;
+  // True if the caller may do this to any object. Not audited.
+  bool MaySomewhere(const http::Request& request, security::Action action) const;
+  // True if the policy lets `user` do this, regardless of who asks. Not audited.
+  bool WouldAllow(const std::string& user, security::Action action,
+                  const security::Object& object) const {
+    return !enforced() || access_->May({.subject = user, .address = {}}, action, object);
+  }
+  // True if there is a policy.
+  bool enforced() const { return access_ != nullptr && access_->enforced(); }
   // True if the caller may describe the cluster. Pages add details to their answer in that case.
   bool MaySeeCluster(const http::Request& request) const {
     return May(request, security::Action::kDescribe, {});
@@ -44,7 +53,6 @@ class HttpGuard {
  private:
   // Checks that the request's password is still valid.
   absl::Status CheckPassword(const http::Request& request) const;
-  bool enforced() const { return access_ != nullptr && access_->enforced(); }
 
   const security::Access* access_;
   bool shown_a_name_;

@@ -67,6 +67,7 @@ class MetricsTest : public SecureFixture {
   ServerConfig Config() override {
     ServerConfig config = SecureFixture::Config();
     config.audit.path = File("audit.log");
+    config.audit.which = security::AuditedDecisions::kDenials;  // the set-up writes no lines
     config.server_tls.revocations = File("crl.pem");
     config.archive.url = "file://" + File("archive");
     return config;

@@ -160,6 +160,17 @@ absl::Status SetWord(Enum& value, const std::array<std::string_view, kCount>& wo
 constexpr std::array<std::string_view, 3> kAuditedDecisions = {"denials", "all", "changes"};
 constexpr std::array<std::string_view, 3> kAuditSyncs = {"never", "interval", "batch"};
 
+using RegistryFlags = decoding::RegistryOptions;
+template <std::string RegistryFlags::*kField>
+absl::Status SetRegistry(ServerConfig& config, std::string_view text) {
+  config.schema_registry.*kField = text;
+  return absl::OkStatus();
+}
+template <std::string RegistryFlags::*kField>
+std::string ShowRegistry(const ServerConfig& config) {
+  return config.schema_registry.*kField;
+}
+
 absl::Status SetAuditLog(ServerConfig& config, std::string_view text) {
   config.audit.path = text;
   return absl::OkStatus();
@@ -347,6 +358,16 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Directory of schemas that the web console uses to decode binary records: TOPIC.avsc (Avro), "
      "TOPIC.desc (Protobuf), TOPIC.msgpack, TOPIC.cbor",
      SetText<&C::record_schemas>, ShowText<&C::record_schemas>},
+    {"schema_registry_url", "URL",
+     "Confluent-compatible schema registry from which the web console fetches the schemas of "
+     "records",
+     SetRegistry<&RegistryFlags::url>, ShowRegistry<&RegistryFlags::url>},
+    {"schema_registry_credentials_file", "FILE",
+     "File containing USER:PASSWORD or a bearer token for the schema registry",
+     SetRegistry<&RegistryFlags::credentials_file>, ShowRegistry<&RegistryFlags::credentials_file>},
+    {"schema_registry_ca_file", "FILE",
+     "CA certificate (PEM) that verifies the schema registry, instead of the system's CAs",
+     SetRegistry<&RegistryFlags::ca_file>, ShowRegistry<&RegistryFlags::ca_file>},
     {"otlp_endpoint", "URL",
      "OpenTelemetry collector to export traces and metrics to, such as http://127.0.0.1:4318 "
      "(default: the OTEL_EXPORTER_OTLP_* variables; export is disabled if they are not set)",

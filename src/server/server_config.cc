@@ -207,6 +207,7 @@ absl::Status ValidateConfig(const ServerConfig& config) {
                                                    config.rpc_port,
                                                    "; gossip and RPC need separate ports"));
   }
+  CAIRN_RETURN_IF_ERROR(decoding::CheckRegistryOptions(config.schema_registry));
   if (!config.record_schemas.empty()) {
     const auto listed = env::NewPosixFileSystem()->List(config.record_schemas);
     if (!listed.ok()) {

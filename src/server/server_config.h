@@ -21,6 +21,7 @@
 #include "archive/store_url.h"
 #include "broker/topic.h"
 #include "consensus/raft/raft_timeouts.h"
+#include "decoding/registry_http.h"
 #include "monitoring/logger.h"
 #include "otel/options.h"
 #include "security/audit_log.h"
@@ -72,6 +73,7 @@ struct ServerConfig {
   uint32_t metrics_max_partitions = 2000;  // that a scrape of /metrics shows; 0: none
 
   std::string record_schemas;  // folder of schemas by which the console reads records; "": none
+  decoding::RegistryOptions schema_registry;
 
   otel::Settings otel;             // traces and metrics for a collector
   otel::Variables otel_variables;  // the other settings from OTEL_* variables

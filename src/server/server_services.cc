@@ -5,6 +5,7 @@
 
 #include "api/status_codec.h"
 #include "base/strings.h"
+#include "decoding/schema_registry.h"
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"
 #include "rpc/limits.h"
@@ -126,18 +127,19 @@ void Server::Impl::StartHttp() {
       });
   metrics_->AddTo(routes);
   AddStopRoute(routes, *node_, guard, own_hosts);
-  console_ = std::make_unique<console::Console>(
-      console::Console::Options{.node = node_.get(),
-                                .groups = &groups_->coordinators(),
-                                .executor = &console_loop_,
-                                .searcher = &search_loop_,
-                                .clock = &env::SystemClock(),
-                                .observer = &rpc_metrics_,
-                                .checks = [this] { return Health(); },
-                                .guard = guard,
-                                .node_name = node_name_,
-                                .own_hosts = own_hosts,
-                                .record_schemas = config_.record_schemas});
+  console_ = std::make_unique<console::Console>(console::Console::Options{
+      .node = node_.get(),
+      .groups = &groups_->coordinators(),
+      .executor = &console_loop_,
+      .searcher = &search_loop_,
+      .clock = &env::SystemClock(),
+      .observer = &rpc_metrics_,
+      .checks = [this] { return Health(); },
+      .guard = guard,
+      .node_name = node_name_,
+      .own_hosts = own_hosts,
+      .record_schemas = {.folder = config_.record_schemas,
+                         .registry = decoding::SchemaRegistry::Open(config_.schema_registry)}});
   console_->AddTo(routes);
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },

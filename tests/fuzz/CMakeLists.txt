@@ -40,13 +40,14 @@ set(monitoring ${PROJECT_SOURCE_DIR}/src/monitoring)
 set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
 add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc
                ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
-               ${PROJECT_SOURCE_DIR}/src/otel/options.cc)
-target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::gossip yaml-cpp cairn::json)
+               ${PROJECT_SOURCE_DIR}/src/otel/options.cc ${decoding}/registry_http.cc)
+find_package(CURL 7.88 REQUIRED)
+target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::gossip yaml-cpp cairn::json absl::strings CURL::libcurl)
 
 # Without Protobuf's part, which is not instrumented either.
 add_executable(fuzz_decoding fuzz_decoding.cc ${decoding}/avro_schema.cc ${decoding}/cbor.cc
-               ${decoding}/json_text.cc ${decoding}/message_pack.cc)
-target_link_libraries(fuzz_decoding PRIVATE cairn::base cairn::json absl::strings)
+               ${decoding}/json_text.cc ${decoding}/message_pack.cc ${decoding}/value_text.cc)
+target_link_libraries(fuzz_decoding PRIVATE cairn::base cairn::json absl::str_format absl::strings absl::time)
 
 add_executable(fuzz_client_hello fuzz_client_hello.cc)
 target_link_libraries(fuzz_client_hello PRIVATE cairn::port)

@@ -16,6 +16,7 @@ using cairn::decoding::JsonText;
 constexpr char kSchema[] = R"({"type": "record", "name": "R", "fields": [
   {"name": "n", "type": "long"}, {"name": "s", "type": "string"}, {"name": "f", "type": "float"},
   {"name": "d", "type": {"type": "bytes", "logicalType": "decimal", "scale": 3}},
+  {"name": "t", "type": {"type": "long", "logicalType": "timestamp-nanos"}},
   {"name": "e", "type": {"type": "enum", "name": "E", "symbols": ["A", "B"]}},
   {"name": "m", "type": {"type": "map", "values": {"type": "array", "items": "null"}}},
   {"name": "next", "type": ["null", "R"]}]})";
@@ -38,6 +39,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ByteReader bytes(input);
   JsonText json;
   Check(schema->Decode(bytes, json), json);
-  (void)AvroSchema::Parse(input);
+  if (const auto parsed = AvroSchema::Parse(input); parsed.ok()) (void)parsed->Fingerprint();
   return 0;
 }

@@ -8,9 +8,11 @@ cairn_script_test(interop/jobs-in-the-console-with-a-thousand-topics
   COMMAND tests/interop/run console_jobs_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 cairn_script_test(interop/binary-records-in-the-console
   COMMAND tests/interop/run console_binary_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium protoc LABELS interop TIMEOUT 300)
+cairn_script_test(interop/daily-jobs-and-permissions-in-the-console
+  COMMAND tests/interop/run console_daily_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 # A browser that has to share the machine takes minutes for a page.
 set_tests_properties(interop/the-console-in-a-browser interop/jobs-in-the-console-with-a-thousand-topics interop/binary-records-in-the-console
-  PROPERTIES PROCESSORS ${all_slots})
+  interop/daily-jobs-and-permissions-in-the-console PROPERTIES PROCESSORS ${all_slots})
 cairn_script_test(interop/a-browser-and-grpc-js-log-in-with-a-password
   COMMAND tests/interop/run passwords_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 cairn_script_test(interop/traces-and-metrics-arrive-by-otlp

@@ -67,23 +67,28 @@ const row = (number) => page.locator("#record-rows > tr:not(.detail)").nth(numbe
 for (const topic of ["by-protobuf", "by-avro", "by-cbor", "by-msgpack"]) {
   test(`${topic.slice(3)}: shown, found by a field, saved and printed`, async () => {
     await page.getByRole("combobox", { name: "Topic" }).fill(topic);
-    await page.getByRole("button", { name: "Show", exact: true }).click();
+    await page.getByLabel("Match").selectOption("anywhere");
+    await page.locator('[name="text"]').fill("");
+    await page.getByLabel("Order").selectOption("oldest");
+    await page.getByRole("button", { name: "Search", exact: true }).click();
     await row(0).getByText(`"customer-1"`).waitFor();
-    await page.getByRole("button", { name: "Offset 0:" }).click();
+    await page.getByRole("button", { name: /^0:/ }).click();
     const shown = await page.locator("#record-rows pre").innerText();
     assert.match(shown, /"number": "?9007199254740001"?/, "with all its digits");
     assert.deepEqual(JSON.parse(shown).skus, ["A-1", "Zürich"]);
     await page.getByText("decoded with its schema").waitFor();
     // One that was cut off is shown as bytes, with the reason.
     assert.match(await row(2).innerText(), /\s[0-9a-f]{2} [0-9a-f]{2} /);
-    await page.getByRole("button", { name: "Offset 2:" }).click();
+    await page.getByRole("button", { name: /^2:/ }).click();
     await page.getByText(/not text: it (ends too early|is not a valid shop.Order message)/).waitFor();
     await page.shot(topic);
 
-    await page.getByLabel("Search all partitions").fill("customer-2");
-    await page.getByLabel("In the JSON field").fill("customer.name");
+    await page.locator('[name="text"]').fill("customer-2");
+    await page.getByLabel("Match").selectOption("field");
+    await page.locator('[name="field"]').fill("customer.name");
     await page.getByRole("button", { name: "Search", exact: true }).click();
     await page.locator("#records-range", { hasText: "1 record found in all" }).waitFor();
+    await page.getByText("Some records could not be decoded").waitFor();
     const [saved] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save" }).click()]);
     const record = JSON.parse(readFileSync(await saved.path(), "utf8"));
     assert.equal(JSON.parse(record.value_json).customer.name, "customer-2");

@@ -81,15 +81,15 @@ test("there are more than a thousand topics, all of which are found", async () =
   await until("it has a member", async () => joinGroup(await coordinatorOf(node.rpc, "billing"), "billing", "invoices", [["zebra-orders", [0, 1, 2]]]), node.lines);
 
   page = await openPage(`http://${node.rpc}/#topics`);
-  await page.getByText(`1 to 50 of ${(kTopics + 4).toLocaleString("en")} topics`).waitFor();
+  await page.getByText(`1 to 50 of ${(kTopics + 3).toLocaleString("en")} topics`).waitFor();
   await button("Next topics").click();
   await page.getByText("51 to 100 of").waitFor();
-  await page.getByLabel("Filter").fill("ZEBRA");
+  await page.getByLabel("Filter", { exact: true }).fill("ZEBRA");
   await page.locator("#topic-rows").getByText("zebra-orders").waitFor();
-  await page.getByLabel("Filter").fill("1099.events");
+  await page.getByLabel("Filter", { exact: true }).fill("1099.events");
   await page.locator("#topic-rows").getByText("shop-1099.events").waitFor();
   assert.equal(await page.locator("#topic-rows > tr").count(), 1);
-  await page.getByLabel("Filter").fill("");
+  await page.getByLabel("Filter", { exact: true }).fill("");
   await page.shot("thousand-topics");
   await link("Overview").click();
 });
@@ -97,7 +97,7 @@ test("there are more than a thousand topics, all of which are found", async () =
 test("find an order of yesterday", (t) => job(t, async (click) => {
   await click(link("Records"));
   await page.getByRole("combobox", { name: "Topic" }).fill("zebra-orders");
-  await page.getByLabel("Search all partitions").fill("order-437");
+  await page.locator('[name="text"]').fill("order-437");
   await page.getByLabel("Since").fill(new Date(Date.now() - 86_400_000).toISOString().slice(0, 19));
   await click(button("Search", { exact: true }));
   await page.locator("#records-range", { hasText: "1 record found in all" }).waitFor();
@@ -105,7 +105,7 @@ test("find an order of yesterday", (t) => job(t, async (click) => {
 
 test("copy a link to a record, and save what is shown", async (t) => {
   await job(t, async (click) => {
-    await click(button("Offset "));
+    await click(button("open the record"));
     await click(button("Copy link"));
     assert.match(page.url(), /topic=zebra-orders&partition=\d&offset=\d+#records/);
   });
@@ -122,7 +122,7 @@ test("see which group is behind, and whether it catches up", async (t) => {
     await click(button("billing"));
     await page.getByRole("region", { name: "Offsets of billing" }).getByText("invoices").first().waitFor();
   });
-  // That takes two readings.
+  // That takes several readings.
   await page.locator("#group-rows").getByText("does not catch up").waitFor();
 });
 
@@ -130,10 +130,10 @@ test("see what fills a disk, and keep less of it", (t) => job(t, async (click) =
   await click(link("Nodes"));
   await page.getByText("disk free").waitFor();
   await click(page.locator("#largest-topics").getByRole("button", { name: "zebra-orders" }));
-  await click(button("Change zebra-orders"));
+  await click(button("Edit…"));
   await page.locator('[name="retention_ms_unit"]').selectOption({ label: "days" });
   await page.locator('[name="retention_ms"]').fill("2");
-  await click(page.getByRole("dialog").getByRole("button", { name: "Change" }));
+  await click(page.getByRole("dialog").getByRole("button", { name: "Save" }));
   await page.getByRole("dialog").waitFor({ state: "detached" });
 }));
 
@@ -157,7 +157,7 @@ test("learn what to do about a line", (t) => job(t, async (click) => {
 }));
 
 test("links of earlier versions lead to the same places", async () => {
-  for (const [address, title] of [["/#members", "Members"], ["/#nodes", "Nodes"], ["/#overview", "Pending operations"], ["/#groups", "Consumer groups"]]) {
+  for (const [address, title] of [["/#members", "Members"], ["/#nodes", "Nodes"], ["/#overview", "Health"], ["/#groups", "Consumer groups"]]) {
     const old = await openPage(`http://${node.rpc}${address}`);
     await old.getByRole("heading", { name: title, exact: true }).waitFor();
     await old.context().close();
@@ -173,7 +173,7 @@ test("links of earlier versions lead to the same places", async () => {
 });
 
 test("what a screen reader gets has a name for each view, list and control", async () => {
-  for (const view of ["Overview", "Topics", "Groups", "Records", "Nodes"]) {
+  for (const view of ["Overview", "Topics", "Groups", "Records", "Nodes", "Users"]) {
     await page.view(view);
     assert.equal(await link(view).getAttribute("aria-current"), "page");
     const nameless = await page.evaluate(() => [...document.querySelectorAll("button, input, select, [role=region], table")]

@@ -4,9 +4,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { toCsv, toJsonLines } from "./page/download.js";
-import { bytes, clock, indented, scaled, time } from "./page/format.js";
+import { bytes, clock, indented, kSizeUnits, kTimeUnits, scaled, settingText, time } from "./page/format.js";
 import { progressOf } from "./page/groups.js";
 import { ClusterMetrics, growth, parseMetrics, quantile, readingsOf, secondsUntilFull, summariesOf } from "./page/metrics.js";
+import { partitionForKey } from "./page/produce.js";
 import { blocksOf, sectionFor, sectionsOf } from "./page/runbook.js";
 
 test("rates and quantiles are those of the time between two answers, over all nodes", () => {
@@ -42,42 +43,49 @@ cairn_other 1
   assert.equal(quantile(new Map([[1, 1], [Infinity, 5]]), 0.99), 1, "no more is known");
 });
 
-test("groups are behind what the node says that knows most", () => {
+test("a group's lag is the sum of what its coordinator reports, or unknown", () => {
   const metrics = new ClusterMetrics();
   assert.equal(metrics.groupCount(), null);
+  const series = (name, topic, partition, value) => `cairn_group_${name}{group="a \\"b\\" {c}",topic="${topic}",partition="${partition}"} ${value}\n`;
   const coordinator = (committed) => `cairn_groups{state="Stable"} 1
 cairn_groups{state="Empty"} 2
 cairn_group_state{group="a \\"b\\" {c}"} 3
 cairn_group_members{group="a \\"b\\" {c}"} 2
-cairn_group_committed_offset{group="a \\"b\\" {c}",topic="orders",partition="0"} ${committed}
-cairn_group_committed_offset{group="a \\"b\\" {c}",topic="orders",partition="1"} 50
-cairn_group_committed_offset{group="a \\"b\\" {c}",topic="elsewhere",partition="0"} 5
-cairn_partition_high_watermark{topic="orders",partition="0"} 90
-`;
-  const other = `cairn_partition_high_watermark{topic="orders",partition="0"} 100
-cairn_partition_high_watermark{topic="orders",partition="1"} 49
-`;
-  metrics.take(1, coordinator(60), 0);
-  metrics.take(2, other, 0);
+${series("committed_offset", "orders", 0, committed)}${series("lag_records", "orders", 0, 40)}${series("lag_records", "orders", 1, 5)}`;
   const only = () => metrics.groups().get('a "b" {c}');
-  assert.deepEqual(only(), { partitions: 3, lag: 40, read: null, members: 2, state: "Stable" });
-  metrics.take(2, `${other}cairn_partition_high_watermark{topic="orders",partition="2"} 9
-cairn_partition_log_start{topic="orders",partition="2"} 4
-`, 1000);
-  assert.deepEqual(only(), { partitions: 4, lag: 45, read: null, members: 2, state: "Stable" }, "with what it has not begun");
-  metrics.take(1, coordinator(80), 2000);
-  assert.equal(only().read, 10);
+  metrics.take(1, coordinator(60), 0);
+  assert.deepEqual(only(), { partitions: 2, lag: 45, topics: new Map([["orders", 45]]), read: null, members: 2, state: "Stable" });
+  metrics.take(1, coordinator(80) + series("committed_offset", "leaderless", 0, 5), 2000);
+  assert.deepEqual([only().read, only().lag, ...only().topics], [10, null, ["orders", 45], ["leaderless", null]]);
   metrics.take(1, coordinator(0), 4000);
-  assert.equal(only().read, 0, "it was set back");
+  assert.equal(only().read, 0, "it was reset");
   assert.equal(metrics.groupCount(), 3);
 });
 
 test("groups say whether they keep up", () => {
-  const readings = (...lags) => lags.map((lag, i) => ({ lag, read: 10, ms: i * 5000 }));
-  const cases = [[[0], "caught up"], [[500, 960], "falls behind by 92/s"], [[2000, 1900], "caught up in 2 min"], [[900, 900], "does not catch up"],
+  const readings = (...lags) => lags.map((lag, i) => ({ lag, read: 10, ms: i * 20_000 }));
+  const cases = [[[0], "caught up"], [[500, 960], "falls behind by 23/s"], [[2000, 1600], "caught up in 80 s"], [[900, 900], "does not catch up"],
     [[40, 45], "keeps up"], [[7], ""]];
   for (const [lags, text] of cases) assert.equal(progressOf(readings(...lags), 2)[0], text);
   assert.equal(progressOf(readings(7, 7), 0)[0], "no consumers");
+});
+
+test("a group that commits every 5 seconds is never reported as behind", () => {
+  for (let phase = 0; phase < 5; phase += 0.5) {
+    const readings = [];
+    const committed = (second) => Math.floor((second + phase) / 5) * 5 * 50;
+    for (let second = 0; second < 120; second += 2) {
+      readings.push({ lag: (second + phase) * 50 - committed(second), read: second === 0 ? null : (committed(second) - committed(second - 2)) / 2, ms: second * 1000 });
+      assert.match(progressOf(readings, 1)[1], /ok|plain/, `at ${second} s, in phase ${phase}`);
+    }
+  }
+});
+
+test("a key goes to the partition that Kafka's partitioner chooses", () => {
+  // The hashes are those of Apache Kafka's own test of its murmur2.
+  for (const [key, hash] of [["21", -973932308], ["foobar", -790332482], ["a-little-bit-long-string", -985981536], ["abc", 479470107]]) {
+    assert.equal(partitionForKey(key, 2 ** 31), hash & 0x7fffffff, key);
+  }
 });
 
 test("an hour is put together from the readings of all nodes, and a disk that fills is foreseen", () => {
@@ -96,6 +104,8 @@ test("numbers have units and few digits", () => {
     ["0", "0.50", "9.99", "999", "1.00k", "12.3k", "3.00G"]);
   assert.deepEqual([null, 0, 1023, 1024, 5e6].map(bytes), ["–", "0 B", "1023 B", "1.00 KiB", "4.77 MiB"]);
   assert.deepEqual([undefined, 0.00025, 0.0123, 2.5].map(time), ["–", "250 µs", "12.3 ms", "2.50 s"]);
+  assert.deepEqual([1e10, 2 ** 26, -1].map((size) => settingText(size, kSizeUnits)), ["10 GB", "64 MiB", "unlimited"]);
+  assert.deepEqual([2_592_000_000, 3_600_000].map((ms) => settingText(ms, kTimeUnits)), ["30 days", "1 hour"]);
   assert.match(clock(0), /^\d\d:\d\d:00$/);
 });
 
@@ -106,6 +116,7 @@ test("JSON gets lines and keeps its digits, and what is saved stays text", () =>
   const record = { topic: "t", partition: 1, offset: 2, timestamp_ms: 0, key: "=1+1", value: 'a,"b"' };
   assert.equal(toCsv([record, { ...record, key: undefined, value: "-5" }]).split("\r\n").slice(1).join("\n"),
     `t,1,2,1970-01-01T00:00:00.000Z,'=1+1,"a,""b""",,,\nt,1,2,1970-01-01T00:00:00.000Z,,-5,,,\n`);
+  assert.match(toCsv([{ ...record, value: "a;=1+1;b" }]), /,"a;=1\+1;b",/);
   assert.deepEqual(JSON.parse(toJsonLines([record])), record);
 });
 

@@ -24,13 +24,18 @@ const numbered = (first, count) => Array.from({ length: count }, (_, i) => ({ ke
 const at = (text) => until(text, async () => (await page.text("body")).includes(text), page.faults);
 const rows = () => page.locator("#record-rows > tr:not(.detail)");
 const rowCount = (count) => until(`${count} rows`, async () => (await rows().count()) === count, page.faults);
+const search = (tab = page) => tab.getByRole("button", { name: "Search", exact: true }).click();
 // The topic's partition 0 from its first record.
 async function browse(topic) {
   await page.view("Records");
   await page.locator('[name="topic"]').fill(topic);
-  await page.locator('[name="from"]').selectOption("earliest");
-  await page.getByRole("button", { name: "Show", exact: true }).click();
+  await page.getByLabel("Match").selectOption("anywhere");
+  await page.locator('[name="text"]').fill("");
+  await page.getByLabel("Order").selectOption("oldest");
+  await page.locator('#find-form [name="partition"]').fill("0");
+  await search();
 }
+const opener = (offset, tab = page) => tab.getByRole("button", { name: new RegExp(`^${offset}: open`) });
 
 before(async () => {
   const first = await startNode("stone", ["--bootstrap", "--rack", "r1"]);
@@ -63,9 +68,10 @@ test("nodes, topics, leaders and members are shown as the command line has them"
   assert.equal(await page.locator("#member-rows > tr").count(), 3);
   await until("all are alive", async () => (await page.locator("#member-rows .state.ok").count()) === 3, page.faults);
   await page.view("Topics");
-  await page.getByRole("button", { name: "orders" }).click();
-  const rows = page.getByRole("region", { name: "Partitions of orders" }).locator("tbody tr");
-  const replicas = async () => Promise.all((await rows.all()).map((row) => row.locator(".replica").allInnerTexts()));
+  await page.getByRole("link", { name: "orders" }).click();
+  const rows = page.getByRole("region", { name: "Partitions of the topic" }).locator("tbody tr");
+  const replicas = async () => Promise.all((await rows.all()).map((row) => row.locator(".replica").evaluateAll((chips) =>
+    chips.map((chip) => chip.textContent + (chip.classList.contains("leads") ? " leads" : "")))));
   // Leaders may move in between.
   await until("the leaders are those of the command line", async () => {
     const { controller, partitions } = await nodes[0].ask("cluster", "status");
@@ -115,7 +121,7 @@ test("groups are shown from every node, with members, what they read and what is
     const tab = await openPage(`http://${node.rpc}/#groups`);
     const what = node.rpc === coordinator ? "the coordinator" : "another node";
     const row = tab.locator("#group-rows > tr:not(.detail)", { hasText: "billing" });
-    await until(`the list of ${what}`, async () => /billing\s+1\s+3\s+\S+\s+10\s+[^]*Stable/.test(await row.innerText()), tab.faults);
+    await until(`the list of ${what}`, async () => /billing\s+1\s+2\s+\S+\s+10\s+[^]*Stable/.test(await row.innerText()), tab.faults);
     await tab.getByRole("button", { name: "billing" }).click();
     const members = tab.getByRole("region", { name: "Members of billing" });
     await until(`members by ${what}`, async () => /invoices\s+\/127\.0\.0\.1\s+orders 0–1/.test(await members.innerText()), tab.faults);
@@ -155,32 +161,34 @@ test("topics are made, changed and deleted, and groups set back, with the comman
   await page.shot("new-topic");
   await dialog.getByRole("button", { name: "Create" }).click();
   await closed();
-  await page.locator("#topic-rows").getByRole("button", { name: "made-here" }).click();
-  await page.getByRole("button", { name: "Change made-here" }).click();
+  await page.locator("#topic-rows").getByRole("link", { name: "made-here" }).click();
+  await page.getByRole("button", { name: "Edit…" }).click();
   await dialog.getByLabel("Partitions").fill("3");
   await dialog.locator('[name="retention_ms_unit"]').selectOption({ label: "days" });
   await dialog.locator('[name="retention_ms"]').fill("2");
-  await dialog.getByRole("button", { name: "Change" }).click();
+  await dialog.getByRole("button", { name: "Save" }).click();
   await closed();
   await until("it is changed", async () => {
     const topic = await described("made-here");
     return topic?.partitions.length === 3 && JSON.stringify(topic).includes("172800000");
   }, page.faults);
-  await page.getByRole("button", { name: "Delete made-here" }).click();
+  await page.getByRole("button", { name: "Delete…" }).click();
   await dialog.getByLabel("Name").fill("other");
   await dialog.getByRole("button", { name: "Delete" }).click();
   await at('this is not "made-here"');
   await dialog.getByLabel("Name").fill("made-here");
   await dialog.getByRole("button", { name: "Delete" }).click();
   await closed();
+  await page.locator("#topic-table").waitFor();
   await until("it is gone", async () => !(await page.text("#topic-rows")).includes("made-here"), page.faults);
 
   await until("a group without members", () => nodes[0].ask("group", "reset", "idle", "--topic", "orders:1", "--to", "30"), nodes[0].lines);
   await page.view("Groups");
   await page.locator("#group-rows").getByRole("button", { name: "idle" }).click();
-  await page.getByRole("button", { name: "Reset offsets of idle" }).click();
+  await page.locator(".detail", { has: page.getByRole("region", { name: "Offsets of idle" }) }).getByRole("button", { name: "Reset offsets…" }).click();
   assert.equal(await dialog.locator("code").innerText(), "cairn group reset idle --topic orders --to earliest");
-  await dialog.getByRole("button", { name: "Set", exact: true }).click();
+  await dialog.getByText("Partition 1 will resume at offset 0.").waitFor();
+  await dialog.getByRole("button", { name: "Reset", exact: true }).click();
   await closed();
   await until("it reads on from the beginning", async () =>
     /orders\s+1\s+0\s+40/.test(await page.getByRole("region", { name: "Offsets of idle" }).innerText()), page.faults);
@@ -191,29 +199,30 @@ test("records are paged through, opened and followed", async () => {
   await browse("orders");
   await rowCount(50);
   assert.match(await rows().first().innerText(), /0\s[^]*key-0[^]*Zürich/);
-  await page.getByRole("button", { name: "Next →" }).click();
-  await until("the second page", async () => (await rows().first().innerText()).includes("key-50"), page.faults);
-  await page.getByRole("button", { name: "← Previous" }).click();
-  await until("the first page", async () => (await rows().first().innerText()).includes("key-0\t"), page.faults);
-  await page.getByRole("button", { name: "Offset 1:" }).click();
+  await page.getByRole("button", { name: "Load more" }).click();
+  await rowCount(100);
+  assert.match(await rows().nth(50).innerText(), /key-50\s/);
+  await opener(1).click();
   assert.equal(await page.locator("#record-rows pre").innerText(), '{\n  "number": 1,\n  "city": "Zürich"\n}');
   await page.getByLabel("Hex").check();
   assert.match(await page.locator("#record-rows pre").innerText(), /^000000 {2}7b 22 6e 75 6d 62 65 72 22 3a 31 2c 22 63 69 74 {2}\{"number":1,"cit/);
-  await page.getByLabel("Text").check();
+  await page.getByRole("radio", { name: "Text" }).check();
 
-  await page.locator('[name="from"]').selectOption("offset");
+  await page.getByLabel("Order").selectOption("offset");
   await page.locator('[name="offset"]').fill("500");
-  await page.getByRole("button", { name: "Show", exact: true }).click();
-  await at("offset 500 is outside of the log, which holds [0, 120)");
-  await page.getByRole("button", { name: "Go to the first record" }).click();
-  await rowCount(50);
+  await search();
+  await at("There is no record at offset 500: the partition ends before offset 120.");
 
-  await page.getByRole("button", { name: "Follow the tail" }).click();
-  await rowCount(20);
-  await produce(nodes[2], "orders", [{ value: "hot off the press" }], ["--partition", "0"]);
-  await at("hot off the press");
-  await page.getByRole("button", { name: "Follow the tail", pressed: true }).click();
-  await page.getByRole("button", { name: "Follow the tail", pressed: false }).waitFor();
+  await page.locator('#find-form [name="partition"]').fill("");
+  await page.getByRole("button", { name: "Follow" }).click();
+  await rowCount(50);
+  for (const partition of ["0", "1"]) {
+    await produce(nodes[2], "orders", [{ value: `hot off press ${partition}` }], ["--partition", partition]);
+    await rows().first().getByText(`hot off press ${partition}`).waitFor();
+  }
+  assert.equal(await rows().count(), 52);
+  await page.getByRole("button", { name: "Follow", pressed: true }).click();
+  await page.getByRole("button", { name: "Follow", pressed: false }).waitFor();
 });
 
 test("records are found in all partitions, linked to and saved", async () => {
@@ -222,6 +231,7 @@ test("records are found in all partitions, linked to and saved", async () => {
   await page.getByRole("button", { name: "Search", exact: true }).click();
   await at("1 record found in all");
   await page.locator('[name="text"]').fill("77");
+  await page.getByLabel("Match").selectOption("field");
   await page.locator('[name="field"]').fill("customer.id");
   await page.getByRole("button", { name: "Search", exact: true }).click();
   await at("1 record found in all");
@@ -242,8 +252,8 @@ test("records are found in all partitions, linked to and saved", async () => {
   await browse("orders");
   await rowCount(50);
   await page.locator('[name="topic"]').fill("clicks.raw");
-  await page.getByRole("button", { name: "Next →" }).click();
-  await until("the next page of orders", async () => (await page.text("#records-range")).includes("orders"), page.faults);
+  await page.getByRole("button", { name: "Load more" }).click();
+  await at("100 records of orders");
   await browse("ordres");
   await at("ordres");
   await rowCount(0);
@@ -254,25 +264,25 @@ test("records are found in all partitions, linked to and saved", async () => {
 test("an answer that comes late is not shown over a later one", async () => {
   let release;
   const held = new Promise((resolve) => {
-    page.route(/records\.json.*offset=60&/, async (route) => {
+    page.route(/search\.json.*at=0%3A60&/, async (route) => {
       resolve();
       await new Promise((resolve) => (release = resolve));
       await route.continue().catch(() => {}); // nobody waits for it any more
     });
   });
-  await page.locator('[name="from"]').selectOption("offset");
+  await page.getByLabel("Order").selectOption("offset");
   await page.locator('[name="offset"]').fill("60");
-  await page.getByRole("button", { name: "Show", exact: true }).click();
+  await search();
   await held;
-  await page.getByRole("button", { name: "Follow the tail" }).click();
-  await rowCount(20);
+  await page.getByRole("button", { name: "Follow" }).click();
+  await rowCount(50);
   release();
   const asOf = await page.text("#as-of");
   await until("a new status", async () => (await page.text("#as-of")) !== asOf, page.faults);
   await produce(nodes[2], "orders", [{ value: "still followed" }], ["--partition", "0"]);
   await at("still followed");
-  assert.equal(await rows().count(), 21);
-  await page.getByRole("button", { name: "Follow the tail", pressed: true }).click();
+  assert.equal(await rows().count(), 51);
+  await page.getByRole("button", { name: "Follow", pressed: true }).click();
   await page.unrouteAll();
 });
 
@@ -282,8 +292,8 @@ test("what a record holds is text, whatever it is", async () => {
     { value_base64: Buffer.from([0xff, 0, 1]).toString("base64") }, { value: "x".repeat(100_000) }, { value: null }, { value: "" }]);
   await browse("hostile");
   await rowCount(6);
-  await page.getByRole("button", { name: "Offset 0:" }).click();
-  await page.getByRole("button", { name: "Offset 3:" }).click();
+  await opener(0).click();
+  await opener(3).click();
   assert.equal(await page.locator("#record-rows pre").first().innerText(), kHostile);
   const [first] = await page.locator("#record-rows .headers").all();
   assert.equal((await first.innerText()).split(kHostile).length - 1, 3, "key, and name and value of the header");
@@ -306,7 +316,7 @@ test("the keyboard is enough", async () => {
   const keyboard = await openPage(`http://${nodes[0].rpc}/`);
   await keyboard.locator("#alerts").getByText("Every partition").waitFor();
   const tabTo = async (what, found) => {
-    for (let i = 0; i < 60; ++i) {
+    for (let i = 0; i < 90; ++i) {
       await keyboard.keyboard.press("Tab");
       if (await keyboard.evaluate(found)) return;
     }
@@ -320,20 +330,22 @@ test("the keyboard is enough", async () => {
   await keyboard.keyboard.press("Enter");
   await keyboard.locator("#topic-rows").getByText("orders").waitFor();
   assert.equal(await keyboard.evaluate(() => document.activeElement.textContent), "Topics", "one goes on where the view begins");
-  await tabTo("the topic", () => document.activeElement.classList.contains("opener") && document.activeElement.textContent === "orders");
+  await tabTo("the topic", () => document.activeElement.hash === "#topic/orders");
   assert.notEqual(await keyboard.evaluate(() => getComputedStyle(document.activeElement).outlineStyle), "none", "the focus is visible");
   await keyboard.keyboard.press("Enter");
-  await tabTo("its first partition", () => document.activeElement.getAttribute("aria-label") === "Browse the records of orders, partition 0");
+  await keyboard.getByRole("button", { name: "Partition 0" }).waitFor();
+  await tabTo("its first partition", () => document.activeElement.textContent === "Partition 0");
   await keyboard.keyboard.press("Space");
-  await keyboard.locator("#record-rows").getByText("key-49", { exact: true }).waitFor();
-  assert.equal(await keyboard.evaluate(() => document.activeElement.name), "topic", "one is where the records are asked for");
-  await tabTo("the next page", () => document.activeElement.id === "next");
+  await keyboard.locator("#record-rows").getByText("key-119", { exact: true }).waitFor();
+  assert.equal(await keyboard.evaluate(() => document.activeElement.name), "text", "one is where the records are asked for");
+  await keyboard.getByRole("button", { name: "Load more" }).waitFor();
+  await tabTo("the next page", () => document.activeElement.id === "find-more");
   await keyboard.keyboard.press("Enter");
-  await keyboard.locator("#record-rows").getByText("key-99", { exact: true }).waitFor();
+  await keyboard.locator("#record-rows").getByText("key-30", { exact: true }).waitFor();
   // What is shown anew every other second does not take the focus away.
   const asOf = await keyboard.text("#as-of");
   await until("a new status", async () => (await keyboard.text("#as-of")) !== asOf, keyboard.faults);
-  assert.equal(await keyboard.evaluate(() => document.activeElement.id), "next");
+  assert.equal(await keyboard.evaluate(() => document.activeElement.id), "find-more");
   assert.deepEqual(keyboard.faults.filter(isFault), []);
   await keyboard.context().close();
 });
@@ -348,21 +360,26 @@ test("it fits a phone, in light and in dark", async () => {
     if (name === "phone-light") await until("rates", async () => /\d/.test(await phone.locator(".chart .big").first().innerText()), phone.faults);
     await fits("overview");
     await phone.view("Topics");
-    await phone.getByRole("button", { name: "orders" }).click();
-    await phone.getByRole("region", { name: "Partitions of orders" }).waitFor();
+    await phone.getByRole("link", { name: "orders" }).waitFor();
     await fits("topics");
+    await phone.getByRole("link", { name: "orders" }).click();
+    await phone.getByRole("region", { name: "Consumer groups of the topic" }).waitFor();
+    await fits("topic");
     await phone.view("Groups");
     await phone.getByRole("button", { name: "billing" }).click();
     await phone.getByRole("region", { name: "Members of billing" }).waitFor();
     await fits("groups");
     await phone.view("Records");
     await phone.locator('[name="topic"]').fill("hostile");
-    await phone.getByRole("button", { name: "Show", exact: true }).click();
-    await phone.getByRole("button", { name: "Offset 0:" }).click();
+    await search(phone);
+    await opener(0, phone).click();
     await fits("records");
     await phone.view("Nodes");
     await phone.locator("#member-rows").getByText("granite").waitFor();
     await fits("nodes");
+    await phone.view("Users");
+    await phone.getByText("There is no policy").waitFor();
+    await fits("users");
     const [ground, ink] = await phone.evaluate(() => ["background-color", "color"].map((property) =>
       getComputedStyle(document.body).getPropertyValue(property).match(/\d+/g).slice(0, 3).map(Number).reduce((a, b) => a + b)));
     assert.equal(ground < ink, colorScheme === "dark", name);
@@ -376,7 +393,7 @@ test("nothing went wrong in the page so far, and it looks as it should", async (
   await rowCount(50);
   for (const view of ["Overview", "Topics", "Groups", "Records", "Nodes"]) {
     await page.view(view);
-    if (view === "Topics") await page.getByRole("region", { name: "Partitions of orders" }).waitFor();
+    if (view === "Topics") await page.getByRole("link", { name: "orders" }).waitFor();
     await page.shot(`light-${view.toLowerCase()}`);
     await page.emulateMedia({ colorScheme: "dark" });
     await page.shot(`dark-${view.toLowerCase()}`);
@@ -387,8 +404,8 @@ test("nothing went wrong in the page so far, and it looks as it should", async (
   assert.deepEqual(page.faults.filter(isFault), [], `screenshots are in ${kScreenshots}`);
 });
 
-// A node may not pass on the metrics of the others, and errors were provoked.
-const isFault = (fault) => !/Failed to load resource: the server responded with a status of (400|404|503).*\/(metrics\?node=|history\.txt\?node=|records\.json|search\.json|groups\.json)/.test(fault);
+// A node may not pass on the metrics of the others, errors were provoked, and the page of a topic may poll once more after its deletion.
+const isFault = (fault) => !/Failed to load resource: the server responded with a status of (400|404|503).*\/(metrics\?node=|history\.txt\?node=|records\.json|search\.json|groups\.json|status\.json\?topic=made-here|cairn\.v1\.Admin\/DescribeTopic)/.test(fault);
 
 test("a node that dies is shown, and so is that the page's own is gone", async () => {
   nodes[2].child.kill("SIGKILL");
@@ -398,7 +415,7 @@ test("a node that dies is shown, and so is that the page's own is gone", async (
   await at("has not answered for");
   assert.equal(await page.locator("#alerts .alert.bad").count(), 1, "one alert for one cause");
   await until("it is said aloud", async () => (await page.locator("#announcer").innerText()).includes("granite"), page.faults);
-  await page.locator("#alerts").getByText("What to do").click();
+  await page.locator("#alerts .alert.bad").getByText("What to do").click();
   await page.locator(".runbook").getByRole("heading", { name: "CairnNodeDown" }).waitFor();
   await at("Start the process.");
   await page.shot("runbook");
@@ -408,8 +425,24 @@ test("a node that dies is shown, and so is that the page's own is gone", async (
   await page.shot("node-down");
   await page.view("Overview");
   nodes[1].child.kill("SIGKILL");
-  await at("no controller");
+  await page.locator("#alerts > li").first().getByText(/No quorum.*(granite and slate|slate and granite) do not respond/).waitFor();
   await page.shot("alone");
+  await page.view("Groups");
+  await at("Some consumer groups may be missing");
+  await page.view("Topics");
+  const orders = page.locator("#topic-rows > tr", { hasText: "orders" });
+  await page.getByLabel("Unhealthy only").uncheck();
+  await orders.getByText(/without leader|unknown/).waitFor();
+  for (const label of ["Records", "Consumer lag"]) await orders.locator(`[data-label="${label}"]`).getByText("–").waitFor();
+  await page.shot("alone-topics");
+  assert.match(await page.text("#quorum"), /^No quorum/);
+  await page.view("Nodes");
+  assert.equal(await page.locator("#node-cards").getByText("unreachable").count(), 2);
+  await page.shot("alone-nodes");
+  await page.setViewportSize({ width: 360, height: 740 });
+  await page.view("Overview");
+  await page.shot("alone-phone");
+  assert.equal(await page.overflow(), 0);
   nodes[0].child.kill("SIGKILL");
   await page.locator("#banner", { hasText: "This node does not answer since" }).waitFor();
   await page.shot("offline");
@@ -446,7 +479,7 @@ m = r.sub == p.sub && keyMatch(r.obj, p.obj) && regexMatch(r.act, p.act)
   const show = async (tab) => {
     await tab.view("Records");
     await tab.locator('[name="topic"]').fill("orders");
-    await tab.getByRole("button", { name: "Show", exact: true }).click();
+    await search(tab);
   };
 
   const ops = await open("ops");
@@ -457,10 +490,9 @@ m = r.sub == p.sub && keyMatch(r.obj, p.obj) && regexMatch(r.act, p.act)
   assert.deepEqual(ops.faults, []);
 
   const reader = await open("reader");
-  await reader.getByText("reader not permitted to describe to *").waitFor();
+  await reader.locator("#topic-rows").getByText("orders").waitFor();
   await show(reader);
   await reader.locator("#record-rows").getByText("for the reader").waitFor();
-  assert.equal(await reader.locator("#topics").isVisible(), false);
   const findGroup = async (tab, group) => {
     await tab.view("Groups");
     await tab.locator("#group-name").fill(group);
@@ -472,10 +504,9 @@ m = r.sub == p.sub && keyMatch(r.obj, p.obj) && regexMatch(r.act, p.act)
   await reader.getByText("reader not permitted to describe to group:others").waitFor();
 
   const mallory = await open("mallory");
-  await mallory.getByText("mallory not permitted to describe to *").waitFor();
+  await mallory.getByText("There are no topics that you have access to.").waitFor();
   await show(mallory);
   await mallory.getByText("mallory not permitted to consume to orders").waitFor();
   assert.equal(await mallory.locator("#record-rows > tr").count(), 0);
-  await mallory.view("Overview");
   await mallory.shot("refused");
 });

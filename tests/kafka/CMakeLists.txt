@@ -21,3 +21,5 @@ cairn_script_test(kafka/every-pair-of-features-gives-the-same-records
   COMMAND tests/kafka/conformance/run $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients
   LABELS kafka cluster interop slow TIMEOUT 1500)
 set_tests_properties(kafka/every-pair-of-features-gives-the-same-records PROPERTIES PROCESSORS ${CAIRN_SLOTS_COMPUTING})
+cairn_script_test(kafka/records-of-confluent-serializers-are-decoded-through-a-registry
+  COMMAND tests/kafka/schema_registry_test $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients LABELS kafka interop TIMEOUT 300)

@@ -53,3 +53,6 @@ cairn_process_test(tiers_test "process" 300)
 
 add_executable(cluster_bench cluster_bench.cc)
 target_link_libraries(cluster_bench PRIVATE cairn_process)
+
+cairn_script_test(process/daily-commands-in-a-terminal-and-in-scripts
+  COMMAND tests/process/daily_commands_test $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 300)

@@ -8,6 +8,8 @@
 #include <atomic>
 #include <iostream>
 #include <memory>
+#include <optional>
+#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -23,11 +25,13 @@
 #include "apps/records/wanted_records.h"
 #include "apps/report.h"
 #include "apps/separator_flag.h"
+#include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
 #include "cairn/consumer.h"
 #include "client/client_impl.h"
+#include "decoding/schema_registry.h"
 
 namespace cairn::apps {
 namespace {
@@ -36,6 +40,21 @@ namespace {
 constexpr int64_t kLookMs = 200;
 // Each partition that is followed takes a thread.
 constexpr int32_t kMaxFollowed = 256;
+// Notes may differ for each record, so only the first ones are printed.
+constexpr size_t kMaxDecodingNotes = 10;
+
+// The value of --until: an offset or a time. nullopt: there is no such limit.
+absl::StatusOr<std::optional<StartAt>> ParseUntil(const std::string& text) {
+  if (text.empty()) return std::nullopt;
+  CAIRN_ASSIGN_OR_RETURN(const StartPosition until,
+                         ParseStartAt("--until", text, absl::Now(), absl::LocalTimeZone()));
+  if (until.last > 0 ||
+      (until.at.kind != StartAt::Kind::kOffset && until.at.kind != StartAt::Kind::kTimestamp)) {
+    return absl::InvalidArgumentError("--until accepts an offset, an age, or a date or time");
+  }
+  if (!until.note.empty()) std::cerr << "--until " << until.note << '\n';
+  return until.at;
+}
 
 // Shows how much of the partitions is written to the output file. They are read one after the
 // other.
@@ -78,13 +97,15 @@ class FileProgress {
 class PartitionsReader {
  public:
   PartitionsReader(const ConsumeFlags& flags, WantedRecords wanted, std::shared_ptr<Client> client,
-                   const StartPosition& start, const std::vector<PartitionInfo>& partitions)
+                   const StartPosition& start, std::optional<StartAt> until,
+                   const std::vector<PartitionInfo>& partitions)
       : flags_(flags),
         wanted_(std::move(wanted)),
         client_(std::move(client)),
         start_(start),
+        until_(until),
         printer_(flags.format, flags.key_separator),
-        decoder_(flags.record_schemas, flags.topics.front()),
+        decoder_(SchemasOf(flags), flags.topics.front()),
         show_partition_(partitions.size() > 1),
         progress_(flags, partitions) {}
 
@@ -105,6 +126,7 @@ class PartitionsReader {
     while (!Interrupted() && !stop_.load(std::memory_order_relaxed)) {
       const Consumer::Result result = consumer->Next(record, kLookMs);
       if (result == Consumer::Result::kRecord) {
+        if (IsBeyondUntil(record.offset, record.timestamp_ms)) break;
         if (!flags_.follow) {
           if (std::exchange(first, false)) progress_.Begin(info, record.offset);
           progress_.Show(++read_);
@@ -115,6 +137,7 @@ class PartitionsReader {
           printer_.Append(record, "", show_partition_ ? partition : -1, decoder_, out.text());
           if (before + 1 == flags_.count) break;
         }
+        if (IsBeyondUntil(record.offset + 1, record.timestamp_ms)) break;
         // Flush when the buffer is full, and before any call that may wait.
         if (out.full() || !consumer->ready()) CAIRN_RETURN_IF_ERROR(out.Flush());
       } else if (result == Consumer::Result::kEnd) {
@@ -131,10 +154,17 @@ class PartitionsReader {
   void Stop() { stop_ = true; }
 
  private:
+  bool IsBeyondUntil(uint64_t offset, int64_t timestamp_ms) const {
+    if (!until_) return false;
+    return (until_->kind == StartAt::Kind::kOffset ? static_cast<int64_t>(offset) : timestamp_ms) >=
+           until_->value;
+  }
+
   const ConsumeFlags& flags_;
   const WantedRecords wanted_;
   const std::shared_ptr<Client> client_;
   const StartPosition start_;
+  const std::optional<StartAt> until_;
   const RecordPrinter printer_;
   const decoding::RecordDecoder decoder_;
   const bool show_partition_;
@@ -177,7 +207,9 @@ absl::Status Consume(const ConsumeFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const StartPosition start,
                          ParseStartAt("--from", flags.from, absl::Now(), absl::LocalTimeZone()));
   if (!start.note.empty()) std::cerr << "--from " << start.note << '\n';
-  CAIRN_ASSIGN_OR_RETURN(WantedRecords wanted, WantedRecords::Make(flags.find, flags.field));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<StartAt> until, ParseUntil(flags.until));
+  CAIRN_ASSIGN_OR_RETURN(WantedRecords wanted,
+                         WantedRecords::Make(flags.find, flags.field, flags.key));
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
   std::vector<PartitionInfo> partitions = {{.partition = flags.partition}};
   if (flags.partition < 0) {
@@ -197,19 +229,40 @@ absl::Status Consume(const ConsumeFlags& flags) {
         base::StrCat("the topic has ", partitions.size(), " partitions, but at most ", kMaxFollowed,
                      " can be followed at once; select one with --partition"));
   }
-  PartitionsReader reader(flags, std::move(wanted), std::move(client), start, partitions);
+  PartitionsReader reader(flags, std::move(wanted), std::move(client), start, until, partitions);
   if (!flags.follow || partitions.size() == 1) return ReadInTurn(reader, partitions);
   return Follow(reader, partitions);
 }
 
 }  // namespace
 
+decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
+  struct Printed {
+    base::Mutex mutex;
+    std::set<std::string> notes CAIRN_GUARDED_BY(mutex);
+  };
+  return {
+      .folder = flags.record_schemas,
+      .registry = decoding::SchemaRegistry::Open(flags.registry),
+      .on_note = [printed = std::make_shared<Printed>()](const decoding::DecodedRecord& record) {
+        const base::MutexLock lock(printed->mutex);
+        if (printed->notes.size() >= kMaxDecodingNotes ||
+            !printed->notes.insert(record.note).second)
+          return;
+        std::cerr << (record.json.empty() ? "warning: cannot decode a record: "
+                                          : "note on a decoded record: ")
+                  << OneLine(record.note) << '\n';
+        if (printed->notes.size() == kMaxDecodingNotes)
+          std::cerr << "further notes are shown only by --format json\n";
+      }};
+}
+
 void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   CLI::App* command = app.add_subcommand("consume", "Print the records of a topic in order");
   auto flags = std::make_shared<ConsumeFlags>();
   command->add_option("TOPIC", flags->topics, "Topic name; with --group, one or more topics")
       ->required();
-  AddNumber(*command, "--partition", flags->partition,
+  AddNumber(*command, "-p,--partition", flags->partition,
             "Read only this partition (default: all partitions, sequentially, or concurrently with "
             "--follow)")
       ->type_name("P")
@@ -222,13 +275,25 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
           "2026-11-22T10:00:00Z, or milliseconds since the Unix epoch, such as 1795341600000ms)")
       ->type_name("POSITION")
       ->capture_default_str();
+  CLI::Option* until =
+      command
+          ->add_option("--until", flags->until,
+                       "End position, exclusive: stop reading each partition at this offset, or at "
+                       "its first record from this age, date or time on")
+          ->type_name("POSITION");
   command
       ->add_option(
-          "--group", flags->group,
+          "-g,--group", flags->group,
           "Join this consumer group and resume from its committed offsets. The group may include "
           "Kafka clients. --from applies only to partitions with no committed offset. The offsets "
           "of printed records are committed on exit, including when --follow is interrupted")
-      ->type_name("GROUP");
+      ->type_name("GROUP")
+      ->excludes(until);
+  command
+      ->add_option_function<std::string>(
+          "-k,--key", [flags](const std::string& key) { flags->key = key; },
+          "Print only records with exactly this key")
+      ->type_name("KEY");
   command
       ->add_option("--find", flags->find,
                    "Print only records whose key, value or headers contain this text, ignoring "
@@ -237,7 +302,7 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   command
       ->add_option("--field", flags->field,
                    "Print only records whose JSON key or value has this field, such as customer.id "
-                   "or items.0.name. With --find, the entire field must match the text")
+                   "or items[0].name. With --find, the entire field must match the text")
       ->type_name("FIELD");
   command
       ->add_option("--record-schemas", flags->record_schemas,
@@ -245,18 +310,36 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
                    "in this directory (see the server's --record-schemas)")
       ->type_name("DIR")
       ->check(CLI::ExistingDirectory);
-  AddNumber(*command, "--count", flags->count, "Stop after this many records")
+  command
+      ->add_option("--schema-registry-url", flags->registry.url,
+                   "Decode records with the schemas in this Confluent-compatible schema registry")
+      ->envname("CAIRN_SCHEMA_REGISTRY_URL")
+      ->type_name("URL");
+  command
+      ->add_option("--schema-registry-credentials-file", flags->registry.credentials_file,
+                   "File containing USER:PASSWORD or a bearer token for the schema registry")
+      ->envname("CAIRN_SCHEMA_REGISTRY_CREDENTIALS_FILE")
+      ->type_name("FILE");
+  command
+      ->add_option(
+          "--schema-registry-ca-file", flags->registry.ca_file,
+          "CA certificate (PEM) that verifies the schema registry, instead of the system's CAs")
+      ->envname("CAIRN_SCHEMA_REGISTRY_CA_FILE")
+      ->type_name("FILE");
+  AddNumber(*command, "-n,--count", flags->count, "Stop after this many records")
       ->type_name("N")
       ->check(CLI::PositiveNumber)
       ->default_str("all");
-  command->add_flag("--follow", flags->follow, "Wait for new records until interrupted");
-  command
-      ->add_option("--format", flags->format,
-                   "value: one value per line; json: one JSON object per line; raw: values with no "
-                   "separator")
-      ->type_name("FORMAT")
-      ->check(CLI::IsMember({"value", "json", "raw"}))
-      ->capture_default_str();
+  command->add_flag("-f,--follow", flags->follow, "Wait for new records until interrupted");
+  const CLI::Option* format =
+      command
+          ->add_option(
+              "--format", flags->format,
+              "value: one value per line; json: one JSON object per line; raw: values with no "
+              "separator. --output json implies json")
+          ->type_name("FORMAT")
+          ->check(CLI::IsMember({"value", "json", "raw"}))
+          ->capture_default_str();
   AddKeySeparator(*command, flags->key_separator,
                   "Print the key and this separator before each value (not with --format json); "
                   "use \\t for a tab");
@@ -265,7 +348,10 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
                     "acknowledged before the command started");
   AddTraceparentFlag(*command, flags->traceparent);
   AddClientFlags(*command, flags->client);
-  OnChosen(*command, chosen, flags->client.output, [flags, &chosen] {
+  OnChosen(*command, chosen, flags->client.output, [flags, format, &chosen] {
+    if (flags->client.output == OutputFormat::kJson && format->count() == 0) flags->format = "json";
+    if (const absl::Status valid = decoding::CheckRegistryOptions(flags->registry); !valid.ok())
+      return Fail(chosen, valid);
     CatchInterrupts();
     const absl::Status status = flags->group.empty() ? Consume(*flags) : ConsumeInGroup(*flags);
     // A reader that closed the pipe has read enough.

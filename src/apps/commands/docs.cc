@@ -71,17 +71,19 @@ void AddDocsCommand(CLI::App& app, Chosen& chosen) {
     std::cout << ConfigPage();
     return kDone;
   });
-  CLI::App* completion = docs->add_subcommand("completion", "Print a shell completion script");
-  auto shell = std::make_shared<std::string>();
-  completion->add_option("SHELL", *shell, "bash, zsh or fish")
-      ->required()
-      ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  OnChosen(*completion, chosen, kText, [&app, shell] {
-    std::cout << (*shell == "bash"  ? BashCompletion(app)
-                  : *shell == "zsh" ? ZshCompletion(app)
-                                    : FishCompletion(app));
-    return kDone;
-  });
+  for (CLI::App* parent : {docs, &app}) {
+    CLI::App* completion = parent->add_subcommand("completion", "Print a shell completion script");
+    auto shell = std::make_shared<std::string>();
+    completion->add_option("SHELL", *shell, "bash, zsh or fish")
+        ->required()
+        ->check(CLI::IsMember({"bash", "zsh", "fish"}));
+    OnChosen(*completion, chosen, kText, [&app, shell] {
+      std::cout << (*shell == "bash"  ? BashCompletion(app)
+                    : *shell == "zsh" ? ZshCompletion(app)
+                                      : FishCompletion(app));
+      return kDone;
+    });
+  }
 }
 
 }  // namespace cairn::apps

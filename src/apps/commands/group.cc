@@ -13,12 +13,14 @@
 #include "absl/time/clock.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
+#include "apps/interactive.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/group_admin.h"
+#include "groups/lag.h"
 
 namespace cairn::apps {
 namespace {
@@ -31,12 +33,39 @@ struct GroupFlags {
   std::string topic;  // of reset: NAME or NAME:PARTITION
   std::string to;
   bool dry_run = false;
+  bool yes = false;
 
   bool json() const { return client.output == OutputFormat::kJson; }
 };
 
+uint64_t LagOf(const GroupInfo::Partition& row) {
+  return static_cast<uint64_t>(groups::LagOf(
+      static_cast<int64_t>(row.committed.value_or(0)),
+      {.start = static_cast<int64_t>(row.log_start), .end = static_cast<int64_t>(row.end)}));
+}
+
+uint64_t TotalLag(const GroupInfo& info) {
+  uint64_t total = 0;
+  for (const GroupInfo::Partition& row : info.partitions) total += LagOf(row);
+  return total;
+}
+
 absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const auto groups, admin.ListGroups());
+  if (!flags.json() && PrintsToTerminal()) {
+    TextRows rows = {{"GROUP", "STATE", "MEMBERS", "LAG"}};
+    absl::Status failure;  // after one, no further group waits for its timeout
+    for (const GroupSummary& one : groups) {
+      const auto info = failure.ok() ? admin.DescribeGroup(one.group) : failure;
+      if (!absl::IsNotFound(info.status())) failure = info.status();
+      rows.push_back({Printable(one.group), one.state, std::to_string(one.members),
+                      info.ok() ? WithCommas(TotalLag(*info)) : "-"});
+    }
+    std::cout << AlignedTable(rows);
+    if (!failure.ok())
+      std::cerr << "some lags are unknown: " << OneLine(base::StdView(failure.message())) << '\n';
+    return absl::OkStatus();
+  }
   GroupJson json = GroupJson::array();
   for (const GroupSummary& one : groups) {
     json.push_back({{"group", one.group}, {"state", one.state}});
@@ -46,8 +75,19 @@ absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
   return absl::OkStatus();
 }
 
-uint64_t LagOf(const GroupInfo::Partition& row) {
-  return row.end - std::min(row.committed.value_or(0), row.end);
+void PrintGroupTable(const GroupInfo& info,
+                     const std::map<std::string, const GroupInfo::Member*>& members) {
+  TextRows rows = {{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST"}};
+  for (const GroupInfo::Partition& row : info.partitions) {
+    const auto member = members.find(row.member);
+    const bool assigned = member != members.end();
+    rows.push_back({row.topic, std::to_string(row.partition),
+                    row.committed ? WithCommas(*row.committed) : "-", WithCommas(row.end),
+                    WithCommas(LagOf(row)), assigned ? Printable(member->second->client_id) : "-",
+                    assigned ? Printable(member->second->host) : "-"});
+  }
+  rows.push_back({"total", "", "", "", WithCommas(TotalLag(info)), "", ""});
+  std::cout << AlignedTable(rows);
 }
 
 void PrintGroupJson(const GroupInfo& info,
@@ -82,6 +122,10 @@ absl::Status DescribeGroup(GroupAdmin& admin, const GroupFlags& flags) {
   }
   std::cout << Printable(info.group) << "  " << info.state << ", " << info.members.size()
             << (info.members.size() == 1 ? " member\n" : " members\n");
+  if (PrintsToTerminal()) {
+    PrintGroupTable(info, members);
+    return absl::OkStatus();
+  }
   for (const GroupInfo::Partition& row : info.partitions) {
     std::cout << "  " << row.topic << '/' << row.partition << "  committed "
               << (row.committed ? WithCommas(*row.committed) : "nothing") << "  end "
@@ -155,7 +199,12 @@ absl::Status ResetGroup(GroupAdmin& admin, const GroupFlags& flags) {
 }
 
 absl::Status DeleteGroup(GroupAdmin& admin, const GroupFlags& flags) {
-  if (!flags.dry_run) CAIRN_RETURN_IF_ERROR(admin.DeleteGroup(flags.group));
+  if (!flags.dry_run) {
+    CAIRN_RETURN_IF_ERROR(
+        Confirm(base::StrCat("Delete the group ", Printable(flags.group), " and its offsets"),
+                flags.client, flags.yes));
+    CAIRN_RETURN_IF_ERROR(admin.DeleteGroup(flags.group));
+  }
   if (flags.json()) {
     std::cout << base::DumpJson(GroupJson{{"deleted", flags.group}, {"dry_run", flags.dry_run}})
               << '\n';
@@ -197,6 +246,7 @@ void AddGroupCommand(CLI::App& app, Chosen& chosen) {
   auto [remove, remove_flags] = add(
       "delete", "Delete a group that has no active members, including its offsets", DeleteGroup);
   remove->add_flag("--dry-run", remove_flags->dry_run, "Show the changes without applying them");
+  AddYesFlag(*remove, remove_flags->yes);
 }
 
 }  // namespace cairn::apps

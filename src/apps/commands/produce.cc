@@ -10,8 +10,11 @@
 #include <memory>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <vector>
 
 #include "apps/command.h"
+#include "apps/interactive.h"
 #include "apps/interrupt.h"
 #include "apps/number_flag.h"
 #include "apps/records/produce_source.h"
@@ -31,6 +34,8 @@ struct ProduceFlags {
   std::string topic;
   int32_t partition = -1;
   std::string file;
+  std::optional<std::string> key;
+  std::vector<std::string> headers;  // NAME=VALUE
   SourceOptions source;
   uint64_t skip = 0;
   std::string codec = "none";
@@ -48,10 +53,14 @@ struct Tally {
   std::atomic<uint64_t> acknowledged = 0;
   std::atomic<bool> failed = false;
   std::mutex mutex;
-  absl::Status first_failure;  // guarded by mutex
+  absl::Status first_failure;          // guarded by mutex
+  std::atomic<int32_t> partition = 0;  // of the latest batch
+  std::atomic<uint64_t> offset = 0;
 
   void Note(const BatchDelivery& batch) {
     if (batch.status.ok()) {
+      partition = batch.partition;
+      offset = batch.base_offset;
       acknowledged += batch.record_count;
       return;
     }
@@ -136,6 +145,11 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   uint64_t bytes = 0;
   absl::Status failure;
   Record record;
+  std::vector<Header> headers;
+  for (const std::string_view header : flags.headers) {
+    const size_t equals = header.find('=');
+    headers.push_back({.name = header.substr(0, equals), .value = header.substr(equals + 1)});
+  }
   const std::string traceparent = TraceparentOf(flags.traceparent);
   uint64_t records = 0;         // records that the producer has taken
   uint64_t taken = flags.skip;  // parts of the input, including the skipped parts
@@ -143,6 +157,8 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
     const absl::StatusOr<bool> more = source.Next(record);
     failure = more.ok() ? absl::OkStatus() : more.status();
     if (!failure.ok() || !*more) break;
+    if (flags.key) record.key = *flags.key;
+    if (!headers.empty()) record.headers = headers;
     record.traceparent = records < kMaxTracedRecords ? traceparent : std::string_view();
     failure = producer->Produce(record);
     if (!failure.ok()) break;
@@ -168,6 +184,10 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   }
   if (failure.ok()) {
     PrintSummary(flags, tally.acknowledged, bytes, watch.seconds());
+    if (tally.acknowledged == 1 && flags.client.output == OutputFormat::kText &&
+        PrintsToTerminal()) {
+      std::cout << "partition " << tally.partition << ", offset " << tally.offset << '\n';
+    }
     return failure;
   }
   std::string counted = base::StrCat(base::StdView(failure.message()), " (",
@@ -203,11 +223,12 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
       "produce", "Produce records to a topic from a file or stdin, one record per line");
   auto flags = std::make_shared<ProduceFlags>();
   command->add_option("TOPIC", flags->topic, "Topic name")->required();
-  AddNumber(*command, "--partition", flags->partition,
+  AddNumber(*command, "-p,--partition", flags->partition,
             "Write to this partition (default: partition by key, or round-robin by batch)")
       ->type_name("P")
       ->check(CLI::NonNegativeNumber);
-  command->add_option("--file", flags->file, "Read this file instead of stdin")->type_name("FILE");
+  command->add_option("-f,--file", flags->file, "Read this file instead of stdin")
+      ->type_name("FILE");
   CLI::Option* separator =
       AddKeySeparator(*command, flags->source.key_separator,
                       "Split each line into key and value at this separator; use \\t for a tab");
@@ -222,10 +243,27 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
   CLI::Option* json_value =
       command->add_flag("--json-value", flags->source.json_value,
                         "Validate each line as JSON and store it as the value");
+  CLI::Option* key_field = command
+                               ->add_option("--key-field", flags->source.key_field,
+                                            "Use this JSON field as the record key")
+                               ->type_name("NAME")
+                               ->needs(json_value);
   command
-      ->add_option("--key-field", flags->source.key_field, "Use this JSON field as the record key")
-      ->type_name("NAME")
-      ->needs(json_value);
+      ->add_option_function<std::string>(
+          "-k,--key", [flags](const std::string& key) { flags->key = key; },
+          "Give every record this key")
+      ->type_name("KEY")
+      ->excludes(separator, jsonl, key_field);
+  command
+      ->add_option("-H,--header", flags->headers,
+                   "Add this header to every record; may be repeated")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false)
+      ->check([](const std::string& text) {
+        return text.find('=') == std::string::npos ? "'" + text + "' is not NAME=VALUE"
+                                                   : std::string();
+      })
+      ->excludes(jsonl);
   raw->excludes(separator)->excludes(jsonl)->excludes(json_value);
   jsonl->excludes(separator)->excludes(json_value);
   json_value->excludes(separator);

@@ -9,6 +9,7 @@
 #include "apps/admin_command.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
+#include "apps/interactive.h"
 #include "apps/number_flag.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
@@ -30,6 +31,8 @@ struct TopicFlags {
   std::optional<int32_t> partition_count = {};     // of alter
   std::vector<int32_t> partitions = {};            // of delete-records
   std::string before = {};                         // of delete-records
+  bool yes = false;
+  bool dry_run = false;
 };
 
 // Takes one argument of --config. Throws CLI::ValidationError.
@@ -72,7 +75,7 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
        "Maximum batch size. A batch containing a single record of the maximum record size is "
        "always accepted");
   command.footer(
-      "Durations are in milliseconds unless they have a unit: 90s, 15m, 12h, 7d. Sizes are in "
+      "Durations are in milliseconds unless they have a unit: 90s, 15m, 12h, 7d.\nSizes are in "
       "bytes unless they have a unit: 500MB, 10GiB.");
   command
       .add_option(
@@ -88,7 +91,7 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
               .description(""));
   command
       .add_option_function<std::vector<std::string>>(
-          "--config",
+          "-c,--config",
           [&command, &settings](const std::vector<std::string>& arguments) {
             for (const std::string& argument : arguments) TakeConfig(command, argument, settings);
           },
@@ -97,28 +100,42 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
       ->allow_extra_args(false);
 }
 
-std::string Limit(const std::optional<int64_t>& value, const char* unit) {
-  if (!value) return "broker's default";
-  if (*value < 0) return "keeps all";
-  return WithCommas(static_cast<uint64_t>(*value)) + unit;
+std::string SizeLimit(const std::optional<int64_t>& bytes) {
+  if (!bytes) return "default size";
+  return *bytes < 0 ? "no size limit" : ExactBytes(static_cast<uint64_t>(*bytes));
+}
+
+std::string TimeAndSizeLimits(const std::optional<int64_t>& ms,
+                              const std::optional<int64_t>& bytes) {
+  const std::string time = !ms       ? "default time"
+                           : *ms < 0 ? "no time limit"
+                                     : ExactDuration(static_cast<uint64_t>(*ms));
+  return time + ", " + SizeLimit(bytes);
+}
+
+std::string RetentionText(const TopicSettings& settings) {
+  const CleanupPolicy policy = settings.cleanup_policy.value_or(CleanupPolicy::kDelete);
+  if (policy == CleanupPolicy::kCompact) return "the latest record of each key";
+  if (policy == CleanupPolicy::kNone) return "all records";
+  return TimeAndSizeLimits(settings.retention_ms, settings.retention_bytes);
 }
 
 void PrintText(const TopicInfo& topic) {
+  const TopicSettings& settings = topic.settings;
   std::cout << topic.name << "\n  id                " << topic.id << "\n  created           "
             << Rfc3339(topic.created_ms) << "\n  partitions        " << topic.partition_count
             << "\n  replication       " << topic.replication_factor << "\n  retention         "
-            << Limit(topic.settings.retention_bytes, " bytes") << ", "
-            << Limit(topic.settings.retention_ms, " ms");
+            << RetentionText(settings);
   // `delete` needs no line, and servers of old releases know no other policy.
-  if (topic.settings.cleanup_policy.value_or(CleanupPolicy::kDelete) != CleanupPolicy::kDelete) {
-    std::cout << "\n  cleanup policy    " << ToText(*topic.settings.cleanup_policy);
+  if (settings.cleanup_policy.value_or(CleanupPolicy::kDelete) != CleanupPolicy::kDelete) {
+    std::cout << "\n  cleanup policy    " << ToText(*settings.cleanup_policy);
   }
-  std::cout << "\n  on disks          " << Limit(topic.settings.local_retention_bytes, " bytes")
-            << ", " << Limit(topic.settings.local_retention_ms, " ms") << "\n  segments          "
-            << Limit(topic.settings.segment_bytes, " bytes") << ", "
-            << Limit(topic.settings.segment_ms, " ms") << "\n  largest record    "
-            << Limit(topic.settings.max_record_bytes, " bytes") << "\n  largest batch     "
-            << Limit(topic.settings.max_batch_bytes, " bytes") << '\n';
+  std::cout << "\n  local retention   "
+            << TimeAndSizeLimits(settings.local_retention_ms, settings.local_retention_bytes)
+            << "\n  segments          "
+            << TimeAndSizeLimits(settings.segment_ms, settings.segment_bytes)
+            << "\n  largest record    " << SizeLimit(settings.max_record_bytes)
+            << "\n  largest batch     " << SizeLimit(settings.max_batch_bytes) << '\n';
   for (const auto& [name, value] : topic.settings.kafka_configs) {
     std::cout << "  config            " << Printable(name) << '=' << Printable(value) << '\n';
   }
@@ -146,6 +163,18 @@ void Print(const TopicInfo& topic, OutputFormat output) {
 void PrintList(const std::vector<TopicInfo>& topics, OutputFormat output) {
   if (output == OutputFormat::kJson) {
     std::cout << base::DumpJson(ToJson(topics)) << '\n';
+    return;
+  }
+  if (PrintsToTerminal()) {
+    TextRows rows = {{"TOPIC", "PARTITIONS", "REPLICAS", "CLEANUP", "RETENTION"}};
+    for (const TopicInfo& topic : topics) {
+      rows.push_back(
+          {topic.name, std::to_string(topic.partition_count),
+           std::to_string(topic.replication_factor),
+           std::string(ToText(topic.settings.cleanup_policy.value_or(CleanupPolicy::kDelete))),
+           RetentionText(topic.settings)});
+    }
+    std::cout << AlignedTable(rows);
     return;
   }
   for (const TopicInfo& topic : topics) {
@@ -179,8 +208,31 @@ absl::StatusOr<RecordDeletion> ReadDeletion(const TopicFlags& flags) {
   return deletion;
 }
 
+absl::Status DeleteTopic(Admin& admin, const TopicFlags& flags) {
+  const std::string& name = flags.topic.name;
+  if (flags.dry_run) {
+    CAIRN_RETURN_IF_ERROR(admin.DescribeTopic(name).status());
+  } else {
+    CAIRN_RETURN_IF_ERROR(
+        Confirm(base::StrCat("Permanently delete the topic ", name, " and its records"),
+                flags.client, flags.yes));
+    CAIRN_RETURN_IF_ERROR(admin.DeleteTopic(name));
+  }
+  if (flags.client.output == OutputFormat::kText) {
+    std::cout << (flags.dry_run ? "would delete " : "deleted ") << name << '\n';
+    return absl::OkStatus();
+  }
+  Json json = {{"deleted", name}};
+  if (flags.dry_run) json["dry_run"] = true;
+  std::cout << base::DumpJson(json) << '\n';
+  return absl::OkStatus();
+}
+
 absl::Status DeleteRecords(Admin& admin, const TopicFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const RecordDeletion deletion, ReadDeletion(flags));
+  CAIRN_RETURN_IF_ERROR(Confirm(base::StrCat("Permanently delete the records of ", flags.topic.name,
+                                             " before ", flags.before),
+                                flags.client, flags.yes));
   CAIRN_ASSIGN_OR_RETURN(const auto starts, admin.DeleteRecords(deletion));
   Json rows = Json::array();
   for (const auto& [partition, log_start] : starts) {
@@ -206,12 +258,12 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
         return PrintOr(admin.CreateTopic(flags.topic), flags.client.output);
       });
   create->add_option("NAME", create_flags->topic.name, "Topic name")->required();
-  AddNumber(*create, "--partitions", create_flags->topic.partition_count,
+  AddNumber(*create, "-p,--partitions", create_flags->topic.partition_count,
             "Number of partitions (default: the node's default_partitions, usually 1)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000));
   AddNumber(
-      *create, "--replication-factor", create_flags->topic.replication_factor,
+      *create, "-r,--replication-factor", create_flags->topic.replication_factor,
       "Number of replicas per partition (default: 3, or the number of nodes if there are fewer)")
       ->type_name("N")
       ->check(CLI::Range(1, 7));
@@ -244,11 +296,11 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
             flags.client.output);
       });
   alter->add_option("NAME", alter_flags->topic.name, "Topic name")->required();
-  AddNumber(*alter, "--replication-factor", alter_flags->replication_factor,
+  AddNumber(*alter, "-r,--replication-factor", alter_flags->replication_factor,
             "Number of replicas per partition; 0 for the cluster default")
       ->type_name("N")
       ->check(CLI::Range(0, 7));
-  AddNumber(*alter, "--partitions", alter_flags->partition_count,
+  AddNumber(*alter, "-p,--partitions", alter_flags->partition_count,
             "Increase the number of partitions to this value. Existing keys may then map to "
             "different partitions")
       ->type_name("N")
@@ -261,19 +313,10 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
       ->allow_extra_args(false);
 
   auto [remove, delete_flags] = AddAdminSubcommand<TopicFlags>(
-      *topic, chosen, "delete", "Delete a topic and its records",
-      [](Admin& admin, const TopicFlags& flags) {
-        absl::Status status = admin.DeleteTopic(flags.topic.name);
-        if (status.ok()) {
-          if (flags.client.output == OutputFormat::kJson) {
-            std::cout << base::DumpJson(Json{{"deleted", flags.topic.name}}) << '\n';
-          } else {
-            std::cout << "deleted " << flags.topic.name << '\n';
-          }
-        }
-        return status;
-      });
+      *topic, chosen, "delete", "Delete a topic and its records", DeleteTopic);
   remove->add_option("NAME", delete_flags->topic.name, "Topic name")->required();
+  remove->add_flag("--dry-run", delete_flags->dry_run, "Show the changes without applying them");
+  AddYesFlag(*remove, delete_flags->yes);
 
   auto [records, records_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "delete-records", "Permanently delete the oldest records of a topic",
@@ -285,9 +328,10 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
                    "records of each partition; end deletes all records")
       ->type_name("POSITION")
       ->required();
-  AddNumber(*records, "--partition", records_flags->partitions,
+  AddNumber(*records, "-p,--partition", records_flags->partitions,
             "Limit the deletion to this partition; may be repeated")
       ->type_name("N");
+  AddYesFlag(*records, records_flags->yes);
 }
 
 }  // namespace cairn::apps

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
+#include "apps/interactive.h"
 #include "apps/new_password.h"
 #include "apps/report.h"
 #include "base/json.h"
@@ -31,6 +32,7 @@ constexpr std::string_view kPasswordsNotInUse =
 struct UserFlags {
   std::string name;
   std::string new_password_file;
+  bool yes = false;
   ClientFlags client;
 };
 
@@ -96,16 +98,24 @@ absl::Status List(Admin& admin, const UserFlags& flags) {
     std::cout << base::DumpJson(Json{{"users", std::move(users)}, {"in_use", info.in_use}}) << '\n';
     return absl::OkStatus();
   }
+  TextRows rows = {{"USER", "MECHANISMS", "PASSWORD SET"}};
   for (const UserInfo& user : info.users) {
-    std::cout << base::Printable(user.name) << "  " << absl::StrJoin(user.mechanisms, ",")
-              << "  set " << Rfc3339(user.set_ms) << '\n';
+    rows.push_back(
+        {base::Printable(user.name), absl::StrJoin(user.mechanisms, ","), Rfc3339(user.set_ms)});
+    const auto& row = rows.back();
+    if (!PrintsToTerminal()) std::cout << row[0] << "  " << row[1] << "  set " << row[2] << '\n';
   }
+  if (PrintsToTerminal()) std::cout << AlignedTable(rows);
   if (info.users.empty()) std::cerr << "the cluster has no users\n";
   if (!info.in_use) std::cerr << kPasswordsNotInUse << '\n';
   return absl::OkStatus();
 }
 
-absl::Status Delete(Admin& admin, const UserFlags& flags) { return admin.DeleteUser(flags.name); }
+absl::Status Delete(Admin& admin, const UserFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(
+      Confirm("Delete the user " + Printable(flags.name), flags.client, flags.yes));
+  return admin.DeleteUser(flags.name);
+}
 
 }  // namespace
 
@@ -128,6 +138,7 @@ void AddUserCommand(CLI::App& app, Chosen& chosen) {
   const auto [command, flags] = AddAdminSubcommand<UserFlags>(
       *user, chosen, "delete", "Delete a user and close its connections", Delete);
   command->add_option("NAME", flags->name, "User name")->required();
+  AddYesFlag(*command, flags->yes);
 }
 
 }  // namespace cairn::apps

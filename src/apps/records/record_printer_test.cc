@@ -13,7 +13,7 @@ namespace {
 std::string Print(const RecordPrinter& printer, std::string_view topic, int32_t partition) {
   std::string out = "before\n";
   printer.Append({.offset = 7, .timestamp_ms = 9, .key = "k", .value = "v"}, topic, partition,
-                 decoding::RecordDecoder("", "orders"), out);
+                 decoding::RecordDecoder({}, "orders"), out);
   return out.substr(std::string("before\n").size());
 }
 
@@ -40,7 +40,7 @@ TEST(RecordPrinterTest, TextHasTheKeyWhenThereIsASeparator) {
 TEST(RecordPrinterTest, PrintsBinaryRecordsAsJsonWhereThereIsASchema) {
   const env::TemporaryDirectory folder;
   std::ofstream(folder.path() + "/orders.cbor").flush();
-  const decoding::RecordDecoder decoder(folder.path(), "orders");
+  const decoding::RecordDecoder decoder({.folder = folder.path()}, "orders");
   const auto print = [&](const char* format, const std::string& value) {
     std::string out;
     RecordPrinter(format, "")

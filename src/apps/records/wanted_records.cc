@@ -6,8 +6,10 @@
 
 namespace cairn::apps {
 
-absl::StatusOr<WantedRecords> WantedRecords::Make(std::string_view text, std::string_view field) {
+absl::StatusOr<WantedRecords> WantedRecords::Make(std::string_view text, std::string_view field,
+                                                  const std::optional<std::string>& key) {
   CAIRN_ASSIGN_OR_RETURN(console::RecordFilter filter, console::RecordFilter::Make(text, field));
+  if (key) filter.RequireKey(*key);
   return WantedRecords(std::move(filter));
 }
 

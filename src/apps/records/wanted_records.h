@@ -1,7 +1,9 @@
-// WantedRecords: which records `cairn consume` prints: --find and --field. The console's search
-// finds the same.
+// WantedRecords: which records `cairn consume` prints: --key, --find and --field. The console's
+// search finds the same.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
@@ -14,7 +16,8 @@ namespace cairn::apps {
 class WantedRecords {
  public:
   // Errors: as RecordFilter::Make.
-  static absl::StatusOr<WantedRecords> Make(std::string_view text, std::string_view field);
+  static absl::StatusOr<WantedRecords> Make(std::string_view text, std::string_view field,
+                                            const std::optional<std::string>& key);
 
   // Matches the record's bytes, or their decoded form.
   bool Has(const ConsumedRecord& record, const decoding::RecordDecoder& decoder) const;

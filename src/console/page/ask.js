@@ -1,4 +1,4 @@
-// Asks the node for records. A new question ends the one before: no other answer is shown.
+// Requests to the node. A new request for records cancels the previous one, so that a late response is never shown.
 const kWhole = 1 << 20;
 
 let question = new AbortController();
@@ -18,7 +18,16 @@ export async function ask(path, parameters, signal) {
   throw Object.assign(new Error(answer.error), { code: answer.code, reason: answer.reason, details: answer.details ?? {} });
 }
 
-const isCut = (record) => [record, ...(record.headers ?? [])].some((part) =>
+/** Calls an RPC, such as "cairn.v1.Admin/ListUsers". No other website can send this content type. @param {string} method */
+export async function call(method, request) {
+  const response = await fetch(`/${method}`, { method: "POST", headers: { "Content-Type": "application/json", "Connect-Protocol-Version": "1" },
+    body: JSON.stringify(request) });
+  const answer = await response.json();
+  if (!response.ok) throw new Error(answer.message ?? `the node returned ${response.status}`);
+  return answer;
+}
+
+export const isCut = (record) => [record, ...(record.headers ?? [])].some((part) =>
   ["key", "value", "name", "key_json", "value_json"].some((name) => part[`${name}_bytes`] !== undefined)) || record.headers_count !== undefined;
 
 // The record with all that it holds.

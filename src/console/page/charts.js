@@ -1,7 +1,9 @@
 // Small charts of the last two minutes, or of an hour: one line or two, the newest number, and the highest.
 import { el, setAttribute, setText, svg } from "./dom.js";
+import { clock } from "./format.js";
 
 const kPoints = 60;
+const kRecentStepMs = 2_000; // as often as the metrics are read
 const kWidth = 240;
 const kHeight = 48;
 const kTop = 3; // so that the highest line is not cut
@@ -25,9 +27,11 @@ class Chart {
     this.area = svg("path", { class: "area" });
     this.picture = svg("svg", { viewBox: `0 0 ${kWidth} ${kHeight}`, preserveAspectRatio: "none", role: "img" });
     this.picture.append(this.area, ...this.paths);
+    this.ticks = [0, 1, 2].map(() => el("span"));
     this.element = el("figure", { class: "chart" },
       el("figcaption", {}, title, this.highest),
-      el("div", { class: "values" }, ...this.values.map(({ element }) => element)), this.picture);
+      el("div", { class: "values" }, ...this.values.map(({ element }) => element)), this.picture,
+      el("div", { class: "axis", "aria-hidden": "true" }, ...this.ticks));
     this.draw();
   }
 
@@ -64,6 +68,8 @@ class Chart {
     });
     this.area.setAttribute("d", area(history[0], highest));
     setText(this.highest, known ? `max ${text(highest)}` : "");
+    const spanMs = (kPoints - 1) * (this.hour === undefined ? kRecentStepMs : 60_000);
+    this.ticks.forEach((tick, i) => setText(tick, clock(Date.now() - spanMs * (1 - i / 2)).slice(0, this.hour === undefined ? 8 : 5)));
     const now = this.lines.map(({ name }, i) => `${name ?? "now"} ${text(history[i].at(-1))}`).join(", ");
     setAttribute(this.picture, "aria-label", `${this.title}: ${now}; at most ${text(highest)} ${this.hour === undefined ? "in the last two minutes" : "in the last hour"}`);
   }

@@ -90,6 +90,17 @@ export function reconcile(parent, items, keyOf, make) {
   parent.kept = after;
 }
 
+let toastTimer;
+
+/** Confirms a finished action, visibly and to screen readers. @param {string} text */
+export function confirmAction(text) {
+  const toast = byId("toast");
+  toast.hidden = false;
+  setText(toast, text);
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => { toast.hidden = true; }, 6_000);
+}
+
 // Says something to who does not see it.
 export function announce(text) {
   byId("announcer").textContent = plain(text);

@@ -1,4 +1,4 @@
-// The records that are shown, whole, as a file.
+// Records, untruncated, as a file.
 import { wholeOf } from "./ask.js";
 
 // As `cairn consume --format json` prints them, and `cairn produce --jsonl` takes them.
@@ -7,9 +7,10 @@ export const toJsonLines = (records) => records.map(({ topic, partition, offset,
 
 // Spreadsheets run a cell that begins like a formula; with an apostrophe before it, it is text.
 const asText = (text) => (/^[=+\-@\t\r]/.test(text) && !/^[+-]?\d+(\.\d+)?$/.test(text) ? `'${text}` : text);
+// Some spreadsheets also split at semicolons and tabs.
 const cell = (value) => {
   const text = asText(String(value ?? ""));
-  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 };
 
 const kColumns = ["topic", "partition", "offset", "time", "key", "value", "key_base64", "value_base64", "headers"];

@@ -57,6 +57,28 @@ export function span(seconds) {
   return `${Math.max(1, Math.round(seconds))} s`;
 }
 
+export const kTimeUnits = { days: 86_400_000, hours: 3_600_000, minutes: 60_000, seconds: 1000, ms: 1 };
+export const kSizeUnits = { GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6, KiB: 1024, bytes: 1 };
+
+/**
+ * A setting in the largest unit that divides it, so that it is not rounded.
+ * @param {number} value @param {Record<string, number>} units @returns {[number, string]}
+ */
+export function inExactUnit(value, units) {
+  const [unit, size] = Object.entries(units).find(([, one]) => value % one === 0);
+  return [value / size, unit];
+}
+
+/** "30 days", "10 GB". @param {number} value @param {Record<string, number>} units */
+export function settingText(value, units) {
+  if (value < 0) return "unlimited";
+  const [number, unit] = inExactUnit(value, units);
+  return `${count(number)} ${number === 1 && unit !== "ms" ? unit.replace(/s$/, "") : unit}`;
+}
+
+/** The sum; null if there are no values or one is unknown, because a partial sum would mislead. @param {?number[]} values */
+export const totalOf = (values) => (values.length === 0 || values.some((value) => value == null) ? null : values.reduce((sum, value) => sum + value, 0));
+
 const padded = (number, width = 2) => String(number).padStart(width, "0");
 
 // The time of day, here.

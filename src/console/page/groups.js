@@ -1,20 +1,29 @@
-// The consumer groups, each of which opens to its members and to what it has read. How far they are
-// behind is in the metrics of all nodes; who is in them, the node that coordinates a group says.
-// Names are whatever clients call themselves: they are shown as text.
+// The consumer groups, each of which opens to its members and offsets. The list comes from the metrics of all nodes, and the details
+// from the group's coordinator. Clients choose all names, so they are shown as text.
+import { ask, call } from "./ask.js";
 import { makeCharts } from "./charts.js";
 import { byId, el, inputById, reconcile, setAttribute, setText } from "./dom.js";
 import { count, kNothing, plural, scaled, short, span } from "./format.js";
-import { resetGroup } from "./manage.js";
-import { partitionKey } from "./metrics.js";
+import { deleteGroup, resetGroup, skipRecord } from "./group_actions.js";
+import { partitionKey, sumLags } from "./metrics.js";
 import { kPageSize, makePager } from "./pager.js";
+import { actionsOn } from "./session.js";
+import { makeTable, stateCell } from "./tables.js";
+import { goTo } from "./views.js";
 
 const kPast = 60; // readings, as many as a chart shows
+const kMostDescribed = 50; // groups, for a user who cannot read the metrics
 
-const open = new Map(); // name → {answer} or {error} of /groups.json; null until there is one
-const named = new Set(); // asked for by name, whether or not the metrics have them
+const open = new Map(); // name → {answer, actions} or {error}; null until there is a response
+const named = new Set(); // asked for by name, whether or not they are listed
 const past = new Map(); // name → its last readings
+let listed = new Map(); // as ClusterMetrics.groups
+let missing = "Loading…"; // why the list is incomplete; "" if it is complete
 let reopen = () => {};
 let pages;
+
+export const listedGroups = () => listed;
+export const groupsNote = () => missing;
 
 // `onFilter()` shows all of this again; `onOpen()` asks for the groups that are open, too.
 export function setUpGroups({ onFilter, onOpen }) {
@@ -33,6 +42,7 @@ export function setUpGroups({ onFilter, onOpen }) {
 
 // Shows a group with its details, whether or not it is listed.
 export function openGroup(name) {
+  goTo("groups");
   named.add(name);
   if (!open.has(name)) open.set(name, null);
   inputById("group-name").value = name;
@@ -43,23 +53,41 @@ export function openGroup(name) {
 const kOrder = { bad: 0, warn: 1, ok: 2, plain: 3 };
 
 // [{name, lag, word, kind}] of groups that have something left to read, those that need help first.
-export function groupsBehind(metrics) {
-  const behind = [...metrics.groups()].filter(([, { lag }]) => lag > 0).map(([name, { lag, members }]) => {
-    const [word, kind] = progressOf(past.get(name) ?? [], members);
+export function groupsBehind() {
+  const behind = [...listed].filter(([, { lag }]) => lag > 0).map(([name, { lag, members }]) => {
+    const [word, kind] = progressOfGroup(name, members);
     return { name, lag, word, kind };
   });
   return behind.sort((a, b) => kOrder[a.kind] - kOrder[b.kind] || b.lag - a.lag);
 }
 
-export const groupsToAsk = () => [...open.keys()];
-
-// What /groups.json said of a group: {answer} or {error}.
-export function takeGroup(name, said) {
+export const loadOpenGroups = (signal) => Promise.all([...open.keys()].map(async (name) => {
+  const said = await ask("/groups.json", { group: name }, signal).then(async (answer) => {
+    const objects = [`group:${name}`, ...new Set(answer.partitions.map(({ topic }) => topic))];
+    return { answer, actions: new Map(await Promise.all(objects.map(async (object) => /** @type {const} */ ([object, await actionsOn(object)])))) };
+  }).catch((error) => ({ error: error.message }));
   if (open.has(name)) open.set(name, said);
+}));
+
+// Lists the groups for a user who may describe them, but not the cluster.
+export async function loadPermittedGroups(signal) {
+  try {
+    const { groups = [] } = await call("cairn.v1.Groups/ListGroups", {});
+    const described = await Promise.all(groups.map(async ({ group, state, members = 0 }, i) => {
+      const answer = i < kMostDescribed ? await ask("/groups.json", { group }, signal).catch(() => undefined) : undefined;
+      return [group, { state, members, read: null, ...sumLags(answer?.partitions ?? []) }];
+    }));
+    takeGroups(new Map(described), groups.length > kMostDescribed ? `The lag is shown for the first ${kMostDescribed} groups; open another one to see its lag.` : "");
+  } catch (error) {
+    takeGroups(new Map(), `The consumer groups are unknown: ${error.message}`);
+  }
 }
 
-// Remembers a reading of each group, for its charts.
-export function takeReadings(groups, ms = performance.now()) {
+/** Takes the current list, and remembers a reading of each group. @param {Map<string, any>} groups @param {string} note why it is incomplete */
+export function takeGroups(groups, note) {
+  const ms = performance.now();
+  listed = groups;
+  missing = note;
   for (const name of past.keys()) if (!groups.has(name)) past.delete(name);
   for (const [name, { lag, read }] of groups) {
     if (!past.has(name)) past.set(name, []);
@@ -71,41 +99,35 @@ export function takeReadings(groups, ms = performance.now()) {
 
 // ---- one group ----
 
-const kTrendMs = 30_000; // what came in and was read for so long tells where it goes
-const kOnItsWay = 5; // seconds of reading that are no delay
+// Lag rises between commits and drops at each, so only its lowest values over several commits show a trend.
+const kTrendMs = 70_000;
+const kLeastTrendSeconds = 12;
+const kOnItsWay = 10; // seconds of reading that are no delay
 
-// Whether a group keeps up, in words, and of which kind that is; from readings {lag, read, ms}.
+/** Whether a group keeps up, as [word, kind]. @param {{lag: ?number, read: ?number, ms: number}[]} readings */
 export function progressOf(readings, members) {
   const last = readings.at(-1);
   if (last === undefined || last.lag === null) return ["", "plain"];
   if (last.lag === 0) return ["caught up", "ok"];
   if (members === 0) return ["no consumers", "warn"];
-  const first = readings.find(({ lag, ms }) => lag !== null && last.ms - ms <= kTrendMs);
-  const seconds = (last.ms - first.ms) / 1000;
-  if (seconds < 4) return ["", "plain"];
-  const growth = (last.lag - first.lag) / seconds;
-  if (last.lag <= (last.read ?? 0) * kOnItsWay) return ["keeps up", "ok"];
+  const recent = readings.filter(({ lag, ms }) => lag !== null && last.ms - ms <= kTrendMs);
+  const seconds = (last.ms - recent[0].ms) / 1000;
+  if (seconds < kLeastTrendSeconds) return ["", "plain"];
+  const lowest = (some) => some.reduce((low, one) => (one.lag < low.lag ? one : low));
+  const middle = last.ms - seconds * 500;
+  const [before, now] = [lowest(recent.filter(({ ms }) => ms < middle)), lowest(recent.filter(({ ms }) => ms >= middle))];
+  const read = recent.reduce((sum, one) => sum + (one.read ?? 0), 0) / recent.length;
+  if (now.lag <= read * kOnItsWay) return ["keeps up", "ok"];
+  const growth = (now.lag - before.lag) / Math.max((now.ms - before.ms) / 1000, seconds / 2);
   if (growth >= 0.5) return [`falls behind by ${short(growth)}/s`, "bad"];
   if (growth > -0.5) return ["does not catch up", "warn"];
   return [`caught up in ${span(last.lag / -growth)}`, "ok"];
 }
 
+export const progressOfGroup = (name, members) => progressOf(past.get(name) ?? [], members);
+
 const kStateKinds = { Stable: "ok", Empty: "plain", PreparingRebalance: "warn", CompletingRebalance: "warn" };
 const kGroupColumns = ["Members", "Partitions", "Read /s", "Lag"];
-
-// A partition of the group: the end is the furthest that anybody knows, which is its leader.
-function furthest(row, partitions) {
-  const seen = partitions.get(partitionKey(row))?.highWatermark;
-  const ends = [row.end, seen].filter((end) => end != null);
-  const end = ends.length === 0 ? null : Math.max(...ends);
-  const read = row.committed ?? partitions.get(partitionKey(row))?.logStart ?? null;
-  return { ...row, end, lag: end === null || read === null ? null : Math.max(0, end - read) };
-}
-
-const total = (values) => {
-  const known = values.filter((value) => value != null);
-  return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0);
-};
 
 function makeGroup({ name }) {
   const button = el("button", { type: "button", class: "opener", "aria-expanded": "false", onclick: () => {
@@ -114,21 +136,19 @@ function makeGroup({ name }) {
     reopen();
   } }, name);
   const cells = kGroupColumns.map((label) => el("td", { role: "cell", class: "number", "data-label": label }, kNothing));
-  const state = el("span");
-  const progress = el("span");
+  const progress = stateCell((members) => progressOfGroup(name, members))();
+  const state = stateCell((word) => [word ?? "unknown", kStateKinds[word] ?? "warn"])();
   const element = el("tr", { role: "row" }, el("th", { role: "rowheader", scope: "row", class: "code foreign" }, button), ...cells,
-    el("td", { role: "cell", "data-label": "Progress" }, progress), el("td", { role: "cell", "data-label": "State" }, state));
-  const update = ({ seen, answer, rows }) => {
+    el("td", { role: "cell", "data-label": "Progress" }, progress.element), el("td", { role: "cell", "data-label": "State" }, state.element));
+  const update = ({ seen, answer }) => {
     setAttribute(button, "aria-expanded", open.has(name));
-    const lag = seen?.lag ?? (rows && total(rows.map((row) => row.lag)));
-    const values = [count(answer?.members.length ?? seen?.members), count(seen?.partitions ?? rows?.length), short(seen?.read ?? null), count(lag)];
+    // An open group shows the sum of the rows below it.
+    const sums = answer?.left_out === 0 ? sumLags(answer.partitions) : seen;
+    const members = answer?.members.length ?? seen?.members;
+    const values = [count(members), count(sums?.partitions), short(seen?.read ?? null), count(sums?.lag)];
     cells.forEach((cell, i) => setText(cell, values[i]));
-    const [going, kind] = progressOf(past.get(name) ?? [], answer?.members.length ?? seen?.members);
-    setText(progress, going === "" ? kNothing : going);
-    setAttribute(progress, "class", going === "" ? "" : `state ${kind}`);
-    const word = answer?.state ?? seen?.state;
-    setText(state, word ?? "not known");
-    setAttribute(state, "class", `state ${kStateKinds[word] ?? "warn"}`);
+    progress.update(members);
+    state.update(answer?.state ?? seen?.state);
   };
   return { element, update };
 }
@@ -147,22 +167,6 @@ function readsText(reads) {
   }).join("; ");
 }
 
-function makeRow(columns) {
-  const cells = columns.map((kind, i) => el(i === 0 ? "th" : "td", { scope: i === 0 ? "row" : undefined, class: kind }));
-  return { element: el("tr", {}, ...cells), update: ({ values }) => cells.forEach((cell, i) => setText(cell, values[i])) };
-}
-
-// A table within what opens: {element, update(items)}, with items {key, values}.
-function makeTable(caption, columns) {
-  const kinds = columns.map(([, kind]) => kind);
-  const body = el("tbody");
-  const table = el("table", {}, el("caption", { class: "unseen" }, caption),
-    el("thead", {}, el("tr", {}, ...columns.map(([label, kind]) =>
-      el("th", { scope: "col", class: kind === "number" ? kind : undefined }, label)))), body);
-  const element = el("div", { class: "scroller", tabindex: "0", role: "region", "aria-label": caption }, table);
-  return { element, update: (items) => reconcile(body, items, ({ key }) => key, () => makeRow(kinds)) };
-}
-
 function makeDetails({ name }) {
   const note = el("p", { class: "note" });
   const chartBox = el("div", { class: "charts" });
@@ -171,20 +175,49 @@ function makeDetails({ name }) {
     { title: "Read", lines: [{ field: "read" }], show: (number) => [scaled(number)[0], `${scaled(number)[1]}/s`] },
   ], past.get(name) ?? []);
   let drawn = past.get(name)?.at(-1);
-  const members = makeTable(`Members of ${name}`, [["Client", "code foreign"], ["Host", "code foreign"], ["Reads", "foreign"], ["Member", "code foreign"]]);
-  const partitions = makeTable(`Offsets of ${name}`, [["Topic", "code foreign"], ["Partition", "number"], ["Committed", "number"],
-    ["End", "number"], ["Lag", "number"], ["Read by", "code foreign"]]);
-  let topics = [];
-  const reset = el("button", { type: "button", class: "small", hidden: true, "aria-label": `Reset offsets of ${name}`, onclick: () => resetGroup(name, topics, reopen) }, "Reset offsets…");
-  const update = ({ said, answer, rows }) => {
-    topics = [...new Set((rows ?? []).map(({ topic }) => topic))];
+  const failure = el("p", { class: "alert bad", role: "alert", hidden: true });
+  const fail = (error) => {
+    failure.hidden = false;
+    setText(failure, error.message);
+  };
+  const members = makeTable(`Members of ${name}`, [
+    { label: "Client", kind: "code foreign", text: (member) => member.client_id },
+    { label: "Host", kind: "code foreign", text: (member) => member.host },
+    { label: "Assignment", kind: "foreign", text: ({ reads }) => (reads.length === 0 ? "none" : readsText(reads)) },
+    { label: "Member ID", kind: "code foreign", text: (member) => member.instance ?? member.id },
+  ], (member) => member.id);
+  let topics = []; // whose offsets the user may reset
+  const makeSkip = (row) => {
+    const element = el("button", { type: "button", class: "small", title: `Skip the next record of ${row.topic}, partition ${row.partition}`, onclick: () => {
+      failure.hidden = true;
+      skipRecord(name, row, reopen).catch(fail);
+    } }, "Skip…");
+    return { element, update: ({ topic, lag }) => { element.hidden = !(lag > 0) || !topics.includes(topic); } };
+  };
+  const partitions = makeTable(`Offsets of ${name}`, [
+    { label: "Topic", make: ({ topic }) => ({ element: el("a", { class: "code foreign", href: `#topic/${topic}` }, topic), update: () => {} }) },
+    ...[["Partition", "partition"], ["Committed", "committed"], ["End", "end"], ["Lag", "lag"]].map(([label, field]) =>
+      ({ label, kind: "number", text: (row) => count(row[field]) })),
+    { label: "Client", kind: "code foreign", text: (row) => row.client },
+    { label: "Next record", kind: "optional", make: makeSkip },
+  ], partitionKey);
+  const reset = el("button", { type: "button", class: "small", hidden: true, onclick: () => resetGroup(name, topics, reopen) }, "Reset offsets…");
+  const remove = el("button", { type: "button", class: "small", hidden: true, onclick: () => deleteGroup(name, () => {
+    open.delete(name);
+    named.delete(name);
+    listed.delete(name);
+    reopen();
+  }) }, "Delete group…");
+  const update = ({ said, answer }) => {
+    const rows = answer?.partitions ?? [];
+    const mayDo = (action, object = `group:${name}`) => said?.actions?.get(object)?.includes(action) ?? false;
+    topics = mayDo("consume") ? [...new Set(rows.map(({ topic }) => topic))].filter((topic) => mayDo("consume", topic)) : [];
     reset.hidden = topics.length === 0;
+    remove.hidden = !mayDo("delete");
     const reading = past.get(name)?.at(-1);
     if (reading !== undefined && reading !== drawn) charts.push(reading);
     drawn = reading;
     chartBox.hidden = reading === undefined;
-    members.element.hidden = !(answer?.members.length > 0);
-    partitions.element.hidden = !(rows?.length > 0);
     const notes = [];
     if (said === null) notes.push("Loading members…");
     else if (answer === undefined) notes.push(said.error);
@@ -194,24 +227,19 @@ function makeDetails({ name }) {
       if (answer.left_out > 0) notes.push(`${plural(answer.left_out, "partition")} more are not shown.`);
     }
     setText(note, notes.join(" "));
-    if (answer === undefined) return;
-    const clients = new Map(answer.members.map((member) => [member.id, member.client_id]));
-    members.update(answer.members.map((member) => ({ key: member.id, values: [member.client_id, member.host,
-      member.reads.length === 0 ? "nothing" : readsText(member.reads), member.instance ?? member.id] })));
-    partitions.update(rows.map((row) => ({ key: partitionKey(row), values: [row.topic, count(row.partition), count(row.committed),
-      count(row.end), count(row.lag), row.member === null ? "nobody" : clients.get(row.member) ?? row.member] })));
+    const clients = new Map(answer?.members.map((member) => [member.id, member.client_id]));
+    members.update(answer?.members ?? []);
+    partitions.update(rows.map((row) => ({ ...row, client: row.member === null ? kNothing : clients.get(row.member) ?? row.member })));
   };
-  const element = el("tr", { role: "row", class: "detail" },
-    el("td", { role: "cell", colspan: String(kGroupColumns.length + 3) }, el("div", { class: "details" }, note, el("div", { class: "controls" }, reset), chartBox, members.element, partitions.element)));
+  const element = el("tr", { role: "row", class: "detail" }, el("td", { role: "cell", colspan: String(kGroupColumns.length + 3) },
+    el("div", { class: "details" }, note, el("div", { class: "controls" }, reset, remove), failure, chartBox, members.element, partitions.element)));
   return { element, update };
 }
 
 // ---- all of them ----
 
-// `metrics` may know nothing: who may not see the cluster asks for groups by name.
-export function showGroups(metrics) {
-  const groups = metrics.groups();
-  const ends = metrics.partitions();
+export function showGroups() {
+  const groups = listed;
   const wanted = inputById("group-name").value.trim().toLowerCase();
   const lagOf = (name) => groups.get(name)?.lag ?? -1;
   const names = [...new Set([...groups.keys(), ...named])].sort().sort((a, b) => lagOf(b) - lagOf(a))
@@ -220,18 +248,12 @@ export function showGroups(metrics) {
   for (const name of names.slice(pages.skip(), pages.skip() + kPageSize)) {
     const said = open.get(name) ?? null;
     const answer = said?.answer;
-    const rows = answer?.partitions.map((row) => furthest(row, ends));
-    items.push({ kind: "group", name, seen: groups.get(name), answer, rows });
-    if (open.has(name)) items.push({ kind: "details", name, said, answer, rows });
+    items.push({ kind: "group", name, seen: groups.get(name), answer });
+    if (open.has(name)) items.push({ kind: "details", name, said, answer });
   }
   reconcile(byId("group-rows"), items, ({ kind, name }) => `${kind} ${name}`,
     (item) => (item.kind === "group" ? makeGroup(item) : makeDetails(item)));
   byId("group-table").hidden = items.length === 0;
-  const notes = [];
-  const all = metrics.groupCount();
-  if (items.length === 0 && all !== null) notes.push(wanted === "" ? "There are no consumer groups." : "No listed group matches the filter.");
-  if (all > groups.size) notes.push(`${plural(all - groups.size, "group")} more are not listed: find them by their full names.`);
-  if (all === null && groups.size === 0) notes.push("Find a group by its full name.");
-  setText(byId("groups-note"), notes.join(" "));
+  setText(byId("groups-note"), missing || (items.length > 0 ? "" : wanted === "" ? "There are no consumer groups." : "No group matches the filter."));
   pages.show(names.length);
 }

@@ -1,19 +1,22 @@
 // Asks the node how things are, every other second, and has it shown.
+import { ask } from "./ask.js";
 import { makeCharts } from "./charts.js";
-import { byId, chosenValue, el, reconcile, setText } from "./dom.js";
+import { byId, chosenValue, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
-import { groupsToAsk, setUpGroups, showGroups, takeGroup, takeReadings } from "./groups.js";
-import { setUpManagement } from "./manage.js";
+import { listedGroups, loadOpenGroups, loadPermittedGroups, setUpGroups, showGroups, takeGroups } from "./groups.js";
 import { ClusterMetrics, readingsOf, secondsUntilFull, summariesOf } from "./metrics.js";
 import { showAlerts, showIdentity, showMembers, showNodes } from "./overview.js";
-import { browseRecords, setUpRecords } from "./records.js";
+import { setUpRecords } from "./records.js";
+import { loadSession, may, session } from "./session.js";
 import { setUpSummary, showSummary } from "./summary.js";
-import { setUpTopics, showTopics, topicQuery, topicsToAsk } from "./topics.js";
-import { currentView, goTo, setUpViews } from "./views.js";
+import { loadTopic, setUpTopicPage, showTopicPage } from "./topic_page.js";
+import { setUpTopics, showTopics, topicQuery } from "./topics.js";
+import { loadUsers, setUpUsers } from "./users.js";
+import { currentView, goTo, setUpViews, viewArgument } from "./views.js";
 
 const kEveryMs = 2_000;
 const kSoonMs = 200; // until it is known of whom to ask
-const kRefusedEveryMs = 10_000;
+const kSessionEveryMs = 30_000;
 const kTimeoutMs = 8_000;
 const kRelayAgainMs = 60_000;
 
@@ -36,7 +39,11 @@ const charts = makeCharts(byId("charts"), [
 let status; // the last answer of /status.json
 let answeredMs; // when it came
 
-const get = (path) => fetch(path, { cache: "no-store", signal: AbortSignal.timeout(kTimeoutMs) });
+const inTime = () => AbortSignal.timeout(kTimeoutMs);
+const get = (path) => fetch(path, { cache: "no-store", signal: inTime() });
+
+// The status has no nodes for a user who may not describe the cluster.
+const seesCluster = () => status?.nodes !== undefined && status.node.id !== null;
 
 // ---- status ----
 
@@ -48,74 +55,54 @@ function showBanner(text) {
 }
 
 function show() {
+  showGroups();
+  if (currentView() === "topic") showTopicPage(metrics.partitions(), listedGroups());
   if (status === undefined) return;
   showIdentity(status);
+  if (status.listed) showTopics(status, metrics.partitions(), listedGroups());
+  if (status.nodes === undefined) return;
   showAlerts(status);
   showNodes(status, metrics, (id) => untilFull.get(id));
-  if (status.listed) showTopics(status, metrics);
-  showGroups(metrics);
   showMembers(status);
   showSummary(status, metrics);
 }
 
-// Who may not see the cluster may still see groups and records.
-function showRefusal(text) {
-  status = undefined;
-  metrics.keepOnly(new Set());
-  showGroups(metrics);
-  showBanner();
-  document.body.classList.add("refused");
-  if (["topics", "nodes"].includes(currentView())) goTo("overview");
-  const make = () => ({
-    element: el("li", { class: "alert bad" }, el("span", { class: "word" }, "Refused"),
-      el("p", {}, el("strong", {}, text), " Viewing the cluster state requires the describe permission. You can look up ",
-        el("a", { href: "#groups" }, "consumer groups"), " and ", el("a", { href: "#records" }, "records"), " by name, if you have access to them.")),
-    update: () => {},
-  });
-  reconcile(byId("alerts"), [text], (one) => `refused ${one}`, make);
-}
-
-async function askForPartitions(answer) {
-  await Promise.all(topicsToAsk(answer).map(async (name) => {
-    const response = await get(`/status.json?topic=${encodeURIComponent(name)}`);
-    if (!response.ok) return;
-    const [topic] = (await response.json()).topics;
-    if (topic !== undefined) Object.assign(answer.topics.find((one) => one.name === name), topic);
-  }));
+// Hides the views that the user may not see.
+function showSession() {
+  byId("user-line").hidden = session.user === null;
+  setText(byId("user"), session.user ?? "");
+  byId("users-link").hidden = !may("cluster");
+  document.body.classList.toggle("restricted", !may("describe"));
+  const needs = { overview: "describe", nodes: "describe", users: "cluster" }[currentView()];
+  if (needs !== undefined && !may(needs)) goTo("topics", { replace: true });
 }
 
 let questions = 0; // of these, only the last one's answer is shown
+let sessionMs = -Infinity;
 
 // Returns when to ask again, in ms.
 async function pollStatus() {
   const question = ++questions;
-  const listed = currentView() === "topics";
-  const since = answeredMs === undefined ? "" : ` since ${clock(answeredMs)}; the data shown is from that time`;
-  let response;
   try {
-    response = await get(`/status.json?${new URLSearchParams(listed ? topicQuery() : { limit: "0" })}`);
-    const answer = await response.json();
-    if (question !== questions) return kEveryMs;
-    if (response.status === 401 || response.status === 403) {
-      showRefusal(answer.error);
-      return kRefusedEveryMs;
+    if (Date.now() - sessionMs > kSessionEveryMs) {
+      await loadSession(inTime());
+      sessionMs = Date.now();
     }
-    if (!response.ok) {
-      showBanner(`The node says: ${answer.error}${since}.`);
-      return kEveryMs;
-    }
-    await askForPartitions(answer);
+    showSession();
+    const listed = currentView() === "topics";
+    const [answer] = await Promise.all([ask("/status.json", { permitted: 1, ...(listed ? topicQuery() : { limit: 0 }) }, inTime()),
+      currentView() === "topic" && loadTopic(viewArgument(), inTime())]);
     if (question !== questions) return kEveryMs;
     status = { ...answer, listed };
-  } catch {
+  } catch (error) {
     if (question !== questions) return kEveryMs;
-    showBanner(`This node does not answer${since}. Trying again.`);
+    const since = answeredMs === undefined ? "" : ` since ${clock(answeredMs)}; the data shown is from that time`;
+    showBanner(error.code === undefined ? `This node does not answer${since}. Trying again.` : `The node says: ${error.message}${since}.`);
     return kEveryMs;
   }
   answeredMs = Date.now();
   showBanner();
   setText(byId("as-of"), clock(answeredMs));
-  document.body.classList.remove("refused");
   show();
   return kEveryMs;
 }
@@ -139,10 +126,13 @@ async function readMetrics(node) {
 }
 
 async function pollMetrics() {
-  if (status === undefined || status.node.id === null) return kSoonMs;
+  if (!seesCluster()) {
+    metrics.keepOnly(new Set());
+    return kSoonMs;
+  }
   const asked = status.nodes.filter(({ id, reachable }) => id === status.node.id || reachable === true).map(({ id }) => id);
   const read = await Promise.all(asked.map(readMetrics));
-  if (status === undefined) return kEveryMs;
+  if (!seesCluster()) return kEveryMs;
   const answered = new Set(asked.filter((_, i) => read[i]));
   metrics.keepOnly(answered);
   const scope = answered.size === 0 ? "not known now"
@@ -151,7 +141,11 @@ async function pollMetrics() {
     : `of ${plural(answered.size, "node")} of ${status.nodes.length}`;
   setText(byId("rates-scope"), scope);
   charts.push(metrics.summary());
-  takeReadings(metrics.groups());
+  const groups = metrics.groups();
+  const all = metrics.groupCount();
+  const partial = all === null || status.controller_error !== undefined || (answered.size < status.nodes.length && status.totals.leaderless > 0) || answered.size < asked.length;
+  takeGroups(groups, partial ? "Some consumer groups may be missing, because their coordinators do not respond."
+    : all > groups.size ? `${plural(all - groups.size, "more group")} not listed: find them by their full names.` : "");
   show();
   return kEveryMs;
 }
@@ -160,6 +154,8 @@ async function pollMetrics() {
 
 const kHistoryEveryMs = 60_000;
 const untilFull = new Map(); // node → seconds
+const kLeastHistory = 4; // minutes
+let spanChosen = false;
 let summaries = []; // one for each minute
 
 async function readHistory({ id }) {
@@ -176,31 +172,26 @@ const wantsHour = () => chosenValue("span") === "hour";
 const showHour = () => charts.showHour(wantsHour() ? summaries : undefined);
 
 async function pollHistory() {
-  if (status === undefined || status.node.id === null) return kSoonMs;
+  if (!seesCluster()) return kSoonMs;
   const read = await Promise.all(status.nodes.filter(({ reachable }) => reachable !== false).map(readHistory));
   const histories = new Map(read.filter(([, readings]) => readings.length > 0));
   untilFull.clear();
   for (const [id, readings] of histories) untilFull.set(id, secondsUntilFull(readings));
   summaries = histories.size === 0 ? [] : summariesOf(histories);
+  // The charts open with the stored hour, once it has more to show than they would collect.
+  if (!spanChosen && summaries.length >= kLeastHistory) /** @type {HTMLInputElement} */ (document.querySelector('input[value="hour"]')).checked = true;
+  spanChosen = true;
   showHour();
   return kHistoryEveryMs;
 }
 
 // ---- groups ----
 
-async function askForGroup(name) {
-  try {
-    const response = await get(`/groups.json?group=${encodeURIComponent(name)}`);
-    const answer = await response.json();
-    takeGroup(name, response.ok ? { answer } : { error: answer.error });
-  } catch {
-    // The node does not answer, which is said above; what is known of the group stays.
-  }
-}
-
 async function pollGroups() {
-  await Promise.all(groupsToAsk().map(askForGroup));
-  showGroups(metrics);
+  if (status === undefined) return kSoonMs;
+  const lists = !may("describe") && ["groups", "topics", "topic"].includes(currentView());
+  await Promise.all([currentView() === "groups" && loadOpenGroups(inTime()), lists && loadPermittedGroups(inTime())]);
+  show();
   return kEveryMs;
 }
 
@@ -215,25 +206,30 @@ async function keep(poll) {
   }
 }
 
-setUpViews(pollStatus);
-setUpManagement(pollStatus);
-setUpTopics({
-  onAsk: pollStatus,
-  onBrowse: browseRecords,
-  onChange: async () => {
-    if (status === undefined) return;
-    show();
-    if (topicsToAsk(status).length > 0) await askForPartitions(status).then(show, () => {});
-  },
-});
+async function onViewChange() {
+  show();
+  await pollStatus();
+  if (currentView() === "users") loadUsers();
+}
+
+setUpTopics(pollStatus);
+setUpTopicPage(pollStatus);
 setUpGroups({
-  onFilter: () => showGroups(metrics),
+  onFilter: showGroups,
   onOpen: () => {
-    showGroups(metrics);
+    showGroups();
     pollGroups();
   },
 });
+setUpUsers();
+setUpViews(onViewChange);
 setUpRecords();
 setUpSummary();
-for (const choice of document.querySelectorAll('input[name="span"]')) choice.addEventListener("change", showHour);
+for (const choice of document.querySelectorAll('input[name="span"]')) {
+  choice.addEventListener("change", () => {
+    spanChosen = true;
+    showHour();
+  });
+}
+await onViewChange();
 await Promise.all([keep(pollStatus), keep(pollMetrics), keep(pollGroups), keep(pollHistory)]);

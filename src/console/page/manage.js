@@ -1,76 +1,19 @@
-// Changes topics and groups, by the calls that `cairn` makes, with the rights of who looks at the page. Each form shows
-// the command that does the same. Only requests with a type of their own are taken, which no other website can send.
-import { announce, byId, el, setText } from "./dom.js";
+// Creates, edits, empties and deletes topics, with the RPCs that `cairn` uses.
+import { call } from "./ask.js";
+import { input, openDialog, quoted, select } from "./dialog.js";
+import { el } from "./dom.js";
+import { inExactUnit, kSizeUnits, kTimeUnits } from "./format.js";
 
-export async function call(method, request) {
-  const response = await fetch(`/cairn.v1.${method}`, { method: "POST", headers: { "Content-Type": "application/json", "Connect-Protocol-Version": "1" },
-    body: JSON.stringify(request) });
-  const answer = await response.json();
-  if (!response.ok) throw new Error(answer.message ?? `the node returned ${response.status}`);
-  return answer;
-}
+export const kCleanupPolicies = {
+  CLEANUP_POLICY_DELETE: "delete", CLEANUP_POLICY_COMPACT: "compact", CLEANUP_POLICY_COMPACT_AND_DELETE: "compact,delete", CLEANUP_POLICY_NONE: "none",
+};
 
-// As a shell takes it.
-const quoted = (word) => (/^[\w./:=,-]+$/.test(word) && !word.startsWith("-") ? word : `'${word.replaceAll("'", `'\\''`)}'`);
-const commandOf = (words) => ["cairn", ...words].join(" ");
-
-// ---- the dialog ----
-
-// `fields`: elements with a name, some with another `beside` them; `command(values)`: words behind "cairn"; `apply(values)`: does it. `onDone()` follows.
-/**
- * @typedef {Record<string, any>} Values
- * @typedef {{label: string, input: HTMLElement, beside?: HTMLElement, hint?: string}} Field
- * @param {{title: string, text?: string, fields: Field[], verb: string, danger?: boolean,
- *   command: (values: Values) => (string | number)[], apply: (values: Values) => Promise<unknown>, onDone: () => void}} options
- */
-function openDialog({ title, text, fields, verb, danger, command, apply, onDone }) {
-  const error = el("p", { class: "alert bad", role: "alert", hidden: true });
-  const shown = el("code");
-  const submit = el("button", { type: "submit", class: danger ? "danger" : undefined }, verb);
-  const form = el("form", { method: "dialog", autocomplete: "off" }, el("h2", {}, title), ...(text ? [el("p", {}, text)] : []),
-    ...fields.map(({ label, input, beside, hint }) => el("div", { class: "field" }, el("label", {}, label, input), ...(beside ? [beside] : []),
-      ...(hint ? [el("span", { class: "note" }, hint)] : []))),
-    el("p", { class: "note" }, "Equivalent command: ", shown), error,
-    el("div", { class: "controls" }, submit, el("button", { type: "button", onclick: () => dialog.close() }, "Cancel")));
-  const dialog = el("dialog", { "aria-label": title, onclose: () => dialog.remove() }, form);
-  const values = () => Object.fromEntries(new FormData(form));
-  const show = () => setText(shown, commandOf(command(values())));
-  form.addEventListener("input", show);
-  form.addEventListener("submit", async (event) => {
-    event.preventDefault();
-    submit.disabled = true;
-    try {
-      await apply(values());
-      dialog.close();
-      announce(`${title}: done.`);
-      onDone();
-    } catch (failure) {
-      error.hidden = false;
-      setText(error, failure.message);
-    }
-    submit.disabled = false;
-  });
-  document.body.append(dialog);
-  show();
-  dialog.showModal();
-}
-
-const input = (name, attributes = {}) => el("input", { name, ...attributes });
-const select = (name, options, chosen) => el("select", { name, "aria-label": "Unit" },
-  ...options.map(([value, label]) => el("option", { value, selected: value === chosen }, label)));
-
-// ---- settings: numbers with units, and -1 for no limit ----
-
-const kTimes = [["60000", "minutes"], ["3600000", "hours"], ["86400000", "days"], ["-1", "forever"]];
-const kSizes = [["1048576", "MiB"], ["1073741824", "GiB"], ["-1", "no limit"]];
-
-const unitOf = (value, units) => units.findLast(([size]) => size !== "-1" && value % Number(size) === 0)?.[0] ?? units[0][0];
-
-// Without a value the cluster's default is offered, too.
-function limitField(label, name, units, value, hint) {
-  const all = value === undefined ? [["", "default"], ...units] : units;
-  const unit = select(`${name}_unit`, all, value === undefined ? "" : value < 0 ? "-1" : unitOf(value, units));
-  const number = input(name, { type: "number", min: "0", step: "any", value: value >= 0 ? String(value / Number(unit.value)) : "" });
+/** A number with its unit. Without a value, the cluster's default is offered too. @param {Record<string, number>} units @param {string | undefined} text */
+function limitField(label, name, units, text, hint = undefined) {
+  const [amount, chosen] = text === undefined ? ["", ""] : Number(text) < 0 ? ["", "-1"] : inExactUnit(Number(text), units);
+  const options = [...(text === undefined ? [["", "default"]] : []), ...Object.keys(units).map((unit) => [unit, unit]), ["-1", "unlimited"]];
+  const unit = select(`${name}_unit`, options, chosen, { "aria-label": `${label}: unit` });
+  const number = input(name, { type: "number", min: "0", step: "any", value: String(amount) });
   const update = () => {
     number.disabled = unit.value === "" || unit.value === "-1";
     number.required = !number.disabled;
@@ -80,81 +23,100 @@ function limitField(label, name, units, value, hint) {
   return { label, input: number, beside: unit, hint };
 }
 
-const limitOf = (values, name) => (values[`${name}_unit`] === "-1" ? -1 : Math.round(Number(values[name]) * Number(values[`${name}_unit`])));
-
-/** @param {{retentionMs?: string, retentionBytes?: string}} [settings] */
-const settingFields = ({ retentionMs, retentionBytes } = {}) => [
-  limitField("Keep records for", "retention_ms", kTimes, retentionMs && Number(retentionMs)),
-  limitField("Size limit per partition", "retention_bytes", kSizes, retentionBytes && Number(retentionBytes), "The oldest records are deleted first."),
+/** @param {Record<string, any>} [now] the topic's settings */
+const settingFields = (now = {}) => [
+  { label: "Cleanup policy", input: select("cleanup_policy", Object.entries(kCleanupPolicies), now.cleanupPolicy) },
+  limitField("Retention", "retention_ms", kTimeUnits, now.retentionMs),
+  limitField("Size limit per partition", "retention_bytes", kSizeUnits, now.retentionBytes, "The oldest records are deleted first."),
+  { label: "Other Kafka configs", input: el("textarea", { name: "configs", rows: "2", spellcheck: "false", placeholder: "delete.retention.ms=3600000" }),
+    hint: "One KEY=VALUE on each line." },
 ];
-const chosen = (values) => [["retentionMs", "retention_ms"], ["retentionBytes", "retention_bytes"]].filter(([, name]) => values[`${name}_unit`] !== "");
-const settingsOf = (values) => Object.fromEntries(chosen(values).map(([field, name]) => [field, String(limitOf(values, name))]));
-const settingFlags = (values) => chosen(values).flatMap(([, name]) => [`--${name.replace("_", "-")}`, limitOf(values, name)]);
 
-// ---- topics ----
+/** The settings that differ from `now`, for the request and as flags. The others keep following their defaults. @param {Record<string, any>} now */
+function changesOf(values, now) {
+  const settings = {};
+  let flags = "";
+  for (const { field, name, units } of [{ field: "retentionMs", name: "retention_ms", units: kTimeUnits }, { field: "retentionBytes", name: "retention_bytes", units: kSizeUnits }]) {
+    const unit = values[`${name}_unit`];
+    const value = unit === "-1" ? -1 : Math.round(Number(values[name]) * units[unit]);
+    if (unit === "" || value === Number(now[field])) continue;
+    settings[field] = String(value);
+    flags += ` --${name.replace("_", "-")} ${value}`;
+  }
+  if (values.cleanup_policy !== (now.cleanupPolicy ?? "CLEANUP_POLICY_DELETE")) {
+    settings.cleanupPolicy = values.cleanup_policy;
+    flags += ` --cleanup-policy ${kCleanupPolicies[values.cleanup_policy]}`;
+  }
+  const lines = linesOf(values.configs);
+  return { request: () => ({ ...settings, kafkaConfigs: Object.fromEntries(lines.map(splitPair)) }),
+    flags: flags + lines.map((line) => ` --config ${quoted(line)}`).join("") };
+}
+
+/** @param {string} text */
+export const linesOf = (text) => text.split(/\r?\n/).map((line) => line.trim()).filter((line) => line !== "");
+
+/** @param {string} line */
+export function splitPair(line) {
+  const equals = line.indexOf("=");
+  if (equals < 1) throw new Error(`"${line}" is not NAME=VALUE`);
+  return [line.slice(0, equals).trim(), line.slice(equals + 1).trim()];
+}
 
 export function createTopic(onDone) {
   openDialog({
     title: "New topic", verb: "Create", onDone,
     fields: [
-      { label: "Name", input: input("name", { required: true, maxlength: "249", pattern: "[a-zA-Z0-9._\\-]+", spellcheck: "false", autocapitalize: "off" }) },
+      { label: "Name", input: input("name", { required: true, maxlength: "249", pattern: "[a-zA-Z0-9._\\-]+" }) },
       { label: "Partitions", input: input("partitions", { type: "number", min: "1", max: "10000", value: "1", required: true }),
         hint: "Records with the same key go to the same partition, in order." },
       ...settingFields(),
     ],
-    command: (values) => ["topic", "create", quoted(values.name || "NAME"), "--partitions", values.partitions, ...settingFlags(values)],
-    apply: (values) => call("Admin/CreateTopic", { name: values.name, partitionCount: Number(values.partitions), settings: settingsOf(values) }),
-  });
-}
-
-export async function alterTopic(name, onDone) {
-  const { topic } = await call("Admin/DescribeTopic", { name });
-  openDialog({
-    title: `Change ${name}`, verb: "Change", onDone,
-    fields: [
-      { label: "Partitions", input: input("partitions", { type: "number", min: String(topic.partitionCount), max: "10000", value: String(topic.partitionCount), required: true }),
-        hint: "Can only be increased. Existing keys may then map to different partitions." },
-      ...settingFields(topic.settings),
-    ],
-    command: (values) => ["topic", "alter", quoted(name), ...(Number(values.partitions) === topic.partitionCount ? [] : ["--partitions", values.partitions]),
-      ...settingFlags(values)],
-    apply: (values) => call("Admin/AlterTopic", { name, settings: settingsOf(values),
-      ...(Number(values.partitions) === topic.partitionCount ? {} : { partitionCount: Number(values.partitions) }) }),
-  });
-}
-
-export function deleteTopic(name, onDone) {
-  openDialog({
-    title: `Delete ${name}`, text: "This deletes all its records. Type the topic name to confirm.", verb: "Delete", danger: true, onDone,
-    fields: [{ label: "Name", input: input("name", { required: true, spellcheck: "false", autocapitalize: "off" }) }],
-    command: () => ["topic", "delete", quoted(name)],
-    apply: (values) => {
-      if (values.name !== name) throw new Error(`this is not "${name}"`);
-      return call("Admin/DeleteTopic", { name });
+    command: (values) => `cairn topic create ${quoted(values.name || "NAME")} --partitions ${values.partitions}${changesOf(values, {}).flags}`,
+    apply: async (values) => {
+      await call("cairn.v1.Admin/CreateTopic", { name: values.name, partitionCount: Number(values.partitions), settings: changesOf(values, {}).request() });
+      return `Created ${values.name}.`;
     },
   });
 }
 
-// ---- groups ----
-
-export function resetGroup(group, topics, onDone) {
-  /** @param {Values} values */
-  const to = ({ to: where, time }) => (where !== "time" ? { [where]: true } : { timestampMs: String(new Date(time).getTime()) });
-  const time = input("time", { type: "datetime-local", step: "1", disabled: true, required: true, "aria-label": "Time" });
-  const where = el("select", { name: "to", onchange: () => { time.disabled = where.value !== "time"; } },
-    ...[["earliest", "the first record"], ["latest", "the end"], ["time", "a time"]].map(([value, label]) => el("option", { value }, label)));
+/** @param {{name: string, partitionCount: number, settings: Record<string, any>}} topic as DescribeTopic returns it */
+export function alterTopic({ name, partitionCount, settings }, onDone) {
+  const grows = (values) => Number(values.partitions) !== partitionCount;
   openDialog({
-    title: `Reset offsets of ${group}`, text: "The group must have no members: stop its consumers first.", verb: "Set", onDone,
-    fields: [{ label: "Topic", input: el("select", { name: "topic" }, ...topics.map((topic) => el("option", {}, topic))) },
-      { label: "Resume from", input: where, beside: time }],
-    command: (values) => ["group", "reset", quoted(group), "--topic", quoted(values.topic ?? "TOPIC"), "--to",
-      values.to !== "time" ? values.to : values.time ? `${new Date(values.time).getTime()}ms` : "TIME"],
-    apply: (values) => call("Groups/ResetOffsets", { group, topic: values.topic, ...to(values) }),
+    title: `Edit ${name}`, verb: "Save", onDone,
+    fields: [
+      { label: "Partitions", input: input("partitions", { type: "number", min: String(partitionCount), max: "10000", value: String(partitionCount), required: true }),
+        hint: "Can only be increased. Existing keys may then map to different partitions." },
+      ...settingFields(settings),
+    ],
+    command: (values) => `cairn topic alter ${quoted(name)}${grows(values) ? ` --partitions ${values.partitions}` : ""}${changesOf(values, settings).flags}`,
+    apply: async (values) => {
+      await call("cairn.v1.Admin/AlterTopic", { name, settings: changesOf(values, settings).request(), ...(grows(values) && { partitionCount: Number(values.partitions) }) });
+      return `Saved ${name}.`;
+    },
   });
 }
 
-// ---- where it begins ----
-
-export function setUpManagement(onDone) {
-  byId("new-topic").addEventListener("click", () => createTopic(onDone));
+/** A dialog that requires `name` to be typed. @param {string} name @param {import("./dialog.js").DialogOptions} options */
+export function confirmByName(name, options) {
+  openDialog({
+    ...options, danger: true, text: `${options.text} Type the name to confirm.`,
+    fields: [{ label: "Name", input: input("name", { required: true }) }],
+    apply: (values) => {
+      if (values.name !== name) throw new Error(`this is not "${name}"`);
+      return options.apply(values);
+    },
+  });
 }
+
+export const deleteTopic = (name, onDone) => confirmByName(name, {
+  title: `Delete ${name}`, text: "This permanently deletes the topic and all its records.", verb: "Delete", onDone,
+  command: () => `cairn topic delete ${quoted(name)}`,
+  apply: () => call("cairn.v1.Admin/DeleteTopic", { name }).then(() => `Deleted ${name}.`),
+});
+
+export const emptyTopic = (name, onDone) => confirmByName(name, {
+  title: `Empty ${name}`, text: "This permanently deletes all records, and keeps the topic and its configuration.", verb: "Delete records", onDone,
+  command: () => `cairn topic delete-records ${quoted(name)} --before end`,
+  apply: () => call("cairn.v1.Admin/DeleteRecords", { topic: name, last: "0" }).then(() => `Deleted the records of ${name}.`),
+});

@@ -1,5 +1,6 @@
 // The text of /metrics (Prometheus, version 0.0.4) as numbers, and what two of them say about the
 // time between.
+import { totalOf } from "./format.js";
 
 const kUnescaped = { "\\\\": "\\", '\\"': '"', "\\n": "\n" };
 
@@ -77,10 +78,11 @@ const kRequests = "cairn_rpc_requests_total";
 const kDiskFree = "cairn_disk_free_bytes";
 const kMemory = "cairn_process_resident_memory_bytes";
 const kCommitted = "cairn_group_committed_offset";
+const kGroupLag = "cairn_group_lag_records";
 const kGroupGauges = { members: "cairn_group_members", state: "cairn_group_state" };
 const kGroups = "cairn_groups";
 const kGroupStates = ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"];
-const kWanted = new Set([...Object.values(kGroupGauges), kCommitted, kGroups, ...kCounters, ...kGauges, ...kHistograms.map((name) => name + "_bucket"), kRequests, kMemory, kDiskFree,
+const kWanted = new Set([...Object.values(kGroupGauges), kCommitted, kGroupLag, kGroups, ...kCounters, ...kGauges, ...kHistograms.map((name) => name + "_bucket"), kRequests, kMemory, kDiskFree,
   "cairn_connections"]);
 
 // What ended otherwise, but for what clients do on purpose.
@@ -120,6 +122,13 @@ class NodeMetrics {
 }
 
 const add = (a, b) => (a == null ? b : b == null ? a : a + b);
+
+/** The lag of a group, in all and by topic. @param {{topic: string, lag: ?number}[]} rows its partitions */
+export function sumLags(rows) {
+  const topics = new Map();
+  for (const { topic, lag } of rows) topics.set(topic, totalOf([topics.has(topic) ? topics.get(topic) : 0, lag]));
+  return { partitions: rows.length, lag: totalOf([...topics.values()]), topics };
+}
 
 // The readings of all nodes that could be read.
 export class ClusterMetrics {
@@ -180,45 +189,29 @@ export class ClusterMetrics {
     return [...this.nodes.values()].reduce((total, node) => add(total, sum(node.now.metrics, kGroups)), null);
   }
 
-  // Map(name → {members, state, partitions, lag, read}) of the groups that their coordinators list. A
-  // partition ends where the node that knows most says; what was committed since then is no lag. Of a topic of which it
-  // has read something, all other partitions are to be read from their beginning.
+  // Map(name → {members, state, partitions, lag, topics, read}) of the groups that their coordinators list. `topics` maps each
+  // topic to its lag. The coordinators compute the lags; a sum is null if the lag of a committed partition is missing.
   groups() {
     const result = new Map();
-    const at = (name) => result.get(name) ?? result.set(name, { partitions: 0, lag: null, read: null, committed: new Set() }).get(name);
-    const ends = this.partitions();
     for (const node of this.nodes.values()) {
+      const own = new Map();
+      const at = (name) => own.get(name) ?? own.set(name, { lags: new Map(), read: null }).get(name);
+      const series = (name) => node.now.metrics.get(name) ?? [];
       for (const [field, name] of Object.entries(kGroupGauges)) {
-        for (const { labels, value } of node.now.metrics.get(name) ?? []) at(labels.group)[field] = value;
+        for (const { labels, value } of series(name)) at(labels.group)[field] = value;
       }
-      const key = ({ group, topic, partition }) => `${partitionKey({ topic, partition })} ${group}`;
+      const key = (labels) => `${partitionKey(labels)} ${labels.group}`;
       const before = new Map((node.before?.metrics.get(kCommitted) ?? []).map(({ labels, value }) => [key(labels), value]));
-      for (const { labels, value } of node.now.metrics.get(kCommitted) ?? []) {
+      for (const { labels, value } of series(kCommitted)) {
         const group = at(labels.group);
-        group.partitions += 1;
-        group.committed.add(partitionKey(labels));
-        const end = ends.get(partitionKey(labels))?.highWatermark;
-        if (end !== undefined) group.lag = add(group.lag, Math.max(0, end - value));
+        group.lags.set(partitionKey(labels), { topic: labels.topic, lag: null });
         const earlier = before.get(key(labels));
-        // A group that was set back has read nothing.
+        // A group that was reset has read nothing.
         if (earlier !== undefined && node.seconds > 0) group.read = add(group.read, Math.max(0, value - earlier) / node.seconds);
       }
-    }
-    const ofTopics = new Map(); // topic → its partitions
-    for (const key of ends.keys()) {
-      const topic = key.slice(0, key.lastIndexOf("/"));
-      ofTopics.set(topic, [...(ofTopics.get(topic) ?? []), key]);
-    }
-    for (const [, group] of result) {
-      for (const topic of new Set([...group.committed].map((key) => key.slice(0, key.lastIndexOf("/"))))) {
-        for (const key of (ofTopics.get(topic) ?? []).filter((one) => !group.committed.has(one))) {
-          const { highWatermark, logStart = 0 } = ends.get(key);
-          group.partitions += 1;
-          if (highWatermark !== undefined) group.lag = add(group.lag, highWatermark - logStart);
-        }
-      }
-      delete group.committed;
-      group.state = kGroupStates[group.state];
+      for (const { labels, value } of series(kGroupLag)) at(labels.group).lags.set(partitionKey(labels), { topic: labels.topic, lag: value });
+      // While one coordinator takes over from another, both may list a group.
+      for (const [name, { lags, read, members, state }] of own) result.set(name, { members, state: kGroupStates[state], read, ...sumLags([...lags.values()]) });
     }
     return result;
   }

@@ -12,11 +12,23 @@ export function showIdentity(status) {
   setText(byId("own-node"), status.node.name);
   setText(byId("cluster-id"), status.cluster_id.slice(0, 8));
   setAttribute(byId("cluster-id"), "title", status.cluster_id);
-  setText(byId("controller"), status.controller === null ? "none" : nodeText(status, status.controller));
+  if (status.nodes !== undefined) setText(byId("controller"), status.controller === null ? "none" : nodeText(status, status.controller));
+  byId("quorum").hidden = status.controller_error === undefined;
+  if (status.controller_error !== undefined) setText(byId("quorum"), Object.values(quorumAlert(status)).join(" "));
   document.title = `${status.node.name} · cairn`;
 }
 
 // ---- what is amiss ----
+
+const isDown = ({ gossip }) => gossip === "failed" || gossip === "left";
+
+// Without a controller, gossip still tells which nodes are down.
+function quorumAlert({ nodes = [], controller_error: error }) {
+  const down = nodes.filter(isDown).map(({ name }) => name);
+  if (down.length === 0 || 2 * down.length < nodes.length) return { about: "No controller.", why: `${error}. Values that this node cannot know are shown as ${kNothing}.` };
+  return { about: "No quorum.", why: `${new Intl.ListFormat("en").format(down)} ${down.length === 1 ? "does" : "do"} not respond. The cluster cannot be changed, and ` +
+    `partitions without a majority of their replicas cannot be written. Start ${down.length === 1 ? "it" : "these nodes"}, or restore the network.` };
+}
 
 // [{kind: "bad" | "warn" | "wait", about, why}], the worst first. The controller has a line for each cause, with what to
 // do; only without one does this node tell what it sees itself.
@@ -24,7 +36,7 @@ function alertsOf(status) {
   const alerts = [];
   const push = (kind, about, why) => alerts.push({ kind, about, why });
   const alone = status.controller_error !== undefined;
-  if (alone) push("bad", "no controller", `${status.controller_error}. Showing this node's local view`);
+  if (alone) alerts.push({ kind: "bad", ...quorumAlert(status), section: "CairnNoController" });
   for (const node of status.nodes) {
     if (node.state === "draining") push("warn", `node ${node.name}`, "is being drained");
   }
@@ -39,14 +51,14 @@ function alertsOf(status) {
 }
 const kToldByController = new Set(["leaders", "replicas", "clock"]);
 
-const kWords = { bad: "Trouble", warn: "Warning", wait: "Waits", quiet: "Fine" };
+const kWords = { bad: "Critical", warn: "Warning", wait: "Pending", quiet: "Healthy" };
 
-function makeAlert({ kind }) {
+function makeAlert({ kind, section }) {
   const about = el("strong");
   const why = el("span");
   return {
     element: el("li", { class: `alert ${kind}` }, el("span", { class: "word" }, kWords[kind]), el("p", {}, about, " ", why),
-      ...(kind === "quiet" ? [] : [helpAbout(() => `${about.textContent} ${why.textContent}`)])),
+      ...(kind === "quiet" ? [] : [helpAbout(() => section ?? `${about.textContent} ${why.textContent}`)])),
     update: (alert) => {
       setText(about, alert.about);
       setText(why, alert.why);
@@ -66,12 +78,12 @@ export function showAlerts(status) {
   byId("alert-count").hidden = troubles === 0;
   setText(byId("alert-count"), count(troubles));
   setAttribute(byId("alert-count"), "title", plural(troubles, "alert"));
-  const quiet = { kind: "quiet", about: "Nothing.", why: "Every partition has its leader and its replicas." };
+  const quiet = { kind: "quiet", about: "No problems.", why: "Every partition has its leader and its replicas." };
   reconcile(byId("alerts"), unique.length > 0 ? unique : [quiet], key, makeAlert);
   if (alertsBefore !== undefined) {
     const fresh = unique.filter((alert) => !alertsBefore.has(key(alert)));
     if (fresh.length > 0) announce(fresh.map(({ kind, about, why }) => `${kWords[kind]}: ${about} ${why}`).join(". "));
-    else if (keys.size === 0 && alertsBefore.size > 0) announce("No operations are pending.");
+    else if (keys.size === 0 && alertsBefore.size > 0) announce("The cluster is healthy.");
   }
   alertsBefore = keys;
 }
@@ -79,15 +91,15 @@ export function showAlerts(status) {
 // ---- nodes ----
 
 // What a node is, in one word and a colour.
-function nodeState(node) {
+function nodeState(node, status) {
   if (node.state === "dead") return ["dead", "bad"];
-  if (node.reachable === false) return ["unreachable", "bad"];
+  if (node.reachable === false || (node.reachable === null && isDown(node))) return ["unreachable", "bad"];
   if (node.state === "draining") return ["draining", "warn"];
-  if (node.reachable === null) return [`${node.state}?`, "warn"];
+  if (node.reachable === null) return [node.id === status.node.id ? "no controller" : "unknown", "warn"];
   return [node.state, "ok"];
 }
 
-const kNodeFacts = ["leads", "holds", "in", "out", "fsync p99", "memory", "clients", "gossip", "disk free"];
+const kNodeFacts = ["leaders", "replicas", "in", "out", "fsync p99", "memory", "clients", "gossip", "disk free"];
 const kFarAway = 90 * 86_400; // seconds: nobody plans for a disk that is full later
 
 function makeNode() {
@@ -99,18 +111,18 @@ function makeNode() {
   const element = el("li", { class: "card" }, el("div", { class: "title-line" }, name, state), badges, where,
     el("dl", { class: "facts" }, ...facts.map(({ fact, value }) => el("div", {}, el("dt", {}, fact), value))));
   const update = ({ node, status, rates, fullIn }) => {
-    const [word, kind] = nodeState(node);
+    const [word, kind] = nodeState(node, status);
     setText(name, `${node.name}`);
     setText(state, word);
     setAttribute(state, "class", `state ${kind}`);
     const marks = [`node ${node.id}`];
     if (node.id === status.controller) marks.push("controller");
-    if (node.id === status.node.id) marks.push("this page");
+    if (node.id === status.node.id) marks.push("this node");
     reconcile(badges, marks, (mark) => mark, (mark) => ({ element: el("span", { class: "badge" }, mark), update: () => {} }));
     setText(where, [node.address, node.rack && `rack ${node.rack}`, node.version].filter(Boolean).join(" · "));
     const perSecond = (rate) => (rate == null ? kNothing : `${short(rate)}/s`);
     const values = {
-      leads: count(node.leads), holds: count(node.holds), in: perSecond(rates.inRecords), out: perSecond(rates.outRecords),
+      leaders: count(node.reachable === null ? null : node.leads), replicas: count(node.holds), in: perSecond(rates.inRecords), out: perSecond(rates.outRecords),
       "fsync p99": time(rates.fsyncP99), memory: bytes(rates.memory), clients: count(rates.connections),
       gossip: node.gossip,
       "disk free": `${bytes(rates.diskFree)}${fullIn < kFarAway ? `, full in ${span(fullIn)}` : ""}`,

@@ -1,7 +1,7 @@
 // Where somebody looks, in the address bar: a reload and a link show the same.
 import { currentView } from "./views.js";
 
-const kNames = ["topic", "partition", "offset", "text", "field", "since", "until"];
+const kNames = ["topic", "partition", "offset", "text", "field", "key", "order", "since", "until"];
 
 const queryOf = (place) => new URLSearchParams(kNames.filter((name) => place[name] !== undefined && place[name] !== "")
   .map((name) => [name, String(place[name])]));

@@ -1,12 +1,33 @@
 // The table of records, each of which opens to all that it holds. What a record holds is shown as text, whatever it is.
-import { wholeOf } from "./ask.js";
-import { announce, buttonById, byId, chosenValue, el, setText } from "./dom.js";
+import { isCut, wholeOf } from "./ask.js";
+import { buttonById, byId, chosenValue, confirmAction, el, setText } from "./dom.js";
 import { bytes, count, indented, kNothing, moment, zoned } from "./format.js";
 import { keepPlace, linkTo } from "./place.js";
 
-const kMaxRows = 500; // older ones go
+const kMaxRows = 500; // while following; older ones are removed
 const kPreview = 240; // characters of a value in its row
 const kHexShown = 4096; // bytes
+
+let needle = ""; // the text that was searched for
+/** @type {(error: Error) => void} */
+let onError = () => {};
+
+// `text`, with each occurrence of the searched text marked.
+function marked(text) {
+  if (needle === "") return [text];
+  return text.split(new RegExp(`(${needle.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")})`, "i")).map((part, i) => (i % 2 === 0 ? part : el("mark", {}, part)));
+}
+
+const kMostColoured = 50_000; // characters
+
+// Indented JSON with its names and literals coloured; other text as it is.
+function coloured(text) {
+  const json = indented(text);
+  if (json.length > kMostColoured) return [json];
+  if (!/^[[{]\n/.test(json)) return marked(json);
+  return json.split(/("[^"\\]*(?:\\.[^"\\]*)*":?|[\w.+-]+)/).flatMap((token, i) => (i % 2 === 0 ? token
+    : el("span", { class: token.endsWith(":") ? "json-name" : token.startsWith('"') ? undefined : "json-literal" }, ...marked(token))));
+}
 
 const fromBase64 = (text) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 
@@ -56,32 +77,39 @@ const inHex = () => chosenValue("view") === "hex";
 function preview({ nothing, text, raw, size }) {
   if (nothing) return "null";
   if (size === 0) return "empty";
-  if (text !== undefined && !inHex()) return text.slice(0, kPreview);
+  if (text !== undefined && !inHex()) {
+    // A match that the row is too narrow for is moved to its start.
+    const match = text.toLowerCase().indexOf(needle.toLowerCase());
+    const from = match > kPreview / 4 ? match - 20 : 0;
+    return `${from > 0 ? "…" : ""}${text.slice(from, from + kPreview)}${text.length > from + kPreview ? "…" : ""}`;
+  }
   return [...raw.slice(0, kPreview / 4)].map(hexByte).join(" ");
 }
 
 function fillCell(cell, what) {
   const faint = what.nothing || what.size === 0;
   cell.classList.toggle("faint", faint);
-  setText(cell, preview(what));
+  cell.replaceChildren(el("span", {}, ...marked(preview(what))));
 }
 
 const whole = (what) => (what.nothing ? "null" : what.text !== undefined && !inHex() ? what.text : hexDump(what.raw));
 
+const withCutMark = (what) => whole(what) + (what.cut ? `… (${bytes(what.size)} in all)` : "");
+
 async function copy(text, otherwise) {
   try {
     await navigator.clipboard.writeText(text); // not there without TLS, but on loopback
-    announce("Copied.");
+    confirmAction("Copied.");
   } catch {
-    announce(otherwise());
+    confirmAction(otherwise());
   }
 }
 
 // What opens below a row: all of it.
-function details(record, onError) {
+function details(record) {
   const value = field(record, "value");
-  const shown = value.text !== undefined && !inHex() ? indented(value.text) : whole(value);
-  const pre = el("pre", { tabindex: "0", "aria-label": `Value of the record at offset ${record.offset}` }, shown);
+  const shown = value.text !== undefined && !inHex() ? coloured(value.text) : [whole(value)];
+  const pre = el("pre", { tabindex: "0", "aria-label": `Value of the record at offset ${record.offset}` }, ...shown);
   const kind = value.byItsSchema ? ", decoded with its schema" : value.text === undefined && !value.nothing ? ", not text" : "";
   const size = el("span", { class: "note" }, (value.cut ? `the first ${bytes(value.raw.length)} of ${bytes(value.size)}` : bytes(value.size)) + kind +
     (value.note === undefined ? "" : `: ${value.note}`));
@@ -103,31 +131,32 @@ function details(record, onError) {
       return copy(linkTo(place), () => "The link is in the address bar.");
     }),
   ];
-  if (value.cut) {
+  if (isCut(record)) {
     buttons.push(button("Show all", async () => {
       try {
         const all = await wholeOf(record);
         for (const name of Object.keys(record)) delete record[name]; // also what says that it was cut
         Object.assign(record, all);
-        pre.closest("td").replaceChildren(details(record, onError));
+        pre.closest("td").replaceChildren(details(record));
       } catch (error) {
         onError(error);
       }
     }));
   }
   const headers = (record.headers ?? []).map((header) =>
-    el("div", {}, el("dt", {}, preview(field(header, "name"))), el("dd", {}, preview(field(header, "value")))));
+    el("div", {}, el("dt", {}, withCutMark(field(header, "name"))), el("dd", {}, ...marked(withCutMark(field(header, "value"))))));
+  if (record.headers_count !== undefined) headers.push(el("div", {}, el("dt", {}, "…"), el("dd", {}, `${count(record.headers_count)} headers in all`)));
   const key = field(record, "key");
   const facts = el("dl", { class: "headers" },
-    el("div", {}, el("dt", { class: "faint" }, "key"), el("dd", { class: key.nothing ? "faint" : undefined }, key.nothing ? "none" : whole(key))),
+    el("div", {}, el("dt", { class: "faint" }, "key"), el("dd", { class: key.nothing ? "faint" : undefined }, key.nothing ? "none" : withCutMark(key), key.note && ` (${key.note})`)),
     el("div", {}, el("dt", { class: "faint" }, "time"), el("dd", {}, zoned(record.timestamp_ms))), ...headers);
   return el("div", { class: "details" }, facts, el("div", { class: "controls" }, size, ...buttons), pre);
 }
 
-function makeRow(record, onError) {
+function makeRow(record) {
   const key = el("td", { role: "cell", class: "code key", "data-label": "Key" });
   const value = el("td", { role: "cell", class: "code value", "data-label": "Value" });
-  const opener = el("button", { type: "button", class: "opener", "aria-expanded": "false", "aria-label": `Offset ${record.offset}: the whole record`,
+  const opener = el("button", { type: "button", class: "opener", "aria-expanded": "false", "aria-label": `${count(record.offset)}: open the record at this offset`,
     onclick: () => toggle() }, count(record.offset));
   const element = el("tr", { role: "row", onclick: (event) => {
     // Anywhere in the row, unless something is selected there.
@@ -143,7 +172,7 @@ function makeRow(record, onError) {
       below = undefined;
       return;
     }
-    below = el("tr", { role: "row", class: "detail" }, el("td", { role: "cell", colspan: "5" }, details(record, onError)));
+    below = el("tr", { role: "row", class: "detail" }, el("td", { role: "cell", colspan: "5" }, details(record)));
     element.after(below);
   };
   const update = () => {
@@ -151,7 +180,7 @@ function makeRow(record, onError) {
     if (its.nothing) setText(key, kNothing);
     else fillCell(key, its);
     fillCell(value, field(record, "value"));
-    below?.firstChild.replaceChildren(details(record, onError));
+    below?.firstChild.replaceChildren(details(record));
   };
   update();
   return { record, element, update, open: () => below === undefined && toggle(), remove: () => { below?.remove(); element.remove(); } };
@@ -163,22 +192,33 @@ let made = [];
 
 export const shownRecords = () => made.map(({ record }) => record);
 
-// Records with `topic` and `partition`; `onError` hears of what fails when one is opened.
-export function appendRecords(records, onError) {
-  for (const record of records) {
-    made.push(makeRow(record, onError));
-    byId("record-rows").append(made.at(-1).element);
-  }
-  made.splice(0, Math.max(0, made.length - kMaxRows)).forEach((row) => row.remove());
-  byId("records-table").hidden = made.length === 0;
+function showTable() {
+  byId("records-box").hidden = made.length === 0;
   buttonById("download").disabled = made.length === 0;
 }
 
-export function replaceRecords(records, onError) {
+// The records have `topic` and `partition`.
+export function appendRecords(records) {
+  const rows = records.map(makeRow);
+  made.push(...rows);
+  byId("record-rows").append(...rows.map(({ element }) => element));
+  showTable();
+}
+
+export function prependRecords(records) {
+  const rows = records.map(makeRow);
+  made.unshift(...rows);
+  byId("record-rows").prepend(...rows.map(({ element }) => element));
+  made.splice(kMaxRows).forEach((row) => row.remove());
+  showTable();
+}
+
+/** Begins another search. `onError` gets the errors of opening a record. @param {{needle: string, onError: (error: Error) => void}} search */
+export function clearRecords(search) {
+  ({ needle, onError } = search);
   made.forEach((row) => row.remove());
   made = [];
-  appendRecords(records, onError);
-  byId("records-box").scrollTop = 0;
+  showTable();
 }
 
 export const openFirst = () => made[0]?.open();

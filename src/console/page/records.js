@@ -1,201 +1,288 @@
-// The record browser: pages through a partition, or follows its end.
+// The record browser. Browsing is a search without a condition: the node searches for a moment and says where to continue, so the
+// page can show progress, and stops by not asking again.
 import { ask, askAnew } from "./ask.js";
-import { buttonById, byId, el, formById, inputById, setAttribute, setText } from "./dom.js";
+import { buttonById, byId, confirmAction, el, formById, inputById, setAttribute, setText } from "./dom.js";
 import { download } from "./download.js";
-import { count, plural } from "./format.js";
+import { count, moment, plural } from "./format.js";
 import { keepPlace, linkTo, placeOfLink } from "./place.js";
-import { appendRecords, openFirst, redrawRecords, replaceRecords, shownRecords } from "./record_rows.js";
-import { setUpSearch } from "./search.js";
-import { goTo as goToView } from "./views.js";
+import { produceRecord } from "./produce.js";
+import { appendRecords, clearRecords, openFirst, prependRecords, redrawRecords, shownRecords } from "./record_rows.js";
+import { actionsOn } from "./session.js";
+import { currentView, goTo } from "./views.js";
 
 const kPage = 50; // records
-const kTail = 20; // that are there already when following begins
-const kMost = 500; // that are asked for at a time
-const kWaitMs = 20_000;
-const kRetryMs = 2_000;
+const kMostPerRequest = 500;
+const kMostSaved = 100_000; // records; the browser holds the file in memory
+const kFollowEveryMs = 1_000;
+const kOffered = 20; // topics
 
-const form = formById("records-form");
-const box = byId("records-box");
-let shown; // the last answer of a partition
-let following = false;
+/**
+ * @typedef {Record<string, string>} Place what the address bar holds; see place.js
+ * @typedef {{place: Place, at?: string, ends?: string, done: boolean, scanned: number, found: number, left: number, failed: boolean}} Search
+ */
 
-const place = () => ({ topic: form.elements.topic.value.trim(), partition: form.elements.partition.value || "0" });
-const askRecords = (parameters, signal) => ask("/records.json", parameters, signal);
-const recordsOf = (answer) => answer.records.map((record) => ({ ...record, topic: answer.topic, partition: answer.partition }));
+const form = formById("find-form");
+const fields = form.elements;
+/** @type {Search | undefined} */
+let search;
+let running = false;
 
-// Not `disabled`: that would take the focus away from who pages with the keyboard.
-const allow = (id, allowed) => setAttribute(byId(id), "aria-disabled", !allowed);
-const whenAllowed = (act) => (event) => event.currentTarget.getAttribute("aria-disabled") !== "true" && act();
+// ---- the form and the address ----
 
-function showRange(answer, text) {
-  shown = answer;
-  allow("previous", !following && answer.start > answer.log_start);
-  allow("next", !following && answer.next_offset < answer.high_watermark);
-  buttonById("follow").disabled = false;
-  const held = answer.high_watermark === answer.log_start ? "it is empty"
-    : `it holds ${count(answer.log_start)} to ${count(answer.high_watermark - 1)}`;
-  setText(byId("records-range"), `${text} ${answer.topic}, partition ${answer.partition}: ${held}.`);
+// The address has UTC, so that a link shows the same records in every time zone.
+const toUtc = (local) => (local === "" ? "" : new Date(local).toISOString());
+const toLocal = (text) => (Number.isNaN(new Date(text).getTime()) ? "" : moment(new Date(text).getTime()).slice(0, 19).replace(" ", "T"));
+
+function adjustForm() {
+  byId("field-label").hidden = fields.field.disabled = fields.match.value !== "field";
+  byId("offset-label").hidden = fields.offset.disabled = fields.order.value !== "offset";
+  fields.partition.required = fields.order.value === "offset";
+  fields.text.required = fields.match.value === "key";
+  fields.text.placeholder = { anywhere: "All records", key: "Key", field: "Any value" }[fields.match.value];
 }
+
+/** @returns {Place} */
+function placeOfForm() {
+  const match = fields.match.value;
+  const order = fields.order.value;
+  const place = { topic: fields.topic.value.trim(), partition: fields.partition.value, offset: order === "offset" ? fields.offset.value : "",
+    [match === "key" ? "key" : "text"]: fields.text.value, field: match === "field" ? fields.field.value.trim() : "",
+    order: order === "oldest" ? order : "", since: toUtc(fields.since.value), until: toUtc(fields.until.value) };
+  return Object.fromEntries(Object.entries(place).filter(([, value]) => value !== ""));
+}
+
+/** @param {Place} place */
+function fillForm({ topic, partition = "", offset = "", text = "", field = "", key = "", order, since = "", until = "" }) {
+  const values = { topic, partition: partition || (offset && "0"), offset, field, text: key || text, since: toLocal(since), until: toLocal(until),
+    match: key ? "key" : field ? "field" : "anywhere", order: offset ? "offset" : order === "oldest" ? order : "newest" };
+  for (const [name, value] of Object.entries(values)) fields[name].value = value;
+  adjustForm();
+}
+
+/** @param {Place} place */
+const hasCondition = (place) => ["text", "field", "key", "since", "until"].some((name) => name in place);
+/** @param {Place} place */
+const isNewestFirst = (place) => !("offset" in place) && !("order" in place);
+
+/** The parameters of /search.json, without the order and the position. @param {Place} place */
+function conditionsOf({ topic, partition, text, field, key, since, until }) {
+  const ms = (time) => time && Math.max(0, new Date(time).getTime());
+  return Object.fromEntries(Object.entries({ topic, partition, text, field, key, from_ms: ms(since), until_ms: ms(until) }).filter(([, value]) => value !== undefined));
+}
+
+// ---- searching ----
 
 function showError(error) {
   const line = byId("records-error");
   line.hidden = error === undefined;
-  line.replaceChildren();
   if (error === undefined) return;
-  line.append(el("span", { class: "word" }, error.reason ?? "No answer"), el("p", {}, error.message));
-  const { log_start: first, leader_addr: leader } = error.details ?? {};
-  if (error.reason === "OFFSET_OUT_OF_RANGE") {
-    line.append(el("button", { type: "button", class: "small", onclick: () => show(place(), Number(first)) }, "Go to the first record"));
+  line.replaceChildren(el("span", { class: "word" }, error.reason ?? "Error"), el("p", {}, error.message));
+  // The server names the leader, and the link is still limited to a host and a port.
+  const leader = error.details?.leader_addr ?? "";
+  if (/^[\w.[\]:-]+:\d+$/.test(leader)) line.append(el("a", { href: linkTo(search.place, `${location.protocol}//${leader}`) }, `Open on ${leader}`));
+}
+
+/** Requests the records that follow, and advances `state`. @param {Search} state */
+async function step(state, parameters, signal) {
+  const { place } = state;
+  const answer = await ask("/search.json", { ...conditionsOf(place), order: isNewestFirst(place) ? "newest" : "oldest", ...(state.at && { at: state.at }), ...parameters }, signal);
+  Object.assign(state, { at: answer.at, done: answer.done, left: answer.left, ends: answer.ends,
+    scanned: state.scanned + answer.scanned, found: state.found + answer.records.length, failed: state.failed || answer.errors.length > 0 });
+  const [error, ...others] = answer.errors;
+  if (error !== undefined) {
+    showError({ reason: `Partition ${error.partition}${others.length > 0 ? ` and ${others.length} more` : ""}`, message: error.error, details: error });
   }
-  // Said by the server, and still no more than a host and a port.
-  if (/^[\w.[\]:-]+:\d+$/.test(leader ?? "")) {
-    line.append(el("a", { href: linkTo(error.place ?? place(), `${location.protocol}//${leader}`) }, `Look there: ${leader}`));
+  if (answer.note !== undefined) {
+    byId("records-warning").hidden = false;
+    setText(byId("records-warning"), `Some records could not be decoded, so matches may be missing: ${answer.note}`);
   }
+  return answer.records.map((record) => ({ ...record, topic: place.topic }));
 }
 
-// What was shown is of another question.
-function showFailure(error) {
-  replaceRecords([], showError);
-  shown = undefined;
-  for (const id of ["previous", "next"]) allow(id, false);
-  setText(byId("records-range"), "");
-  showError(error);
+/** @param {Search} state */
+function summaryOf({ place, done, found, scanned, left, failed }) {
+  const order = isNewestFirst(place) ? "newest first" : "oldest first";
+  const incomplete = failed ? " Some partitions could not be read." : "";
+  if (!hasCondition(place)) return `${found === 0 && done ? "No records" : `${plural(found, "record")} of ${place.topic}, ${order}`}.${incomplete}`;
+  const matches = found === 0 ? "Nothing found" : `${plural(found, "record")} found`;
+  const [first] = shownRecords();
+  // Only the newest record of the key in the whole topic is its current value.
+  const isCurrent = "key" in place && first !== undefined && !failed && Object.keys(place).length === 2;
+  const current = !isCurrent ? "" : first.value === null ? " The key is deleted: its newest record is a tombstone." : " The first is the current value of the key.";
+  return `${matches} in ${done && !failed ? "all " : ""}${plural(scanned, "record")} of ${place.topic}${done ? "" : `; ${count(left)} to go`}.${current}${incomplete}`;
 }
 
-// ---- what the buttons do ----
-
-async function offsetOfForm(where, signal) {
-  const from = form.elements.from.value;
-  if (from === "offset") return form.elements.offset.value || "0";
-  if (from === "earliest") return "earliest";
-  const end = await askRecords({ ...where, offset: "latest", limit: 1 }, signal);
-  return Math.max(end.log_start, end.high_watermark - kPage);
+function showRunning(now) {
+  running = now;
+  const more = byId("find-more");
+  // One button for both, so that it keeps the keyboard focus.
+  more.hidden = search === undefined || (search.done && !now);
+  setText(more, now ? "Stop" : "Load more");
+  byId("find-progress").hidden = !now;
 }
 
-async function show(where, offset) {
-  stopFollowing();
+async function loadMore() {
   const signal = askAnew();
+  signal.addEventListener("abort", () => showRunning(false));
+  const enough = search.found + kPage;
+  showRunning(true);
   try {
-    const from = offset ?? (await offsetOfForm(where, signal));
-    const answer = await askRecords({ ...where, offset: from, limit: kPage }, signal);
-    answer.start = answer.records[0]?.offset ?? answer.next_offset;
-    showError();
-    replaceRecords(recordsOf(answer), showError);
-    keepPlace({ ...where, offset: answer.start });
-    const last = answer.records.at(-1)?.offset;
-    showRange(answer, answer.records.length === 0 ? "No records here." : `Offsets ${count(answer.start)} to ${count(last)} of`);
+    while (!search.done && search.found < enough) {
+      appendRecords(await step(search, { limit: enough - search.found }, signal));
+      setText(byId("records-range"), summaryOf(search));
+      setAttribute(byId("find-progress"), "value", search.scanned / (search.scanned + search.left || 1));
+    }
   } catch (error) {
-    if (!signal.aborted) showFailure(error);
+    if (signal.aborted) return;
+    showError(error);
+    if (search.scanned === 0) search.done = true;
+  }
+  showRunning(false);
+}
+
+function startSearch() {
+  askAnew();
+  const place = placeOfForm();
+  search = { place, at: place.offset && `${place.partition}:${place.offset}`, done: false, scanned: 0, found: 0, left: 0, failed: false };
+  keepPlace(place);
+  clearRecords({ needle: place.text ?? "", onError: showError });
+  showError();
+  setText(byId("records-range"), "");
+  byId("records-warning").hidden = byId("produce").hidden = true;
+  byId("records-tools").hidden = false;
+  actionsOn(place.topic).then((actions) => {
+    if (search.place === place) byId("produce").hidden = !actions.includes("produce") || place.topic === "__groups";
+  });
+}
+
+async function runSearch() {
+  startSearch();
+  const { place } = search;
+  await loadMore();
+  if (search.place !== place) return;
+  const [first] = shownRecords();
+  const [[, end] = []] = positionsOf(search.ends ?? "");
+  if (!("offset" in place) || hasCondition(place) || first?.offset === Number(place.offset)) {
+    if ("offset" in place || "key" in place) openFirst();
+  } else if (end !== undefined && (first !== undefined || search.done)) {
+    // Another record must not pass for the one that a link names.
+    const why = Number(place.offset) >= Number(end) ? `the partition ends before offset ${count(Number(end))}` : "retention or compaction has removed it";
+    showError({ reason: "Not found", message: `There is no record at offset ${count(Number(place.offset))}: ${why}.` });
   }
 }
 
-// Of the partition that is shown, whatever the form says by now.
-const turn = (offsetOf) => () => {
-  if (shown !== undefined) show({ topic: shown.topic, partition: shown.partition }, offsetOf(shown));
-};
+// ---- following ----
 
-function stopFollowing() {
-  if (!following) return;
-  askAnew();
-  following = false;
-  byId("follow").setAttribute("aria-pressed", "false");
-  if (shown !== undefined) showRange(shown, "Followed");
-}
-
-const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+/** "0:17,1:4" as entries. @param {string} text */
+const positionsOf = (text) => text.split(",").filter(Boolean).map((one) => /** @type {[string, string]} */ (one.split(":")));
 
 async function follow() {
+  fields.order.value = "newest";
+  adjustForm();
+  startSearch();
   const signal = askAnew();
-  following = true;
-  byId("follow").setAttribute("aria-pressed", "true");
-  const where = place();
-  let next;
-  let received = 0;
+  const button = byId("follow");
+  setAttribute(button, "aria-pressed", true);
+  const state = search;
+  byId("find-more").hidden = true;
+  signal.addEventListener("abort", () => setAttribute(button, "aria-pressed", false));
+  const next = new Map(); // partition → offset
   while (!signal.aborted) {
+    let waits = true;
     try {
-      if (next === undefined) {
-        const end = await askRecords({ ...where, offset: "latest", limit: 1 }, signal);
-        next = Math.max(end.log_start, end.high_watermark - kTail);
-        replaceRecords([], showError);
-      }
-      const answer = await askRecords({ ...where, offset: next, limit: kMost, wait_ms: kWaitMs }, signal);
-      const atEnd = box.scrollHeight - box.scrollTop - box.clientHeight < 8;
-      showError();
-      appendRecords(recordsOf(answer), showError);
-      if (atEnd) box.scrollTop = box.scrollHeight;
-      next = answer.next_offset;
-      received += answer.records.length;
-      answer.start = answer.records[0]?.offset ?? next;
-      showRange(answer, `Following, ${plural(received, "record")} so far.`);
+      const first = next.size === 0;
+      state.at = [...next].map((position) => position.join(":")).join(",");
+      state.failed = false;
+      const records = await step(state, first ? { limit: kPage } : { order: "oldest", limit: kMostPerRequest }, signal);
+      for (const [partition, offset] of [...positionsOf(state.ends), ...(first ? [] : positionsOf(state.at))]) next.set(partition, offset);
+      if (!state.failed) showError();
+      prependRecords(first ? records : records.reverse());
+      setText(byId("records-range"), `Following ${state.place.topic}: ${plural(state.found, "record")} so far, newest first.`);
+      waits = state.done || state.failed;
     } catch (error) {
       if (signal.aborted) return;
       showError(error);
-      // What is wrong with the question stays wrong; records that retention took are skipped.
-      if (error.reason === "OFFSET_OUT_OF_RANGE") next = undefined;
-      else if (error.code !== undefined && error.code !== "UNAVAILABLE") return stopFollowing();
-      await pause(kRetryMs);
+      // An invalid request stays invalid.
+      if (error.code !== undefined && !["UNAVAILABLE", "RESOURCE_EXHAUSTED"].includes(error.code)) askAnew();
+    } finally {
+      state.done = true; // its position is not one for "Load more" or "Save"
     }
+    if (waits) await new Promise((resolve) => setTimeout(resolve, kFollowEveryMs));
   }
 }
 
-const kOffered = 20; // topics, of those that have what was typed in their names
+function stopFollowing() {
+  askAnew();
+  setText(byId("records-range"), `Stopped following ${search.place.topic}.`);
+}
 
-// Offers topics; the field takes any name, for users with the right to read a topic and not to list them.
+// ---- saving ----
+
+// Saves all matches of a search, or else the records that are shown.
+async function save() {
+  const records = shownRecords();
+  const rest = { ...search, done: search.done || !hasCondition(search.place) };
+  const signal = rest.done ? undefined : askAnew();
+  buttonById("download").disabled = true;
+  try {
+    if (signal !== undefined) {
+      signal.addEventListener("abort", () => showRunning(false));
+      showRunning(true);
+      while (!rest.done && records.length < kMostSaved) {
+        records.push(...await step(rest, { limit: kMostPerRequest }, signal));
+        confirmAction(`Collecting matches: ${count(records.length)} so far.`);
+      }
+      showRunning(false);
+    }
+    await download(records, inputById("download-format").value);
+    const saved = `Saved ${plural(records.length, "record")}.`;
+    confirmAction(saved);
+    if (!rest.done) showError({ reason: "Incomplete", message: `${saved} There may be more matches; export them with "cairn consume".` });
+  } catch (error) {
+    if (!signal?.aborted) showError(error);
+    if (signal !== undefined && !signal.aborted) showRunning(false);
+  }
+  buttonById("download").disabled = shownRecords().length === 0;
+}
+
+// ---- entry points ----
+
+// The field accepts any name; these are only suggestions.
 async function offerTopics() {
-  const typed = form.elements.topic.value.trim();
-  const answer = await ask("/status.json", { find: typed, limit: kOffered }).catch(() => ({ topics: [] }));
-  if (typed !== form.elements.topic.value.trim()) return; // the answer to the next letter follows
+  const typed = fields.topic.value.trim();
+  const answer = await ask("/status.json", { find: typed, limit: kOffered, permitted: 1, internal: 0 }).catch(() => ({ topics: [] }));
+  if (typed !== fields.topic.value.trim()) return; // the response for the next letter follows
   byId("topic-names").replaceChildren(...answer.topics.map(({ name }) => el("option", { value: name })));
 }
 
-// Shows a partition from its start.
+/** Shows the newest records of a topic, or of one partition. @param {string} topic @param {number} [partition] */
 export function browseRecords(topic, partition) {
-  form.elements.topic.value = topic;
-  form.elements.partition.value = partition;
-  form.elements.from.value = "earliest";
-  form.elements.offset.disabled = true;
-  goToView("records");
-  form.elements.topic.focus({ preventScroll: true });
-  show(place());
-}
-
-// Shows what a link is to.
-/** @param {Record<string, string>} link */
-async function goTo({ topic, partition, offset }) {
-  form.elements.topic.value = topic;
-  form.elements.partition.value = partition ?? "0";
-  if (offset === undefined) return show(place());
-  form.elements.from.value = "offset";
-  form.elements.offset.disabled = false;
-  form.elements.offset.value = offset;
-  await show(place(), offset);
-  openFirst();
+  fillForm({ topic, partition: String(partition ?? "") });
+  goTo("records");
+  fields.text.focus({ preventScroll: true });
+  runSearch();
 }
 
 export function setUpRecords() {
+  // On a phone, the filters would push the records off the screen.
+  const filters = /** @type {HTMLDetailsElement} */ (byId("find-filters"));
+  filters.open = matchMedia("(min-width: 701px)").matches;
+  filters.addEventListener("invalid", () => { filters.open = true; }, true);
+  form.addEventListener("change", adjustForm);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    show(place());
+    runSearch();
   });
-  for (const when of ["focus", "input"]) form.elements.topic.addEventListener(when, offerTopics);
-  form.elements.from.addEventListener("change", () => {
-    form.elements.offset.disabled = form.elements.from.value !== "offset";
-  });
-  byId("previous").addEventListener("click", whenAllowed(turn(({ log_start: first, start }) => Math.max(first, start - kPage))));
-  byId("next").addEventListener("click", whenAllowed(turn(({ next_offset: next }) => next)));
-  byId("follow").addEventListener("click", () => (following ? stopFollowing() : follow()));
+  for (const when of ["focus", "input"]) fields.topic.addEventListener(when, offerTopics);
+  byId("find-more").addEventListener("click", () => (running ? askAnew() : loadMore()));
+  byId("follow").addEventListener("click", () => (byId("follow").getAttribute("aria-pressed") === "true" ? stopFollowing() : follow()));
+  byId("produce").addEventListener("click", () => produceRecord(search.place.topic, () => {
+    if (byId("follow").getAttribute("aria-pressed") !== "true") browseRecords(search.place.topic);
+  }));
+  byId("download").addEventListener("click", save);
   for (const choice of document.querySelectorAll('input[name="view"]')) choice.addEventListener("change", redrawRecords);
-  byId("download").addEventListener("click", () => download(shownRecords(), inputById("download-format").value).catch(showError));
-  const find = setUpSearch({
-    topicField: form.elements.topic,
-    onBegin: () => {
-      stopFollowing();
-      showFailure();
-    },
-    onError: showError,
-  });
   const link = placeOfLink();
   if (link.topic === undefined) return;
-  if (["text", "field", "since", "until"].some((name) => link[name] !== undefined)) find(link);
-  else goTo(link);
+  fillForm(link);
+  if (currentView() === "records") runSearch();
 }

@@ -1,11 +1,11 @@
 // What is looked for first, in short lists that lead to the views with the rest: groups that are behind, what fills the
 // disks, and for an empty cluster how the first record gets into it.
 import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
-import { bytes, count, plural } from "./format.js";
+import { bytes, count, kNothing, plural } from "./format.js";
 import { groupsBehind, openGroup } from "./groups.js";
 import { browseRecords } from "./records.js";
 import { helpAbout } from "./runbook.js";
-import { openTopic } from "./topics.js";
+import { showTiles } from "./tables.js";
 import { goTo } from "./views.js";
 
 const kMost = 5; // lines of a list
@@ -26,20 +26,21 @@ function showLines(section, list, items, onOpen) {
 }
 
 export function showSummary(status, metrics) {
-  const behind = groupsBehind(metrics).map((group) => ({ ...group, text: `${count(group.lag)} records to read` }));
-  showLines("behind", "behind-groups", behind, (name) => {
-    goTo("groups");
-    openGroup(name);
-  });
+  const behind = groupsBehind().map((group) => ({ ...group, text: `${count(group.lag)} records to read` }));
+  showLines("behind", "behind-groups", behind, openGroup);
   const largest = metrics.topicSizes().filter(({ size }) => size > 0).map(({ topic, size, inBytes }) =>
     ({ name: topic, text: `${bytes(size)} across all replicas${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
-  showLines("largest", "largest-topics", largest, (name) => {
-    goTo("topics");
-    openTopic(name);
-  });
-  const unknown = status.totals.partitions - metrics.partitions().size;
+  showLines("largest", "largest-topics", largest, (name) => goTo(`topic/${name}`));
+  const unknown = metrics.nodes.size === status.nodes.length ? status.totals.partitions - metrics.partitions().size : 0;
   setText(byId("largest-note"), unknown > 0 ? `The sizes of ${plural(unknown, "partition")} are unknown because of --metrics-max-partitions.` : "");
-  showStart(metrics);
+  const alone = status.controller_error !== undefined;
+  showTiles(byId("totals"), {
+    "Nodes reachable": `${alone ? kNothing : status.nodes.filter(({ reachable }) => reachable).length} of ${status.nodes.length}`,
+    Topics: count(status.totals.topics), Partitions: count(status.totals.partitions), Leaderless: count(alone ? status.totals.leaderless || null : status.totals.leaderless),
+    "Under-replicated": count(status.totals.under_replicated), "Consumer groups": count(alone ? null : metrics.groupCount()),
+  });
+  // Without a quorum, no record can be written, and those of other nodes are unknown.
+  if (!alone) showStart(metrics);
 }
 
 // ---- the first record ----
@@ -84,7 +85,7 @@ function showStart(metrics) {
     list.classList.add("plain");
     list.replaceChildren(el("li", {}, el("button", { type: "button", onclick: () => {
       byId("start").hidden = true;
-      browseRecords(key.slice(0, slash), key.slice(slash + 1));
+      browseRecords(key.slice(0, slash));
     } }, "Show it")));
   }
 }

@@ -6,20 +6,25 @@ const views = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll(
 const isThere = (name) => views().some(({ dataset }) => dataset.view === name);
 
 let shown = "overview";
+let argument = "";
 let changed = () => {};
 
 export const currentView = () => shown;
 
+// "orders" in the view "topic/orders".
+export const viewArgument = () => argument;
+
 function viewOfAddress() {
   const name = location.hash.slice(1);
   const view = kFormer[name] ?? name;
-  if (isThere(view)) return view;
+  if (isThere(view.split("/")[0])) return view;
   return new URLSearchParams(location.search).has("topic") ? "records" : "overview";
 }
 
-function show(name) {
-  shown = name;
-  for (const view of views()) view.hidden = view.dataset.view !== name;
+function show(address) {
+  [shown, argument = ""] = address.split("/");
+  for (const view of views()) view.hidden = view.dataset.view !== shown;
+  const name = views().find((view) => !view.hidden).dataset.under ?? shown;
   for (const link of document.querySelectorAll(".bar nav a")) {
     if (link.getAttribute("href") === `#${name}`) setAttribute(link, "aria-current", "page");
     else link.removeAttribute("aria-current");
@@ -28,9 +33,9 @@ function show(name) {
 }
 
 // Goes to a view, as its link does.
-export function goTo(name) {
+export function goTo(name, { replace = false } = {}) {
   if (shown === name) return;
-  history.pushState(null, "", `#${name}`);
+  history[replace ? "replaceState" : "pushState"](null, "", `#${name}`);
   show(name);
   scrollTo(0, 0);
 }

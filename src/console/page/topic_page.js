@@ -1,0 +1,138 @@
+// The page of one topic: its figures, consumer groups, partitions and configuration.
+import { ask, call } from "./ask.js";
+import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
+import { count, kSizeUnits, kTimeUnits, settingText, short } from "./format.js";
+import { groupsNote, openGroup, progressOfGroup } from "./groups.js";
+import { alterTopic, deleteTopic, emptyTopic, kCleanupPolicies } from "./manage.js";
+import { partitionKey } from "./metrics.js";
+import { produceRecord } from "./produce.js";
+import { browseRecords } from "./records.js";
+import { actionsOn } from "./session.js";
+import { makeTable, showTiles, stateCell } from "./tables.js";
+import { figuresOf, offsetsIn, recordsText, replicaLagOf, stateOf } from "./topics.js";
+import { goTo, viewArgument } from "./views.js";
+
+/** @type {{name: string, topic?: any, described?: any, actions?: string[], error?: string} | undefined} */
+let loaded;
+let refresh = () => {};
+let tables;
+let consumersNote;
+
+export async function loadTopic(name, signal) {
+  let result;
+  try {
+    const [status, { topic: described }, actions] = await Promise.all([ask("/status.json", { topic: name }, signal),
+      call("cairn.v1.Admin/DescribeTopic", { name }), actionsOn(name)]);
+    result = { name, topic: status.topics[0], described, actions };
+  } catch (error) {
+    result = { name, error: error.message };
+  }
+  if (name === viewArgument()) loaded = result;
+}
+
+// A replica on a node, and what is wrong with it.
+function replicaState(row, id) {
+  const member = row.members.find(({ node }) => node === id);
+  if (row.members.length === 0) return ["", "plain"];
+  if (member === undefined) return ["pending", "warn"];
+  if (member.damaged) return ["damaged", "bad"];
+  if (!member.reachable) return ["unreachable", "bad"];
+  if (member.lag_entries > 0) return [`${short(member.lag_entries)} behind`, member.in_sync === false ? "warn" : "plain"];
+  if (member.in_sync === false) return ["out of sync", "warn"];
+  return member.voter ? ["", "plain"] : ["standby", "plain"];
+}
+
+function makeReplicas() {
+  const element = el("span");
+  const makeReplica = () => {
+    const chip = el("span");
+    return { element: chip, update: ({ row, id }) => {
+      const [word, kind] = replicaState(row, id);
+      setText(chip, `${id} ${word}`.trim());
+      setAttribute(chip, "class", `replica ${kind}${row.leader === id ? " leads" : ""}`);
+    } };
+  };
+  return { element, update: (row) => reconcile(element, row.replicas.map((id) => ({ row, id })), ({ id }) => id, makeReplica) };
+}
+
+function makePartitionLink({ partition }) {
+  const element = el("button", { type: "button", class: "link", title: "Browse its records", onclick: () => browseRecords(loaded.name, partition) }, `Partition ${partition}`);
+  return { element, update: () => { element.disabled = !loaded.actions.includes("consume"); } };
+}
+
+const kSettings = [
+  { label: "Retention", name: "retention_ms", units: kTimeUnits }, { label: "Size limit per partition", name: "retention_bytes", units: kSizeUnits },
+  { label: "Local retention", name: "local_retention_ms", units: kTimeUnits }, { label: "Local size limit", name: "local_retention_bytes", units: kSizeUnits },
+  { label: "Segment size", name: "segment_bytes", units: kSizeUnits }, { label: "Segment age", name: "segment_ms", units: kTimeUnits },
+  { label: "Maximum record size", name: "max_record_bytes", units: kSizeUnits }, { label: "Maximum batch size", name: "max_batch_bytes", units: kSizeUnits },
+];
+
+function settingsOf({ settings, inheritedSettings = [] }) {
+  const source = (name) => (inheritedSettings.includes(name) ? "default" : "topic");
+  const policy = kCleanupPolicies[settings.cleanupPolicy] ?? "delete";
+  const unused = (name) => (name.startsWith("retention") && !policy.includes("delete") ? " (unused with this cleanup policy)" : "");
+  return [
+    { label: "Cleanup policy", value: policy, source: source("cleanup_policy") },
+    ...kSettings.map(({ label, name, units }) => ({ label, source: source(name),
+      value: settingText(Number(settings[name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())]), units) + unused(name) })),
+    ...Object.entries(settings.kafkaConfigs ?? {}).sort().map(([label, value]) => ({ label, value, source: "topic" })),
+  ];
+}
+
+// The nodes write internal topics themselves, and reject every change to them.
+function buttonsOf({ name, topic, actions }) {
+  const changes = topic.internal ? [] : [
+    { label: "Produce…", needs: "produce", act: () => produceRecord(name, refresh) },
+    { label: "Edit…", needs: "alter", act: () => alterTopic(loaded.described, refresh) },
+    ...(loaded.described.settings.cleanupPolicy === "CLEANUP_POLICY_COMPACT" ? [] : [{ label: "Empty…", needs: "delete", act: () => emptyTopic(name, refresh) }]),
+    { label: "Delete…", needs: "delete", act: () => deleteTopic(name, () => goTo("topics")) },
+  ];
+  return [{ label: "Browse records", needs: "consume", act: () => browseRecords(name) }, ...changes].filter(({ needs }) => actions.includes(needs));
+}
+
+/** @param {() => void} onChange */
+export function setUpTopicPage(onChange) {
+  refresh = onChange;
+  consumersNote = el("p", { class: "note" });
+  tables = {
+    consumers: makeTable("Consumer groups of the topic", [
+      { label: "Group", make: ({ name }) => ({ element: el("button", { type: "button", class: "link code foreign", onclick: () => openGroup(name) }, name), update: () => {} }) },
+      { label: "Members", kind: "number", text: ({ members }) => count(members) },
+      { label: "Lag", kind: "number", text: ({ lag }) => count(lag) },
+      { label: "Progress", make: stateCell(({ name, members }) => progressOfGroup(name, members)) },
+    ], ({ name }) => name),
+    partitions: makeTable("Partitions of the topic", [
+      { label: "Partition", make: makePartitionLink },
+      { label: "Leader", kind: "number", text: ({ leader }) => (leader === null ? "none" : String(leader)) },
+      { label: "Replicas", make: makeReplicas },
+      { label: "Start offset", kind: "number", text: (row) => count(row.log_start) },
+      { label: "End offset", kind: "number", text: (row) => count(row.high_watermark) },
+      { label: "Records", kind: "number", text: (row) => recordsText(loaded.topic, offsetsIn(row)) },
+      { label: "In /s", kind: "number", text: (row) => short(row.inRecords) },
+      { label: "Replica lag", kind: "number", text: (row) => count(replicaLagOf(row)) },
+    ], ({ partition }) => partition),
+    settings: makeTable("Configuration of the topic", [{ label: "Setting", text: ({ label }) => label }, { label: "Value", text: ({ value }) => value },
+      { label: "Source", kind: "faint", text: ({ source }) => source }], ({ label }) => label),
+  };
+  for (const [name, { element }] of Object.entries(tables)) byId(`topic-${name}`).append(element);
+  byId("topic-consumers").append(consumersNote);
+}
+
+export function showTopicPage(measured, groups) {
+  const name = viewArgument();
+  const { topic, described, error } = loaded?.name === name ? loaded : {};
+  setText(byId("topic-title"), name);
+  byId("topic-error").hidden = error === undefined;
+  setText(byId("topic-error"), error ?? "");
+  for (const id of ["topic-actions", "topic-facts", "topic-sections"]) byId(id).hidden = topic === undefined;
+  if (topic === undefined) return;
+  reconcile(byId("topic-actions"), buttonsOf(/** @type {Required<typeof loaded>} */ (loaded)), ({ label }) => `${name} ${label}`,
+    ({ label, act }) => ({ element: el("button", { type: "button", onclick: act }, label), update: () => {} }));
+  showTiles(byId("topic-facts"), { State: stateOf(topic)[0], ...figuresOf(topic, measured, groups) });
+  const consumers = [...groups].filter(([, { topics }]) => topics.has(name))
+    .map(([group, { members, topics }]) => ({ name: group, members, lag: topics.get(name) })).sort((a, b) => a.name.localeCompare(b.name));
+  tables.consumers.update(consumers);
+  setText(consumersNote, groupsNote() || (consumers.length === 0 ? "No consumer group reads this topic." : ""));
+  tables.partitions.update(topic.partitions.map((row) => ({ ...row, inRecords: measured.get(partitionKey({ topic: name, partition: row.partition }))?.inRecords })));
+  tables.settings.update(settingsOf(described));
+}

@@ -1,0 +1,18 @@
+// A Protobuf message as JSON. Unlike the library's printer, this one includes extensions and
+// groups, and proto3 fields that have their default value, so that a search finds them.
+#pragma once
+
+#include "absl/status/status.h"
+#include "decoding/json_text.h"
+
+namespace google::protobuf {
+class Message;
+}  // namespace google::protobuf
+
+namespace cairn::decoding {
+
+// Fields keep the names of the .proto file, and an extension is "[full.name]". Values follow the
+// canonical JSON mapping. Errors: those of JsonText.
+absl::Status WriteProtobufJson(const google::protobuf::Message& message, JsonText& out);
+
+}  // namespace cairn::decoding

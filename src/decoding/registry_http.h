@@ -1,0 +1,27 @@
+// HTTP requests to a schema registry, with libcurl.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+
+namespace cairn::decoding {
+
+struct RegistryOptions {
+  std::string url;               // "https://registry.example:8081"; "": there is no registry
+  std::string credentials_file;  // USER:PASSWORD, or a bearer token; "": no authentication
+  std::string ca_file;           // "": the system's CAs
+};
+
+// Checks the URL, and that the files can be read. Errors: INVALID_ARGUMENT, naming the flag.
+absl::Status CheckRegistryOptions(const RegistryOptions& options);
+
+// Returns the body of `path`, which begins with a slash. The credentials are read for each request,
+// so they can be rotated, and redirects are not followed. Blocking; any thread. Errors: NOT_FOUND;
+// PERMISSION_DENIED; UNAVAILABLE for all else, including a timeout.
+absl::StatusOr<std::string> GetFromRegistry(const RegistryOptions& options, const std::string& path,
+                                            int64_t timeout_ms);
+
+}  // namespace cairn::decoding
