@@ -128,6 +128,7 @@ void PrintText(const ClusterInfo& cluster) {
   }
   std::cout << "cluster " << cluster.id << "\n";
   std::vector<std::vector<std::string>> rows;
+  rows.reserve(cluster.nodes.size());
   for (const NodeInfo& node : cluster.nodes) rows.push_back(NodeCells(cluster, node));
   PrintRows(rows);
   std::cout << WithCommas(cluster.partitions.size())

@@ -29,7 +29,7 @@ std::unique_ptr<Node> Node::New(Dependencies dependencies, NodeOptions options) 
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Open(Dependencies dependencies, NodeOptions options) {
   auto node = New(std::move(dependencies), std::move(options));
-  if (const absl::Status started = node->Start(); !started.ok()) {
+  if (absl::Status started = node->Start(); !started.ok()) {
     node->Stop();
     return started;
   }

@@ -84,7 +84,7 @@ NodeId RaftReplica::BestSuccessor() const {
 absl::Status RaftReplica::Transfer(NodeId to) {
   if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
   // A leader that must go has nothing to lose: without a voter in sync, the core tries any.
-  const absl::Status begun = core_->Transfer(to.value() != 0 ? to : BestSuccessor(), NowMs());
+  absl::Status begun = core_->Transfer(to.value() != 0 ? to : BestSuccessor(), NowMs());
   if (!begun.ok()) return begun;
   if (to.value() != 0) {
     Offer& offer = offers_[to];
