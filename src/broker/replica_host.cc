@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "broker/producer_snapshot.h"
 #include "broker/wait_group.h"
 #include "env/by_executor.h"
@@ -125,9 +126,16 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
       .counters = &counters_.raft,
       .on_closed = dependencies_.on_closed,
       .tracer = dependencies_.tracer};
+  // Consumers must join their groups and commit offsets while records are rejected.
+  const bool holds_groups = IsInternal(spec.topic) && spec.topic.name == kGroupsTopic.name;
   hosted->replica = std::make_shared<consensus::RaftReplica>(
       replica,
-      consensus::RaftReplica::Options{.group = spec.group, .self = self, .timeouts = timeouts_},
+      consensus::RaftReplica::Options{.group = spec.group,
+                                      .self = self,
+                                      .timeouts = timeouts_,
+                                      .keep_free_bytes = holds_groups
+                                                             ? consensus::kLastReservedBytes
+                                                             : consensus::kReservedFreeBytes},
       std::move(opened->log), *std::move(opened->state), *hosted->partition);
   hosted->partition->SetReplica(hosted->replica);
   return hosted;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/error_info.h"
 #include "base/status_macros.h"
 #include "log/batch.h"
 #include "log/compression.h"
@@ -17,6 +18,8 @@ constexpr size_t kStateWriteBytes = 1 << 20;
 constexpr size_t kStateWritesAtATime = 2;
 // The log of a small state grows to this size before the state is rewritten.
 constexpr size_t kMinGrownBytes = 16 << 20;
+// How often a read-only log tries to write.
+constexpr int64_t kStateRetryNs = 1'000'000'000;
 
 }  // namespace
 
@@ -69,9 +72,7 @@ void StateLog::TakeIn(const absl::StatusOr<FetchResult>& fetched, Offset from) {
   }
   if (fetched->entries.empty()) {
     next_ = from;
-    return Write({std::move(first_)}, [this](bool written) {
-      if (written) std::exchange(ready_, nullptr)();
-    });
+    return WriteFirst();
   }
   for (const log::Entry& entry : fetched->entries) {
     if (const absl::Status applied = ApplyEntry(entry); !applied.ok()) return on_lost_(applied);
@@ -93,6 +94,34 @@ absl::Status StateLog::ApplyEntry(const log::Entry& entry) {
   }
 }
 
+void StateLog::WriteFirst() {
+  log::BatchBuilder builder;
+  builder.Add(std::nullopt, first_, dependencies_.clock.WallMs());
+  partition_->Produce(builder.Take(), next_,
+                      OnExecutor<absl::StatusOr<ProduceResult>>(
+                          [this](const absl::StatusOr<ProduceResult>& result) {
+                            OnFirstWritten(result.status());
+                          }));
+}
+
+// If an append with an unknown outcome is committed later, the retry finds another offset.
+void StateLog::OnFirstWritten(const absl::Status& status) {
+  const auto info = base::GetErrorInfo(status);
+  read_only_ = info && info->reason == base::reason::kDiskFull;
+  if (read_only_) {
+    dependencies_.executor.PostAfter(kStateRetryNs, [this, owner = owner_] {
+      const auto alive = owner.lock();
+      if (alive != nullptr && !ended_) WriteFirst();
+    });
+  } else {
+    if (!status.ok()) return on_lost_(absl::OkStatus());
+    if (const absl::Status applied = state_.Apply(first_); !applied.ok()) return on_lost_(applied);
+    next_ = next_ + 1;
+  }
+  if (ready_ != nullptr) std::exchange(ready_, nullptr)();
+  WriteOn();
+}
+
 void StateLog::Write(std::vector<std::string> records, Done done) {
   if (ended_) return done(false);
   size_t bytes = 0;
@@ -103,8 +132,8 @@ void StateLog::Write(std::vector<std::string> records, Done done) {
 }
 
 void StateLog::WriteOn() {
-  if (!renewing_ && ready_ == nullptr &&
-      grown_bytes_ > std::max(kMinGrownBytes, 2 * state_.size_bytes())) {
+  if (read_only_ || ready_ != nullptr) return;
+  if (!renewing_ && grown_bytes_ > std::max(kMinGrownBytes, 2 * state_.size_bytes())) {
     renewing_ = true;
     renewed_.clear();
     grown_bytes_ = 0;

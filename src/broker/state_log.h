@@ -7,6 +7,8 @@
 // append. When the log has grown to twice the size of the state, the whole state is rewritten, so
 // that retention may delete the older records.
 //
+// If a full disk rejects the first record, the log is read-only until a retry stores that record.
+//
 // A StateLog is a member of the object whose state it keeps, and that object lives in a shared_ptr.
 // Both belong to the executor.
 #pragma once
@@ -60,8 +62,8 @@ class StateLog {
   StateLog(const Dependencies& dependencies, std::shared_ptr<Partition> partition, State& state,
            OnLost on_lost);
 
-  // Reads the log, appends `first`, and calls `ready` when that record is committed. `owner` keeps
-  // the log alive during a pending call.
+  // Reads the log, appends `first`, and calls `ready` when that record is committed, or the log is
+  // read-only. `owner` keeps the log alive during a pending call.
   void Start(std::weak_ptr<void> owner, std::string first, absl::AnyInvocable<void()> ready);
 
   // Appends `records`, and calls `done` when the state has applied them.
@@ -73,6 +75,8 @@ class StateLog {
   // afterwards.
   void End();
 
+  // While this is true, writes wait, and Confirm works.
+  bool read_only() const { return read_only_; }
   // The bytes that are written but not applied yet.
   size_t queued_bytes() const { return queued_bytes_; }
 
@@ -88,6 +92,8 @@ class StateLog {
   void ReadOn(Offset from);
   void TakeIn(const absl::StatusOr<FetchResult>& fetched, Offset from);
   absl::Status ApplyEntry(const log::Entry& entry);
+  void WriteFirst();
+  void OnFirstWritten(const absl::Status& status);
   void WriteOn();
   void OnWritten(const absl::Status& status);
   void ConfirmOn();
@@ -99,6 +105,7 @@ class StateLog {
   std::weak_ptr<void> owner_;
   std::string first_;
   absl::AnyInvocable<void()> ready_;  // null after its call
+  bool read_only_ = false;
   bool ended_ = false;
 
   Offset next_;  // of the next record

@@ -90,7 +90,8 @@ class CoordinatedTopic {
   std::vector<int32_t> LedPartitions() const {
     std::vector<int32_t> led;
     for (int32_t partition = 0; partition < definition_.topic.partitions; ++partition) {
-      if (LeadershipOf(partition).leads_here) led.push_back(partition);
+      const cluster::GroupLeadership leads = LeadershipOf(partition);
+      if (leads.leads_here || leads.serves_here) led.push_back(partition);
     }
     return led;
   }
@@ -172,7 +173,7 @@ class CoordinatedTopic {
     RestoreSettings(now_ns);
     const cluster::GroupLeadership leads = LeadershipOf(partition);
     EndIfDeposed(partition, leads);
-    if (!leads.leads_here || !leads.serves_here) return nullptr;
+    if (!leads.serves_here) return nullptr;
     if (coordinators_.contains(partition)) return coordinators_[partition];
     if (now_ns < unusable_until_ns_[partition]) {
       error = kafka::ErrorCode::kCoordinatorNotAvailable;

@@ -86,6 +86,7 @@ void Coordinator::Commit(const std::string& group, const MemberRef& who,
                                : As<ConsumerGroup>(live)->MayCommit(who);
   }
   if (error != ErrorCode::kNone || offsets.empty()) return done(error);
+  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   const size_t growth = table_.GrowthBy(group, offsets);
   const GroupTable::Entry* entry = table_.Find(group);
   const size_t before = entry == nullptr ? 0 : entry->offset_bytes;
@@ -142,6 +143,7 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
   const bool whole = offsets.empty();
   if (live == nullptr && table_.Find(group) == nullptr) return done(ErrorCode::kUnknownGroup);
   if (whole && live != nullptr && live->has_members()) return done(ErrorCode::kNonEmptyGroup);
+  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   if (whole && live != nullptr) {
     dependencies_.executor.Cancel(live->timer);
     live_.erase(group);

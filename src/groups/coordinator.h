@@ -2,7 +2,8 @@
 // partition.
 //
 // The partition's log holds the state (broker/state_log.h). An answer is sent when its content is
-// committed there.
+// committed there. While full disks keep the log read-only, members keep their partitions and
+// offsets can be read; joins, commits and deletions get kCoordinatorLoading, which clients retry.
 //
 // Lives in a shared_ptr, which its partition does not hold. Belongs to the executor.
 #pragma once

@@ -96,6 +96,9 @@ void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
 // ---- members that share among themselves ----
 
 void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone done) {
+  if (log_.read_only()) {
+    return done({.error = ErrorCode::kCoordinatorLoading, .member = request.who.member});
+  }
   if (FindLive(group) == nullptr && !request.who.member.empty()) {
     return done({.error = ErrorCode::kUnknownMember, .member = request.who.member});
   }
@@ -188,6 +191,7 @@ void Coordinator::Beat(const std::string& group, ConsumerBeat beat, ConsumerDone
   };
   std::shared_ptr<Live> live = FindLive(group);
   if (beat.who.generation == kJoins) {
+    if (log_.read_only()) return refuse(ErrorCode::kCoordinatorLoading);
     if (!HasRoomForConsumer(group)) return refuse(ErrorCode::kGroupFull);
     ErrorCode error = ErrorCode::kNone;
     if (As<Group>(live) != nullptr && live->has_members()) error = Upgrade(live);

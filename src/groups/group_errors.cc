@@ -25,8 +25,11 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
   const std::string name =
       group.empty() ? std::string("a group") : base::StrCat("group ", base::EscapeName(group));
   if (IsPassing(error)) {
+    const char* const state = error == ErrorCode::kCoordinatorLoading
+                                  ? " is loading, or its disk is full"
+                                  : " is changing";
     return base::MakeError(StatusCode::kUnavailable,
-                           base::StrCat("the coordinator of ", name, " is changing; try again"),
+                           base::StrCat("the coordinator of ", name, state, "; try again"),
                            base::reason::kNotLeader);
   }
   switch (error) {

@@ -6,6 +6,8 @@
 
 #include <chrono>
 #include <filesystem>
+#include <fstream>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -16,6 +18,7 @@
 #include "cairn/producer.h"
 #include "env/raw_client_testing.h"
 #include "process/numbered_records.h"
+#include "process/returning_nodes.h"
 #include "process/server_process.h"
 #include "process/small_disk.h"
 
@@ -102,6 +105,60 @@ TEST(DiskFullTest, ABackupOfACompactedTopicHasAllRecords) {
   const FinishedProcess done = run({"backup", scratch / "backup", "t", "--verify-all"});
   EXPECT_EQ(done.exit_code, 0) << done.err;
   EXPECT_THAT(done.out, ::testing::HasSubstr("backed up 2 new records"));
+}
+
+class AllDisksFullTest : public ReturningNodes {
+ protected:
+  ~AllDisksFullTest() override { nodes_.clear(); }  // before their disks go
+
+  void LeaveFree(uint64_t bytes) {
+    for (size_t node = 0; node < kNodes; ++node) {
+      const std::string disk = scratch_ / NameOf(node);
+      const uint64_t free = std::filesystem::space(disk).available;
+      std::ofstream(disk + "/ballast", std::ios::app) << std::string(free - bytes, 'x');
+    }
+    EXPECT_THAT(Run({"produce", "t", "--key-separator", ":", "--timeout", "3"},
+                    "k:" + std::string(500'000, 'x') + "\n")
+                    .err,
+                ::testing::HasSubstr("full"));
+  }
+  std::string Kcat(std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), {"kcat", "-q", "-b", Addresses()});
+    const FinishedProcess done = RunCommand(arguments);
+    EXPECT_EQ(done.exit_code, 0) << done.err;
+    return done.out;
+  }
+  void ExpectReads() {
+    EXPECT_EQ(Run({"consume", "t"}).out, "1\n2\n");
+    EXPECT_EQ(Kcat({"-C", "-t", "t", "-e"}), "1\n2\n");
+    EXPECT_EQ(Kcat({"-Q", "-t", "t:0:-1"}), "t [0] offset 2\n");
+  }
+
+  std::vector<std::unique_ptr<SmallDisk>> disks_;
+};
+
+TEST_F(AllDisksFullTest, KafkaClientsAndGroupsReadAReplicatedCompactedTopic) {
+  for (size_t node = 0; node < kNodes; ++node) {
+    disks_.push_back(std::make_unique<SmallDisk>(scratch_ / NameOf(node), kDiskBytes));
+    if (!disks_.back()->mounted()) GTEST_SKIP() << "mounting a tmpfs needs root";
+  }
+  ASSERT_NO_FATAL_FAILURE(StartThree());
+  ASSERT_EQ(Run({"topic", "create", "t", "--cleanup-policy", "compact"}).exit_code, 0);
+  ASSERT_EQ(Run({"produce", "t", "--key-separator", ":"}, "a:1\nb:2\n").exit_code, 0);
+  ASSERT_TRUE(AwaitAtRest(kNodes)) << Explain();
+
+  LeaveFree(3 << 20);
+  ExpectReads();
+  EXPECT_EQ(Kcat({"-G", "readers", "-X", "auto.offset.reset=earliest", "-e", "t"}), "1\n2\n");
+
+  LeaveFree(0);
+  ExpectReads();
+  EXPECT_EQ(Run({"group", "describe", "readers"}).exit_code, 0);
+
+  for (size_t node = 0; node < kNodes; ++node) {
+    std::filesystem::remove(scratch_ / NameOf(node) + "/ballast");
+  }
+  EXPECT_EQ(Run({"produce", "t", "--key-separator", ":"}, "c:3\n").exit_code, 0);
 }
 
 }  // namespace

@@ -212,7 +212,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       consensus::RaftReplica::Options{.group = kControllerGroup,
                                       .self = core_.id(),
                                       .timeouts = core_.options.timeouts,
-                                      .uses_reserve = true},
+                                      .keep_free_bytes = 0},
       std::move(log), std::move(state), *core_.controller);
   core_.controller->SetReplica(replica);
   core_.supervisor = std::make_shared<Supervisor>(Supervisor::Dependencies{

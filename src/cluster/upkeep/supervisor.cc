@@ -271,6 +271,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
         const PartitionInfo* partition = view->metadata.FindPartition(group);
         if (partition == nullptr || !hosted->replica->is_leader()) continue;
         const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
+        hosted->replica->NoteFullDisks(reachability->disk_trouble);
         views[group] =
             Keep(*hosted->replica, TargetOf(*partition), informed,
                  broker::MayLackRecords(topic.settings), *reachability, self, *steps, now_ms);

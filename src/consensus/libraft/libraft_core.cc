@@ -375,11 +375,16 @@ void LibraftCore::Read(uint64_t token, int64_t now_ms) {
   PollReads();
 }
 
+void LibraftCore::AllowEarlyReads(int64_t now_ms) {
+  Advance(now_ms);
+  early_reads_term_ = term();
+  PollReads();
+}
+
 void LibraftCore::PollReads() {
   if (reads_.empty()) return;
   if (!leads()) return reads_.Poll(nullptr, now_ms_, actions_);
-  const ReadProbes::Leader self{options_.self, term(), commit_, own_term_committed(),
-                                configuration()};
+  const ReadProbes::Leader self{options_.self, term(), commit_, may_read(), configuration()};
   reads_.Poll(&self, now_ms_, actions_);
 }
 
@@ -411,6 +416,12 @@ bool LibraftCore::configuration_committed() const {
 }
 
 bool LibraftCore::own_term_committed() const { return leads() && terms_.TermAt(commit_) == term(); }
+
+// A leader's log has every committed entry, so none of an earlier term lies beyond commit_.
+bool LibraftCore::may_read() const {
+  return own_term_committed() ||
+         (leads() && early_reads_term_ == term() && terms_.TermAt(commit_ + 1) == term());
+}
 
 std::optional<Index> LibraftCore::MatchIndex(NodeId node) const {
   raft_index match = 0;

@@ -49,6 +49,7 @@ class LibraftCore final : public RaftCore {
   absl::Status Transfer(NodeId to, int64_t now_ms) override;
   void Campaign(int64_t now_ms) override;
   void Read(uint64_t token, int64_t now_ms) override;
+  void AllowEarlyReads(int64_t now_ms) override;
   void SetPassive(bool passive) override { passive_ = passive; }
   void SetMaxInflight(uint32_t entries) override;
 
@@ -68,6 +69,7 @@ class LibraftCore final : public RaftCore {
   }
   bool configuration_committed() const override;
   bool own_term_committed() const override;
+  bool may_read() const override;
   std::optional<Index> MatchIndex(NodeId node) const override;
 
  private:
@@ -164,6 +166,7 @@ class LibraftCore final : public RaftCore {
   std::optional<NodeId> hand_over_to_;       // G16: once it has acknowledged all
   StateChanged announced_{RaftState::kFollower, Term(), NodeId()};
   ReadProbes reads_;
+  Term early_reads_term_;  // see AllowEarlyReads
   std::vector<Action> actions_;
 };
 

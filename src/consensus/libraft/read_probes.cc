@@ -56,7 +56,7 @@ void ReadProbes::Poll(const Leader* leader, int64_t now_ms, std::vector<Action>&
     GiveUpOld(round_->reads, now_ms, actions);
     if (round_->reads.empty()) round_.reset();
   }
-  if (!round_ && !waiting_.empty() && leader->own_term_committed) {
+  if (!round_ && !waiting_.empty() && leader->may_read) {
     round_ = Round{++sequence_,    leader->term,
                    leader->commit, leader->configuration,
                    {leader->self}, std::exchange(waiting_, {}),

@@ -28,7 +28,7 @@ class ReadProbes {
     NodeId self;
     Term term;
     Index commit;
-    bool own_term_committed = false;
+    bool may_read = false;  // as RaftCore::may_read
     Configuration configuration;
   };
 

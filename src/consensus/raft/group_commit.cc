@@ -1,5 +1,6 @@
 #include "consensus/raft/group_commit.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -9,8 +10,8 @@ namespace cairn::consensus {
 
 namespace {
 
-absl::Status Perform(const LogWork& work, log::Log& log, bool has_room) {
-  if (!has_room && !work.entries.empty() && !work.uses_reserve) {
+absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes) {
+  if (!work.entries.empty() && free_bytes < work.keep_free_bytes) {
     return absl::ResourceExhaustedError(
         base::StrCat(log.options().directory, ": the last ", kReservedFreeBytes >> 20,
                      " MiB of the disk are reserved for operations that free space"));
@@ -46,21 +47,20 @@ struct GroupCommit::Group {
   std::vector<Member> members;
 };
 
-// All logs of a node are on one disk. If the free space is unknown, the write is tried.
-bool GroupCommit::HasRoom(const Group& group) const {
-  const auto free = fs_.FreeBytes(group.members.front().log->options().directory);
-  return !free.ok() || *free >= kReservedFreeBytes;
-}
-
 // On the disk executor.
 void GroupCommit::Persist(Group& group) {
   std::vector<log::Log*> written;
   std::vector<Group::Member*> owners;
   size_t entries = 0;
-  const bool has_room = HasRoom(group);
+  // All logs of a node are on one disk. If the free space is unknown, the write is tried.
+  uint64_t free_bytes =
+      fs_.FreeBytes(group.members.front().log->options().directory).value_or(UINT64_MAX);
   for (Group::Member& member : group.members) {
-    member.status = Perform(member.work, *member.log, has_room);
+    member.status = Perform(member.work, *member.log, free_bytes);
     if (!member.status.ok()) continue;
+    for (const log::Entry& entry : member.work.entries) {
+      free_bytes -= std::min<uint64_t>(free_bytes, entry.size_bytes());
+    }
     written.push_back(member.log.get());
     owners.push_back(&member);
     entries += member.work.entries.size();

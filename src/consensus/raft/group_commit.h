@@ -29,14 +29,16 @@ namespace cairn::consensus {
 // Entries of partitions leave so much of a disk free: what frees a full disk needs some room
 // itself, such as the commands of the controller and the files that say where a log begins.
 inline constexpr uint64_t kReservedFreeBytes = 4 << 20;
+// What keeps readers going may use the reserve down to this: consumer groups, and new leaders.
+inline constexpr uint64_t kLastReservedBytes = 1 << 20;
 
 // What is to be done to one log, in this order.
 struct LogWork {
-  std::function<absl::Status()> before_reset;  // done first, when it is not empty
-  std::optional<log::LogStart> reset;          // drop everything; the log begins here
-  std::optional<Index> truncate_from;          // cut the entries with this index and later ones
-  std::vector<log::Entry> entries;             // append
-  bool uses_reserve = false;                   // may write into the last kReservedFreeBytes
+  std::function<absl::Status()> before_reset;     // done first, when it is not empty
+  std::optional<log::LogStart> reset;             // drop everything; the log begins here
+  std::optional<Index> truncate_from;             // cut the entries with this index and later ones
+  std::vector<log::Entry> entries;                // append
+  uint64_t keep_free_bytes = kReservedFreeBytes;  // the entries are rejected if less is free
 
   bool empty() const { return !reset && !truncate_from && entries.empty(); }
 };
@@ -76,7 +78,6 @@ class GroupCommit {
  private:
   struct Group;
   void Persist(Group& group);
-  bool HasRoom(const Group& group) const;
   void StartIfIdle();
   void Finish(std::unique_ptr<Group> group);
   void NoteProgress() { progress_ms_ = clock_.MonotonicNs() / 1'000'000; }

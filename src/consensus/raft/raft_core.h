@@ -167,6 +167,9 @@ class RaftCore {
   virtual void Campaign(int64_t now_ms) = 0;
   // Asks for a linearizable read; ReadReady with this token answers. Many reads share a probe.
   virtual void Read(uint64_t token, int64_t now_ms) = 0;
+  // Until this leader's term ends, reads need no committed entry of that term, provided that all
+  // earlier entries of its log are committed. For disks that have no space for such an entry.
+  virtual void AllowEarlyReads(int64_t now_ms) = 0;
   // A passive replica follows, but neither votes nor stands for election: this says that it is, as
   // its log is damaged (CoreState::forgot_up_to is the other reason); call before Start when it is
   // known by then. One that leads takes no proposals: transfer.
@@ -196,6 +199,8 @@ class RaftCore {
   virtual bool configuration_committed() const = 0;
   // A leader whose own term has a committed entry: may change members, serve linearizable reads.
   virtual bool own_term_committed() const = 0;
+  // A leader whose commit index covers all commits: own_term_committed, or see AllowEarlyReads.
+  virtual bool may_read() const = 0;
   // Of a follower, as far as this leader knows. nullopt: not leader, or no member.
   virtual std::optional<Index> MatchIndex(NodeId node) const = 0;
 };

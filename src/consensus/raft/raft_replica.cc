@@ -112,8 +112,7 @@ absl::Status RaftReplica::NotLeader() const {
 
 absl::Status RaftReplica::CheckCommitKnown() const {
   // A new leader may hold committed entries that it does not know to be committed.
-  if (waits_alone_.load(std::memory_order_acquire)) return absl::OkStatus();
-  if (knows_end() && (serves() || !is_leader())) return absl::OkStatus();
+  if (serves_reads() || (knows_end() && !is_leader())) return absl::OkStatus();
   const NodeId known = leader();
   std::map<std::string, std::string> metadata;
   if (known.value() != 0) metadata["leader_id"] = base::StrCat(known.value());
@@ -133,6 +132,7 @@ absl::Status RaftReplica::CheckProposable(size_t batches) const {
       return log::DamagedWithoutLeader(damages.front());  // no replica has taken over
     }
   }
+  CAIRN_RETURN_IF_ERROR(CheckSpace());
   return core_->CheckProposable(batches);
 }
 
@@ -210,6 +210,7 @@ void RaftReplica::Receive(NodeId from, Message message) {
                          append->term == core_->term() && from == core_->leader();
   std::optional<AppendEntriesResult> result;
   if (const auto* given = std::get_if<AppendEntriesResult>(&message)) result = *given;
+  const auto leader_commit = append != nullptr ? std::optional(append->commit) : std::nullopt;
   core_->Receive(from, std::move(message), NowMs());
   if (result && LeadsIn(result->term)) {
     if (const auto outbox = outboxes_.find(from); outbox != outboxes_.end()) {
@@ -221,6 +222,7 @@ void RaftReplica::Receive(NodeId from, Message message) {
   }
   Drain();
   answering_heartbeat_ = false;
+  if (!held_.ok()) OnMessageWhileHeld(leader_commit);
 }
 
 ReplicaStatus RaftReplica::Status() const {
@@ -377,7 +379,12 @@ void RaftReplica::PerformOne(Action& action) {
 void RaftReplica::OnStateChanged(const StateChanged& change) {
   const bool leads = change.state == RaftState::kLeader;
   const bool led = is_leader_.exchange(leads, std::memory_order_acq_rel);
-  if (!leads) serves_.store(false, std::memory_order_release);
+  if (!leads) {
+    serves_.store(false, std::memory_order_release);
+    may_read_.store(false, std::memory_order_release);
+    lacks_quorum_space_ = false;
+    stall_ = {};
+  }
   const Term old_term = Term(term_.exchange(change.term.value(), std::memory_order_acq_rel));
   const NodeId old = NodeId(leader_.exchange(change.leader.value(), std::memory_order_acq_rel));
   if (led && !leads) {
@@ -450,6 +457,9 @@ void RaftReplica::PublishCommitted() {
   if (core_ != nullptr && readable == commit_index_ && core_->leader().value() != 0 &&
       core_->TermAt(readable) == core_->term()) {
     end_heard_.store(true, std::memory_order_release);
+  }
+  if (core_ != nullptr && core_->may_read() && readable == commit_index_) {
+    may_read_.store(true, std::memory_order_release);
   }
   if (core_ != nullptr && core_->own_term_committed() && readable == commit_index_) {
     serves_.store(true, std::memory_order_release);

@@ -8,8 +8,9 @@
 // After a disk fault the state of the file is unknown. The core hands leadership over and closes.
 // The group is then reopened from the disk's real content, after a pause that doubles up to a
 // limit. A full disk under a sole voter is no fault: nothing was stored, and the core begins again
-// when there is space. replica_phase.h lists the phases. At the end of an active phase, LetGo
-// answers all waiting callers.
+// when there is space. Nor is it under a replica that the group needs for its majority, which stays
+// and retries. replica_phase.h lists the phases. At the end of an active phase, LetGo answers all
+// waiting callers.
 #pragma once
 
 #include <algorithm>
@@ -19,6 +20,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -105,8 +107,8 @@ class RaftReplica final : public Replica,
     GroupId group;
     NodeId self;
     RaftTimeouts timeouts;
-    uint64_t max_inflight_bytes = 32 << 20;  // on their way to one follower
-    bool uses_reserve = false;               // as LogWork
+    uint64_t max_inflight_bytes = 32 << 20;         // on their way to one follower
+    uint64_t keep_free_bytes = kReservedFreeBytes;  // as LogWork
   };
 
   // Takes over an open log and the state that LoadCoreState found. `owner` must live until Stop is
@@ -140,6 +142,9 @@ class RaftReplica final : public Replica,
   // Checks the log for damage. A damaged replica neither votes nor leads, unless it is the only
   // voter. Call it periodically, and after a repair.
   void CheckDamage();
+  // Tells a leader which nodes have full or failing disks. It rejects writes while these keep it
+  // from committing. Call it several times a second.
+  void NoteFullDisks(const std::set<NodeId>& full);
   // Entries up to this index are committed, and final on this disk.
   Index committed_here() const { return std::min(commit_index_, persisted_); }
   ReplicaStatus Status() const;
@@ -152,9 +157,11 @@ class RaftReplica final : public Replica,
   Term published_term() const { return Term(term_.load(std::memory_order_acquire)); }
   // True if it leads and an entry of its term is committed, so it has all committed entries.
   bool serves() const { return serves_.load(std::memory_order_acquire); }
-  // True if it serves, or is a sole voter that waits for disk space: it then has all committed
-  // entries, too, and no other replica can commit more.
-  bool serves_reads() const { return serves() || waits_alone_.load(std::memory_order_acquire); }
+  // True if it serves, or would if the disks had space, and knows all committed entries.
+  bool serves_reads() const {
+    return may_read_.load(std::memory_order_acquire) ||
+           waits_alone_.load(std::memory_order_acquire);
+  }
   // The disk failed, and the log is not open again yet.
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   // True if a leader has told the commit index in this run, and this replica has reached it.
@@ -226,6 +233,18 @@ class RaftReplica final : public Replica,
   FollowerStatus StatusOf(NodeId node, Index match) const;
   NodeId BestSuccessor() const;
 
+  // ---- raft_replica_space.cc ----
+  // OK unless full disks keep this leader from committing.
+  absl::Status CheckSpace() const;
+  uint64_t FreeBytesNeededFor(const std::vector<log::Entry>& entries) const;
+  // Keeps work that found no space for a retry, if the group needs this replica for its majority.
+  bool Hold(const LogWork& work, const absl::Status& status);
+  bool CommitsWithoutThisDisk(Index leader_commit) const;
+  // Closes the replica if the group no longer needs it. `leader_commit` is of an AppendEntries.
+  void OnMessageWhileHeld(std::optional<Index> leader_commit);
+  void AbandonProposals();
+  void AllowEarlyReads();
+
   bool MayUseLog() const;
   void Enter(ReplicaPhase phase);
   // The core takes proposals, messages and time.
@@ -278,6 +297,15 @@ class RaftReplica final : public Replica,
   // pending writes, with the index where each truncates
   base::LazyDeque<std::optional<Index>> taken_;
   bool resetting_ = false;
+  absl::Status held_;          // why pending_ is held; OK while the disk has space
+  int64_t held_heard_ms_ = 0;  // when the leader was last heard while it is held
+  bool retries_held_ = false;
+  bool lacks_quorum_space_ = false;  // of a leader
+  struct Stall {
+    Index commit;
+    std::optional<int64_t> since_ms;  // entries have waited, and `commit` has not moved
+  };
+  Stall stall_;
 
   Index commit_index_;
   Offset high_watermark_;
@@ -286,6 +314,7 @@ class RaftReplica final : public Replica,
   std::atomic<int32_t> leader_{0};
   std::atomic<int32_t> term_{0};
   std::atomic<bool> serves_{false};
+  std::atomic<bool> may_read_{false};  // as RaftCore::may_read, and published
   std::atomic<bool> closed_{false};
   std::atomic<bool> waits_alone_{false};
   ReplicaStatus status_when_full_;  // valid while waits_alone_

@@ -140,7 +140,7 @@ LogWork RaftReplica::TakePending() {
     return {};
   }
   LogWork work = std::exchange(pending_, {});
-  work.uses_reserve = options_.uses_reserve;
+  work.keep_free_bytes = FreeBytesNeededFor(work.entries);
   // A follower of a compacted log gets an entry for every batch that was ever written.
   work.entries = log::PackRuns(std::move(work.entries), commit_index_ + 1);
   traces_.OnTaken();
@@ -153,8 +153,9 @@ void RaftReplica::OnPersisted(const LogWork& work, const absl::Status& status) {
   if (!Writes()) {
     // Closed meanwhile; what the disk has is found when the log is opened again.
   } else if (!status.ok()) {
-    OnDiskError(status);
+    if (!Hold(work, status)) OnDiskError(status);
   } else {
+    held_ = absl::OkStatus();
     if (work.reset) {
       resetting_ = false;
       persisted_ = work.reset->index - 1;
@@ -204,6 +205,10 @@ void RaftReplica::LetGo(ReplicaPhase phase, const absl::Status& why) {
   CloseOutboxes();
   is_leader_.store(false, std::memory_order_release);
   serves_.store(false, std::memory_order_release);
+  may_read_.store(false, std::memory_order_release);
+  held_ = absl::OkStatus();
+  lacks_quorum_space_ = false;
+  stall_ = {};
   if (phase != ReplicaPhase::kFull) waits_alone_.store(false, std::memory_order_release);
   closed_.store(phase == ReplicaPhase::kClosed, std::memory_order_release);
   // Who votes alone leads again as soon as there is space, and knows meanwhile where its log ends.

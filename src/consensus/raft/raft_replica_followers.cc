@@ -83,6 +83,8 @@ NodeId RaftReplica::BestSuccessor() const {
 
 absl::Status RaftReplica::Transfer(NodeId to) {
   if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
+  // No majority of the others has the held entries, so no successor could begin its term.
+  if (to.value() != 0 && !held_.ok()) return CheckSpace();
   // A leader that must go has nothing to lose: without a voter in sync, the core tries any.
   absl::Status begun = core_->Transfer(to.value() != 0 ? to : BestSuccessor(), NowMs());
   if (!begun.ok()) return begun;
