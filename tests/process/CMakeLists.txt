@@ -3,7 +3,7 @@
 # Each file is a program of its own, so that the long ones run side by side.
 
 add_library(cairn_process STATIC
-  child_process.cc cluster_load.cc cluster_process.cc history.cc kafka_load.cc network_lab.cc node_client.cc
+  backed_up_table.cc child_process.cc cluster_load.cc cluster_process.cc history.cc kafka_load.cc network_lab.cc node_client.cc
   numbered_records.cc power_disk.cc server_process.cc)
 target_include_directories(cairn_process PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(cairn_process PUBLIC cairn::apps cairn::client cairn::security cairn::env_testing GTest::gtest PkgConfig::rdkafka)

@@ -1,16 +1,19 @@
 // What operators and machines do to a cluster, at random, for as long as CAIRN_SOAK_SECONDS says:
 // power cuts on real disks, kills, pauses, full and lost disks, new addresses, nodes that leave and
 // come. Records are produced all the while. After each blow the cluster has to come to rest and say
-// so; nothing acknowledged may be missing, nothing may be there twice. scripts/soak runs it long.
+// so; nothing acknowledged may be missing, nothing may be there twice. A compacted topic is backed
+// up during each blow, and its restored table must equal the model. scripts/soak runs it long.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <future>
 #include <iostream>
 #include <map>
 #include <random>
 
+#include "process/backed_up_table.h"
 #include "process/cluster_load.h"
 #include "process/history.h"
 #include "process/node_client.h"
@@ -127,6 +130,13 @@ class ClusterSoakTest : public ReturningNodes {
         << Explain();
     disks_[node]->Free();
   }
+  void BackUpOnFullDisks() {
+    for (const auto& disk : disks_) disk->Fill();
+    table_->ExpectWriteRejected();
+    table_->BackUp();
+    for (const auto& disk : disks_) disk->Free();
+    table_->DeleteRejected();
+  }
   void MakeAndDeleteTopics() {
     for (int i = 0; i < kExtraTopics; ++i) {
       const std::string name = "extra-" + std::to_string(i);
@@ -149,6 +159,7 @@ class ClusterSoakTest : public ReturningNodes {
         {"lose a disk", &ClusterSoakTest::LoseADisk},
         {"drain a node", &ClusterSoakTest::ReplaceANode},
         {"fill a disk", &ClusterSoakTest::FillADisk},
+        {"fill all disks and back up", &ClusterSoakTest::BackUpOnFullDisks},
         {"make and delete topics", &ClusterSoakTest::MakeAndDeleteTopics},
     };
     const auto& [name, blow] = kBlows[Pick(kBlows.size())];
@@ -163,9 +174,11 @@ class ClusterSoakTest : public ReturningNodes {
     const std::string topic = "chapter-" + std::to_string(number);
     ASSERT_EQ(Run({"topic", "create", topic}).exit_code, 0) << Explain();
     load_.reset();
+    CreateTable(number);
     history_ = std::make_unique<History>();
     for (int blow = 0; blow < kBlowsOfAChapter && !HasFailure(); ++blow) {
       std::vector<std::string> addresses;
+      addresses.reserve(nodes_.size());
       for (const auto& node : nodes_) addresses.push_back(node->address());
       load_ = std::make_unique<ClusterLoad>(LoadOptions{.topic = topic,
                                                         .addresses = addresses,
@@ -175,16 +188,42 @@ class ClusterSoakTest : public ReturningNodes {
                                                         .disks_fill_up = true},
                                             *history_);
       load_->AwaitAcknowledged(kRecordsBetween);
+      ChangeTable();
+      // This backup may fail or be cut short. The next one must complete it.
+      auto backup = std::async(std::launch::async, [command = table_->BackupCommand()] {
+        std::vector<std::string> limited = {"timeout", "--signal=KILL", "20"};
+        limited.insert(limited.end(), command.begin(), command.end());
+        RunCommand(limited);
+      });
       Strike();
+      backup.wait();
       if (HasFatalFailure()) return;
       // Producers know the former addresses: who moved is met again in the next round.
       load_->AwaitAcknowledged(kRecordsBetween);
       load_->Finish();
       ASSERT_TRUE(AwaitAtRest(kNodes)) << "after: " << last_ << "\n" << Explain();
+      table_->Write();
+      ExpectTableRestored();
     }
+    table_->DeleteTopic();
     for (const std::string& fault : history_->Check(ReadReplicas(topic))) ADD_FAILURE() << fault;
     acknowledged_ += history_->acknowledged();
     ASSERT_EQ(Run({"topic", "delete", topic}).exit_code, 0);
+  }
+  void CreateTable(int number) {
+    const std::string topic = "table-" + std::to_string(number);
+    table_ = std::make_unique<BackedUpTable>(
+        topic, scratch_ / topic, [this] { return Addresses(); }, random_());
+  }
+  void ChangeTable() {
+    table_->Write();
+    if (Pick(2) == 0) table_->ChangeSettings();
+    if (Pick(4) == 0) table_->DeleteRecords();
+  }
+  void ExpectTableRestored() {
+    table_->BackUp();
+    EXPECT_THAT(table_->RestoreAndCompare(), ::testing::IsEmpty()) << "after: " << last_;
+    ++restores_;
   }
   std::vector<ReplicaContent> ReadReplicas(const std::string& topic) {
     std::vector<ReplicaContent> replicas;
@@ -206,6 +245,8 @@ class ClusterSoakTest : public ReturningNodes {
   std::mt19937_64 random_;
   std::unique_ptr<History> history_;
   std::unique_ptr<ClusterLoad> load_;  // tells the history
+  std::unique_ptr<BackedUpTable> table_;
+  size_t restores_ = 0;
   std::string last_;
   std::map<std::string, int> struck_;
   size_t acknowledged_ = 0;
@@ -224,9 +265,29 @@ TEST_F(ClusterSoakTest, WhatWasAcknowledgedSurvivesOperatorsAndPowerCuts) {
   } while (!HasFailure() && std::chrono::steady_clock::now() < end);
   load_.reset();
   std::cout << "seed " << seed << ": " << chapters << " chapters, " << acknowledged_
-            << " records acknowledged\n";
+            << " records acknowledged, " << restores_ << " restored tables compared\n";
   for (const auto& [what, times] : struck_) std::cout << "  " << what << ": " << times << "\n";
   if (HasFailure()) std::cout << "the last blow: " << last_ << "\n" << Explain();
+}
+
+TEST_F(ClusterSoakTest, ABackupOnFullDisksNoticesATombstoneThatCompactionHasDropped) {
+  if (!MakeDisks()) GTEST_SKIP() << "needs root and loop devices";
+  ASSERT_NO_FATAL_FAILURE(StartThree());
+  CreateTable(0);
+  table_->Put("gone", "secret");
+  table_->BackUp();
+  table_->Put("gone", std::nullopt);
+  EXPECT_THAT(table_->RestoreAndCompare(),
+              ::testing::ElementsAre("gone is secret instead of deleted"))
+      << "the comparison finds an outdated backup";
+  table_->AwaitRemoved("gone");
+  ASSERT_TRUE(AwaitAtRest(kNodes)) << Explain();
+  BackUpOnFullDisks();
+  ASSERT_TRUE(AwaitAtRest(kNodes)) << Explain();
+  EXPECT_THAT(table_->RestoreAndCompare(), ::testing::IsEmpty());
+  table_->DeleteRecords();
+  table_->Write();
+  ExpectTableRestored();
 }
 
 }  // namespace
