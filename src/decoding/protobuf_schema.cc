@@ -123,8 +123,8 @@ absl::StatusOr<ProtobufSchema> ProtobufSchema::Parse(const std::string& descript
 absl::StatusOr<ProtobufSchema> ProtobufSchema::ParseSources(const std::vector<NamedSchema>& files) {
   ProtobufSchema schema;
   schema.pool_ = std::make_unique<pb::DescriptorPool>();
-  // Registries have further built-in files, such as Confluent's own types. Decode reports the fields
-  // of their messages as unknown.
+  // Registries have further built-in files, such as Confluent's own types. Decode reports the
+  // fields of their messages as unknown.
   schema.pool_->AllowUnknownDependencies();
   for (const NamedSchema& source : files) {
     CAIRN_ASSIGN_OR_RETURN(const pb::FileDescriptorProto file, ParseProtoSource(source));
