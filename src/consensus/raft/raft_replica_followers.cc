@@ -37,7 +37,8 @@ uint64_t RaftReplica::BytesAfter(Index index) const {
 }
 
 FollowerSync RaftReplica::SyncOf(NodeId node) const {
-  const auto match = Runs() ? core_->MatchIndex(node) : std::nullopt;
+  // A leader whose disk has failed still judges its followers until it has handed over.
+  const auto match = core_ != nullptr ? core_->MatchIndex(node) : std::nullopt;
   if (!match) return FollowerSync::kUnknown;
   if (node == options_.self) return FollowerSync::kInSync;
   const auto outbox = outboxes_.find(node);
