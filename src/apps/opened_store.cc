@@ -1,6 +1,5 @@
 #include "apps/opened_store.h"
 
-#include <cstdlib>
 #include <filesystem>
 #include <system_error>
 
@@ -8,14 +7,6 @@
 #include "base/strings.h"
 
 namespace cairn::apps {
-namespace {
-
-std::string Variable(const char* name) {
-  const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
-
-}  // namespace
 
 void AddStoreUrlFlags(CLI::App& command, archive::StoreSettings& store) {
   command
@@ -32,10 +23,11 @@ void AddStoreFlags(CLI::App& command, archive::StoreSettings& store) {
                   "Endpoint of an S3-compatible service other than Amazon S3: https://HOST[:PORT]")
       ->envname("CAIRN_ARCHIVE_ENDPOINT")
       ->type_name("URL");
-  command.add_option("--archive-region", store.region, "Bucket region")
+  command
+      .add_option("--archive-region", store.region,
+                  "Bucket region (default: AWS_REGION, or us-east-1)")
       ->envname("CAIRN_ARCHIVE_REGION")
-      ->type_name("NAME")
-      ->default_str("us-east-1");
+      ->type_name("NAME");
   command
       .add_option(
           "--archive-ca-file", store.ca_file,
@@ -67,9 +59,6 @@ absl::StatusOr<std::string> StoreUrlOf(const std::string& place) {
 }
 
 absl::Status OpenedStore::Open(archive::StoreSettings settings) {
-  settings.credentials = {.access_key = Variable("AWS_ACCESS_KEY_ID"),
-                          .secret_key = Variable("AWS_SECRET_ACCESS_KEY"),
-                          .session_token = Variable("AWS_SESSION_TOKEN")};
   CAIRN_ASSIGN_OR_RETURN(store_, archive::OpenStore(settings, {.executor = &loop_,
                                                                .fs = fs_.get(),
                                                                .clock = &env::SystemClock(),

@@ -7,13 +7,13 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/directory_store.h"
-#include "env/text_file.h"
+#include "s3/bucket_url.h"
+#include "s3/credential_chain.h"
 #include "s3/s3_store.h"
 
 namespace cairn::archive {
 namespace {
 
-constexpr uint64_t kMaxCredentialsBytes = 1 << 20;
 constexpr std::string_view kHttps = "https://";
 constexpr std::string_view kHttp = "http://";
 
@@ -37,23 +37,54 @@ bool IsBucketName(std::string_view name) {
          std::ranges::all_of(name, [&](char c) { return letter(c) || c == '-' || c == '.'; });
 }
 
-bool IsLoopback(std::string_view host) {
-  return host.starts_with("127.") || host.starts_with("localhost") || host.starts_with("[::1]");
-}
-
-absl::Status CheckEndpoint(const StoreSettings& settings) {
-  std::string_view rest = settings.endpoint;
+absl::Status CheckEndpoint(const std::string& endpoint, bool insecure) {
+  std::string_view rest = endpoint;
   if (rest.empty()) return absl::OkStatus();
   const bool plain = TakeScheme(rest, kHttp);
   if ((!plain && !TakeScheme(rest, kHttps)) || rest.empty() || rest.front() == '/') {
-    return Unfit("the store's endpoint", settings.endpoint, "https://HOST[:PORT]");
+    return Unfit("the store's endpoint", endpoint, "https://HOST[:PORT]");
   }
-  if (plain && !settings.insecure && !IsLoopback(rest)) {
+  if (!insecure && !s3::IsProtected(endpoint)) {
     return absl::InvalidArgumentError(
-        base::StrCat("the store's endpoint ", settings.endpoint,
+        base::StrCat("the store's endpoint ", endpoint,
                      " is not encrypted, so records could be read in transit; use https://"));
   }
   return absl::OkStatus();
+}
+
+// Sets the endpoint, region and credentials, from the settings or else from the AWS environment.
+absl::Status ConfigureAccess(const StoreSettings& settings, const StoreDependencies& dependencies,
+                             s3::S3Options& options) {
+  const s3::AwsEnvironment environment(dependencies.variables, *dependencies.fs);
+  // The default profile belongs to other keys, so it must not redirect explicit ones.
+  const bool has_keys =
+      !settings.credentials_file.empty() || !environment.Variable("AWS_ACCESS_KEY_ID").empty();
+  s3::Profile profile;
+  if (!has_keys) {
+    CAIRN_ASSIGN_OR_RETURN(profile, environment.ReadProfile());
+  }
+  options.endpoint = settings.endpoint.empty()
+                         ? environment.Endpoint("AWS_ENDPOINT_URL_S3", profile)
+                         : settings.endpoint;
+  CAIRN_RETURN_IF_ERROR(CheckEndpoint(options.endpoint, settings.insecure));
+  const std::string region =
+      settings.region.empty() ? environment.Region(profile) : settings.region;
+  if (!region.empty()) options.region = region;
+  if (settings.credentials_file.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(options.credentials, s3::FindCredentials(environment, profile,
+                                                                    {.region = options.region,
+                                                                     .ca_file = settings.ca_file,
+                                                                     .insecure = settings.insecure},
+                                                                    *dependencies.clock));
+    return absl::OkStatus();
+  }
+  // Read for each request, so that keys can be rotated.
+  options.credentials = [environment, file = settings.credentials_file](
+                            const std::atomic<bool>& /*stop*/) -> absl::StatusOr<s3::Credentials> {
+    CAIRN_ASSIGN_OR_RETURN(const std::string text, environment.ReadFile(file));
+    return s3::ParseCredentials(text);
+  };
+  return options.credentials(std::atomic<bool>(false)).status();
 }
 
 }  // namespace
@@ -78,31 +109,11 @@ absl::StatusOr<std::unique_ptr<env::ObjectStore>> OpenStore(const StoreSettings&
     return Unfit("the prefix in the bucket", rest,
                  "letters, digits, '-', '.', '_' and '~' between slashes");
   }
-  CAIRN_RETURN_IF_ERROR(CheckEndpoint(settings));
-  s3::S3Options options{.bucket = std::string(bucket),
-                        .prefix = std::string(rest),
-                        .endpoint = settings.endpoint,
-                        .ca_file = settings.ca_file};
-  if (!settings.region.empty()) options.region = settings.region;
+  s3::S3Options options{
+      .bucket = std::string(bucket), .prefix = std::string(rest), .ca_file = settings.ca_file};
+  CAIRN_RETURN_IF_ERROR(ConfigureAccess(settings, dependencies, options));
   if (settings.patience_ms != 0) {
     options.read_patience_ms = options.write_patience_ms = settings.patience_ms;
-  }
-  if (settings.credentials_file.empty()) {
-    if (settings.credentials.access_key.empty() || settings.credentials.secret_key.empty()) {
-      return absl::InvalidArgumentError(
-          "S3 credentials are required: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-          "specify a credentials file");
-    }
-    options.credentials = [credentials = settings.credentials] { return credentials; };
-  } else {
-    // Read for each request: whoever makes new keys writes the file.
-    options.credentials = [fs = dependencies.fs,
-                           file = settings.credentials_file]() -> absl::StatusOr<s3::Credentials> {
-      CAIRN_ASSIGN_OR_RETURN(const std::string text,
-                             env::ReadTextFile(*fs, file, kMaxCredentialsBytes));
-      return s3::ParseCredentials(text);
-    };
-    CAIRN_RETURN_IF_ERROR(options.credentials().status());
   }
   return std::make_unique<s3::S3Store>(s3::S3Store::Dependencies{.executor = dependencies.executor,
                                                                  .clock = dependencies.clock,

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 
 #include "env/posix.h"
@@ -17,19 +18,21 @@ using testing::HasSubstr;
 class StoreUrlTest : public testing::Test {
  protected:
   // "": it opens.
-  std::string WhyNot(StoreSettings settings) {
-    if (settings.credentials_file.empty()) settings.credentials = credentials_;
-    const auto store = OpenStore(settings, {.executor = &executor_,
-                                            .fs = &fs_,
-                                            .clock = &env::SystemClock(),
-                                            .random = &env::SystemRandom()});
+  std::string WhyNot(const StoreSettings& settings) {
+    const auto store =
+        OpenStore(settings, {.executor = &executor_,
+                             .fs = &fs_,
+                             .clock = &env::SystemClock(),
+                             .random = &env::SystemRandom(),
+                             .variables = [this](const char* name) { return variables_[name]; }});
     return std::string(store.status().message());
   }
 
   env::SimClock clock_;
   env::SimExecutor executor_{clock_};
   env::SimFileSystem fs_{1};
-  s3::Credentials credentials_{.access_key = "K", .secret_key = "S", .session_token = ""};
+  std::map<std::string, std::string> variables_ = {{"AWS_ACCESS_KEY_ID", "K"},
+                                                   {"AWS_SECRET_ACCESS_KEY", "S"}};
 };
 
 TEST_F(StoreUrlTest, TakesBucketsAndDirectoriesAsPeopleWriteThem) {
@@ -47,7 +50,7 @@ TEST_F(StoreUrlTest, NamesWhatIsWrong) {
   EXPECT_THAT(WhyNot({.url = "s3://bucket/a b"}), HasSubstr("prefix"));
   EXPECT_THAT(WhyNot({.url = "s3://bucket", .endpoint = "minio:9000"}),
               HasSubstr("https://HOST[:PORT]"));
-  credentials_ = {};
+  variables_ = {{"AWS_EC2_METADATA_DISABLED", "true"}};
   EXPECT_THAT(WhyNot({.url = "s3://bucket"}), HasSubstr("AWS_ACCESS_KEY_ID"));
 }
 
@@ -56,6 +59,14 @@ TEST_F(StoreUrlTest, WithoutEncryptionOnlyThisMachineIsReached) {
   EXPECT_THAT(WhyNot(settings), HasSubstr("use https://"));
   settings.insecure = true;
   EXPECT_EQ(WhyNot(settings), "");
+  EXPECT_EQ(WhyNot({.url = "s3://bucket", .endpoint = "http://127.0.0.1:9000"}), "");
+}
+
+TEST_F(StoreUrlTest, TheEndpointSettingOverridesTheAwsVariables) {
+  variables_["AWS_ENDPOINT_URL"] = "http://localhost.all.example";
+  EXPECT_THAT(WhyNot({.url = "s3://bucket"}), HasSubstr("localhost.all.example is not encrypted"));
+  variables_["AWS_ENDPOINT_URL_S3"] = "http://s3.example";
+  EXPECT_THAT(WhyNot({.url = "s3://bucket"}), HasSubstr("s3.example is not encrypted"));
   EXPECT_EQ(WhyNot({.url = "s3://bucket", .endpoint = "http://127.0.0.1:9000"}), "");
 }
 

@@ -45,7 +45,10 @@ absl::StatusOr<HostPort> ParseHostPort(std::string_view address) {
 }
 
 bool IsLoopback(std::string_view host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
+  // "127.example.com" is a name like any other.
+  return host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") &&
+          host.find_first_not_of("0123456789.") == std::string_view::npos);
 }
 
 std::string FormatHostPort(std::string_view host, uint16_t port) {

@@ -77,6 +77,10 @@ absl::StatusOr<ListAnswer> ParseList(std::string_view xml) {
   return answer;
 }
 
+std::string ElementText(std::string_view xml, std::string_view name) {
+  return Unescape(base::Trim(Take(xml, name).value_or("")));
+}
+
 ErrorAnswer ParseError(std::string_view xml) {
   std::string_view rest = xml;
   const std::string_view code = Take(rest, "Code").value_or("");

@@ -18,6 +18,9 @@ struct ListAnswer {
 // Errors: INTERNAL when it is no such list.
 absl::StatusOr<ListAnswer> ParseList(std::string_view xml);
 
+// The text of the first element called `name`, or "".
+std::string ElementText(std::string_view xml, std::string_view name);
+
 // The store's own words for an error: "NoSuchKey", or "NoSuchKey: The specified key …"; "" when it
 // has none. Printable ASCII, cut when it is long.
 struct ErrorAnswer {

@@ -1,6 +1,9 @@
 // What proves to a store of S3 who we are.
 #pragma once
 
+#include <atomic>
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -14,9 +17,26 @@ struct Credentials {
   std::string session_token;  // "": they are not temporary
 };
 
-// Those of a profile in a file as Amazon's tools have it: "[default]", then lines
-// "aws_access_key_id = …". Errors: INVALID_ARGUMENT naming the line or what is missing, never a
-// secret.
+// Called for each request, on any thread. May block until `stop` is set.
+using CredentialSource = std::function<absl::StatusOr<Credentials>(const std::atomic<bool>& stop)>;
+
+// The settings of one profile in AWS config and credentials files. Errors are INVALID_ARGUMENT and
+// name the line or what is missing, never a secret.
+class Profile {
+ public:
+  // Adds the section "[name]" or "[profile name]" of `file`, which errors call `file_name`.
+  absl::Status Add(std::string_view file, std::string_view name, std::string_view file_name);
+  bool exists() const { return exists_; }
+  // "" if the setting is missing.
+  std::string Get(std::string_view key) const;
+  absl::StatusOr<Credentials> Keys() const;
+
+ private:
+  bool exists_ = false;
+  std::map<std::string, std::string, std::less<>> settings_;
+};
+
+// The keys of a profile in a credentials file.
 absl::StatusOr<Credentials> ParseCredentials(std::string_view file,
                                              std::string_view profile = "default");
 

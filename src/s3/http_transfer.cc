@@ -131,12 +131,6 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Perform(const HttpRequest& request,
           "the access key or the session token contains a space or another invalid character");
     }
   }
-  Handle& handle = *handle_;
-  curl_easy_reset(handle.curl);  // keeps the connection
-  std::array<char, CURL_ERROR_SIZE> why{};
-  Upload upload{.content = request.content};
-  Download download{.answer = {}, .limit = request.max_answer_bytes};
-
   const UrlParts url = SplitUrl(request.url);
   SignedRequest to_sign{.method = request.method,
                         .path = url.path,
@@ -150,12 +144,28 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Perform(const HttpRequest& request,
   if (!credentials.session_token.empty()) {
     to_sign.headers["x-amz-security-token"] = credentials.session_token;
   }
+  HttpRequest sent = request;
+  sent.headers = to_sign.headers;
+  sent.headers["authorization"] = Authorization(to_sign, credentials, options_.region);
+  return Send(sent, stop);
+}
+
+absl::StatusOr<HttpAnswer> HttpTransfer::Send(const HttpRequest& request,
+                                              const std::atomic<bool>& stop) {
+  for (const auto& [name, value] : request.headers) {
+    if (value.find_first_of("\r\n") == std::string::npos) continue;
+    return absl::InvalidArgumentError(base::StrCat("the header ", name, " contains a line break"));
+  }
+  Handle& handle = *handle_;
+  curl_easy_reset(handle.curl);  // keeps the connection
+  std::array<char, CURL_ERROR_SIZE> why{};
+  Upload upload{.content = request.content};
+  Download download{.answer = {}, .limit = request.max_answer_bytes};
+
   curl_slist* headers = nullptr;
-  const auto add = [&](std::string_view name, std::string_view value) {
+  for (const auto& [name, value] : request.headers) {
     headers = curl_slist_append(headers, base::StrCat(name, ": ", value).c_str());
-  };
-  for (const auto& [name, value] : to_sign.headers) add(name, value);
-  add("authorization", Authorization(to_sign, credentials, options_.region));
+  }
   const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> owned(headers,
                                                                           curl_slist_free_all);
 
@@ -177,6 +187,7 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Perform(const HttpRequest& request,
   handle.Set(CURLOPT_XFERINFOFUNCTION, OnProgress);
   handle.Set(CURLOPT_XFERINFODATA, &stop);
   if (!options_.ca_file.empty()) handle.Set(CURLOPT_CAINFO, options_.ca_file.c_str());
+  if (options_.bypass_proxy) handle.Set(CURLOPT_NOPROXY, "*");
   if (!request.range.empty()) handle.Set(CURLOPT_RANGE, request.range.c_str());
   if (request.content != nullptr) {
     curl_off_t bytes = 0;
@@ -187,7 +198,8 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Perform(const HttpRequest& request,
     handle.Set(CURLOPT_READDATA, &upload);
     handle.Set(CURLOPT_SEEKFUNCTION, OnRewind);
     handle.Set(CURLOPT_SEEKDATA, &upload);
-  } else if (request.method != "GET") {
+  }
+  if (request.method != "GET") {
     handle.Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
   }
 

@@ -21,11 +21,11 @@ inline constexpr char kNoContentSha256[] =
     "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 struct HttpRequest {
-  std::string method;                                // GET, PUT or DELETE
+  std::string method;                                // GET, PUT, POST or DELETE
   std::string url;                                   // escaped; a query in the order of its names
   std::map<std::string, std::string> headers;        // names in lower case; signed, too
   std::string range;                                 // "0-99"; "": everything
-  const std::vector<env::Slice>* content = nullptr;  // of a PUT
+  const std::vector<env::Slice>* content = nullptr;  // of a PUT or POST
   std::string content_sha256 = kNoContentSha256;
   size_t max_answer_bytes = 0;
 };
@@ -46,6 +46,7 @@ class HttpTransfer {
     int64_t connect_timeout_ms = 5'000;
     // So long an answer may come at less than a kibibyte a second.
     int64_t silence_s = 30;
+    bool bypass_proxy = false;
   };
 
   explicit HttpTransfer(const Options& options);
@@ -59,6 +60,8 @@ class HttpTransfer {
   // answer over the request's limit.
   absl::StatusOr<HttpAnswer> Perform(const HttpRequest& request, const Credentials& credentials,
                                      int64_t now_s, const std::atomic<bool>& stop);
+  // As Perform, without a signature.
+  absl::StatusOr<HttpAnswer> Send(const HttpRequest& request, const std::atomic<bool>& stop);
 
  private:
   struct Handle;

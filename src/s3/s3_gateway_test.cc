@@ -122,7 +122,7 @@ class Bucket : public StoreUnderTest {
     if (options.bucket.empty()) options.bucket = "cairn";
     options.prefix = "test/" + std::to_string(++number);
     if (!options.credentials) {
-      options.credentials = [] {
+      options.credentials = [](const auto& /*stop*/) {
         return Credentials{.access_key = kAccessKey, .secret_key = kSecretKey, .session_token = ""};
       };
     }
@@ -202,7 +202,7 @@ TEST(S3StoreTest, ListsMoreThanAPage) {
 TEST(S3StoreTest, AWrongKeyIsNamedByTheStoresCodeAndTheNextOneIsTaken) {
   std::string key = "nobody";
   base::Mutex mutex;
-  Bucket bucket({.credentials = [&]() -> absl::StatusOr<Credentials> {
+  Bucket bucket({.credentials = [&](const auto& /*stop*/) -> absl::StatusOr<Credentials> {
     const base::MutexLock lock(mutex);
     return Credentials{.access_key = key, .secret_key = kSecretKey, .session_token = ""};
   }});

@@ -233,11 +233,14 @@ absl::StatusOr<HttpAnswer> S3Store::Ask(const HttpRequest& request, const std::s
   base::Backoff backoff_ms(kFirstPauseMs, kLongestPauseMs);
   int contended = 0;
   while (true) {
-    CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, options_.credentials());
+    const absl::StatusOr<Credentials> credentials = options_.credentials(stopping_);
+    if (!credentials.ok() && !absl::IsUnavailable(credentials.status()))
+      return credentials.status();
     Borrowed transfer(*this);
     const int64_t asked_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
     absl::StatusOr<HttpAnswer> answer =
-        transfer->Perform(request, credentials, NowSeconds(), stopping_);
+        credentials.ok() ? transfer->Perform(request, *credentials, NowSeconds(), stopping_)
+                         : credentials.status();
     if (answer.ok() && answer->date_s != 0 && dependencies_.on_clock) {
       dependencies_.on_clock(answer->date_s * 1000 - dependencies_.clock->WallMs(),
                              dependencies_.clock->MonotonicNs() / 1'000'000 - asked_ms + 1000);

@@ -34,8 +34,7 @@ struct S3Options {
   std::string endpoint;  // as of BucketUrl
   std::string region = "us-east-1";
   std::string ca_file;  // "": the system's authorities
-  // Asked for each request, on the client's threads.
-  std::function<absl::StatusOr<Credentials>()> credentials;
+  CredentialSource credentials;
   int64_t read_patience_ms = 30'000;
   int64_t write_patience_ms = INT64_MAX;
 };

@@ -1,6 +1,5 @@
 #include "server/server_archive.h"
 
-#include <cstdlib>
 #include <future>
 #include <string>
 #include <utility>
@@ -20,11 +19,6 @@ namespace {
 
 // How long a request is retried before the archiver checks the outcome and reports it.
 constexpr int64_t kPatienceMs = 60'000;
-
-std::string FromEnvironment(const char* name) {
-  const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 }  // namespace
 
@@ -55,9 +49,6 @@ absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const Server
   archive::StoreSettings settings = config.archive;
   settings.insecure = config.insecure;
   settings.patience_ms = kPatienceMs;
-  settings.credentials = {.access_key = FromEnvironment("AWS_ACCESS_KEY_ID"),
-                          .secret_key = FromEnvironment("AWS_SECRET_ACCESS_KEY"),
-                          .session_token = FromEnvironment("AWS_SESSION_TOKEN")};
   CAIRN_ASSIGN_OR_RETURN(
       parts->store,
       archive::OpenStore(settings, {.executor = &parts->loop,

@@ -46,6 +46,15 @@ archive:
   key: credentials
   # Where the same Secret has the authorities for the endpoint's certificate, such as ca.crt; default: the public ones.
   caKey: ""
+  # Instead of keys, use an IAM role: that of the service account (IRSA or EKS Pod Identity), or that of the machine.
+  useRole: false
+
+serviceAccount:
+  create: true
+  name: ""  # default: the release's name
+  # For IRSA:
+  #   eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/cairn
+  annotations: {}
 
 # More variables of the nodes, from Secrets and ConfigMaps, as in
 #   - secretRef: { name: bucket }   # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY

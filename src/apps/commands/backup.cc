@@ -311,8 +311,8 @@ void AddBackupCommand(CLI::App& app, Chosen& chosen) {
       "Fail unless the destination already contains a backup. Guards against an unmounted disk");
   backup->footer(
       "An interrupted backup resumes on the next run. Use `cairn restore` to restore topics.\n"
-      "S3 credentials are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and "
-      "AWS_SESSION_TOKEN, or from a credentials file.");
+      "S3 credentials come from the standard AWS variables, profiles or roles, or from a "
+      "credentials file.");
   AddStoreFlags(*backup, flags->store);
   AddClientFlags(*backup, flags->client);
   OnChosen(*backup, chosen, flags->client.output,

@@ -6,6 +6,10 @@
 {{ include "cairn.name" . }}-nodes
 {{- end }}
 
+{{- define "cairn.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (ternary (include "cairn.name" .) "default" .Values.serviceAccount.create) }}
+{{- end }}
+
 {{- define "cairn.domain" -}}
 {{ include "cairn.nodes" . }}.{{ .Release.Namespace }}.svc
 {{- end }}

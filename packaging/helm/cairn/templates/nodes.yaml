@@ -24,6 +24,7 @@ spec:
       {{- end }}
       # Variables such as CAIRN_PORT, which Kubernetes makes for services, would be read as configuration.
       enableServiceLinks: false
+      serviceAccountName: {{ include "cairn.serviceAccount" . }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds .Values.mayStopSeconds }}
       securityContext:

@@ -1,0 +1,45 @@
+// AwsEnvironment: the variables and profile files from which AWS tools take their settings.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "env/file_system.h"
+#include "s3/credentials.h"
+
+namespace cairn::s3 {
+
+// Returns the value of an environment variable, or "" if it is not set. Thread-safe.
+using Variables = std::function<std::string(const char* name)>;
+std::string ProcessVariable(const char* name);
+
+// Thread-safe.
+class AwsEnvironment {
+ public:
+  // `fs` outlives this object and its copies.
+  AwsEnvironment(Variables variables, env::FileSystem& fs)
+      : variables_(std::move(variables)), fs_(&fs) {}
+
+  // Without surrounding white space, which values that were made from files often have.
+  std::string Variable(const char* name) const;
+  // The variable, or else the profile's setting.
+  std::string Setting(const char* variable, const Profile& profile, std::string_view key) const;
+  absl::StatusOr<std::string> ReadFile(const std::string& path) const;
+
+  // The profile that AWS_PROFILE names, or the default one. The credentials file overrides the
+  // config file. Errors: INVALID_ARGUMENT for a malformed file or a named profile that is missing.
+  absl::StatusOr<Profile> ReadProfile() const;
+
+  // "" if none is set.
+  std::string Region(const Profile& profile) const;
+  // `service_variable` is AWS_ENDPOINT_URL_S3, for example. "" stands for Amazon's endpoint.
+  std::string Endpoint(const char* service_variable, const Profile& profile) const;
+
+ private:
+  Variables variables_;
+  env::FileSystem* fs_;
+};
+
+}  // namespace cairn::s3

@@ -1,0 +1,26 @@
+// The standard order in which AWS tools look for credentials.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "env/clock.h"
+#include "s3/aws_environment.h"
+#include "s3/credentials.h"
+
+namespace cairn::s3 {
+
+struct ChainOptions {
+  std::string region;     // selects the STS endpoint
+  std::string ca_file;    // for an STS endpoint that is not Amazon's
+  bool insecure = false;  // permits http:// for STS on another host
+};
+
+// Chooses the first source that is configured: environment keys, web identity, the profile's keys
+// or process, the container endpoint, the instance role. Sends no request. `clock` outlives the
+// result. Errors: INVALID_ARGUMENT when there is no source, or its settings are incomplete.
+absl::StatusOr<CredentialSource> FindCredentials(const AwsEnvironment& environment,
+                                                 const Profile& profile,
+                                                 const ChainOptions& options, env::Clock& clock);
+
+}  // namespace cairn::s3
