@@ -21,6 +21,9 @@ usage_error() {
 # Prints the comment block at the top of the running script, which is its help.
 print_help() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$0"; }
 
+# Derivatives such as Ubuntu have other versions of the packages, and do not count.
+is_debian() { grep -qsxE 'ID="?debian"?' /etc/os-release; }
+
 # How many compilers may run at once: one per core, and one per 1.75 GB of free memory, which the largest batches take.
 build_jobs() {
   local cores by_memory

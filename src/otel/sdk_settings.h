@@ -5,6 +5,7 @@
 
 #include <chrono>
 
+#include "env/ca_bundle.h"
 #include "otel/options.h"
 
 namespace cairn::otel {
@@ -27,6 +28,9 @@ SdkOptions HttpOptionsFor(const Target& target) {
   SdkOptions options;
   options.url = target.url;
   options.content_type = decltype(options.content_type)::kBinary;
+  if (options.ssl_ca_cert_path.empty() && options.ssl_ca_cert_string.empty()) {
+    options.ssl_ca_cert_path = env::SystemCaBundle();
+  }
   options.timeout = std::chrono::milliseconds(target.timeout_ms);
   return options;
 }

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "env/ca_bundle.h"
 #include "s3/bucket_url.h"
 #include "s3/signature.h"
 
@@ -186,7 +187,8 @@ absl::StatusOr<HttpAnswer> HttpTransfer::Send(const HttpRequest& request,
   handle.Set(CURLOPT_NOPROGRESS, 0L);
   handle.Set(CURLOPT_XFERINFOFUNCTION, OnProgress);
   handle.Set(CURLOPT_XFERINFODATA, &stop);
-  if (!options_.ca_file.empty()) handle.Set(CURLOPT_CAINFO, options_.ca_file.c_str());
+  const std::string ca_file = options_.ca_file.empty() ? env::SystemCaBundle() : options_.ca_file;
+  if (!ca_file.empty()) handle.Set(CURLOPT_CAINFO, ca_file.c_str());
   if (options_.bypass_proxy) handle.Set(CURLOPT_NOPROXY, "*");
   if (!request.range.empty()) handle.Set(CURLOPT_RANGE, request.range.c_str());
   if (request.content != nullptr) {

@@ -27,3 +27,4 @@ cairn_script_test(docs/commands-that-pages-name-exist
 cairn_script_test(docs/links-lead-somewhere COMMAND tests/docs/links_test LABELS docs TIMEOUT 60)
 cairn_script_test(docs/ops/networks
   COMMAND tests/docs/run docs/ops/networks.md $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
+cairn_script_test(docs/testing COMMAND tests/docs/testing_test $<TARGET_FILE:cairn> LABELS docs slow TIMEOUT 900)

@@ -8,3 +8,7 @@ cairn_script_test(install/debian-packages-hold-what-they-should
   COMMAND tests/install/packages_test LABELS install slow TIMEOUT 1800)
 # It packs the release build, which others start and stop.
 set_tests_properties(install/debian-packages-hold-what-they-should PROPERTIES RESOURCE_LOCK release-build)
+cairn_script_test(install/archive-runs-in-an-empty-root
+  COMMAND tests/install/portable_test $<TARGET_FILE:cairn> LABELS install slow TIMEOUT 600)
+cairn_script_test(install/other-distributions-keep-their-package-sources
+  COMMAND tests/install/other_linux_test LABELS install TIMEOUT 60)
