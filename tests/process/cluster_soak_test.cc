@@ -179,6 +179,7 @@ class ClusterSoakTest : public ReturningNodes {
     for (int blow = 0; blow < kBlowsOfAChapter && !HasFailure(); ++blow) {
       std::vector<std::string> addresses;
       addresses.reserve(nodes_.size());
+      addresses.reserve(nodes_.size());
       for (const auto& node : nodes_) addresses.push_back(node->address());
       load_ = std::make_unique<ClusterLoad>(LoadOptions{.topic = topic,
                                                         .addresses = addresses,

@@ -24,7 +24,7 @@ absl::Status CopyPartitions(const PartitionCopies& copies, std::vector<std::stri
     absl::Status done = copies.copy(i, copied);
     ++copied.partitions;
     if (done.ok()) return true;
-    const std::lock_guard lock(mutex);
+    const std::scoped_lock lock(mutex);
     if (copies.is_finding(done)) {
       findings.emplace_back(done.message());
       return true;

@@ -121,7 +121,7 @@ absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
   NewTopic wanted = NewTopicOf(topic.archived, topic.name, keep_all);
   for (const backup::ChainPlan* chain : chains) wanted.first_offsets.push_back(chain->first_offset);
   std::optional<TopicSettings> afterwards = wanted.settings;
-  const absl::Status made = MakeTopicForRestoring(admin, wanted);
+  absl::Status made = MakeTopicForRestoring(admin, wanted);
   if (made.ok()) return afterwards;
   if (!absl::IsAlreadyExists(made)) return made;
   CAIRN_ASSIGN_OR_RETURN(TopicInfo here, admin.DescribeTopic(topic.name));

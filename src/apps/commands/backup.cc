@@ -124,7 +124,7 @@ absl::StatusOr<archive::TopicList> UpdateTopicList(env::ObjectStore& store,
     CAIRN_ASSIGN_OR_RETURN(archive::StoredTopicList stored, env::Await<Found>([&](auto done) {
                              archive::FindTopicList(store, cluster, std::move(done));
                            }));
-    const archive::TopicList before = stored.list;
+    archive::TopicList before = stored.list;
     const int64_t now_ms = env::SystemClock().WallMs();
     std::vector<archive::ArchivedTopic> now;
     for (const TopicInfo& topic : topics) {

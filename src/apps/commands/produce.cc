@@ -64,7 +64,7 @@ struct Tally {
       acknowledged += batch.record_count;
       return;
     }
-    std::lock_guard<std::mutex> lock(mutex);
+    const std::scoped_lock lock(mutex);
     if (!failed) first_failure = batch.status;
     failed = true;
   }
@@ -170,7 +170,7 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   const absl::Status flushed = producer->Close();
   if (failure.ok() && !flushed.ok()) failure = flushed;
   if (tally.failed) {
-    std::lock_guard<std::mutex> lock(tally.mutex);
+    const std::scoped_lock lock(tally.mutex);
     failure = tally.first_failure;
   }
   if (failure.ok() && Interrupted()) failure = absl::CancelledError("interrupted");

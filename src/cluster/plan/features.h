@@ -22,6 +22,8 @@ struct Feature {
   std::string_view name;  // completes "which does not support ..."
 };
 inline constexpr int32_t kNewestFeatureLevel = 4;
+// The controller waits this long before it commits a level: nodes may still be joining.
+inline constexpr int64_t kFeatureLevelDelayMs = 60'000;
 
 namespace feature {
 inline constexpr Feature kCleanupPolicy{2, "cleanup_policy"};

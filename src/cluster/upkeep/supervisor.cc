@@ -337,7 +337,9 @@ void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
   reconciled_ms_ = now_ms;
   observed_.wall_ms = dependencies_.clock->WallMs();
   ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms);
-  if (const auto level = NextFeatureLevel(metadata)) plan.commands.emplace_back(*level);
+  const std::optional<SetFeatureLevel> level = NextFeatureLevel(metadata);
+  if (!level || !feature_level_due_ms_) feature_level_due_ms_ = now_ms + kFeatureLevelDelayMs;
+  if (level && now_ms >= *feature_level_due_ms_) plan.commands.emplace_back(*level);
   for (Command& command : plan.commands) {
     ++commands_under_way_;
     // A failed command is planned again in a later round.

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -147,6 +148,7 @@ class Supervisor {
   NodeId told_room_to_;
   int64_t told_room_ms_ = 0;
   int64_t reconciled_ms_ = 0;
+  std::optional<int64_t> feature_level_due_ms_;
   int64_t tidied_ms_ = 0;
   size_t commands_under_way_ = 0;
   bool was_controller_ = false;
