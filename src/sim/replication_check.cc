@@ -36,7 +36,26 @@ bool ReplicationCheck::IsDisturbed() {
          !world_.network.whole();
 }
 
+void ReplicationCheck::LookAtLinks() {
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    const Machine& machine = cluster_.machine(i);
+    const bool member = machine.up() && machine.node().controller_replica() != nullptr;
+    const uint64_t disconnects = member ? machine.node().peer_counters().disconnects : 0;
+    uint64_t& known = disconnects_.try_emplace(machine.name(), disconnects).first->second;
+    if (std::exchange(known, disconnects) != disconnects || !member ||
+        world_.network.HasSlowLink(machine.host())) {
+      out_of_touch_ms_[machine.name()] = world_.now_ms();
+    }
+  }
+}
+
+bool ReplicationCheck::IsInTouch(const Machine& machine) const {
+  const auto last = out_of_touch_ms_.find(machine.name());
+  return last == out_of_touch_ms_.end() || world_.now_ms() - last->second >= kLacksMs;
+}
+
 void ReplicationCheck::Look() {
+  LookAtLinks();
   lagging_.clear();
   if (IsDisturbed()) return followers_.clear();
   std::set<Key> seen;
@@ -76,7 +95,7 @@ void ReplicationCheck::LookAtLeader(Machine& leader, const consensus::RaftReplic
     }
     if (!Lags(key)) continue;
     ++lagging_seen_;
-    if (world_.network.HasSlowLink(leader.host())) continue;  // its reports are late
+    if (!IsInTouch(leader)) continue;
     CheckInSyncLists(leader, key);
     lagging_.emplace(key, leader.node().id());
   }
@@ -102,10 +121,8 @@ void ReplicationCheck::CheckInSyncLists(const Machine& leader, const Key& key) {
     const auto number = node.holds_name() ? cluster_.MachineOf(id) : std::nullopt;
     if (!number) continue;
     const Machine& asked = cluster_.machine(*number);
-    if (world_.network.HasSlowLink(asked.host()) || asked.ended() || !leader.node().Hears(id) ||
-        asked.node().controller_replica() == nullptr) {
-      continue;
-    }
+    if (!leader.node().Hears(id)) out_of_touch_ms_[asked.name()] = world_.now_ms();
+    if (!IsInTouch(asked) || asked.ended()) continue;
     const auto lagging = asked.node().LaggingReplicas(group, leader.node().id());
     if (std::ranges::count(lagging, std::get<NodeId>(key)) > 0) continue;
     return world_.Find(base::StrCat(Describe(key), ", and ", asked.name(), " lists it as in sync"));
@@ -117,7 +134,7 @@ void ReplicationCheck::AskController() {
     Machine& machine = cluster_.machine(number);
     if (!machine.works() || !cluster_.Belongs(machine)) continue;
     const auto replica = machine.node().controller_replica();
-    if (replica == nullptr || !replica->serves() || world_.network.HasSlowLink(machine.host())) {
+    if (replica == nullptr || !replica->serves() || !IsInTouch(machine)) {
       continue;
     }
     machine.node().reports().Report([this, lagging = lagging_](

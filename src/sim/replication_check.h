@@ -44,6 +44,9 @@ class ReplicationCheck {
   };
 
   bool IsDisturbed();
+  // Notes the machines whose reports may be late or lost: a slow link, or a broken connection.
+  void LookAtLinks();
+  bool IsInTouch(const Machine& machine) const;
   void Look();
   void LookAtLeader(Machine& leader, const consensus::RaftReplica& replica, std::set<Key>& seen);
   bool Lags(const Key& key) const;
@@ -57,6 +60,8 @@ class ReplicationCheck {
   bool stopped_ = false;
   uint64_t disturbances_ = 0;  // starts and pauses of all machines, at the last look
   uint64_t lagging_seen_ = 0;
+  std::map<std::string, uint64_t> disconnects_;     // by machine, at the last look
+  std::map<std::string, int64_t> out_of_touch_ms_;  // by machine: when it last was
   std::map<Key, Follower> followers_;
   std::map<Key, NodeId> lagging_;  // in this look, with their leaders
 };
