@@ -12,6 +12,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/record_format.h"
+#include "env/ca_bundle.h"
 #include "env/posix.h"
 #include "env/text_file.h"
 
@@ -103,7 +104,8 @@ absl::StatusOr<std::string> GetFromRegistry(const RegistryOptions& options, cons
   set(CURLOPT_ERRORBUFFER, why.data());
   set(CURLOPT_WRITEFUNCTION, AppendRegistryBody);
   set(CURLOPT_WRITEDATA, &body);
-  if (!options.ca_file.empty()) set(CURLOPT_CAINFO, options.ca_file.c_str());
+  const std::string ca_file = options.ca_file.empty() ? env::SystemCaBundle() : options.ca_file;
+  if (!ca_file.empty()) set(CURLOPT_CAINFO, ca_file.c_str());
   const CURLcode code = curl_easy_perform(curl.get());
   if (code == CURLE_WRITE_ERROR) {
     return absl::UnavailableError(
