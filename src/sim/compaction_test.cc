@@ -232,6 +232,24 @@ TEST_P(OldLogTest, ANodeThatIsTakenAgainHasToBeginWithAnEmptyLog) {
   EXPECT_FALSE(Has(machine, "clock").empty());
 }
 
+// Only the leader can confirm that the old log may go, and it is not among the wanted replicas.
+TEST_F(CompactionTest, ANodeWithAnOldLogReplacesTheLeader) {
+  Write("k", "old");
+  const NodeId returns = replicas_[2];
+  const size_t machine = MachineNumber(returns);
+  const NodeId stands_in(10 - replicas_[0].value() - replicas_[1].value() - replicas_[2].value());
+  ASSERT_TRUE(RunUntil([&] { return Has(machine, "k") == Values{"old"}; }));
+  cluster_.machine(machine).Crash(false);
+  Give({replicas_[0], replicas_[1], stands_in});
+  const auto leader = ReplicaOn(MachineNumber(replicas_[0]))->replica;
+  ASSERT_TRUE(RunLonger([&] { return !leader->Status().configuration.Contains(returns); }));
+  Give({replicas_[1], stands_in, returns});
+  ASSERT_TRUE(leader->is_leader());
+  cluster_.machine(machine).Boot();
+  EXPECT_TRUE(RunLonger([&] { return cluster_.Unsettled(true).empty(); }))
+      << cluster_.Unsettled(true);
+}
+
 class LoneCompactionTest : public SimClusterTest {
  protected:
   LoneCompactionTest() : SimClusterTest(1, 1) {}

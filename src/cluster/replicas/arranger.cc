@@ -269,7 +269,11 @@ void Arranger::OnRemoved(GroupId group, const absl::Status& removed) {
 
 void Arranger::AskGroup(GroupId group, const Life& life, const PartitionInfo& partition) {
   restless_.insert(group);  // asked again until a leader answers
-  for (const NodeId node : partition.replicas) {
+  std::vector<NodeId> asked = partition.replicas;
+  // The leader may be the replica that this one replaces, which stays until this one has joined.
+  const NodeId leader = dependencies_.leaders->Find(group).leader;
+  if (life.begins_anew && leader.value() != 0 && !Contains(asked, leader)) asked.push_back(leader);
+  for (const NodeId node : asked) {
     if (node == dependencies_.self) continue;
     dependencies_.peers->Call<calls::Members>(
         node, group, scope_.Bind([this, group, parting = life.parting](const auto& members) {
