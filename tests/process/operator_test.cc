@@ -149,7 +149,7 @@ TEST_F(OperatorTest, WrongUsageIsSaid) {
       {{"top", "--interval", "nan"}, "not a duration between 100ms and 1h"},
       {{"top", "--sort", "color"}, "--sort"},
       {{"top", "extra"}, "unexpected argument 'extra'"},
-      {{"debug"}, "subcommand"},
+      {{"debug"}, "Subcommands:"},
       {{"debug", "bundel"}, "did you mean 'bundle'?"},
   };
   for (const auto& [arguments, text] : wrong) {
@@ -246,8 +246,12 @@ TEST(OperatorClusterTest, ANodeThatIsGoneIsARowAndALineOfTheManifest) {
   const auto listed = RunCommand({"tar", "-tzf", scratch / "b.tar.gz"});
   EXPECT_THAT(listed.out, AllOf(HasSubstr("/log"), Not(HasSubstr("node-" + number + "/log"))));
 
-  const std::string status = RunAt(asked, {"cluster", "status"}).out;
-  EXPECT_THAT(status, HasSubstr("active, does not answer"));
+  // The replica is out of sync before the controller reports its node as silent.
+  std::string status;
+  EXPECT_TRUE(Await([&] {
+    status = RunAt(asked, {"cluster", "status"}).out;
+    return status.find("active, does not answer") != std::string::npos;
+  })) << status;
   EXPECT_THAT(status, HasSubstr("UNDER-REPLICATED"));
   EXPECT_THAT(status, HasSubstr("holds 1"));
   EXPECT_THAT(status, HasSubstr("run `cairn cluster why` to see what is pending"));

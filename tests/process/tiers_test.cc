@@ -12,6 +12,7 @@
 
 #include "cairn/admin.h"
 #include "process/await.h"
+#include "process/cluster_process.h"
 #include "process/server_process.h"
 
 namespace cairn::testing {
@@ -241,6 +242,42 @@ TEST_F(TiersTest, WithoutItsArchiveATopicHasNoBeginning) {
   // What is on disk goes on.
   Produce("still here\n");
   EXPECT_EQ(Run({"consume", "orders", "--from", std::to_string(kLines)}), "still here\n");
+}
+
+TEST(TieredClusterTest, AReplacementLoadsArchivedRecordsFromTheStore) {
+  constexpr size_t kBytes = 16 << 20;
+  const ScratchDir scratch;
+  const std::vector<std::string> flags = {"--archive-url", "file://" + (scratch / "archive")};
+  ClusterProcess cluster({.flags = {flags, flags, flags}});
+  ASSERT_NO_FATAL_FAILURE(cluster.Start());
+  const auto run = [&](std::vector<std::string> arguments, const std::string& input = "") {
+    arguments.insert(arguments.end(), {"--addr", cluster.node(0).address()});
+    const auto done = RunCommand(Cairn(std::move(arguments)), input);
+    EXPECT_EQ(done.exit_code, 0) << done.err;
+    return done.out;
+  };
+  const auto sent = [&] {
+    return cluster.node(0).Metric("cairn_raft_sent_bytes_total") +
+           cluster.node(1).Metric("cairn_raft_sent_bytes_total");
+  };
+  const auto settled = [&] {
+    const auto why = RunCommand(Cairn({"cluster", "why", "--addr", cluster.node(0).address()}));
+    return why.out.find("all is as it should be") != std::string::npos;
+  };
+  // The default topic is led by the first node, which stays.
+  ASSERT_TRUE(Await(settled));
+  run({"produce", "default", "--raw", "65536"}, std::string(kBytes, 'x'));
+  run({"archive", "flush"});
+  const double before = sent();
+  EXPECT_GE(before, kBytes);
+
+  cluster.Kill(2);
+  cluster.Wipe(2);
+  cluster.Restart(2);
+  EXPECT_TRUE(Await(
+      [&] { return cluster.node(2).Metric("cairn_raft_archive_loaded_bytes_total") >= kBytes; },
+      std::chrono::minutes(2)));
+  EXPECT_LT(sent() - before, kBytes / 10);
 }
 
 }  // namespace
