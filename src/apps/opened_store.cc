@@ -58,7 +58,7 @@ absl::StatusOr<std::string> StoreUrlOf(const std::string& place) {
   return "file://" + path.lexically_normal().string();
 }
 
-absl::Status OpenedStore::Open(archive::StoreSettings settings) {
+absl::Status OpenedStore::Open(const archive::StoreSettings& settings) {
   CAIRN_ASSIGN_OR_RETURN(store_, archive::OpenStore(settings, {.executor = &loop_,
                                                                .fs = fs_.get(),
                                                                .clock = &env::SystemClock(),

@@ -29,7 +29,7 @@ class OpenedStore {
  public:
   // Takes the keys from the environment, unless `settings` names a file. Errors: as
   // archive::OpenStore.
-  absl::Status Open(archive::StoreSettings settings);
+  absl::Status Open(const archive::StoreSettings& settings);
   env::ObjectStore& store() const { return *store_; }
 
  private:

@@ -57,12 +57,12 @@ std::optional<std::string> TimeText(absl::Duration since, TimeForm form) {
   const absl::Time time = absl::UnixEpoch() + since;
   const int64_t year = absl::ToCivilYear(time, utc).year();
   if (year < 1 || year > 9999) return std::nullopt;
-  const std::string clock = absl::FormatTime("%H:%M:%E*S", time, utc);
+  std::string clock = absl::FormatTime("%H:%M:%E*S", time, utc);
   if (form == TimeForm::kTimeOfDay) {
     if (since < absl::ZeroDuration() || since >= absl::Hours(24)) return std::nullopt;
     return clock;
   }
-  const std::string date = absl::FormatTime("%E4Y-%m-%d", time, utc);
+  std::string date = absl::FormatTime("%E4Y-%m-%d", time, utc);
   if (form == TimeForm::kDate) return date;
   return base::StrCat(date, "T", clock, form == TimeForm::kUtc ? "Z" : "");
 }

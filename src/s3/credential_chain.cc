@@ -108,9 +108,9 @@ std::string InstanceEndpoint(const AwsEnvironment& environment, const Profile& p
 absl::StatusOr<CredentialSource> FindCredentials(const AwsEnvironment& environment,
                                                  const Profile& profile,
                                                  const ChainOptions& options, env::Clock& clock) {
-  const Credentials keys{.access_key = environment.Variable("AWS_ACCESS_KEY_ID"),
-                         .secret_key = environment.Variable("AWS_SECRET_ACCESS_KEY"),
-                         .session_token = environment.Variable("AWS_SESSION_TOKEN")};
+  Credentials keys{.access_key = environment.Variable("AWS_ACCESS_KEY_ID"),
+                   .secret_key = environment.Variable("AWS_SECRET_ACCESS_KEY"),
+                   .session_token = environment.Variable("AWS_SESSION_TOKEN")};
   if (keys.access_key.empty() != keys.secret_key.empty()) {
     return absl::InvalidArgumentError(
         "set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
