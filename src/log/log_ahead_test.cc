@@ -108,6 +108,36 @@ TEST_F(LogAheadTest, LostEntriesWithZerosInTheirPlaceAreDamage) {
   EXPECT_FALSE(report_.damages.empty());
 }
 
+// The seal reached the disk, but the cut of the zeros did not. Recovery removes the empty successor
+// and cuts the zeros, after which the seal would fit again and report a missing successor.
+TEST_F(LogAheadTest, APowerCutWhileAFailedRollIsUndoneLeavesALogThatOpens) {
+  ASSERT_TRUE(Append("small").ok());
+  const uint64_t with_zeros = FileBytes();
+  ASSERT_TRUE(log_->SealBefore(log_->end_offset()).ok());
+  ASSERT_LT(FileBytes(), with_zeros);
+  const auto disk = disk_.CrashImage(env::CrashChoice::KeepAll());
+  {
+    const auto store = disk->Open(env::JoinPath(options_.directory, StoreFileName(Offset(0))),
+                                  env::OpenMode::kReadWrite);
+    ASSERT_TRUE(store.ok() && (*store)->Truncate(with_zeros).ok() && (*store)->Sync().ok());
+  }
+  int states = 0;
+  disk->SetMutationHook([&](const env::SimCall& /*call*/) {
+    for (const auto& choice : {env::CrashChoice::DropAll(), env::CrashChoice::KeepAll()}) {
+      const auto image = disk->CrashImage(choice);
+      RecoveryReport report;
+      const auto log = Log::Open(*image, clock_, options_, report);
+      ASSERT_TRUE(log.ok()) << log.status();
+      EXPECT_EQ((*log)->end_offset(), Offset(2));
+      ++states;
+    }
+  });
+  const auto log = Log::Open(*disk, clock_, options_, report_);
+  disk->SetMutationHook(nullptr);
+  EXPECT_TRUE(log.ok()) << log.status();
+  EXPECT_GT(states, 4);
+}
+
 // A crash during a roll leaves the zeros in a segment that has a successor.
 TEST_F(LogTest, AFlippedBitInThePaddingOfASealedSegmentIsNoDamage) {
   ASSERT_TRUE(Append("first").ok());

@@ -11,6 +11,25 @@
 namespace cairn::log {
 namespace {
 
+// Durably removes a close mark that does not fit its store. Recovery does so too, but only after it
+// has cut the store: a seal would then fit again, and report a removed successor as missing.
+absl::Status ClearStaleCloseMark(env::FileSystem& fs, const std::string& directory,
+                                 StoreHeader header) {
+  const std::string path = env::JoinPath(directory, IndexFileName(header.base_offset));
+  CAIRN_ASSIGN_OR_RETURN(const auto store,
+                         fs.Stat(env::JoinPath(directory, StoreFileName(header.base_offset))));
+  const absl::StatusOr<bool> complete = SparseIndex::CompleteHeader(fs, path, header);
+  if (complete.ok() && !*complete) return absl::OkStatus();
+  const auto index = complete.ok() ? SparseIndex::Open(fs, path, header) : complete.status();
+  // A corrupt or unreadable index is rebuilt, without marks.
+  if (absl::IsDataLoss(index.status()) || absl::IsInternal(index.status())) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(index.status());
+  const auto mark = (*index)->close_mark();
+  if (mark && mark->store_bytes == store.size_bytes) return absl::OkStatus();
+  (*index)->ClearCloseMark();
+  return (*index)->Sync();
+}
+
 absl::Status ValidateOptions(const LogOptions& options) {
   if (options.segment_bytes < kMinSegmentBytes || options.segment_bytes > kMaxSegmentBytes) {
     return absl::InvalidArgumentError(base::StrCat("segment_bytes is ", options.segment_bytes,
@@ -170,6 +189,10 @@ absl::Status Log::RemoveTornRolls(std::vector<Offset>& bases, RecoveryReport& re
       CAIRN_ASSIGN_OR_RETURN(torn, IsTornRoll(kept.back(), bases[i], i + 1 == bases.size()));
     }
     if (!torn) kept.push_back(bases[i]);
+  }
+  if (kept.back() != bases.back()) {
+    CAIRN_RETURN_IF_ERROR(ClearStaleCloseMark(fs_, options_.directory,
+                                              HeaderFor(kept.back(), start_.index, start_.term)));
   }
   return RemoveLeftovers(bases, std::move(kept), "a failed segment roll", report);
 }
