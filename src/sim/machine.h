@@ -2,7 +2,7 @@
 // host on the network; and its possible faults.
 //
 //   loop, disk, reader, io    MachineExecutors: the node's threads; disk and reader take time
-//   http_loop                 that of clients which call by HTTP/2 or the Kafka protocol
+//   http_loop                 serves clients over HTTP/2 and the Kafka protocol
 //
 // A crash leaves the machine's disk as a power cut would, destroys the node without Stop, and drops
 // the tasks of its threads. The stable store is durable at once, unless it is wiped.
