@@ -24,6 +24,17 @@ print_help() { awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$0"; }
 # Derivatives such as Ubuntu have other versions of the packages, and do not count.
 is_debian() { grep -qsxE 'ID="?debian"?' /etc/os-release; }
 
+# builds_here PRESET — whether this system has what PRESET needs. On Debian, the scripts install it.
+builds_here() {
+  is_debian && return
+  [[ -f build/$1/build.ninja ]] && return
+  mkdir -p "build/$1"
+  cmake --preset "$1" >"build/$1/configure.log" 2>&1 && return
+  rm -f "build/$1/build.ninja" "build/$1/CMakeCache.txt"
+  say "This system lacks tools or libraries (see build/$1/configure.log), so cairn is built in a Debian of its own." >&2
+  return 1
+}
+
 # How many compilers may run at once: one per core, and one per 1.75 GB of free memory, which the largest batches take.
 build_jobs() {
   local cores by_memory

@@ -28,14 +28,15 @@ END
 }
 
 # build_image FOLDER — packaging/Containerfile as the image `cairn`. The image below it, debian:bookworm-slim, is made by
-# debootstrap, with this machine's package sources.
+# debootstrap, with this machine's package sources. The build uses this machine's compiler cache.
 build_image() {
-  scripts/package
+  local cache=()
+  [[ ! -d $(ccache -k cache_dir 2>/dev/null) ]] || cache=(--volume "$(ccache -k cache_dir):/root/.cache/ccache")
   say "== the image"
   mkdir "$1/debian"
   make_debian_root bookworm "$1/debian"
   tar --directory "$1/debian" --create . | podman import --quiet - docker.io/library/debian:bookworm-slim >/dev/null
   rm -rf "$1/debian"
-  podman build --isolation chroot --network host --format docker --file packaging/Containerfile --tag cairn build/packages \
+  podman build --isolation chroot --network host --layers=false "${cache[@]}" --format docker --file packaging/Containerfile --tag cairn . \
     >"$1/log" 2>&1 || { cat "$1/log" >&2 && die "the image cannot be built"; }
 }

@@ -15,8 +15,39 @@ make_debian_root() {
   chmod 0755 "$folder" # mktemp makes folders that only root may enter
   if grep -qx "VERSION_CODENAME=$release" /etc/os-release; then
     cp -r /etc/apt/. "$folder/etc/apt/"
-  else
+  elif is_debian; then
     cp -r /etc/apt/apt.conf.d/. "$folder/etc/apt/apt.conf.d/"
   fi
+  # A proxy between this machine and the registries may have its own certificate authority.
+  if compgen -G '/usr/local/share/ca-certificates/*' >/dev/null; then
+    cp -rL /usr/local/share/ca-certificates/. "$folder/usr/local/share/ca-certificates"
+    chroot "$folder" /usr/sbin/update-ca-certificates >/dev/null
+  fi
   cp /etc/resolv.conf /etc/hosts "$folder/etc/"
+}
+
+# run_in_debian_root FOLDER [SOURCE TARGET]... -- COMMAND... — runs COMMAND with FOLDER as its root directory, and with this
+# machine's directories SOURCE mounted at TARGET.
+run_in_debian_root() {
+  # The mounts end with the namespace.
+  unshare --mount --propagation slave bash -euc "$(declare -f enter_debian_root)"' && enter_debian_root "$@"' _ "$@"
+}
+
+# Unlike chroot, pivot_root holds for nsenter and allows user namespaces, both of which tests use.
+enter_debian_root() {
+  local folder=$1
+  set -- /proc /proc /sys /sys /dev /dev "${@:2}"
+  mount --bind "$folder" "$folder"
+  while [[ $1 != -- ]]; do
+    mkdir -p "$folder$2"
+    mount --rbind "$1" "$folder$2"
+    shift 2
+  done
+  cp /etc/resolv.conf "$folder/etc/"
+  cd "$folder" || exit
+  pivot_root . .
+  export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+  umount --lazy .
+  cd / || exit
+  exec "${@:2}"
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/host_port.h"
+#include "server/local_peers.h"
 #include "server/memory_limit.h"
 
 namespace cairn::server {
@@ -12,6 +14,13 @@ namespace {
 // (PeerTransport::Options::backoff_max_ns).
 constexpr int64_t kFoundAfterMs = 1'500;
 
+bool ClusterMayExpect(const ServerConfig& config, const std::string& advertised) {
+  if (!config.start_join_addrs.empty()) return true;
+  if (config.rpc_port == 0) return false;
+  const auto address = env::ParseHostPort(advertised);
+  return !address.ok() || !env::IsLoopback(address->host) || AnyLocalNodeHasPeers();
+}
+
 }  // namespace
 
 cluster::NodeOptions NodeOptionsFor(const ServerConfig& config,
@@ -20,8 +29,7 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config,
   node.description = std::move(description);
   node.join_addresses = config.start_join_addrs;
   node.bootstrap = config.bootstrap;
-  // At a port that was just made up nobody can expect this node.
-  if (config.rpc_port != 0 || !config.start_join_addrs.empty()) node.found_after_ms = kFoundAfterMs;
+  if (ClusterMayExpect(config, node.description.rpc_address)) node.found_after_ms = kFoundAfterMs;
   node.timeouts = {.election_ms = config.election_timeout_ms, .heartbeat_ms = config.heartbeat_ms};
   node.compaction = {.memory_bytes = size_t{config.compaction_memory_mib} << 20,
                      .bytes_per_second = uint64_t{config.compaction_rate_mib} << 20};

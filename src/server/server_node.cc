@@ -11,6 +11,7 @@
 #include "monitoring/node_events.h"
 #include "server/cpu_limit.h"
 #include "server/kafka_gateway.h"
+#include "server/local_peers.h"
 #include "server/membership_options.h"
 #include "server/node_options.h"
 #include "server/secure_dialer.h"
@@ -73,6 +74,7 @@ absl::Status Server::Impl::OpenSecurity() {
     dialer_ = std::make_unique<SecureDialer>(network_, network_, *security_->tls(),
                                              security::NodeRule{.names = config_.peer_names});
   }
+  dialer_ = std::make_unique<AnnouncingDialer>(std::move(dialer_));
   return absl::OkStatus();
 }
 

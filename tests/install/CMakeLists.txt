@@ -12,3 +12,7 @@ cairn_script_test(install/archive-runs-in-an-empty-root
   COMMAND tests/install/portable_test $<TARGET_FILE:cairn> LABELS install slow TIMEOUT 600)
 cairn_script_test(install/other-distributions-keep-their-package-sources
   COMMAND tests/install/other_linux_test LABELS install TIMEOUT 60)
+cairn_script_test(install/compose-file-forms-a-cluster-that-the-host-reaches
+  COMMAND tests/install/compose_test $<TARGET_FILE:cairn> LABELS install slow TIMEOUT 600)
+cairn_script_test(install/single-node-on-loopback-starts-without-waiting
+  COMMAND tests/install/first_start_test $<TARGET_FILE:cairn> LABELS install TIMEOUT 300)
