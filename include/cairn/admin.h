@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "cairn/balance.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
 
@@ -150,12 +151,17 @@ struct ClusterSettings {
   int64_t grace_ms = 0;
   // The MiB per second that each node may spend on filling new replicas.
   int32_t copy_rate_mib = 0;
+  // Replicas move away from a disk that is fuller than this.
+  int32_t disk_high_percent = 0;
+  bool balance_paused = false;
 };
 
 // Absent settings stay as they are.
 struct ClusterSettingsChange {
   std::optional<int64_t> grace_ms = {};
   std::optional<int32_t> copy_rate_mib = {};
+  std::optional<int32_t> disk_high_percent = {};
+  std::optional<bool> balance_paused = {};  // false also ends BalanceInfo::hold_left_ms
 };
 
 // What the cluster has not brought about yet, and what that waits for.
@@ -271,7 +277,7 @@ class CAIRN_EXPORT Admin {
   absl::Status DrainNode(int32_t node);
   // As DrainNode. Returns warnings about topics that will have fewer replicas than they ask for.
   absl::StatusOr<std::vector<std::string>> StartDrain(int32_t node);
-  // Takes a drain back.
+  // Cancels a drain, and ends a demotion.
   absl::Status ResumeNode(int32_t node);
   // Removes a node that holds nothing, for ever. Errors: FAILED_PRECONDITION (NODE_IN_USE).
   absl::Status RemoveNode(int32_t node);
@@ -281,6 +287,18 @@ class CAIRN_EXPORT Admin {
   // Changes cluster-wide settings, and returns all of them. Errors: INVALID_ARGUMENT;
   // FAILED_PRECONDITION (MIXED_VERSIONS); UNIMPLEMENTED from a server before 0.4.
   absl::StatusOr<ClusterSettings> AlterCluster(const ClusterSettingsChange& change);
+
+  // ---- balancing. Errors: FAILED_PRECONDITION (MIXED_VERSIONS); UNIMPLEMENTED before 0.4 ----
+
+  // `preview` adds the moves that balancing would make without a pause or a hold.
+  absl::StatusOr<BalanceInfo> DescribeBalance(bool preview = false);
+  // Begins to move a replica. Errors: NOT_FOUND; FAILED_PRECONDITION, with NOT_A_REPLICA for
+  // `from`.
+  absl::Status MoveReplica(const std::string& topic, int32_t partition, int32_t from, int32_t to);
+  // Keeps a partition on its present voters. Errors: FAILED_PRECONDITION when it is not moving.
+  absl::Status CancelMove(const std::string& topic, int32_t partition);
+  // Moves all leaderships away from a node until ResumeNode. It keeps its replicas.
+  absl::Status DemoteNode(int32_t node);
 
   absl::StatusOr<AccessPolicyInfo> GetAccessPolicy();
   // For all nodes at once. `expected_version`: only if that one is set now. The answer has no

@@ -36,6 +36,8 @@ struct ClientOptions {
   // in clear text. Beside a certificate the user counts.
   std::string user = {};
   std::string password = {};
+  // The rack or zone of this application. Consumers read from a replica there, if there is one.
+  std::string rack = {};
 };
 
 // Thread-safe. Producers and consumers keep the connections alive that they use.

@@ -9,15 +9,16 @@ cairn_layer(apps EXCEPTIONS
           consume_group.cc interrupt.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
           records/produce_source.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
           records/start_position.cc records/wanted_records.cc report.cc safe_output.cc stored_log.cc
-  COLD certificate_files.cc cluster_json.cc cluster_view.cc command.cc command_page.cc commands/acl.cc
+  COLD balance_text.cc certificate_files.cc cluster_json.cc cluster_view.cc command.cc command_page.cc commands/acl.cc
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
        commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc commands/docs.cc commands/gossip.cc
        commands/group.cc commands/help.cc commands/log.cc commands/produce.cc commands/profile.cc
        commands/recover.cc commands/restore.cc commands/server.cc
        commands/sim.cc commands/top.cc commands/topic.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
        interactive.cc man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc profiles.cc program.cc
+       commands/mirror.cc mirror/metrics_server.cc mirror/mirror_output.cc mirror/source_flags.cc
        separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc why_text.cc
-  DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::archive cairn::security cairn::json absl::time absl::strings
+  DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::mirror cairn::archive cairn::security cairn::json absl::time absl::strings
           CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
 
 add_executable(cairn main.cc)

@@ -146,7 +146,8 @@ absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags) {
                                          .tls = flags.tls,
                                          .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
                                          .user = flags.user,
-                                         .password = std::move(password)}));
+                                         .password = std::move(password),
+                                         .rack = flags.rack}));
   if (isatty(STDERR_FILENO) == 1) {
     client->OnWaiting([timeout_s = flags.timeout_s](const absl::Status& why) {
       std::cerr << OneLine(base::StdView(why.message()))

@@ -28,6 +28,7 @@ struct ClientFlags {
   TlsFiles tls;
   std::string user;
   std::string password_file;
+  std::string rack;
   double timeout_s = 30;
   OutputFormat output = OutputFormat::kText;
 };

@@ -24,6 +24,7 @@ void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
 void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
 void AddBackupCommand(CLI::App& app, Chosen& chosen);
 void AddRestoreCommand(CLI::App& app, Chosen& chosen);
+void AddMirrorCommand(CLI::App& app, Chosen& chosen);
 void AddTopCommand(CLI::App& app, Chosen& chosen);
 void AddDebugCommand(CLI::App& app, Chosen& chosen);
 void AddLogCommand(CLI::App& app, Chosen& chosen);

@@ -33,6 +33,8 @@ inline constexpr std::string_view kBatchTooLarge = "BATCH_TOO_LARGE";    // limi
 inline constexpr std::string_view kEmptyBatch = "EMPTY_BATCH";
 inline constexpr std::string_view kRecordWithoutKey = "RECORD_WITHOUT_KEY";
 inline constexpr std::string_view kMalformedBatch = "MALFORMED_BATCH";
+inline constexpr std::string_view kTopicIsMirror = "TOPIC_IS_MIRROR";
+inline constexpr std::string_view kNotAMirror = "NOT_A_MIRROR";
 inline constexpr std::string_view kSparseLog = "SPARSE_LOG";  // offset
 inline constexpr std::string_view kUnexpectedOffset =
     "UNEXPECTED_OFFSET";  // expected_offset, actual_offset

@@ -117,7 +117,22 @@ absl::Status Recode(log::Codec codec, log::BatchFacts& facts, log::TimestampDelt
   return absl::OkStatus();
 }
 
+// The source has accepted these records, so only the limits of the log apply.
+BatchRules MirrorRules(const TopicSettings& settings) {
+  BatchRules rules{.max_after_ms = kNoLimit, .codec = TopicCodec(settings), .is_mirror = true};
+  rules.grpc_limits.max_record_bytes = kMaxTopicBatchBytes;
+  rules.grpc_limits.max_batch_bytes = RoomForRecord(kMaxTopicBatchBytes);
+  return rules;
+}
+
 }  // namespace
+
+absl::Status TopicIsMirror() {
+  return base::MakeError(absl::StatusCode::kFailedPrecondition,
+                         "the topic is a read-only mirror of a topic in another cluster; write to "
+                         "the source, or run `cairn mirror promote`",
+                         base::reason::kTopicIsMirror);
+}
 
 bool UsesAppendTime(const TopicSettings& settings) {
   return KeptText(settings, "message.timestamp.type") == "LogAppendTime";
@@ -134,6 +149,7 @@ bool NeedsVersion4(const TopicSettings& settings) {
 }
 
 BatchRules BatchRulesOf(const TopicSettings& settings) {
+  if (settings.mirror.is_read_only()) return MirrorRules(settings);
   BatchRules rules;
   log::BatchLimits& limits = rules.grpc_limits;
   limits.max_record_bytes = static_cast<uint64_t>(settings.max_record_bytes);
@@ -155,6 +171,7 @@ BatchRules BatchRulesOf(const TopicSettings& settings) {
 
 absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<int64_t> now_ms,
                         log::Batch& batch) {
+  if (rules.is_mirror && !has_offset) return TopicIsMirror();
   log::BatchLimits limits = batch.from_kafka ? rules.kafka_limits : rules.grpc_limits;
   // A restore keeps the offsets of a topic that is or was compacted.
   limits.may_lack_records = limits.may_lack_records || has_offset;

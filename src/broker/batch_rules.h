@@ -26,7 +26,11 @@ struct BatchRules {
   int64_t max_after_ms = 3'600'000;
   bool append_time = false;         // the leader's clock replaces the producer's timestamps
   std::optional<log::Codec> codec;  // nullopt: the producer's
+  bool is_mirror = false;           // a read-only mirror topic
 };
+
+// The error for a producer that writes to a read-only mirror topic.
+absl::Status TopicIsMirror();
 
 BatchRules BatchRulesOf(const TopicSettings& settings);
 
@@ -43,7 +47,8 @@ bool NeedsVersion4(const TopicSettings& settings);
 // strictest Kafka client require that. With append time, all records then have the batch's base
 // timestamp, which the caller sets. `has_offset`: the producer expects a certain offset, as a
 // restore does. `now_ms` is absent while the node's clock may be wrong. Errors: as
-// log::ValidateBatch; MALFORMED_BATCH with timestamp_ms for a timestamp out of bounds.
+// log::ValidateBatch; MALFORMED_BATCH with timestamp_ms for a timestamp out of bounds;
+// TOPIC_IS_MIRROR without `has_offset`.
 absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<int64_t> now_ms,
                         log::Batch& batch);
 

@@ -54,6 +54,30 @@ TEST(BatchRulesTest, TheKafkaLimitCountsTheBatchAsItIsSent) {
   EXPECT_EQ(Rejection(settings, KafkaBatch(33 << 20, Codec::kZstd)), "BATCH_TOO_LARGE");
 }
 
+TEST(BatchRulesTest, AMirrorTopicAcceptsWhateverItsSourceHasAccepted) {
+  const TopicSettings settings{.max_record_bytes = 100,
+                               .max_batch_bytes = 100,
+                               .kept = {{"message.timestamp.type", "LogAppendTime"}},
+                               .mirror = SharedMirror(TopicMirror())};
+  EXPECT_EQ(Rejection(settings, KafkaBatch(10)), "TOPIC_IS_MIRROR");
+  log::Batch batch = KafkaBatch(2 << 20, Codec::kNone, {kAdmittedAtMs, 2 * kAdmittedAtMs});
+  batch.from_kafka = false;
+  EXPECT_TRUE(AdmitBatch(BatchRulesOf(settings), true, kAdmittedAtMs, batch).ok());
+  EXPECT_FALSE(batch.append_time);
+  EXPECT_EQ(batch.max_timestamp_ms, 2 * kAdmittedAtMs);
+}
+
+TEST(BatchRulesTest, TheFirstPromotionAndTheFirstProducerIdOfAMirrorTopicStay) {
+  TopicSettings settings{.mirror = SharedMirror(TopicMirror())};
+  for (const TopicMirror& mirror :
+       {TopicMirror{.promoted_ends = {5}}, TopicMirror{.promoted_ends = {6}, .back_producer_id = 1},
+        TopicMirror{.promoted_ends = {7}, .back_producer_id = 2}}) {
+    settings = Apply(settings, {.mirror = SharedMirror(mirror)});
+  }
+  EXPECT_EQ(*settings.mirror, (TopicMirror{.promoted_ends = {5}, .back_producer_id = 1}));
+  EXPECT_EQ(Rejection(settings, KafkaBatch(10)), "");
+}
+
 TEST(BatchRulesTest, TheRecordLimitAppliesToKafkaClientsOnlyIfAUserHasSetIt) {
   log::Batch large = KafkaBatch(2 << 20);
   EXPECT_EQ(Rejection({}, large), "");

@@ -23,6 +23,7 @@ absl::Status InternalTopicError(std::string_view consequence) {
 
 absl::Status CheckMayAlter(const TopicInfo& topic, const TopicSettingsChange& change) {
   if (!IsInternal(topic)) return absl::OkStatus();
+  if (change.mirror) return InternalTopicError("it cannot be a mirror topic");
   const TopicSettings altered = Apply(topic.settings, change);
   for (const TopicSetting& setting : kTopicSettings) {
     if (altered.*setting.value == topic.settings.*setting.value) continue;

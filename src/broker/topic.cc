@@ -41,6 +41,15 @@ absl::Status CheckKept(const KeptSettings& kept) {
   return absl::OkStatus();
 }
 
+// The first promotion and the first producer id win, so that concurrent commands agree.
+SharedMirror MirrorAfter(const SharedMirror& present, const SharedMirror& wanted) {
+  if (!present || !present->is_promoted() || !wanted->is_promoted()) return wanted;
+  if (present->back_producer_id >= 0) return present;
+  TopicMirror mirror = *present;
+  mirror.back_producer_id = wanted->back_producer_id;
+  return SharedMirror(std::move(mirror));
+}
+
 }  // namespace
 
 absl::Status ValidateTopicName(std::string_view name) {
@@ -121,6 +130,7 @@ TopicSettings Apply(TopicSettings settings, const TopicSettingsChange& change) {
       settings.kept.erase(name);
     }
   }
+  if (change.mirror) settings.mirror = MirrorAfter(settings.mirror, change.mirror);
   return settings;
 }
 

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "base/types.h"
 #include "base/uuid.h"
+#include "broker/topic_mirror.h"
 
 namespace cairn::log {
 struct RetentionPolicy;
@@ -58,6 +59,7 @@ struct TopicSettings {
   // had local retention, so that some records may be only in the archive.
   bool was_compacted = false;
   bool was_trimmed = false;
+  SharedMirror mirror = {};
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
@@ -102,6 +104,8 @@ struct TopicSettingsChange {
   SettingSet own = 0;
   SettingSet reset = 0;
   std::map<std::string, std::optional<std::string>> kept = {};  // without a text: removed
+  // A repeated promotion changes nothing, except that it may set the first back_producer_id.
+  SharedMirror mirror = {};
 
   friend bool operator==(const TopicSettingsChange&, const TopicSettingsChange&) = default;
 };

@@ -15,8 +15,8 @@ target_include_directories(cairn_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
 if(NOT CAIRN_CLIENT_ONLY)
   # The parts that only the tools of the program need.
   cairn_layer(client_tools EXCEPTIONS
-    SOURCES batch_reader.cc batch_writer.cc rpc_load.cc
-    DEPENDS cairn::client)
+    SOURCES batch_reader.cc batch_writer.cc mirror_target.cc mirror_writer.cc rpc_load.cc
+    DEPENDS cairn::client cairn::broker)
 endif()
 
 add_library(cairn_client_shared SHARED ${sources})

@@ -105,7 +105,7 @@ Broker Brokers::Leader(const std::string& topic, int32_t partition) {
   return AnyLocked();
 }
 
-Broker Brokers::Replica(const std::string& topic, int32_t partition) {
+Broker Brokers::Replica(const std::string& topic, int32_t partition, const std::string& rack) {
   base::MutexLock lock(mutex_);
   const auto found = topics_.find(topic);
   if (found == topics_.end()) return AnyLocked();
@@ -113,11 +113,14 @@ Broker Brokers::Replica(const std::string& topic, int32_t partition) {
   if (row == found->second.partitions.end()) return AnyLocked();
   const auto& replicas = row->second.replicas;
   const size_t first = next_replica_++;
+  std::optional<size_t> elsewhere;
   for (size_t i = 0; i < replicas.size(); ++i) {
     const size_t index = IndexOf(replicas[(first + i) % replicas.size()]);
-    if (IsUsable(index)) return Use(index);
+    if (!IsUsable(index)) continue;
+    if (rack.empty() || nodes_[index].rack == rack) return Use(index);
+    if (!elsewhere) elsewhere = index;
   }
-  return AnyLocked();
+  return elsewhere ? Use(*elsewhere) : AnyLocked();
 }
 
 void Brokers::NoteLeader(const std::string& topic, int32_t partition, const std::string& address) {
@@ -189,6 +192,11 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
   Topic& known = topics_[topic];
   known.learned_at = Clock::now();
   for (const auto& [id, address] : addresses) IndexOf(address);
+  for (const v1::Node& node : response.nodes()) {
+    if (node.address().empty()) continue;
+    const size_t index = IndexOf(node.address());
+    nodes_[index].rack = node.rack();
+  }
   for (const v1::Partition& row : response.topic().partitions()) {
     Partition& partition = known.partitions[row.partition()];
     partition.replicas.clear();

@@ -55,8 +55,8 @@ class Brokers {
   Broker Leader(const std::string& topic, int32_t partition);
   // As Leader, but nullopt instead of Any.
   std::optional<Broker> KnownLeader(const std::string& topic, int32_t partition);
-  // One of those that hold the partition, in turn. Else Any.
-  Broker Replica(const std::string& topic, int32_t partition);
+  // One of those that hold the partition, in turn, and those in `rack` first. Else Any.
+  Broker Replica(const std::string& topic, int32_t partition, const std::string& rack = {});
 
   // A call to `address` about a partition ended with `status`, which is not OK or ended a stream
   // that should go on. Passes over the address for a while when that may help, notes the leader
@@ -88,6 +88,7 @@ class Brokers {
     bool away = false;    // it was not only unwilling
     bool worked = false;  // ever
     int failures = 0;     // to reach it, since it last answered
+    std::string rack = {};
   };
   struct Partition {
     std::string leader;                 // empty: unknown

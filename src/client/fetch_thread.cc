@@ -164,7 +164,9 @@ Broker FetchThread::Choose() {
   std::optional<Broker> leader = brokers.KnownLeader(options_.topic, options_.partition);
   linearizable_ = options_.linearizable || want_leader_;
   asked_leader_ = linearizable_ && leader;
-  Broker broker = asked_leader_ ? *leader : brokers.Replica(options_.topic, options_.partition);
+  Broker broker =
+      asked_leader_ ? *leader
+                    : brokers.Replica(options_.topic, options_.partition, client_->options().rack);
   address_ = broker.address;
   return broker;
 }

@@ -12,6 +12,8 @@ cairn_layer(cluster
        node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
        plan/features.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
+       node/reassignments.cc plan/balance.cc plan/balance_commands.cc plan/balance_model.cc plan/balance_report.cc plan/leader_balance.cc
+       plan/move.cc plan/node_fitness.cc
        plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
@@ -21,6 +23,8 @@ cairn_test(cluster
           metadata/metadata_snapshot_test.cc node/node_crash_test.cc node/node_disk_test.cc node/node_test.cc
           peers/peers_test.cc peers/peer_span_test.cc peers/produce_codec_test.cc reads/remote_log_test.cc plan/apply_test.cc plan/clock_judgement_test.cc plan/cluster_report_test.cc
           plan/codec_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/features_test.cc plan/network_faults_test.cc plan/next_step_test.cc
+          plan/balance_test.cc plan/balance_commands_test.cc plan/node_fitness_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/user_commands_test.cc
           archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
+cairn_benchmark(balance_bench plan/balance_bench.cc cairn::cluster GTest::gtest)

@@ -138,6 +138,8 @@ class FileSystem {
 
   // Bytes an unprivileged process may still write to the file system that holds `path`.
   virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& path) = 0;
+  // Bytes of that file system that are in use, by anybody.
+  virtual absl::StatusOr<uint64_t> UsedBytes(const std::string& path) = 0;
 };
 
 }  // namespace cairn::env

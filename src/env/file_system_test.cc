@@ -265,6 +265,8 @@ TEST_P(FileSystemTest, ALockIsHeldByOneAndEndsWithTheObject) {
 TEST_P(FileSystemTest, KnowsTheFreeSpace) {
   EXPECT_GT(fs_->FreeBytes(directory_.path()).value(), 0u);
   EXPECT_TRUE(absl::IsNotFound(fs_->FreeBytes(Path("none")).status()));
+  EXPECT_TRUE(fs_->UsedBytes(directory_.path()).ok());
+  EXPECT_TRUE(absl::IsNotFound(fs_->UsedBytes(Path("none")).status()));
 }
 
 INSTANTIATE_TEST_SUITE_P(All, FileSystemTest,

@@ -46,6 +46,9 @@ class LimitedFileSystem final : public FileSystem {
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override {
     return base_.FreeBytes(path);
   }
+  absl::StatusOr<uint64_t> UsedBytes(const std::string& path) override {
+    return base_.UsedBytes(path);
+  }
 
   // Files that hold a descriptor now.
   size_t open_count() const;

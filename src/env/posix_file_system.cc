@@ -121,6 +121,12 @@ class PosixFileSystem final : public FileSystem {
     return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
   }
 
+  absl::StatusOr<uint64_t> UsedBytes(const std::string& path) override {
+    struct statvfs info;
+    if (::statvfs(path.c_str(), &info) != 0) return PosixError(errno, "statvfs", path);
+    return static_cast<uint64_t>(info.f_blocks - info.f_bfree) * info.f_frsize;
+  }
+
  private:
   static absl::Status Check(int result, std::string_view operation, const std::string& path) {
     return result == 0 ? absl::OkStatus() : PosixError(errno, operation, path);

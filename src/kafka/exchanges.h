@@ -40,11 +40,15 @@ using Exchanges = std::tuple<
     Exchange<SaslAuthenticateRequest, SaslAuthenticateResponse>,
     Exchange<CreatePartitionsRequest, CreatePartitionsResponse>,
     Exchange<DeleteGroupsRequest, DeleteGroupsResponse>,
+    Exchange<ElectLeadersRequest, ElectLeadersResponse>,
     Exchange<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>,
+    Exchange<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>,
+    Exchange<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>,
     Exchange<OffsetDeleteRequest, OffsetDeleteResponse>,
     Exchange<DescribeClientQuotasRequest, DescribeClientQuotasResponse>,
     Exchange<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>,
     Exchange<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
+    Exchange<DescribeQuorumRequest, DescribeQuorumResponse>,
     Exchange<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
     Exchange<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>>;
 static_assert(std::tuple_size_v<Exchanges> == kApis.size(), "each call has its messages");

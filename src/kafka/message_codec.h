@@ -31,6 +31,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
 // clang-format off
 #define CAIRN_KAFKA_APIS(PLAIN, MERGED) \
   PLAIN(AlterConfigs) \
+  PLAIN(AlterPartitionReassignments) \
   PLAIN(AlterUserScramCredentials) \
   PLAIN(ApiVersions) \
   MERGED(ConsumerGroupDescribe) \
@@ -47,7 +48,9 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(DescribeConfigs) \
   MERGED(DescribeGroups) \
   PLAIN(DescribeLogDirs) \
+  PLAIN(DescribeQuorum) \
   PLAIN(DescribeUserScramCredentials) \
+  PLAIN(ElectLeaders) \
   PLAIN(Fetch) \
   PLAIN(FindCoordinator) \
   PLAIN(Heartbeat) \
@@ -57,6 +60,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(LeaveGroup) \
   MERGED(ListGroups) \
   MERGED(ListOffsets) \
+  PLAIN(ListPartitionReassignments) \
   PLAIN(Metadata) \
   PLAIN(OffsetCommit) \
   PLAIN(OffsetDelete) \

@@ -24,6 +24,7 @@
 #include "kafka/messages_offsets.h"
 #include "kafka/messages_partitions.h"
 #include "kafka/messages_produce.h"
+#include "kafka/messages_reassignments.h"
 #include "kafka/messages_users.h"
 
 namespace cairn::kafka {

@@ -15,7 +15,7 @@ namespace cairn::kafka {
 enum class ResourceKind : int8_t { kTopic = 2, kNode = 4, kGroup = 32 };
 
 // Where the value of a setting comes from.
-enum class ConfigSource : int8_t { kTopic = 1, kNode = 4, kDefault = 5 };
+enum class ConfigSource : int8_t { kTopic = 1, kDynamicNode = 2, kNode = 4, kDefault = 5 };
 
 enum class ConfigType : int8_t {
   kBool = 1,

@@ -19,8 +19,17 @@ bool IsSoftwareName(std::string_view text) {
          std::all_of(text.begin(), text.end(), is_inner);
 }
 
+// Kafka's tools require this feature. The level is that of Kafka 3.9, whose requests cairn serves.
+constexpr std::string_view kMetadataVersion = "metadata.version";
+constexpr int16_t kMetadataVersionLevel = 21;
+
 kafka::ApiVersionsResponse List() {
   kafka::ApiVersionsResponse response;
+  response.supported_features.emplace().push_back(
+      {kMetadataVersion, kMetadataVersionLevel, kMetadataVersionLevel});
+  response.features_epoch = 0;
+  response.finalized_features.emplace().push_back(
+      {kMetadataVersion, kMetadataVersionLevel, kMetadataVersionLevel});
   for (const ServedApi& one : ServedApis()) {
     response.apis.push_back({.key = static_cast<int16_t>(one.key),
                              .min = one.told_min_version,

@@ -12,6 +12,7 @@
 #include "broker/internal_topic.h"
 #include "broker/topic_configs.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/node_throttles.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -133,6 +134,7 @@ class ConfigsAnswer {
     add("auto.create.topics.enable", services_.auto_create ? "true" : "false", ConfigType::kBool);
     add("offsets.retention.minutes",
         base::StrCat(services_.groups.options().offsets_retention_ms / 60'000), ConfigType::kInt32);
+    DescribeThrottles(view->metadata, resource, told);
     // Kafka has other names for what a node gives its topics.
     constexpr std::pair<std::string_view, std::string_view> kOfTopics[] = {
         {"log.cleanup.policy", "cleanup.policy"},
@@ -152,6 +154,22 @@ class ConfigsAnswer {
       }
     }
     return std::nullopt;
+  }
+
+  void DescribeThrottles(const cluster::Metadata& metadata,
+                         const DescribeConfigsRequest::Resource& resource,
+                         DescribeConfigsResponse::Result& told) {
+    int32_t id = 0;
+    if (!absl::SimpleAtoi(base::AbslView(resource.name), &id)) return;
+    const cluster::NodeInfo* const node = metadata.FindNode(NodeId(id));
+    for (const NodeThrottle& throttle : kNodeThrottles) {
+      if (node == nullptr || node->*throttle.value == 0 || !IsWanted(resource, throttle.name))
+        continue;
+      told.configs.push_back({.name = throttle.name,
+                              .value = Keep(base::StrCat(node->*throttle.value)),
+                              .source = static_cast<int8_t>(ConfigSource::kDynamicNode),
+                              .type = static_cast<int8_t>(ConfigType::kInt64)});
+    }
   }
 
   bool IsBrokerId(std::string_view name) const {
@@ -212,28 +230,42 @@ std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change)
                  base::StrCat("unknown operation ", static_cast<int>(edit.operation))};
 }
 
-std::optional<Refusal> CheckNodeEdits(const Call& call, const Wanted& one) {
-  if (!call.client().Check(security::Action::kAlter, security::kNoTopic)) {
-    return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
+std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call, const Wanted& one,
+                                     std::optional<cluster::ConfigureNode>& planned) {
+  const Refusal not_permitted{ErrorCode::kClusterNotPermitted,
+                              "not permitted to alter the cluster"};
+  const bool may_throttle = call.client().May(security::Action::kCluster, security::kNoTopic);
+  if (!may_throttle && !call.client().Check(security::Action::kAlter, security::kNoTopic)) {
+    return not_permitted;
   }
-  const bool only_deletes = std::ranges::all_of(
-      one.edits, [](const Edit& edit) { return edit.operation == ConfigOperation::kDelete; });
-  if (only_deletes) return std::nullopt;
-  return Refusal{
-      ErrorCode::kInvalidRequest,
-      "node settings are flags of `cairn server` and cannot be changed through the Kafka API"};
+  const auto view = services.node.metadata();
+  ThrottleChange change(view->metadata, one.name, one.resets_others);
+  for (const Edit& edit : one.edits) {
+    if (edit.operation == ConfigOperation::kDelete) {
+      change.Delete(edit.name);
+      continue;
+    }
+    const bool sets = edit.operation == ConfigOperation::kSet && edit.value;
+    if (auto refusal = change.Set(edit.name, sets ? *edit.value : "")) return refusal;
+  }
+  planned = change.command();
+  if (planned && !call.client().Check(security::Action::kCluster, security::kNoTopic)) {
+    return not_permitted;
+  }
+  return std::nullopt;
 }
 
-// Checks the edits, and sets `planned` if they change a topic.
+// Checks the edits, and sets `planned` if they change a topic, or `throttles` for a node.
 std::optional<Refusal> PlanEdits(const Services& services, const Call& call, const Wanted& one,
-                                 std::optional<broker::TopicSettingsChange>& planned) {
+                                 std::optional<broker::TopicSettingsChange>& planned,
+                                 std::optional<cluster::ConfigureNode>& throttles) {
   std::set<std::string_view> names;
   for (const Edit& edit : one.edits) {
     if (names.insert(edit.name).second) continue;
     return Refusal{ErrorCode::kInvalidRequest, base::StrCat(edit.name, " is named twice")};
   }
   const auto kind = static_cast<ResourceKind>(one.kind);
-  if (kind == ResourceKind::kNode) return CheckNodeEdits(call, one);
+  if (kind == ResourceKind::kNode) return PlanNodeEdits(services, call, one, throttles);
   if (kind != ResourceKind::kTopic) return UnknownKind(one.kind);
   if (!call.client().Check(security::Action::kAlter, one.name)) {
     return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
@@ -269,12 +301,17 @@ void AlterResources(const Services& services, const CallPtr& call,
   for (size_t i = 0; i < wanted.size(); ++i) {
     kafka::AlteredResource& row = rows[i];
     std::optional<broker::TopicSettingsChange> planned;
+    std::optional<cluster::ConfigureNode> throttles;
     if (i >= kMaxAltered) {
       reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many resources in one request"});
     } else if (!seen.insert({row.kind, row.name}).second) {
       reply->Refuse(row, {ErrorCode::kInvalidRequest, "the resource is named twice"});
-    } else if (auto refusal = PlanEdits(services, *call, wanted[i], planned)) {
+    } else if (auto refusal = PlanEdits(services, *call, wanted[i], planned, throttles)) {
       reply->Refuse(row, *std::move(refusal));
+    } else if (throttles && !validate_only) {
+      services.node.commands().Run(*throttles, reply.Part([&row](auto& draft, const auto& result) {
+        if (!result.ok()) draft.Refuse(row, result.status());
+      }));
     } else if (planned && !validate_only) {
       services.node.AlterTopic(
           std::string(row.name), *std::move(planned), std::nullopt,

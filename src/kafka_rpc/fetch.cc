@@ -10,10 +10,12 @@
 #include "base/gather.h"
 #include "env/scope.h"
 #include "kafka/record_batch.h"
+#include "kafka_rpc/end_marker.h"
 #include "kafka_rpc/fetch_waits.h"
 #include "kafka_rpc/fetched_topics.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
+#include "kafka_rpc/rack_reads.h"
 #include "kafka_rpc/target.h"
 #include "log/portable_frames.h"
 
@@ -75,6 +77,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
                           .topic = name,
                           .asked = partition.offset});
         Target& target = parts_.back().target;
+        rack_reads_.Route(name, partition, target);
         if (target.error != ErrorCode::kNone) continue;
         const bool was_another =
             call_->fetched_topics().WasAnother(name, partition.partition, target.group);
@@ -164,6 +167,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       return;
     }
     part.target.leads = services_.node.LeadershipOf(part.target.group);
+    if (part.target.reads != Target::Reads::kAsFound && rack_reads_.ServesAsFollower(part.target))
+      return;
     part.target.error = CheckLeads(services_, part.target.leads, kafka::kNoEpoch);
   }
 
@@ -184,7 +189,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         out.partition = partition.partition;
         out.records.emplace();
         complete = FillPartition(partition, source, parts_[place++], out) && complete;
-        failed_ = failed_ || out.error != 0;
+        failed_ = failed_ || out.error != 0 || out.read_replica >= 0;
       }
     }
     return complete;
@@ -204,8 +209,9 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
                                  static_cast<size_t>(std::max(asked.max_bytes, 0)));
     part.seen = partition.high_watermark();
     SetEnds(partition.log_start(), part.seen, out);
+    if (part.target.read_replica != NodeId()) out.read_replica = part.target.read_replica.value();
     // The first batch comes whatever its size, or a small limit would stop a consumer for ever.
-    if (bytes_ > 0 && room == 0) {
+    if ((bytes_ > 0 && room == 0) || out.read_replica >= 0) {
       SetStableWithoutBatch(asked.offset, out);
       return true;
     }
@@ -219,9 +225,17 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
           from >= part.seen && from <= LogEnd(part.target.group)) {
         out.error = Code(ErrorCode::kNone);
       }
+      if (out.error == Code(ErrorCode::kOffsetOutOfRange) &&
+          part.target.reads == Target::Reads::kAsFollower) {
+        out.error = Code(ErrorCode::kNotLeader);
+      }
       return true;
     }
     if (fetched->needs_disk) return false;
+    if (fetched->entries.empty() && from < fetched->from &&
+        fetched->from == fetched->high_watermark) {
+      fetched->entries.push_back(MakeEndMarker(fetched->from - 1, part.target.leads.term));
+    }
     if (std::ranges::any_of(fetched->entries, NeedsRecompression)) {
       if (source == broker::ReadSource::kMemory) return false;  // too slow for the loop
       out.error = Code(CodeOf(RecompressWithin(room, fetched->entries)));
@@ -255,10 +269,10 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (position < out.stable_offset) out.stable_offset = kafka::kNoOffset;
   }
 
-  // Whether a gateway's client asks for a partition that another node leads.
+  // Whether the records come from the leader on another node.
   bool IsElsewhere(const Part& part) const {
-    return services_.gateway != nullptr && part.target.error == ErrorCode::kNone &&
-           !part.target.leads.serves_here;
+    return (services_.gateway != nullptr || part.target.reads == Target::Reads::kThroughLeader) &&
+           part.target.error == ErrorCode::kNone && !part.target.leads.serves_here;
   }
 
   // The end of a log on another node is reported as unknown, not as an old value. With an old
@@ -335,12 +349,13 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   const Services& services_;
   const CallPtr call_;
   const FetchRequest request_;
+  const RackReads rack_reads_{services_, request_.rack_id};
   std::shared_ptr<const TopicNames> names_;  // of topics that the request names by id; shared
   std::vector<Part> parts_;                  // in the order of the request
   int64_t deadline_ns_ = 0;
   FetchResponse response_;
   size_t bytes_ = 0;         // of the records in response_
-  bool failed_ = false;      // a partition in response_ has an error
+  bool failed_ = false;      // a partition in response_ has an error, or is to be read elsewhere
   bool hurry_ = false;       // no more waiting
   bool collecting_ = false;  // a worker runs Collect, or ConfirmLeads waits
   bool done_ = false;

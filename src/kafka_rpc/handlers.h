@@ -69,6 +69,16 @@ void Handle(const Services& services, const CallPtr& call, kafka::OffsetFetchReq
 void Handle(const Services& services, const CallPtr& call, kafka::OffsetDeleteRequest request);
 // producer_ids.cc
 void Handle(const Services& services, const CallPtr& call, kafka::InitProducerIdRequest request);
+// quorum.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeQuorumRequest& request);
+// reassignments.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::AlterPartitionReassignmentsRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ListPartitionReassignmentsRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ElectLeadersRequest& request);
 // delete_records.cc
 void Handle(const Services& services, const CallPtr& call, kafka::DeleteRecordsRequest request);
 // delete_topics.cc

@@ -23,6 +23,10 @@ struct Target {
   GroupId group;
   bool append_time = false;  // the topic has LogAppendTime
   cluster::GroupLeadership leads;
+  // These are set by RackReads.
+  enum class Reads : uint8_t { kAsFound, kAsFollower, kThroughLeader };
+  Reads reads = Reads::kAsFound;
+  NodeId read_replica = {};  // the client is to read there; 0: here
 
   // Who leads now, for the answer to a client that came to the wrong node.
   kafka::Tagged<kafka::CurrentLeader> CurrentLeader() const;

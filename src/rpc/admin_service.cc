@@ -98,6 +98,10 @@ void AdminService::AddTo(MethodTable& methods) {
   add("/cairn.v1.Admin/RemoveNode", &AdminService::RemoveNode);
   add("/cairn.v1.Admin/ConfirmClock", &AdminService::ConfirmClock);
   add("/cairn.v1.Admin/AlterCluster", &AdminService::AlterCluster);
+  add("/cairn.v1.Admin/DescribeBalance", &AdminService::DescribeBalance);
+  add("/cairn.v1.Admin/MoveReplica", &AdminService::MoveReplica);
+  add("/cairn.v1.Admin/CancelMove", &AdminService::CancelMove);
+  add("/cairn.v1.Admin/DemoteNode", &AdminService::DemoteNode);
   add("/cairn.v1.Admin/GetAccessPolicy", &AdminService::GetAccessPolicy);
   add("/cairn.v1.Admin/SetAccessPolicy", &AdminService::SetAccessPolicy);
   add("/cairn.v1.Admin/SetUser", &AdminService::SetUser);

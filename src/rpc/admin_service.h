@@ -44,6 +44,14 @@ class AdminService final {
                     v1::ConfirmClockResponse* response);
   void AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
                     v1::AlterClusterResponse* response);
+  void DescribeBalance(UnaryCall* call, const v1::DescribeBalanceRequest* request,
+                       v1::DescribeBalanceResponse* response);
+  void MoveReplica(UnaryCall* call, const v1::MoveReplicaRequest* request,
+                   v1::MoveReplicaResponse* response);
+  void CancelMove(UnaryCall* call, const v1::CancelMoveRequest* request,
+                  v1::CancelMoveResponse* response);
+  void DemoteNode(UnaryCall* call, const v1::DemoteNodeRequest* request,
+                  v1::DemoteNodeResponse* response);
   void GetAccessPolicy(UnaryCall* call, const v1::GetAccessPolicyRequest* request,
                        v1::GetAccessPolicyResponse* response);
   void SetAccessPolicy(UnaryCall* call, const v1::SetAccessPolicyRequest* request,

@@ -139,8 +139,16 @@ void AdminService::DrainNode(UnaryCall* call, const v1::DrainNodeRequest* reques
 void AdminService::ResumeNode(UnaryCall* call, const v1::ResumeNodeRequest* request,
                               v1::ResumeNodeResponse* /*response*/) {
   if (!call->May(security::Action::kCluster)) return;
-  context_.node.commands().Run(StateOf(request->node(), cluster::NodeState::kActive),
-                               AnswerWithOutcome(call));
+  const NodeId node(request->node());
+  context_.node.commands().Run(
+      StateOf(request->node(), cluster::NodeState::kActive),
+      [this, call, node](const absl::StatusOr<cluster::CommandResult>& result) {
+        const auto view = context_.node.metadata();
+        const cluster::NodeInfo* const info = view->metadata.FindNode(node);
+        if (!result.ok() || info == nullptr || !info->demoted) return call->End(result.status());
+        context_.node.commands().Run(cluster::ConfigureNode{.node = node, .demoted = false},
+                                     AnswerWithOutcome(call));
+      });
 }
 
 void AdminService::RemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* request,
@@ -164,6 +172,8 @@ void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* 
   cluster::ChangeSettings change;
   if (request->has_grace_ms()) change.grace_ms = request->grace_ms();
   if (request->has_copy_rate_mib()) change.copy_rate_mib = request->copy_rate_mib();
+  if (request->has_disk_high_percent()) change.disk_high_percent = request->disk_high_percent();
+  if (request->has_balance_paused()) change.balance_paused = request->balance_paused();
   // An empty change is committed, too, so that the answer is current.
   context_.node.commands().Run(
       change, [this, call, response](const absl::StatusOr<cluster::CommandResult>& result) {
@@ -171,6 +181,8 @@ void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* 
           const auto view = context_.node.metadata();
           response->set_grace_ms(view->metadata.settings.grace_ms);
           response->set_copy_rate_mib(view->metadata.settings.copy_rate_mib);
+          response->set_disk_high_percent(view->metadata.settings.disk_high_percent);
+          response->set_balance_paused(view->metadata.settings.balance_paused);
         }
         call->End(result.status());
       });

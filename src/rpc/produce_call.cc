@@ -5,6 +5,7 @@
 
 #include "groups/groups_topic.h"
 #include "rpc/message_codec.h"
+#include "rpc/mirror_rules.h"
 #include "rpc/produce_codec.h"
 
 namespace cairn::rpc {
@@ -48,6 +49,9 @@ class ProduceCall final : public CallEvents {
     auto found = context_.broker.FindPartition(topic, PartitionId(request.partition()));
     if (!found.ok()) return End(found.status());
     partition_ = *std::move(found);
+    if (absl::Status may = CheckMirrorAppend(context_, report_, request); !may.ok()) {
+      return End(std::move(may));
+    }
     auto input = ReadProduceRequest(request, context_.clock.WallMs());
     if (!input.ok()) return End(input.status());
     if (report_.span().sampled()) {

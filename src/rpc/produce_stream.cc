@@ -12,6 +12,7 @@
 #include "broker/topic.h"
 #include "groups/groups_topic.h"
 #include "rpc/limits.h"
+#include "rpc/mirror_rules.h"
 #include "rpc/produce_codec.h"
 #include "rpc/stepped_stream.h"
 #include "rpc/stream_call.h"
@@ -175,6 +176,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
   absl::StatusOr<ProduceInput> ReadRequest(const RequestSpan* span) {
     if (absl::Status found = FindPartition(span); !found.ok()) return found;
+    if (absl::Status may = CheckMirrorAppend(context_, report_, request_); !may.ok()) return may;
     return ReadProduceRequest(request_, context_.clock.WallMs());
   }
 

@@ -9,6 +9,7 @@
 #include "broker/topic_config_table.h"
 #include "broker/topic_configs.h"
 #include "broker/topic_setting_table.h"
+#include "rpc/mirror_rules.h"
 
 namespace cairn::rpc {
 namespace {
@@ -35,7 +36,8 @@ broker::TopicSettingsChange ReadSettingFields(const v1::TopicSettings& settings)
 }
 
 bool HasOnlyFields(const v1::TopicSettings& settings) {
-  return settings.kafka_configs().empty() && settings.use_default().empty();
+  return settings.kafka_configs().empty() && settings.use_default().empty() &&
+         !settings.has_mirror();
 }
 
 absl::Status ConfigStatus(const std::optional<kafka::Refusal>& refusal) {
@@ -76,6 +78,9 @@ absl::StatusOr<broker::TopicSettingsChange> ReadChange(const v1::TopicSettings& 
   broker::TopicSettingsChange change = configs.change();
   for (const auto& [name, text] : texts) change.kept[name] = text;
   change.reset |= reset;
+  if (settings.has_mirror()) {
+    CAIRN_ASSIGN_OR_RETURN(change.mirror, ReadMirror(settings.mirror()));
+  }
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     std::optional<int64_t>& value = change.*setting.change;
     if (fields.*setting.change) value = fields.*setting.change;
@@ -143,6 +148,7 @@ void WriteTopic(const broker::TopicInfo& topic, v1::Topic& to) {
   }
   const broker::KeptSettings configs = broker::WrittenConfigs(topic.settings);
   settings.mutable_kafka_configs()->insert(configs.begin(), configs.end());
+  if (topic.settings.mirror) WriteMirror(*topic.settings.mirror, *settings.mutable_mirror());
   to.set_supports_kafka_configs(true);
 }
 

@@ -6,10 +6,10 @@ cairn_layer(security EXCEPTIONS JOINS json
           casbin/subject_hierarchy.cc casbin/syntax.cc casbin/value.cc
           tls/certificate_authority.cc tls/node_rule.cc tls/openssl.cc tls/peer_certificate.cc tls/refusal.cc tls/revocation_lists.cc
           tls/tls_acceptor.cc tls/tls_connection.cc tls/tls_context.cc tls/tls_identity.cc
-          users/basic.cc users/current_users.cc users/logins.cc users/password.cc users/password_file.cc users/sasl.cc users/scram.cc users/user.cc
+          users/basic.cc users/current_users.cc users/logins.cc users/password.cc users/password_file.cc users/sasl.cc users/scram.cc users/scram_client.cc users/user.cc
   DEPENDS cairn::base cairn::env OpenSSL::SSL OpenSSL::Crypto absl::flat_hash_map absl::hash absl::time cairn::json PkgConfig::cairn_re2)
 cairn_test(security
-  SOURCES access_test.cc audit_log_test.cc
+  SOURCES access_test.cc audit_log_test.cc users/scram_client_test.cc
           casbin/enforcer_test.cc casbin/expression_test.cc casbin/functions_test.cc casbin/model_test.cc
           tls/certificate_authority_test.cc tls/node_rule_test.cc tls/tls_connection_test.cc tls/tls_context_test.cc
           users/logins_test.cc users/password_file_test.cc users/password_test.cc users/sasl_test.cc

@@ -41,6 +41,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Clean", cluster::calls::Clean::kMethod},
     {"Lagging", cluster::calls::Lagging::kMethod},
     {"LoadEntries", cluster::calls::LoadEntries::kMethod},
+    {"Balance", cluster::calls::Balance::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.

@@ -2,7 +2,7 @@
 // gRPC.
 //
 //   cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] [--faults LIST] [--for SECONDS]
-//               [--plant FAULT] [--backups] [--verbose]
+//               [--plant FAULT] [--backups] [--racks [--rest SECONDS]] [--verbose]
 //
 // FAULT is a name from planted_faults_testing.h.
 // Prints one JSON object for each seed. Exit 1 after a finding.
@@ -23,7 +23,8 @@ namespace {
 int Usage() {
   std::fprintf(stderr,
                "usage: cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] "
-               "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--backups] [--verbose]\n");
+               "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--backups] "
+               "[--racks [--rest SECONDS]] [--verbose]\n");
   return 2;
 }
 
@@ -42,6 +43,10 @@ int Main(int argc, char** argv) {
       options.backups = true;
       continue;
     }
+    if (flag == "--racks") {
+      options.racks = true;
+      continue;
+    }
     if (++i == argc) return Usage();
     if (flag == "--seed") {
       options.seed = std::strtoull(argv[i], nullptr, 10);
@@ -51,6 +56,8 @@ int Main(int argc, char** argv) {
       options.nodes = std::strtoull(argv[i], nullptr, 10);
     } else if (flag == "--hours") {
       options.duration_ms = static_cast<int64_t>(std::strtod(argv[i], nullptr) * 3'600'000);
+    } else if (flag == "--rest") {
+      options.rest_ms = std::strtoll(argv[i], nullptr, 10) * 1000;
     } else if (flag == "--for") {
       budget_s = std::strtod(argv[i], nullptr);
     } else if (flag == "--plant") {

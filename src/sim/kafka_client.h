@@ -74,9 +74,9 @@ class KafkaClient : public Client {
   // The last error, for Unfinished.
   const std::string& last_error() const { return last_error_; }
   KafkaCounts& counts() const { return counts_; }
+  int16_t AnyVersion(kafka::ApiKey api);
 
  private:
-  int16_t AnyVersion(kafka::ApiKey api);
   std::string BootstrapAddress();
   // Connects, and calls `then` if the node belongs to the simulated cluster.
   void Connect(const std::string& address, void (KafkaClient::*then)());
@@ -102,6 +102,9 @@ std::shared_ptr<Client> NewKafkaTableWriter(SimCluster& cluster, Workload& workl
 // Follows partitions, and expects each batch exactly once.
 std::shared_ptr<Client> NewKafkaConsumer(SimCluster& cluster, Workload& workload, std::string name,
                                          KafkaRoute route);
+// The same for a client that names its rack, and follows the leader's advice where to read.
+std::shared_ptr<Client> NewKafkaRackConsumer(SimCluster& cluster, Workload& workload,
+                                             std::string name, std::string rack);
 // Reads the compacted topic from its start, and expects the last value of each key.
 std::shared_ptr<Client> NewKafkaTableReader(SimCluster& cluster, Workload& workload,
                                             std::string name, KafkaRoute route);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "env/host_port.h"
 #include "sim/kafka_batches.h"
 #include "sim/kafka_client.h"
 #include "sim/last_values.h"
@@ -18,10 +19,12 @@ namespace {
 // The special timestamps of ListOffsets.
 constexpr int64_t kLatestOffset = -1;
 constexpr int64_t kEarliestOffset = -2;
+constexpr int16_t kFetchWithRack = 12;
 
 class KafkaReader : public KafkaClient {
  public:
   using KafkaClient::KafkaClient;
+  void SetRack(std::string rack) { rack_ = std::move(rack); }
 
  protected:
   // Sets the position, and calls Act.
@@ -58,7 +61,9 @@ class KafkaReader : public KafkaClient {
                                               .current_epoch = leader_epoch(),
                                               .offset = static_cast<int64_t>(position_->value()),
                                               .max_bytes = max_bytes}}});
-    Send<kafka::FetchResponse>(request, [this](const kafka::FetchResponse* response) {
+    request.rack_id = rack_;
+    const int16_t version = rack_.empty() ? AnyVersion(kafka::ApiKey::kFetch) : kFetchWithRack;
+    Send<kafka::FetchResponse>(request, version, [this](const kafka::FetchResponse* response) {
       const auto* const partition = OnlyPartition(response);
       if (partition == nullptr) return RouteFailed();
       if (partition->error == static_cast<int16_t>(kafka::ErrorCode::kOffsetOutOfRange)) {
@@ -68,6 +73,7 @@ class KafkaReader : public KafkaClient {
         ExpectRetriable("Fetch", partition->error);
         return RouteFailed();
       }
+      if (partition->read_replica >= 0) return ReadAt(NodeId(partition->read_replica));
       TakeBatches(*partition);
     });
   }
@@ -81,6 +87,15 @@ class KafkaReader : public KafkaClient {
 
  private:
   bool IsKept() const { return target().topic == kKeptTopic || target().topic == kTableTopic; }
+
+  void ReadAt(NodeId follower) {
+    const auto number = cluster_.MachineOf(follower);
+    if (!number) return RouteFailed();
+    const Machine& machine = cluster_.machine(*number);
+    if (machine.rack() != rack_) return Fail("a leader names a replica in another rack");
+    ++counts().redirected;
+    GoTo(machine.host(), env::ParseHostPort(machine.address())->port);
+  }
 
   // Null if the connection broke.
   template <typename Response>
@@ -123,6 +138,8 @@ class KafkaReader : public KafkaClient {
     }
     OnFetched(high_watermark, !batches->empty());
   }
+
+  std::string rack_;  // empty: the client names none
 };
 
 class KafkaConsumer final : public KafkaReader {
@@ -225,6 +242,13 @@ class KafkaTableReader final : public KafkaReader {
 std::shared_ptr<Client> NewKafkaConsumer(SimCluster& cluster, Workload& workload, std::string name,
                                          KafkaRoute route) {
   return std::make_shared<KafkaConsumer>(cluster, workload, std::move(name), route);
+}
+std::shared_ptr<Client> NewKafkaRackConsumer(SimCluster& cluster, Workload& workload,
+                                             std::string name, std::string rack) {
+  auto consumer =
+      std::make_shared<KafkaConsumer>(cluster, workload, std::move(name), KafkaRoute::kDirect);
+  consumer->SetRack(std::move(rack));
+  return consumer;
 }
 std::shared_ptr<Client> NewKafkaTableReader(SimCluster& cluster, Workload& workload,
                                             std::string name, KafkaRoute route) {

@@ -193,7 +193,7 @@ void Machine::Boot() {
   node.copies = kSmallCopyLimits;
   node.replication_steps = world_.replication_steps;
   node.metadata_log = options_.metadata_log;
-  node.description = {.name = name(), .rpc_address = address(), .rack = "", .version = "sim"};
+  node.description = {.name = name(), .rpc_address = address(), .rack = rack_, .version = "sim"};
   if (founding_ != Founding::kNever) {
     node.bootstrap = founding_ == Founding::kBootstrap;
     node.found_after_ms = kFoundAfterMs;
@@ -445,7 +445,8 @@ void Machine::SetFreeBytes(uint64_t bytes) {
 
 void Machine::SetDiskSize(uint64_t bytes) {
   disk_bytes_ = bytes;
-  SetFreeBytes(bytes == UINT64_MAX ? bytes : bytes - std::min(bytes, used_bytes()));
+  fs_->SetOtherBytes(other_bytes_);
+  SetFreeBytes(bytes == UINT64_MAX ? bytes : bytes - std::min(bytes, used_bytes() + other_bytes_));
 }
 
 bool Machine::disk_full() {

@@ -82,6 +82,10 @@ class Machine {
   void SetHasArchive(bool has) { has_archive_ = has; }
   bool has_archive() const { return has_archive_; }
 
+  // From the node's next start on.
+  void SetRack(std::string rack) { rack_ = std::move(rack); }
+  const std::string& rack() const { return rack_; }
+
   // Part of the cluster, or meant to be. Other machines are off for good, or until they are needed.
   bool in_service() const { return in_service_; }
   void PutInService() { in_service_ = true; }
@@ -136,7 +140,16 @@ class Machine {
   void SetFreeBytes(uint64_t bytes);
   // The disk's capacity, also after a restart, until it is wiped; UINT64_MAX: no limit.
   void SetDiskSize(uint64_t bytes);
+  // Other programs use this much of a disk that has a size.
+  void SetOtherBytes(uint64_t bytes) {
+    other_bytes_ = bytes;
+    SetDiskSize(disk_bytes_);
+  }
   uint64_t used_bytes() const { return fs_->used_bytes(); }
+  double percent_full() const {
+    return 100.0 * static_cast<double>(used_bytes() + other_bytes_) /
+           static_cast<double>(disk_bytes_);
+  }
   // It has no room for a single entry.
   bool disk_full();
   void SetStableStoreFails(bool fails);
@@ -256,6 +269,7 @@ class Machine {
   uint64_t boot_number_ = 0;
   bool founded_ = false;
   std::string host_;
+  std::string rack_;
   bool has_archive_ = true;
   std::vector<std::string> join_;
   Founding founding_ = Founding::kNever;
@@ -284,6 +298,7 @@ class Machine {
   std::vector<FlippedBit> flipped_;
   int64_t disk_latency_ns_;
   uint64_t disk_bytes_ = UINT64_MAX;
+  uint64_t other_bytes_ = 0;
   uint64_t io_error_permille_ = 0;
   uint64_t read_error_permille_ = 0;
   bool read_only_ = false;

@@ -74,6 +74,15 @@ class LagByEntries final : public cluster::ReplicationSteps {
   }
 };
 
+// A disk takes replicas up to the mark at which it gives them away.
+class NoGap final : public cluster::ReplicationSteps {
+ public:
+  cluster::DiskMarks Marks(const cluster::ClusterSettings& settings) const override {
+    const int32_t high = settings.disk_high_percent;
+    return {.high = high, .urgent = high, .spread = high};
+  }
+};
+
 // A follower stores whatever the archive has at the place that its leader refers to.
 class UncomparedReference final : public cluster::ReplicationSteps {
  public:
@@ -167,6 +176,7 @@ inline constexpr std::array kPlantedFaults = {
     PlantedFault{"lost-tombstones", PlantInKafka<LoseTombstones>},
     PlantedFault{"hidden-drops", HideDroppedTombstones},
     PlantedFault{"hidden-end", HidePartitionEnd},
+    PlantedFault{"no-gap", PlantInReplication<NoGap>},
     PlantedFault{"lag-by-entries", PlantInReplication<LagByEntries>},
 };
 

@@ -129,7 +129,9 @@ TEST_F(FullNodeTest, AnOperatorCannotMakeItTheLeader) {
   std::optional<absl::StatusOr<NodeId>> leader;
   NodeOn(0).leadership().Transfer("t", PartitionId(0), NodeOn(full_).id(),
                                   [&](auto answer) { leader = std::move(answer); });
-  while (!leader) ASSERT_TRUE(Write(GroupOf("t"), 10));
+  do {
+    ASSERT_TRUE(Write(GroupOf("t"), 10));
+  } while (!leader);
   EXPECT_THAT(leader->status().message(), testing::HasSubstr("is not in sync"));
 }
 

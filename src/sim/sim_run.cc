@@ -15,6 +15,7 @@
 #include "sim/group_member.h"
 #include "sim/heirs.h"
 #include "sim/last_values.h"
+#include "sim/rack_run.h"
 #include "sim/replication_check.h"
 #include "sim/why_check.h"
 #include "sim/workload.h"
@@ -272,9 +273,16 @@ nlohmann::ordered_json BackupJson(const BackupCounts& counts) {
 
 }  // namespace
 
-SimResult RunSim(const SimOptions& options) { return Run(options).Go(); }
+SimResult RunSim(const SimOptions& options) {
+  return options.racks ? RunRackSim(options) : Run(options).Go();
+}
 
 std::string ReplayCommand(const SimOptions& options) {
+  if (options.racks) {
+    return absl::StrFormat("cluster_sim --racks --seed %d --hours %g --rest %d", options.seed,
+                           static_cast<double>(options.duration_ms) / 3'600'000,
+                           options.rest_ms / 1000);
+  }
   return absl::StrFormat("cairn sim --seed %d --nodes %d --hours %g --faults %s%s", options.seed,
                          options.nodes, static_cast<double>(options.duration_ms) / 3'600'000,
                          options.faults.ToString(), options.backups ? " --backups" : "");
@@ -308,6 +316,10 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
                                  {"settled_s", static_cast<double>(result.settled_ms) / 1000},
                                  {"trace_hash", absl::StrFormat("%016x", result.trace_hash)},
                                  {"verdict", result.finding.empty() ? "ok" : "finding"}};
+  if (options.racks) {
+    json["moves"] = result.moves;
+    json["redirected"] = result.kafka_direct.redirected;
+  }
   if (options.backups) json["backups"] = BackupJson(result.backups);
   if (!result.finding.empty()) {
     json["finding"] = result.finding;

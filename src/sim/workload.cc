@@ -140,6 +140,12 @@ void Workload::StartTableWriters() {
   }
 }
 
+void Workload::StartInRack(const std::string& rack) {
+  clients_.push_back(NewProducer(cluster_, *this, "plain", false));
+  clients_.push_back(NewKafkaRackConsumer(cluster_, *this, "kafka-consumer", rack));
+  for (const auto& client : clients_) client->Act();
+}
+
 void Workload::Stop() { stopped_ = true; }
 
 void Workload::NoteProduce(GroupId group, bool answered) {

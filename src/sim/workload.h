@@ -40,6 +40,8 @@ class Workload {
   void StartKafka();
   // Instead of all these: only the writers of the compacted topic.
   void StartTableWriters();
+  // Instead of all these: one producer, and one Kafka consumer that names this rack.
+  void StartInRack(const std::string& rack);
   // No new requests but those of Probe.
   void Stop();
   bool stopped() const { return stopped_; }

@@ -42,8 +42,12 @@ export async function openPage(url, options = {}) {
   });
   page.setDefaultTimeout(30_000);
   await page.goto(url);
-  // Of the console: "Topics".
-  page.view = (name) => page.locator(".bar nav").getByRole("link", { name }).click();
+  // Opens a view of the console, such as "Topics". The click returns before the browser sends "hashchange", and until then
+  // locators would find the elements of the previous view.
+  page.view = async (name) => {
+    await page.locator(".bar nav").getByRole("link", { name }).click();
+    await page.locator(`[data-view="${name.toLowerCase()}"]`).waitFor();
+  };
   page.text = (selector) => page.locator(selector).innerText();
   page.shot = (name) => page.screenshot({ path: join(kScreenshots, `${name}.png`), fullPage: true });
   // What a screen would have to be scrolled sideways for.

@@ -91,7 +91,7 @@ test("there are more than a thousand topics, all of which are found", async () =
   assert.equal(await page.locator("#topic-rows > tr").count(), 1);
   await page.getByLabel("Filter", { exact: true }).fill("");
   await page.shot("thousand-topics");
-  await link("Overview").click();
+  await page.view("Overview");
 });
 
 test("find an order of yesterday", (t) => job(t, async (click) => {

@@ -54,6 +54,7 @@ install_clients() {
     go) list=go/go.sum ;;
     mvn) list=java/pom.xml ;;
     connect) list=connect/pom.xml ;; # by Maven, too
+    mirrormaker) list=mirrormaker/pom.xml ;;
     make) list=librdkafka/package-lock.json ;;
   esac
   mkdir -p "$directory"
@@ -68,7 +69,7 @@ install_clients() {
         ;;
       python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
       go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance) ;;
-      mvn | connect) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
+      mvn | connect | mirrormaker) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
       make)
         cp "$sources"/librdkafka/package*.json "$directory"
         cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts

@@ -182,6 +182,10 @@ API_NAMES = {
 KIO_VERSIONS = {
     "ConsumerGroupHeartbeat": ("consumer_group_heartbeat", 0, 1),
     "ConsumerGroupDescribe": ("consumer_group_describe", 0, 1),
+    "ElectLeaders": ("elect_leaders", 0, 2),
+    "AlterPartitionReassignments": ("alter_partition_reassignments", 0, 1),
+    "ListPartitionReassignments": ("list_partition_reassignments", 0, 0),
+    "DescribeQuorum": ("describe_quorum", 0, 1),
 }
 KIO_NAMES = {
     "assignor_name": "assignor",
@@ -204,6 +208,23 @@ KIO_NAMES = {
     "target_assignment": "target",
     "throttle_time": "throttle_ms",
     "topic_name": "name",
+    "adding_replicas": "adding",
+    "allow_replication_factor_change": "may_change_factor",
+    "current_voters": "voters",
+    "election_type": "type",
+    "last_caught_up_timestamp": "caught_up_ms",
+    "last_fetch_timestamp": "fetched_ms",
+    "log_end_offset": "log_end",
+    "partition_id": "partition",
+    "partition_index": "partition",
+    "partition_indexes": "partitions",
+    "partition_result": "partitions",
+    "removing_replicas": "removing",
+    "replica_election_results": "topics",
+    "replica_id": "id",
+    "responses": "topics",
+    "timeout": "timeout_ms",
+    "topic": "name",
 }
 
 # Tags that cairn does not know.
@@ -325,7 +346,7 @@ def kio_struct_of(message, chance):
         value, text = kio_value_of(hints[field.name], field.metadata.get("kafka_type"), chance)
         theirs[field.name] = value
         # What a member has is called by what it means there.
-        names = {**KIO_NAMES, "topic_partitions": "owned" if message.__name__.endswith("Request") else "topics"}
+        names = {**KIO_NAMES, "topic_partitions": "owned" if message.__name__.endswith("HeartbeatRequest") else "topics"}
         ours.append(f'"{names.get(field.name, field.name)}":{text}')
     return message(**theirs), "{" + ",".join(ours) + "}"
 

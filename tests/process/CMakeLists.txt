@@ -56,3 +56,5 @@ target_link_libraries(cluster_bench PRIVATE cairn_process)
 
 cairn_script_test(process/daily-commands-in-a-terminal-and-in-scripts
   COMMAND tests/process/daily_commands_test $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 300)
+cairn_script_test(process/growing-to-six-nodes-and-back-fails-no-record
+  COMMAND tests/process/grow_test $<TARGET_FILE:cairn> LABELS process cluster kafka TIMEOUT 600)

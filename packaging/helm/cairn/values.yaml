@@ -49,6 +49,30 @@ archive:
   # Instead of keys, use an IAM role: that of the service account (IRSA or EKS Pod Identity), or that of the machine.
   useRole: false
 
+# Runs `cairn mirror run` in a Deployment, to copy topics from Apache Kafka or another cairn cluster (docs/ops/mirror.md).
+mirror:
+  from: ""       # the source's bootstrap addresses, HOST:PORT,...; "": no mirror
+  topics: []     # names, or prefixes that end with *; default: all topics
+  arguments: []  # more flags, such as [--rate, 50MB]
+  # A Secret with the files for the source. The values that end with Key name its keys.
+  secretName: ""
+  tls: false     # TLS with the public CAs
+  caKey: ""      # TLS with this CA certificate
+  certKey: ""    # a client certificate, such as tls.crt
+  privateKeyKey: tls.key
+  user: ""       # a SASL login
+  mechanism: SCRAM-SHA-512
+  passwordKey: password
+  tokenKey: ""   # an OAUTHBEARER login
+  # The mirror's login to this cluster. By default it is admin, or without passwords the nodes' certificate.
+  # With a policy, that user needs the permissions that docs/ops/mirror.md lists.
+  destination:
+    user: admin
+    secretName: ""  # with that user's password under passwords.key, or without passwords with tls.crt and tls.key
+  resources:
+    requests: { cpu: 250m, memory: 256Mi }
+  podAnnotations: {}  # the pod serves /metrics on port 8402
+
 serviceAccount:
   create: true
   name: ""  # default: the release's name
@@ -96,6 +120,14 @@ terminationGracePeriodSeconds: 90
 # `cairn cluster may-stop` says. With a policy, the user admin, or without passwords the name in the nodes' certificate,
 # needs the right to describe `*`; otherwise pods do not wait. 0: never wait.
 mayStopSeconds: 120
+
+# Pods spread over zones, and each node takes its zone as its rack, so that a partition's replicas are in different zones.
+zones:
+  topologyKey: topology.kubernetes.io/zone  # the label of the machines; empty: do not spread
+  whenUnsatisfiable: ScheduleAnyway         # or DoNotSchedule
+  # The label of the pod that has its rack. Kubernetes copies this one from the machine since 1.35. Without the label, a
+  # node is a rack of its own. Not used when `config` has a `rack`.
+  rackLabel: topology.kubernetes.io/zone
 
 podAnnotations: {}
 nodeSelector: {}

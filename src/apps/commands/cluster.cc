@@ -1,4 +1,5 @@
 // cairn cluster status|why|may-stop|transfer|drain|resume|remove|set|confirm-clock
+// cairn cluster balance|moves|move|demote
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/admin_command.h"
+#include "apps/balance_text.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
 #include "apps/number_flag.h"
@@ -29,6 +31,9 @@ struct ClusterFlags {
   ClientFlags client;
   std::string topic;
   std::string node;
+  std::string from;
+  bool cancel = false;
+  std::string action;  // of `balance`
   int32_t partition = 0;
   ClusterSettingsChange settings;
 };
@@ -59,23 +64,6 @@ std::string_view ControllerRole(const ClusterInfo& cluster, int32_t node) {
     if (member.node == node) return member.votes ? ", votes for the controller" : "";
   }
   return "";
-}
-
-// Each column as wide as its widest cell.
-void PrintRows(const std::vector<std::vector<std::string>>& rows) {
-  std::vector<size_t> widths;
-  for (const auto& row : rows) {
-    widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
-  }
-  for (const auto& row : rows) {
-    std::string line;
-    for (size_t i = 0; i < row.size(); ++i) {
-      line += "  " + row[i] + std::string(widths[i] - row[i].size(), ' ');
-    }
-    line.erase(line.find_last_not_of(' ') + 1);
-    std::cout << line << '\n';
-  }
 }
 
 std::vector<std::string> NodeCells(const ClusterInfo& cluster, const NodeInfo& node) {
@@ -130,7 +118,7 @@ void PrintText(const ClusterInfo& cluster) {
   std::vector<std::vector<std::string>> rows;
   rows.reserve(cluster.nodes.size());
   for (const NodeInfo& node : cluster.nodes) rows.push_back(NodeCells(cluster, node));
-  PrintRows(rows);
+  std::cout << AlignedRows(rows);
   std::cout << WithCommas(cluster.partitions.size())
             << (cluster.partitions.size() == 1 ? " partition" : " partitions");
   if (without_leader > 0) std::cout << ", " << WithCommas(without_leader) << " without a leader";
@@ -238,16 +226,67 @@ absl::Status SetSettings(Admin& admin, const ClusterFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const ClusterSettings settings, admin.AlterCluster(flags.settings));
   if (flags.client.output == OutputFormat::kJson) {
     std::cout << base::DumpJson(Json{{"grace_ms", settings.grace_ms},
-                                     {"copy_rate_mib", settings.copy_rate_mib}})
+                                     {"copy_rate_mib", settings.copy_rate_mib},
+                                     {"disk_high_percent", settings.disk_high_percent}})
               << '\n';
   } else {
     std::cout << "grace_ms " << settings.grace_ms << "\ncopy_rate_mib " << settings.copy_rate_mib
-              << '\n';
+              << "\ndisk_high_percent " << settings.disk_high_percent << '\n';
   }
   return absl::OkStatus();
 }
 
-// resume, remove and confirm-clock: makes the change, and prints `text` when it is done.
+absl::Status Balance(Admin& admin, const ClusterFlags& flags) {
+  const bool json = flags.client.output == OutputFormat::kJson;
+  if (flags.action.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(const BalanceInfo balance, admin.DescribeBalance(/*preview=*/true));
+    std::cout << (json ? base::DumpJson(ToJson(balance)) + '\n' : BalanceText(balance));
+    return absl::OkStatus();
+  }
+  const bool pause = flags.action == "pause";
+  CAIRN_RETURN_IF_ERROR(admin.AlterCluster({.balance_paused = pause}).status());
+  const char* const text = pause
+                               ? "balancing is paused; moves under way, drains and repairs continue"
+                               : "balancing is on";
+  std::cout << (json ? base::DumpJson(Json{{"paused", pause}}) : text) << '\n';
+  return absl::OkStatus();
+}
+
+absl::Status ShowMoves(Admin& admin, const ClusterFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const BalanceInfo balance, admin.DescribeBalance());
+  if (flags.client.output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(
+                     Json{{"moves", ToJson(balance.moving)}, {"truncated", balance.truncated}})
+              << '\n';
+  } else {
+    std::cout << MovesText(balance) << (balance.truncated ? "and more\n" : "");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MoveReplica(Admin& admin, const ClusterFlags& flags) {
+  Json json = {{"topic", flags.topic}, {"partition", flags.partition}};
+  std::string text = base::StrCat(flags.topic, "/", flags.partition);
+  if (flags.cancel) {
+    CAIRN_RETURN_IF_ERROR(admin.CancelMove(flags.topic, flags.partition));
+    json["cancelled"] = true;
+    text += " stays where it is";
+  } else if (flags.from.empty()) {
+    return absl::InvalidArgumentError("specify --from and --to, or --cancel");
+  } else {
+    CAIRN_ASSIGN_OR_RETURN(const int32_t from, FindNode(admin, flags.from));
+    CAIRN_ASSIGN_OR_RETURN(const int32_t to, FindNode(admin, flags.node));
+    CAIRN_RETURN_IF_ERROR(admin.MoveReplica(flags.topic, flags.partition, from, to));
+    json["from"] = from;
+    json["to"] = to;
+    text += base::StrCat(" is moving from node ", from, " to node ", to,
+                         "; run `cairn cluster moves` to follow the progress");
+  }
+  std::cout << (flags.client.output == OutputFormat::kJson ? base::DumpJson(json) : text) << '\n';
+  return absl::OkStatus();
+}
+
+// resume, demote, remove and confirm-clock: makes the change, and prints `text` when it is done.
 absl::Status ChangeNode(Admin& admin, const ClusterFlags& flags,
                         absl::Status (Admin::*change)(int32_t), const char* key, const char* text) {
   CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
@@ -267,6 +306,37 @@ void AddNodeCommand(CLI::App& parent, Chosen& chosen, const char* name, const ch
         return ChangeNode(admin, given, change, key, text);
       });
   command->add_option("NODE", flags->node, "Node ID or name")->required();
+}
+
+void AddBalanceCommands(CLI::App& cluster, Chosen& chosen) {
+  auto [balance, balance_flags] = AddAdminSubcommand<ClusterFlags>(
+      cluster, chosen, "balance",
+      "Show the load of each node and the moves that would even it out, or pause or resume "
+      "automatic balancing",
+      Balance);
+  balance->add_option("ACTION", balance_flags->action, "pause or resume")
+      ->check(CLI::IsMember({"pause", "resume"}).description(""));
+  AddAdminSubcommand<ClusterFlags>(
+      cluster, chosen, "moves", "Show the replicas that are moving, and their progress", ShowMoves);
+  auto [move, flags] = AddAdminSubcommand<ClusterFlags>(
+      cluster, chosen, "move",
+      "Move one replica of a partition to another node, or cancel its move", MoveReplica);
+  move->add_option("TOPIC", flags->topic, "Topic name")->required();
+  AddNumber(*move, "PARTITION", flags->partition, "Partition number")
+      ->required()
+      ->check(CLI::NonNegativeNumber);
+  CLI::Option* const from =
+      move->add_option("--from", flags->from, "ID or name of the node that has the replica")
+          ->type_name("NODE");
+  CLI::Option* const to =
+      move->add_option("--to", flags->node, "ID or name of the node that gets it")
+          ->type_name("NODE");
+  from->needs(to);
+  to->needs(from);
+  move->add_flag("--cancel", flags->cancel, "Cancel the move under way")->excludes(from, to);
+  AddNodeCommand(cluster, chosen, "demote",
+                 "Move all leaderships away from a node until it is resumed; it keeps its replicas",
+                 &Admin::DemoteNode, "demoted", "hands over its leaderships");
 }
 
 }  // namespace
@@ -308,8 +378,8 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
       "Decommission a node: move its replicas to other nodes, then remove it from the cluster",
       DrainNode);
   drain->add_option("NODE", drain_flags->node, "Node ID or name")->required();
-  AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain in progress", &Admin::ResumeNode,
-                 "resumed", "accepts replicas again");
+  AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain in progress, or end a demotion",
+                 &Admin::ResumeNode, "resumed", "accepts replicas again");
   AddNodeCommand(*cluster, chosen, "remove", "Permanently remove a node that holds no replicas",
                  &Admin::RemoveNode, "removed", "was removed");
   AddNodeCommand(
@@ -326,6 +396,10 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   AddNumber(*set, "--copy-rate-mib", set_flags->settings.copy_rate_mib,
             "MiB per second that each node may spend on filling new replicas (initially 100)")
       ->type_name("N");
+  AddNumber(*set, "--disk-high-percent", set_flags->settings.disk_high_percent,
+            "Disk usage above which replicas move to other nodes (initially 85)")
+      ->type_name("N");
+  AddBalanceCommands(*cluster, chosen);
   AddRecoverCommand(*cluster, chosen);
   AddGossipCommands(*cluster, chosen);
 }

@@ -346,6 +346,10 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   command->add_flag("--linearizable", flags->linearizable,
                     "Check with the leader first, so that the output includes every record "
                     "acknowledged before the command started");
+  command
+      ->add_option("--rack", flags->client.rack, "Read from replicas in this rack where possible")
+      ->envname("CAIRN_RACK")
+      ->type_name("NAME");
   AddTraceparentFlag(*command, flags->traceparent);
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output, [flags, format, &chosen] {

@@ -35,6 +35,9 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
     {"group reset",
      "cairn group reset billing --topic orders --to 1h --dry-run\n"
      "cairn group reset billing --topic orders:2 --to 1042"},
+    {"mirror run",
+     "cairn mirror run --from kafka-1:9092 orders 'billing.*'\n"
+     "cairn mirror run --from kafka-1:9093 --from-tls --from-user mirror --from-password-file pw"},
     {"profile set",
      "cairn profile set prod --addr node-1:8400,node-2:8400 --tls-ca-file ca.pem --user alice\n"
      "cairn topic list --profile prod"},

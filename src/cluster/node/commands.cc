@@ -21,6 +21,20 @@ bool AddsPartitions(const Command& command) {
          std::holds_alternative<AddPartitions>(command);
 }
 
+// The changes of the command that do more than reorder replicas.
+std::vector<ReplicaMove> MovesOf(const Metadata& metadata, const Reassign& command) {
+  std::vector<ReplicaMove> moves;
+  for (const Reassign::Target& target : command.targets) {
+    const GroupId group = GroupOf(command.topic, target.partition);
+    const PartitionInfo* const partition = metadata.FindPartition(group);
+    if (partition == nullptr) continue;
+    const ReplicaMove move =
+        MoveBetween(group, partition->replicas, target.replicas, MoveReason::kOperator);
+    if (move.from != move.to) moves.push_back(move);
+  }
+  return moves;
+}
+
 }  // namespace
 
 Commands::Commands(NodeCore& core) : core_(core) {
@@ -75,6 +89,15 @@ void Commands::Propose(Command command, Controller::Done done) {
           [result = std::move(result), applied, done = std::move(done)](bool /*spread*/) mutable {
             done(std::move(result), applied);
           });
+    };
+  }
+  if (const auto* reassign = std::get_if<Reassign>(&command)) {
+    done = [this, moves = MovesOf(core_.metadata()->metadata, *reassign), then = std::move(done)](
+               absl::StatusOr<CommandResult> result, Offset applied) mutable {
+      if (result.ok()) {
+        for (const ReplicaMove& move : moves) core_.supervisor->OnMove(move);
+      }
+      then(std::move(result), applied);
     };
   }
   core_.controller->Propose(command, std::move(done));
@@ -137,14 +160,15 @@ absl::Status Commands::Complete(Command& command) const {
     CAIRN_ASSIGN_OR_RETURN(
         topic->partitions,
         PlaceTopic(metadata, ready_nodes(), static_cast<int32_t>(topic->partitions.size()),
-                   topic->replication_factor));
+                   topic->replication_factor, core_.supervisor->observed()));
   } else if (auto* more = std::get_if<cluster::AddPartitions>(&command)) {
     const Topic* const old = metadata.FindTopic(more->name);
     const bool placed = !more->partitions.empty() && !more->partitions[0].empty();
     if (old == nullptr || placed) return absl::OkStatus();  // Apply names the fault
     CAIRN_ASSIGN_OR_RETURN(
         more->partitions,
-        PlaceMore(metadata, ready_nodes(), *old, static_cast<int32_t>(more->partitions.size())));
+        PlaceMore(metadata, ready_nodes(), *old, static_cast<int32_t>(more->partitions.size()),
+                  core_.supervisor->observed()));
   } else if (auto* node = std::get_if<RegisterNode>(&command)) {
     node->time_ms = now;
     const NodeInfo* holder = metadata.FindNodeByName(node->node.name);
@@ -156,6 +180,8 @@ absl::Status Commands::Complete(Command& command) const {
   } else if (auto* removal = std::get_if<RemoveNode>(&command)) {
     CAIRN_RETURN_IF_ERROR(core_.supervisor->CheckLetGo(removal->node));
     if (removal->time_ms == 0) removal->time_ms = now;
+  } else if (auto* reassign = std::get_if<Reassign>(&command)) {
+    reassign->time_ms = now;
   } else if (auto* policy = std::get_if<SetAccessPolicy>(&command)) {
     policy->time_ms = now;
   } else if (auto* user = std::get_if<SetUser>(&command)) {

@@ -6,6 +6,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
 
@@ -59,14 +60,23 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   }
   const auto at = std::find(replicas.begin(), replicas.end(), to);
   if (at == replicas.end()) return done(NotAReplica(to, view->metadata.GroupText(group), replicas));
+  if (view->metadata.FindNode(to)->demoted) {
+    return done(absl::FailedPreconditionError(base::StrCat(view->metadata.NodeText(to),
+                                                           " is demoted; `cairn cluster resume ",
+                                                           to.value(), "` lets it lead again")));
+  }
+  if (at != replicas.begin() && core_.lags.HasDiskTrouble(to, core_.NowMs())) {
+    return done(absl::FailedPreconditionError(
+        base::StrCat("node ", to.value(), " is not in sync: its disk is full or failing")));
+  }
   if (at == replicas.begin()) return TransferGroup(group, to, std::move(done));
   // The first replica is the preferred leader. Without the rotation, leadership would move back at
   // once.
   std::rotate(replicas.begin(), at, at + 1);
-  SetReplicas command;
-  command.topic = info->number;
-  command.partition = partition;
-  command.replicas = std::move(replicas);
+  Command command = SetReplicas{info->number, partition, replicas};
+  if (Has(view->metadata, feature::kBalancing)) {
+    command = Reassign{.topic = info->number, .targets = {{partition, std::move(replicas)}}};
+  }
   commands_.Run(std::move(command), [this, group, to, done = std::move(done)](
                                         const absl::StatusOr<CommandResult>& result) mutable {
     if (!result.ok()) return done(result.status());
@@ -82,8 +92,10 @@ NodeId Leadership::OtherReplica(GroupId group, const std::vector<NodeId>& replic
   std::vector<NodeId> candidates = replicas;
   std::stable_partition(candidates.begin(), candidates.end(),
                         [&](NodeId node) { return !Contains(lagging, node); });
+  const auto view = core_.metadata();
   for (const NodeId node : candidates) {
-    if (node == leader) continue;
+    const NodeInfo* const info = view->metadata.FindNode(node);
+    if (node == leader || info == nullptr || info->demoted) continue;
     if (node == core_.id()) return node;
     const auto heard = core_.transport->LastHeardMs(node);
     if (heard && now_ms - *heard <= kSilentMs) return node;

@@ -18,10 +18,11 @@ class Leadership {
  public:
   Leadership(NodeCore& core, Commands& commands, const Topics& topics);
 
-  // Makes `to` the leader and the preferred leader; 0 picks another replica. `done` gets the new
-  // leader, on any thread. Errors: NOT_FOUND as Topics::FindGroup; FAILED_PRECONDITION with
-  // NOT_A_REPLICA, or when `to` is not in sync or cannot lead; UNAVAILABLE with NOT_LEADER while no
-  // node leads; ABORTED when `to` did not take over.
+  // Makes `to` the leader and the preferred leader; 0 picks another replica. Balancing does not
+  // undo it for kManualHoldMs. `done` gets the new leader, on any thread. Errors: NOT_FOUND as
+  // Topics::FindGroup; FAILED_PRECONDITION with NOT_A_REPLICA, or when `to` is not in sync or
+  // cannot lead; UNAVAILABLE with NOT_LEADER while no node leads; ABORTED when `to` did not take
+  // over.
   using LeaderDone = absl::AnyInvocable<void(absl::StatusOr<NodeId>)>;
   void Transfer(std::string_view topic, PartitionId partition, NodeId to, LeaderDone done);
   // As broker::ReplicaHost::Dependencies::on_leader.

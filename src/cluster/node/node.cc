@@ -93,7 +93,15 @@ absl::Status Node::Start() {
       .prober = core_.dependencies.prober != nullptr ? core_.dependencies.prober
                                                      : &core_.host->opener(kControllerGroup),
       .directory = core_.options.broker.data_dir,
-      .finished = [this] { return core_.host->stats().commit_groups; }});
+      .finished = [this] { return core_.host->stats().commit_groups; },
+      .replica_bytes =
+          [this] {
+            uint64_t bytes = 0;
+            for (const auto& hosted : core_.host->All()) {
+              if (hosted->replica != nullptr) bytes += hosted->replica->log()->size_bytes();
+            }
+            return bytes;
+          }});
   CAIRN_ASSIGN_OR_RETURN(core_.held, core_.host->Load());
   core_.controller = std::make_shared<Controller>(
       Controller::Dependencies{.fs = core_.dependencies.fs,
@@ -237,7 +245,8 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .steps = &core_.replication_steps(),
       .disk_trouble =
           [this] { return core_.host->disk_full() || !core_.disk_watch->state().status.ok(); },
-      .free_bytes = [this] { return core_.disk_watch->state().free_bytes; },
+      .disk = [this] { return core_.disk_watch->state(); },
+      .on_move = [this](const ReplicaMove& move) { reassignments_.LogMove(move); },
       .empty_nodes = [this] { return compaction_marks_->empty_nodes(); },
       .tidy =
           [this] {
@@ -306,7 +315,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
       core_.transport->RemovePeer(node);
     }
   }
-  core_.copies.SetRate(static_cast<uint64_t>(view->metadata.settings.copy_rate_mib) << 20);
+  core_.copies.SetRate(CopyRateOf(view->metadata, core_.id()));
   const AccessPolicy& policy = view->metadata.access_policy;
   if (policy.version != 0 && core_.dependencies.on_access_policy)
     core_.dependencies.on_access_policy(policy);

@@ -25,6 +25,7 @@
 #include "cluster/node/node_core.h"
 #include "cluster/node/partition_routes.h"
 #include "cluster/node/peer_handler.h"
+#include "cluster/node/reassignments.h"
 #include "cluster/node/repair_desk.h"
 #include "cluster/node/reports.h"
 #include "cluster/node/shortage_teller.h"
@@ -67,6 +68,7 @@ class Node final : public broker::Broker {
   Topics& topics() { return topics_; }
   Reports& reports() { return reports_; }
   Leadership& leadership() { return leadership_; }
+  Reassignments& reassignments() { return reassignments_; }
   Standing& standing() { return standing_; }
   ClockDesk& clock_desk() { return clock_desk_; }
   const HealthCheck& health() const { return health_; }
@@ -179,6 +181,7 @@ class Node final : public broker::Broker {
   Topics topics_{core_, commands_};
   mutable PartitionRoutes routes_{core_};
   Leadership leadership_{core_, commands_, topics_};
+  Reassignments reassignments_{core_, commands_, topics_};
   Standing standing_{core_, commands_};
   Joining joining_;
   PeerHandler peer_handler_{core_, joining_, standing_};

@@ -69,6 +69,9 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
   // Plan again, because the last round of the reconcile loop may have missed the latest change.
   ReconcilePlan plan = Reconcile(core_.metadata()->metadata, observed, now_ms);
   report.waits = std::move(plan.waits);
+  for (Wait& wait : BalanceWaits(core_.metadata()->metadata, observed, now_ms)) {
+    if (report.waits.size() < kMaxWaits) report.waits.push_back(std::move(wait));
+  }
   if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are pending"});
   for (const auto& [cluster, claim] : standing_.claims()) {
     report.waits.push_back({"cluster", base::StrCat(claim, "; clients may write to either")});

@@ -11,6 +11,7 @@
 #include "cluster/peers/peer_call.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/produce_codec.h"
+#include "cluster/plan/balance_report.h"
 #include "cluster/plan/cluster_report.h"
 #include "cluster/plan/group_report.h"
 #include "cluster/plan/reach_report.h"
@@ -39,6 +40,8 @@ using Members = PeerCall<5, Legacy<GroupId, EncodeGroup, DecodeGroup>,
                          Legacy<GroupMembers, Encode, DecodeGroupMembers>, 5'000>;
 // The state of the groups that the sender leads, to the controller.
 using Report = PeerCall<6, Legacy<GroupReport, Encode, DecodeGroupReport>, NoPayload, 5'000>;
+// The moves of replicas. Only the controller answers.
+using Balance = PeerCall<30, BalanceRequest, BalanceReport, 10'000>;
 // The state of the cluster. Only the controller answers.
 using Explain = PeerCall<7, NoPayload, Legacy<ClusterReport, Encode, DecodeClusterReport>, 10'000>;
 // To the leader of the group. Answered when the new leader has taken over.

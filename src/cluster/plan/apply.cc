@@ -356,21 +356,52 @@ Result ApplyTo(Metadata& metadata, const DeleteTopic& c) {
   return CommandResult{.topic = number};
 }
 
+absl::Status UnknownTopic(TopicNumber number) {
+  return base::MakeError(absl::StatusCode::kNotFound,
+                         base::StrCat("there is no topic number ", number.value()),
+                         base::reason::kUnknownTopic);
+}
+
+void Retarget(PartitionInfo& partition, const std::vector<NodeId>& replicas) {
+  partition.replicas = replicas;
+  std::erase_if(partition.founders, [&](NodeId node) {
+    return std::find(replicas.begin(), replicas.end(), node) == replicas.end();
+  });
+}
+
+Result ApplyTo(Metadata& metadata, const Reassign& c) {
+  CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
+  const Topic* const old = metadata.FindTopic(c.topic);
+  if (old == nullptr) return UnknownTopic(c.topic);
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> factor, FactorAfter(metadata, *old, c));
+  Topic topic = *old;
+  topic.replication_factor = factor.value_or(topic.replication_factor);
+  for (const Reassign::Target& target : c.targets) {
+    Retarget(topic.partitions[static_cast<size_t>(target.partition.value())], target.replicas);
+  }
+  metadata.topics.Set(c.topic, std::move(topic));
+  metadata.reassigned_ms = c.time_ms;
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const ConfigureNode& c) {
+  CAIRN_ASSIGN_OR_RETURN(NodeInfo * node, FindMember(metadata, c.node));
+  if (c.leader_throttle.value_or(0) < 0 || c.follower_throttle.value_or(0) < 0) {
+    return absl::InvalidArgumentError("a throttled rate must not be negative");
+  }
+  node->demoted = c.demoted.value_or(node->demoted);
+  node->leader_throttle = c.leader_throttle.value_or(node->leader_throttle);
+  node->follower_throttle = c.follower_throttle.value_or(node->follower_throttle);
+  return CommandResult{};
+}
+
 Result ApplyTo(Metadata& metadata, const SetReplicas& c) {
   const auto topic = metadata.topics.find(c.topic);
-  if (topic == metadata.topics.end()) {
-    return base::MakeError(absl::StatusCode::kNotFound,
-                           base::StrCat("there is no topic number ", c.topic.value()),
-                           base::reason::kUnknownTopic);
-  }
+  if (topic == metadata.topics.end()) return UnknownTopic(c.topic);
   Topic changed = topic->second;
   CAIRN_ASSIGN_OR_RETURN(PartitionInfo * found, FindPartition(changed, c.partition));
-  PartitionInfo& partition = *found;
   CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, c.replicas));
-  partition.replicas = c.replicas;
-  std::erase_if(partition.founders, [&](NodeId node) {
-    return std::find(c.replicas.begin(), c.replicas.end(), node) == c.replicas.end();
-  });
+  Retarget(*found, c.replicas);
   metadata.topics.Set(c.topic, std::move(changed));
   return CommandResult{};
 }
@@ -395,8 +426,11 @@ Result ApplyTo(Metadata& metadata, const ChangeSettings& c) {
   settings.grace_ms = c.grace_ms.value_or(settings.grace_ms);
   settings.controller_voters = c.controller_voters.value_or(settings.controller_voters);
   settings.copy_rate_mib = c.copy_rate_mib.value_or(settings.copy_rate_mib);
+  settings.disk_high_percent = c.disk_high_percent.value_or(settings.disk_high_percent);
+  settings.balance_paused = c.balance_paused.value_or(settings.balance_paused);
   CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(settings));
   metadata.settings = settings;
+  if (c.balance_paused == false) metadata.reassigned_ms = 0;
   return CommandResult{};
 }
 

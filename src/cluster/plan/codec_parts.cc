@@ -32,6 +32,34 @@ broker::SettingSet ReadNames(FieldReader& reader, const char* key) {
   return set;
 }
 
+Json MirrorJson(const broker::TopicMirror& mirror) {
+  Json ends = Json::array();
+  for (const uint64_t end : mirror.promoted_ends) ends.push_back(Json{{"end", end}});
+  return {{"source_address", mirror.source_address},
+          {"source_cluster_id", mirror.source_cluster_id},
+          {"source_topic_id", mirror.source_topic_id},
+          {"promoted", std::move(ends)},
+          {"back_producer_id", mirror.back_producer_id}};
+}
+
+broker::SharedMirror ReadMirror(FieldReader& settings) {
+  if (!settings.Has("mirror")) return {};
+  FieldReader reader = settings.Object("mirror");
+  broker::TopicMirror mirror;
+  mirror.source_address = reader.Text("source_address");
+  mirror.source_cluster_id = reader.Text("source_cluster_id");
+  mirror.source_topic_id = reader.Text("source_topic_id");
+  for (const auto& [json, path] : reader.Array("promoted", broker::kMaxPartitionsPerTopic)) {
+    FieldReader partition = reader.Element(*json, path);
+    mirror.promoted_ends.push_back(
+        static_cast<uint64_t>(partition.Integer("end", 0, kMaxFirstOffset)));
+    partition.Finish();
+  }
+  mirror.back_producer_id = reader.Integer("back_producer_id", -1, INT64_MAX);
+  reader.Finish();
+  return broker::SharedMirror(std::move(mirror));
+}
+
 }  // namespace
 
 Json ToJson(const std::vector<NodeId>& nodes) {
@@ -44,10 +72,14 @@ Json ToJson(const ClusterSettings& settings) {
   Json json = {{"default_replication_factor", settings.default_replication_factor},
                {"grace_ms", settings.grace_ms},
                {"controller_voters", settings.controller_voters}};
-  // Releases before 0.4 reject the member.
+  // Releases before 0.4 reject these members.
   if (settings.copy_rate_mib != ClusterSettings().copy_rate_mib) {
     json["copy_rate_mib"] = settings.copy_rate_mib;
   }
+  if (settings.disk_high_percent != ClusterSettings().disk_high_percent) {
+    json["disk_high_percent"] = settings.disk_high_percent;
+  }
+  if (settings.balance_paused) json["balance_paused"] = 1;
   return json;
 }
 
@@ -65,6 +97,7 @@ Json ToJson(const broker::TopicSettings& settings) {
   if (!settings.kept.empty()) json["kept"] = settings.kept;
   if (settings.was_compacted) json["was_compacted"] = 1;
   if (settings.was_trimmed) json["was_trimmed"] = 1;
+  if (settings.mirror) json["mirror"] = MirrorJson(*settings.mirror);
   return json;
 }
 
@@ -80,6 +113,7 @@ Json ToJson(const broker::TopicSettingsChange& change) {
     Json& kept = json["kept"] = Json::object();
     for (const auto& [name, text] : change.kept) kept[name] = text ? Json(*text) : Json(nullptr);
   }
+  if (change.mirror) json["mirror"] = MirrorJson(*change.mirror);
   return json;
 }
 
@@ -94,6 +128,12 @@ ClusterSettings ReadClusterSettings(FieldReader reader) {
     settings.copy_rate_mib =
         static_cast<int32_t>(reader.Integer("copy_rate_mib", INT32_MIN, INT32_MAX));
   }
+  if (reader.Has("disk_high_percent")) {
+    settings.disk_high_percent =
+        static_cast<int32_t>(reader.Integer("disk_high_percent", INT32_MIN, INT32_MAX));
+  }
+  settings.balance_paused =
+      reader.Has("balance_paused") && reader.Integer("balance_paused", 1, 1) == 1;
   reader.Finish();
   return settings;
 }
@@ -116,6 +156,7 @@ broker::TopicSettings ReadTopicSettings(FieldReader reader) {
       settings.kept.emplace(name, text.value_or(""));
     }
   }
+  settings.mirror = ReadMirror(reader);
   reader.Finish();
   return settings;
 }
@@ -130,6 +171,7 @@ broker::TopicSettingsChange ReadTopicSettingsChange(FieldReader reader) {
   change.own = ReadNames(reader, "own");
   change.reset = ReadNames(reader, "reset");
   if (reader.Has("kept")) change.kept = reader.NullableTexts("kept", broker::kMaxKeptSettings);
+  change.mirror = ReadMirror(reader);
   reader.Finish();
   return change;
 }

@@ -53,7 +53,9 @@ std::vector<Command> OneOfEach() {
               .decoy_key = "key",
               .time_ms = 8},
       DeleteUser{"alice", security::ScramHash::kSha512},
-      SetFeatureLevel{4}};
+      SetFeatureLevel{4},
+      Reassign{TopicNumber(1), {{PartitionId(0), Ids({2, 1})}}, true, 9},
+      ConfigureNode{NodeId(1), true, 10, 20}};
 }
 
 TEST(CommandCodecTest, EveryCommandSurvives) {

@@ -17,6 +17,7 @@
 #include "base/types.h"
 #include "base/uuid.h"
 #include "broker/topic.h"
+#include "cluster/plan/balance_commands.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/user_commands.h"
 
@@ -149,6 +150,8 @@ struct ChangeSettings {
   std::optional<int64_t> grace_ms;
   std::optional<int32_t> controller_voters;
   std::optional<int32_t> copy_rate_mib = {};
+  std::optional<int32_t> disk_high_percent = {};
+  std::optional<bool> balance_paused = {};  // false also ends the hold of a Reassign
   friend bool operator==(const ChangeSettings&, const ChangeSettings&) = default;
 };
 
@@ -176,10 +179,11 @@ struct SetFeatureLevel {
   friend bool operator==(const SetFeatureLevel&, const SetFeatureLevel&) = default;
 };
 
-using Command = std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode,
-                             CreateTopic, AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds,
-                             ChangeSettings, SetAccessPolicy, NameArchive, AddPartitions,
-                             DeleteRecords, SetUser, DeleteUser, SetFeatureLevel>;
+using Command =
+    std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode, CreateTopic,
+                 AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
+                 SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
+                 SetFeatureLevel, Reassign, ConfigureNode>;
 
 // "register_node": the word that names the kind of a command, in JSON and in logs.
 std::string_view NameOf(const Command& command);

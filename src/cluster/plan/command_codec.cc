@@ -262,6 +262,8 @@ struct Codec<ChangeSettings> {
     if (c.grace_ms) json["grace_ms"] = *c.grace_ms;
     if (c.controller_voters) json["controller_voters"] = *c.controller_voters;
     if (c.copy_rate_mib) json["copy_rate_mib"] = *c.copy_rate_mib;
+    if (c.disk_high_percent) json["disk_high_percent"] = *c.disk_high_percent;
+    if (c.balance_paused) json["balance_paused"] = *c.balance_paused ? 1 : 0;
   }
   static void Read(FieldReader& reader, ChangeSettings& c) {
     if (reader.Has("default_replication_factor")) {
@@ -276,6 +278,12 @@ struct Codec<ChangeSettings> {
     if (reader.Has("copy_rate_mib")) {
       c.copy_rate_mib = static_cast<int32_t>(reader.Integer("copy_rate_mib", INT32_MIN, INT32_MAX));
     }
+    if (reader.Has("disk_high_percent")) {
+      c.disk_high_percent =
+          static_cast<int32_t>(reader.Integer("disk_high_percent", INT32_MIN, INT32_MAX));
+    }
+    if (reader.Has("balance_paused"))
+      c.balance_paused = reader.Integer("balance_paused", 0, 1) == 1;
   }
 };
 
@@ -324,6 +332,20 @@ struct Codec<SetFeatureLevel> {
   static constexpr std::string_view kName = "set_feature_level";
   static void Write(const SetFeatureLevel& c, Json& json) { json["feature_level"] = c.level; }
   static void Read(FieldReader& reader, SetFeatureLevel& c) { c.level = ReadFeatureLevel(reader); }
+};
+
+template <>
+struct Codec<Reassign> {
+  static constexpr std::string_view kName = "reassign";
+  static void Write(const Reassign& c, Json& json) { cluster::Write(c, json); }
+  static void Read(FieldReader& reader, Reassign& c) { cluster::Read(reader, c); }
+};
+
+template <>
+struct Codec<ConfigureNode> {
+  static constexpr std::string_view kName = "configure_node";
+  static void Write(const ConfigureNode& c, Json& json) { cluster::Write(c, json); }
+  static void Read(FieldReader& reader, ConfigureNode& c) { cluster::Read(reader, c); }
 };
 
 // ---- the variant ----

@@ -62,6 +62,7 @@ RC_GTEST_PROP(ConvergencePropertyTest, WhateverHappensTheClusterComesToRest, ())
   }
   ToyCluster cluster(racks);
   cluster.observes_late_ = *rc::gen::arbitrary<bool>();
+  cluster.balances_ = *rc::gen::arbitrary<bool>();
   Metadata& metadata = cluster.metadata();
   const auto any_node = [&] { return NodeId(*rc::gen::inRange(1, metadata.next_node.value())); };
   int topics = 0;

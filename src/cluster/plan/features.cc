@@ -34,6 +34,7 @@ const NodeInfo* FindNodeWithout(const Metadata& metadata, const Feature& feature
 }
 
 absl::Status FitCreation(const Metadata& metadata, CreateTopic& topic) {
+  if (topic.settings.mirror) return Require(metadata, feature::kMirror);
   if (broker::NeedsVersion4(topic.settings)) return Require(metadata, feature::kBatchRules);
   if (broker::IsCompacted(topic.settings)) return Require(metadata, feature::kCleanupPolicy);
   if (!topic.deleted_before.empty()) return Require(metadata, feature::kDeleteRecords);
@@ -45,6 +46,7 @@ absl::Status FitCreation(const Metadata& metadata, CreateTopic& topic) {
 }
 
 absl::Status FitChange(const Metadata& metadata, broker::TopicSettingsChange& change) {
+  if (change.mirror) return Require(metadata, feature::kMirror);
   if (broker::NeedsVersion4(broker::Apply({}, change))) {
     return Require(metadata, feature::kBatchRules);
   }
@@ -93,8 +95,11 @@ absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
   if (std::holds_alternative<SetUser>(command) || std::holds_alternative<DeleteUser>(command)) {
     return Require(metadata, feature::kUsers);
   }
-  if (const auto* change = std::get_if<ChangeSettings>(&command); change && change->copy_rate_mib) {
-    return Require(metadata, feature::kCopyRate);
+  const auto* change = std::get_if<ChangeSettings>(&command);
+  if (change != nullptr && change->copy_rate_mib) return Require(metadata, feature::kCopyRate);
+  if ((change != nullptr && (change->disk_high_percent || change->balance_paused)) ||
+      std::holds_alternative<Reassign>(command) || std::holds_alternative<ConfigureNode>(command)) {
+    return Require(metadata, feature::kBalancing);
   }
   return absl::OkStatus();
 }

@@ -36,9 +36,12 @@ inline constexpr Feature kClockReadings{3, "comparing clocks"};
 inline constexpr Feature kBatchRules{
     4, "LogAppendTime, max.decompressed.message.bytes or an empty cleanup policy"};
 inline constexpr Feature kMixedGroups{4, "consumer groups with members of both protocols"};
+inline constexpr Feature kMirror{4, "mirror topics"};
 inline constexpr Feature kLagReports{4, "reports of lagging replicas"};
 inline constexpr Feature kCopyRate{4, "copy_rate_mib"};
 inline constexpr Feature kArchiveReferences{4, "loading replicas from the archive"};
+inline constexpr Feature kBalancing{4, "balancing and reassignments"};
+inline constexpr Feature kFollowerFetch{4, "fetching from followers"};
 inline constexpr Feature kFeatureLevels{4, "feature levels"};
 }  // namespace feature
 

@@ -45,6 +45,22 @@ TEST(FeaturesTest, AppendTimeAndAnEmptyCleanupPolicyWaitForVersion4) {
   }
 }
 
+TEST(FeaturesTest, MirrorTopicsWaitForVersion4AndSurviveTheCodec) {
+  AlterTopic alter;
+  alter.settings.mirror = broker::SharedMirror({.source_address = "kafka:9092",
+                                                .source_cluster_id = "cluster",
+                                                .source_topic_id = "topic",
+                                                .promoted_ends = {0, 7},
+                                                .back_producer_id = 5});
+  CreateTopic create;
+  create.settings = broker::Apply({}, alter.settings);
+  for (Command command : {Command(create), Command(alter)}) {
+    EXPECT_TRUE(absl::IsFailedPrecondition(FitToAllNodes(ClusterOf("0.4.0", "0.3.0"), command)));
+    EXPECT_TRUE(FitToAllNodes(ClusterOf("0.4.0", "0.4.0"), command).ok());
+    EXPECT_TRUE(DecodeCommand(Encode(command)).value() == command);
+  }
+}
+
 TEST(FeaturesTest, TheCopyRateWaitsForVersion4ButTheGraceTimeDoesNot) {
   ChangeSettings change;
   change.grace_ms = 1'000;

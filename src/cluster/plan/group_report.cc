@@ -18,6 +18,7 @@ enum : uint8_t {
   kMemberBehind = 16,
   kDiskTrouble = 32,
   kHasLagBytes = 64,
+  kLoadsFromArchive = 128,
 };
 
 class Reader {
@@ -52,6 +53,7 @@ absl::StatusOr<MemberView> TakeMember(Reader& reader) {
   member.behind =
       (flags & kJudgedByTime) != 0 ? (flags & kMemberBehind) != 0 : lag > kLegacyInSyncEntries;
   member.disk_trouble = (flags & kDiskTrouble) != 0;
+  member.loads_from_archive = (flags & kLoadsFromArchive) != 0;
   if ((flags & kHasLagBytes) != 0) {
     CAIRN_ASSIGN_OR_RETURN(member.lag_bytes, reader.Take<uint64_t>());
   }
@@ -64,7 +66,8 @@ void AppendMember(const MemberView& member, std::string& bytes) {
   const int flags = (member.reachable ? kReachable : 0) | (member.damaged ? kDamaged : 0) |
                     (member.lag_entries ? kLagKnown : 0) | kJudgedByTime |
                     (member.behind ? kMemberBehind : 0) | (member.disk_trouble ? kDiskTrouble : 0) |
-                    (has_lag_bytes ? kHasLagBytes : 0);
+                    (has_lag_bytes ? kHasLagBytes : 0) |
+                    (member.loads_from_archive ? kLoadsFromArchive : 0);
   base::AppendLittleEndian(bytes, static_cast<uint8_t>(flags));
   base::AppendLittleEndian<int64_t>(bytes, member.reachable_for_ms);
   base::AppendLittleEndian<uint64_t>(bytes, member.lag_entries.value_or(0));

@@ -2,8 +2,8 @@
 //
 // Little-endian. Per group: group (8), flags (1: may change), configuration size (2) and bytes,
 // member count (2), and per member: node (4), flags (1: reachable, 2: damaged, 4: lag known, 8:
-// the leader judges lag by time, 16: behind, 32: disk trouble, 64: lag in bytes follows), reachable
-// for ms (8), lag in entries (8), lag in bytes (8, optional).
+// the leader judges lag by time, 16: behind, 32: disk trouble, 64: lag in bytes follows, 128: loads
+// from the archive), reachable for ms (8), lag in entries (8), lag in bytes (8, optional).
 #pragma once
 
 #include <map>

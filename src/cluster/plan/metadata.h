@@ -67,6 +67,10 @@ struct NodeInfo {
   NodeState state = NodeState::kActive;
   int64_t registered_ms = 0;
   int64_t state_since_ms = 0;
+  bool demoted = false;  // an operator wants it to lead nothing
+  // Kafka's replication throttles, in bytes per second. Each lowers the node's copy rate; 0: unset.
+  int64_t leader_throttle = 0;
+  int64_t follower_throttle = 0;
 
   bool is_member() const { return state != NodeState::kRemoved; }
   // Nobody else may register with its name. A dead node's name is free: a node that was wiped
@@ -122,6 +126,9 @@ struct ClusterSettings {
   int32_t controller_voters = 3;
   // The MiB per second that a node sends to new replicas, or loads for them from the archive.
   int32_t copy_rate_mib = 100;
+  // Replicas move away from a disk that is fuller (node_fitness.h).
+  int32_t disk_high_percent = 85;
+  bool balance_paused = false;
 
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
@@ -160,6 +167,8 @@ struct Metadata {
   base::Uuid archive_store;
   // Every member supports the features up to this level (features.h). 0: none was committed.
   int32_t feature_level = 0;
+  // When an operator last moved a replica or a leader; 0: not since balancing was resumed.
+  int64_t reassigned_ms = 0;
   std::map<NodeId, NodeInfo> nodes;
   base::SharedMap<TopicNumber, Topic> topics;
   base::SharedMap<std::string, TopicNumber> topic_names;  // of `topics`

@@ -21,6 +21,9 @@ Json NodeJson(const NodeInfo& node) {
   json["state"] = ToString(node.state);
   json["registered_ms"] = node.registered_ms;
   json["state_since_ms"] = node.state_since_ms;
+  if (node.demoted) json["demoted"] = 1;
+  if (node.leader_throttle != 0) json["leader_throttle"] = node.leader_throttle;
+  if (node.follower_throttle != 0) json["follower_throttle"] = node.follower_throttle;
   return json;
 }
 
@@ -68,6 +71,11 @@ ProducerIds ReadProducerIds(FieldReader reader) {
   return ids;
 }
 
+// For members that are left out when they are 0.
+int64_t ReadUnlessZero(FieldReader& reader, const char* key, int64_t high) {
+  return reader.Has(key) ? reader.Integer(key, 1, high) : 0;
+}
+
 NodeInfo ReadNode(FieldReader reader) {
   NodeInfo node;
   node.id = reader.Node("id");
@@ -76,6 +84,9 @@ NodeInfo ReadNode(FieldReader reader) {
   node.state = ReadNodeState(reader, "state");
   node.registered_ms = reader.Integer("registered_ms", 0, kAnyTimeMs);
   node.state_since_ms = reader.Integer("state_since_ms", 0, kAnyTimeMs);
+  node.demoted = ReadUnlessZero(reader, "demoted", 1) == 1;
+  node.leader_throttle = ReadUnlessZero(reader, "leader_throttle", INT64_MAX);
+  node.follower_throttle = ReadUnlessZero(reader, "follower_throttle", INT64_MAX);
   reader.Finish();
   return node;
 }
@@ -183,6 +194,7 @@ absl::StatusOr<Metadata> Read(std::string_view text) {
   if (reader.Has("users")) metadata.users = ReadUsers(reader.Object("users"));
   if (reader.Has("archive_store")) metadata.archive_store = reader.Id("archive_store");
   if (reader.Has("feature_level")) metadata.feature_level = ReadFeatureLevel(reader);
+  metadata.reassigned_ms = ReadUnlessZero(reader, "reassigned_ms", kAnyTimeMs);
   for (const auto& [element, path] : reader.Array("nodes", kMaxNodesEver)) {
     NodeInfo node = ReadNode(FieldReader(*element, path, status));
     if (status.ok()) status = At(path, CheckNode(metadata, node));
@@ -216,6 +228,7 @@ std::string Metadata::Encode() const {
   if (users.changes != 0) json["users"] = cluster::ToJson(users);
   if (!archive_store.is_nil()) json["archive_store"] = archive_store.ToString();
   if (feature_level != 0) json["feature_level"] = feature_level;
+  if (reassigned_ms != 0) json["reassigned_ms"] = reassigned_ms;
   Json& node_list = json["nodes"] = Json::array();
   for (const auto& [id, node] : nodes) node_list.push_back(NodeJson(node));
   Json& topic_list = json["topics"] = Json::array();

@@ -2,6 +2,7 @@
 // old, and may be missing anything. All times are of the controller's monotonic clock.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "cluster/plan/move.h"
 #include "cluster/plan/reach_report.h"
 #include "consensus/raft/configuration.h"
 
@@ -37,6 +39,7 @@ struct MemberView {
   std::optional<uint64_t> lag_bytes = {};  // an estimate; nullopt: unknown
   // It has not taken a recent offer of leadership. Only the leader knows; it is not reported.
   bool offered_lead = false;
+  bool loads_from_archive = false;  // the leader last sent it a reference instead of entries
 
   // The only test for "in sync" (docs/adr/0037).
   bool keeps_up() const {
@@ -75,6 +78,22 @@ struct GossipObservation {
   int64_t since_ms = 0;
 };
 
+// A node's disk at one moment.
+struct DiskUse {
+  uint64_t size_bytes = 0;  // used and free
+  uint64_t used_bytes = 0;
+  uint64_t replica_bytes = 0;  // of the node's logs
+
+  uint64_t other_bytes() const { return used_bytes - std::min(used_bytes, replica_bytes); }
+};
+
+// The last move of a partition that this controller has begun.
+struct MoveNote {
+  MoveReason reason = MoveReason::kUnknown;
+  NodeId to = {};  // 0: none or several
+  int64_t began_ms = 0;
+};
+
 struct NodeObservation {
   bool reachable = false;
   int64_t last_heard_ms = 0;
@@ -82,6 +101,13 @@ struct NodeObservation {
   std::string trouble = {};   // why the controller cannot connect to it; "" when it can
   std::string shortage = {};  // what it has run out of, as it says; empty: nothing
   std::optional<uint64_t> free_bytes = {};  // on its disk, as it said last
+  int64_t reachable_since_ms = 0;           // without a break
+  bool disk_trouble = false;                // its disk is full or fails
+  std::optional<DiskUse> disk = {};
+  std::optional<int64_t> sync_ms = {};  // the median of its last test writes
+  // When its disk was last found slow; absent: it does not count as slow (JudgeSlowDisks).
+  std::optional<int64_t> slow_ms = {};
+  bool syncs_slowly = false;  // it counts as slow, and has not improved
 };
 
 struct Observed {
@@ -98,12 +124,16 @@ struct Observed {
   std::map<NodeId, std::vector<ReachReport::Link>> unreached;
   // An operator gave these up when groups were recovered without them.
   std::set<NodeId> lost;
+  std::map<GroupId, MoveNote> moves;
+  std::map<GroupId, uint64_t> peak_bytes;  // the recent maximum of log_bytes (NoteLogBytes)
 
-  // Whether the controller hears the node.
-  bool Hears(NodeId node) const {
+  const NodeObservation& Of(NodeId node) const {
+    static const NodeObservation kNothing;
     const auto it = nodes.find(node);
-    return it != nodes.end() && it->second.reachable;
+    return it == nodes.end() ? kNothing : it->second;
   }
+  // Whether the controller hears the node.
+  bool Hears(NodeId node) const { return Of(node).reachable; }
   // What is known of a group now; null: nothing that is fresh.
   const GroupView* FreshViewOf(GroupId group, int64_t now_ms) const {
     const auto it = groups.find(group);

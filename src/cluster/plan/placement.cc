@@ -10,56 +10,23 @@
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
-namespace {
 
-void MakeFirst(std::vector<NodeId>& replicas, NodeId node) {
-  const auto at = std::find(replicas.begin(), replicas.end(), node);
-  std::rotate(replicas.begin(), at, at + 1);
-}
-
-// One leadership that moves: of `partition`, to `to`.
-struct Hand {
-  size_t partition;
-  NodeId to;
-};
-
-// The shortest chain of hand-overs from `heavy` to a node that leads at least two less: breadth
-// first over "leads a partition of which the other has a replica". Empty: there is none.
-std::vector<Hand> FindChain(std::span<const std::vector<NodeId>> partitions,
-                            const std::map<NodeId, std::vector<size_t>>& led_by,
-                            const std::map<NodeId, int64_t>& leaders, NodeId heavy) {
-  std::map<NodeId, std::pair<NodeId, size_t>> reached_from;  // the node before, the partition
-  std::vector<NodeId> queue = {heavy};
-  for (size_t head = 0; head < queue.size(); ++head) {
-    const NodeId from = queue[head];
-    const auto led = led_by.find(from);
-    if (led == led_by.end()) continue;
-    for (const size_t partition : led->second) {
-      for (const NodeId to : partitions[partition]) {
-        if (to == heavy || !leaders.contains(to) || reached_from.contains(to)) continue;
-        reached_from[to] = {from, partition};
-        queue.push_back(to);
-        if (leaders.at(to) > leaders.at(heavy) - 2) continue;
-        std::vector<Hand> chain;
-        for (NodeId node = to; node != heavy; node = reached_from[node].first) {
-          chain.push_back({reached_from[node].second, node});
-        }
-        return chain;
-      }
-    }
-  }
-  return {};
-}
-
-}  // namespace
-
-Placement::Placement(const Metadata& metadata, std::set<NodeId> candidates)
+Placement::Placement(const Metadata& metadata, std::set<NodeId> candidates,
+                     const Observed& observed)
     : candidates_(std::move(candidates)) {
-  for (const auto& [id, node] : metadata.nodes) loads_[id].rack = RackOf(node);
+  const int32_t mark = MarksOf(metadata.settings).urgent;
+  for (const auto& [id, node] : metadata.nodes) {
+    Load& load = loads_[id];
+    load.rack = RackOf(node);
+    const NodeObservation& seen = observed.Of(id);
+    if (seen.disk && IsAbove(seen.disk->used_bytes, *seen.disk, mark)) load.room = Room::kLittle;
+    if (seen.disk_trouble) load.room = Room::kNone;
+  }
   for (const auto& [number, topic] : metadata.topics) {
-    for (const PartitionInfo& partition : topic.partitions) {
-      for (const NodeId node : partition.replicas) {
-        ++loads_[node].replicas;
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const uint64_t weight = WeightOf(observed, topic.group(i));
+      for (const NodeId node : topic.partitions[i].replicas) {
+        loads_[node].weight += weight;
         ++loads_[node].of_topic[number];
       }
     }
@@ -67,23 +34,24 @@ Placement::Placement(const Metadata& metadata, std::set<NodeId> candidates)
 }
 
 std::optional<NodeId> Placement::Choose(TopicNumber topic, const std::vector<NodeId>& others,
-                                        uint64_t salt, const std::set<NodeId>& full) {
+                                        uint64_t salt, const std::set<NodeId>& full,
+                                        uint64_t weight) {
   std::map<std::string, int64_t> rack_use;
   for (const NodeId node : others) ++rack_use[loads_[node].rack];
   std::optional<NodeId> best;
-  std::tuple<int64_t, int64_t, int64_t, uint64_t> best_cost;
+  std::tuple<Room, int64_t, int64_t, uint64_t, uint64_t> best_cost;
   for (const NodeId node : candidates_) {
     if (Contains(others, node) || full.contains(node)) continue;
     Load& load = loads_[node];
     const std::tuple cost(
-        rack_use[load.rack], load.of_topic[topic], load.replicas,
+        load.room, rack_use[load.rack], load.of_topic[topic], load.weight,
         base::SplitMix64(salt ^ base::SplitMix64(static_cast<uint64_t>(node.value()))));
     if (best.has_value() && cost >= best_cost) continue;
     best = node;
     best_cost = cost;
   }
   if (best.has_value()) {
-    ++loads_[*best].replicas;
+    loads_[*best].weight += weight;
     ++loads_[*best].of_topic[topic];
   }
   return best;
@@ -95,7 +63,8 @@ namespace {
 absl::StatusOr<std::vector<std::vector<NodeId>>> Place(const Metadata& metadata,
                                                        const std::set<NodeId>& candidates,
                                                        TopicNumber own, int32_t first,
-                                                       int32_t partitions, int32_t factor) {
+                                                       int32_t partitions, int32_t factor,
+                                                       const Observed& observed) {
   if (partitions < 1 || partitions > broker::kMaxPartitionsPerTopic) {
     return absl::InvalidArgumentError(base::StrCat("a topic must have 1 to ",
                                                    broker::kMaxPartitionsPerTopic,
@@ -106,25 +75,35 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> Place(const Metadata& metadata,
   const int32_t wanted = factor > 0 ? factor : metadata.settings.default_replication_factor;
   const size_t replicas = std::min(static_cast<size_t>(wanted), candidates.size());
 
-  std::map<NodeId, int64_t> leaders;
-  for (const NodeId node : candidates) leaders[node] = 0;
-  for (const auto& [number, topic] : metadata.topics) {
-    for (const PartitionInfo& partition : topic.partitions) ++leaders[partition.replicas.front()];
+  std::set<NodeId> may_lead = FitToLead(metadata, observed, candidates);
+  if (may_lead.empty()) may_lead = candidates;
+  std::vector<LedPartition> all = LedPartitionsOf(metadata);
+  std::map<NodeId, std::pair<int64_t, int64_t>> leads;  // of this topic, and of all
+  for (LedPartition& partition : all) {
+    partition.fixed = true;
+    if (TopicOf(partition.group) == own) ++leads[partition.replicas.front()].first;
+    ++leads[partition.replicas.front()].second;
   }
-  std::map<NodeId, int64_t> now = leaders;
-  Placement placement(metadata, candidates);
-  std::vector<std::vector<NodeId>> placed(static_cast<size_t>(partitions));
-  for (size_t i = 0; i < placed.size(); ++i) {
-    std::vector<NodeId>& nodes = placed[i];
-    const uint64_t salt = GroupOf(own, PartitionId(first + static_cast<int32_t>(i))).value();
-    while (nodes.size() < replicas) {
-      nodes.push_back(*placement.Choose(own, nodes, salt));
-    }
-    MakeFirst(nodes, *std::min_element(nodes.begin(), nodes.end(),
-                                       [&](NodeId a, NodeId b) { return now[a] < now[b]; }));
-    ++now[nodes.front()];
+  Placement placement(metadata, candidates, observed);
+  std::vector<LedPartition> added;
+  for (int32_t i = 0; i < partitions; ++i) {
+    const GroupId group = GroupOf(own, PartitionId(first + i));
+    std::vector<NodeId> nodes;
+    while (nodes.size() < replicas) nodes.push_back(*placement.Choose(own, nodes, group.value()));
+    MakeFirst(nodes, *std::ranges::min_element(nodes, {}, [&](NodeId node) {
+                return std::pair(!may_lead.contains(node), leads[node]);
+              }));
+    ++leads[nodes.front()].first;
+    ++leads[nodes.front()].second;
+    added.push_back({.group = group, .replicas = std::move(nodes)});
   }
-  BalanceLeaders(placed, leaders, candidates, placed.size());
+  const auto begin =
+      all.insert(std::ranges::lower_bound(all, added.front().group, {}, &LedPartition::group),
+                 added.begin(), added.end());
+  BalanceLeaders(all, may_lead, added.size());
+  std::vector<std::vector<NodeId>> placed;
+  placed.reserve(added.size());
+  for (auto one = begin; one != begin + partitions; ++one) placed.push_back(one->replicas);
   return placed;
 }
 
@@ -132,55 +111,27 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> Place(const Metadata& metadata,
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceTopic(const Metadata& metadata,
                                                             const std::set<NodeId>& candidates,
-                                                            int32_t partitions, int32_t factor) {
-  return Place(metadata, candidates, metadata.next_topic, 0, partitions, factor);
+                                                            int32_t partitions, int32_t factor,
+                                                            const Observed& observed) {
+  return Place(metadata, candidates, metadata.next_topic, 0, partitions, factor, observed);
 }
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceMore(const Metadata& metadata,
                                                            const std::set<NodeId>& candidates,
-                                                           const Topic& topic, int32_t partitions) {
+                                                           const Topic& topic, int32_t partitions,
+                                                           const Observed& observed) {
   return Place(metadata, candidates, topic.number, static_cast<int32_t>(topic.partitions.size()),
-               partitions, topic.replication_factor);
+               partitions, topic.replication_factor, observed);
 }
 
-std::vector<size_t> BalanceLeaders(std::span<std::vector<NodeId>> partitions,
-                                   std::map<NodeId, int64_t> leaders,
-                                   const std::set<NodeId>& usable, size_t max_moves) {
-  std::erase_if(leaders, [&](const auto& entry) { return !usable.contains(entry.first); });
-  std::map<NodeId, std::vector<size_t>> led_by;
-  for (const NodeId node : usable) leaders[node];
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    const NodeId leader = partitions[i].front();
-    if (!usable.contains(leader)) continue;
-    ++leaders[leader];
-    led_by[leader].push_back(i);
-  }
-  std::set<size_t> changed;
-  const auto find_chain = [&]() -> std::vector<Hand> {
-    std::vector<NodeId> heavy_first(usable.begin(), usable.end());
-    std::stable_sort(heavy_first.begin(), heavy_first.end(),
-                     [&](NodeId a, NodeId b) { return leaders[a] > leaders[b]; });
-    for (const NodeId heavy : heavy_first) {
-      auto chain = FindChain(partitions, led_by, leaders, heavy);
-      if (!chain.empty()) return chain;
-    }
-    return {};
-  };
-  while (changed.size() < max_moves) {
-    // Each chain brings the sum of squares down, so this ends.
-    const auto chain = find_chain();
-    if (chain.empty()) break;
-    for (const auto& [partition, to] : chain) {
-      const NodeId from = partitions[partition].front();
-      std::erase(led_by[from], partition);
-      led_by[to].push_back(partition);
-      --leaders[from];
-      ++leaders[to];
-      MakeFirst(partitions[partition], to);
-      changed.insert(partition);
+std::vector<LedPartition> LedPartitionsOf(const Metadata& metadata) {
+  std::vector<LedPartition> partitions;
+  for (const auto& [number, topic] : metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      partitions.push_back({.group = topic.group(i), .replicas = topic.partitions[i].replicas});
     }
   }
-  return {changed.begin(), changed.end()};
+  return partitions;
 }
 
 }  // namespace cairn::cluster

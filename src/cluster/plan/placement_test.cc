@@ -108,10 +108,23 @@ TEST(PlacementTest, ASilentNodeGetsNothing) {
   }
 }
 
+// For the partitions of one topic.
+std::vector<size_t> BalanceLeadersOf(Partitions& partitions, const std::set<NodeId>& usable,
+                                     size_t max_moves) {
+  std::vector<LedPartition> led;
+  for (const auto& replicas : partitions) {
+    led.push_back(
+        {GroupOf(TopicNumber(1), PartitionId(static_cast<int32_t>(led.size()))), replicas});
+  }
+  std::vector<size_t> changed = BalanceLeaders(led, usable, max_moves);
+  for (size_t i = 0; i < led.size(); ++i) partitions[i] = led[i].replicas;
+  return changed;
+}
+
 TEST(PlacementTest, LeadershipGoesThroughAThirdNodeWhereItMust) {
   // Node 1 leads too much and shares nothing with node 3, which leads nothing.
   Partitions partitions = {Ids({1, 2}), Ids({1, 2}), Ids({2, 3})};
-  EXPECT_EQ(BalanceLeaders(partitions, {}, {NodeId(1), NodeId(2), NodeId(3)}, 9).size(), 2u);
+  EXPECT_EQ(BalanceLeadersOf(partitions, {NodeId(1), NodeId(2), NodeId(3)}, 9).size(), 2u);
   std::set<NodeId> leaders;
   for (const auto& replicas : partitions) leaders.insert(replicas.front());
   EXPECT_EQ(leaders.size(), 3u);
@@ -174,14 +187,14 @@ RC_GTEST_PROP(PlacementPropertyTest, BalancingMovesOnlyLeadersAndOnlyWhenItHelps
     partitions.emplace_back(replicas.begin(), replicas.end());
   }
   const Partitions before = partitions;
-  const auto changed = BalanceLeaders(partitions, {}, usable, partitions.size());
+  const auto changed = BalanceLeadersOf(partitions, usable, partitions.size());
   for (size_t i = 0; i < partitions.size(); ++i) {
     const bool listed = std::find(changed.begin(), changed.end(), i) != changed.end();
     RC_ASSERT(listed || partitions[i] == before[i]);
     RC_ASSERT(std::is_permutation(partitions[i].begin(), partitions[i].end(), before[i].begin(),
                                   before[i].end()));
   }
-  RC_ASSERT(BalanceLeaders(partitions, {}, usable, partitions.size()).empty());
+  RC_ASSERT(BalanceLeadersOf(partitions, usable, partitions.size()).empty());
 }
 
 }  // namespace

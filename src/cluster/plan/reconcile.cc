@@ -1,6 +1,7 @@
 #include "cluster/plan/reconcile.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <set>
 #include <tuple>
@@ -8,6 +9,7 @@
 
 #include "absl/strings/str_split.h"
 #include "base/strings.h"
+#include "cluster/plan/balance.h"
 #include "cluster/plan/bonds.h"
 #include "cluster/plan/controller_target.h"
 #include "cluster/plan/next_step.h"
@@ -34,15 +36,19 @@ class Reconciler {
         observed_(observed),
         now_ms_(now_ms),
         usable_(UsableNodes()),
-        placement_(metadata, usable_),
+        may_lead_(FitToLead(metadata, observed, usable_)),
+        placement_(metadata, usable_, observed),
         faults_(metadata, observed, now_ms) {}
 
-  ReconcilePlan Run() {
+  ReconcilePlan Run(const std::optional<DiskMarks>& balance) {
     for (const auto& [id, node] : metadata_.nodes) CheckNode(node);
     for (Wait& wait : faults_.Waits()) Note(std::move(wait.about), std::move(wait.why));
     CheckControllerGroup();
     CheckPartitions();
-    if (plan_.commands.empty() && moving_ == 0) SpreadLeaders();
+    if (balance) BalanceReplicas(*balance);
+    RelieveLeaders();
+    const bool spreads = !metadata_.settings.balance_paused && !IsHeld();
+    if (spreads && plan_.commands.empty() && moving_ == 0) SpreadLeaders();
     for (const auto& [group, view] : observed_.groups) {
       if (group != kControllerGroup && metadata_.FindPartition(group) == nullptr) {
         NoteGroup(group, "its replicas are being deleted");
@@ -328,7 +334,12 @@ class Reconciler {
     const bool settled = IsSettled(view->configuration, target);
     NoteNext(group, next, settled);
     if (!settled) {
-      if (IsUnderWay(partition, *view, next)) ++moving_;
+      if (IsUnderWay(partition, *view, next)) {
+        ++moving_;
+        for (const consensus::Member& member : view->configuration.members()) {
+          evacuating_ = evacuating_ || MustGo(member.node);
+        }
+      }
       for (const NodeId node : partition.replicas) {
         if (view->configuration.IsVoter(node)) continue;
         promised_bytes_[node] += CopyBytes(group);
@@ -396,7 +407,8 @@ class Reconciler {
   // The node that should join `others`.
   std::optional<NodeId> ChooseFor(const Topic& topic, GroupId group,
                                   const std::vector<NodeId>& others) {
-    const auto node = placement_.Choose(topic.number, others, group.value(), FullFor(group));
+    const auto node = placement_.Choose(topic.number, others, group.value(), FullFor(group),
+                                        WeightOf(observed_, group));
     if (node.has_value()) promised_bytes_[*node] += CopyBytes(group);
     return node;
   }
@@ -440,10 +452,20 @@ class Reconciler {
       return;
     }
     ++moving_;
-    Set(change.group, *std::move(replicas));
+    Move(change.group, *std::move(replicas),
+         change.need == Need::kReplaceDead ? MoveReason::kRepair
+         : change.need == Need::kDrain     ? MoveReason::kDrain
+                                           : MoveReason::kFactor);
+  }
+
+  void Move(GroupId group, std::vector<NodeId> replicas, MoveReason reason) {
+    plan_.moves.push_back(
+        MoveBetween(group, metadata_.FindPartition(group)->replicas, replicas, reason));
+    Set(group, std::move(replicas));
   }
 
   void Set(GroupId group, std::vector<NodeId> replicas) {
+    changed_.insert(group);
     plan_.commands.push_back(SetReplicas{TopicOf(group), PartitionOf(group), std::move(replicas)});
   }
 
@@ -488,7 +510,7 @@ class Reconciler {
       if (!MustGo(node) || (votes && IsReachable(node))) continue;
       auto replicas = votes ? Kept(partition, node, view) : std::nullopt;
       if (!replicas.has_value()) replicas = Replaced(topic, group, partition, node);
-      if (replicas.has_value()) Set(group, *std::move(replicas));
+      if (replicas.has_value()) Move(group, *std::move(replicas), MoveReason::kRepair);
       return;
     }
   }
@@ -515,37 +537,84 @@ class Reconciler {
     return count->second;
   }
 
-  // Of more replicas than wanted: a silent one, else that of the fullest node; not the leader.
+  // Of more replicas than wanted: a silent one, else one of the most crowded rack, else that of the
+  // fullest node; not the leader.
   NodeId LeastNeeded(const PartitionInfo& partition, const GroupView& view) {
-    return *std::max_element(
-        partition.replicas.begin(), partition.replicas.end(), [&](NodeId a, NodeId b) {
-          const auto cost = [&](NodeId node) {
-            return std::tuple(!IsReachable(node), node != view.leader,
-                              node != partition.replicas.front(), ReplicasOn(node));
-          };
-          return cost(a) < cost(b);
-        });
+    const auto cost = [&](NodeId node) {
+      const std::string rack = RackOf(metadata_.nodes.at(node));
+      const auto in_rack = std::ranges::count_if(partition.replicas, [&](NodeId other) {
+        return RackOf(metadata_.nodes.at(other)) == rack;
+      });
+      return std::tuple(!IsReachable(node), in_rack, node != view.leader,
+                        node != partition.replicas.front(), ReplicasOn(node));
+    };
+    const NodeId node = *std::ranges::max_element(partition.replicas, {}, cost);
+    --replica_counts_[node];
+    return node;
+  }
+
+  // ---- balance ----
+
+  bool IsHeld() const { return HoldLeftMs(metadata_, observed_.wall_ms) > 0; }
+
+  // Takes half of the limits at most, so that a repair need not wait.
+  void BalanceReplicas(const DiskMarks& marks) {
+    if (moving_ >= kMaxMoves / 2 || !WhyBalanceWaits(metadata_, observed_, now_ms_).empty()) return;
+    const BalanceOptions options{
+        .marks = marks,
+        .max_moves = kMaxMoves / 2 - moving_,
+        .evens_out = !IsHeld() && !evacuating_ && changed_.empty() && deferred_ == 0,
+        .copies = copies_};
+    for (const ReplicaMove& move : Balance(metadata_, observed_, now_ms_, options)) {
+      if (changed_.contains(move.group)) continue;
+      std::vector<NodeId> replicas = metadata_.FindPartition(move.group)->replicas;
+      std::replace(replicas.begin(), replicas.end(), move.from, move.to);
+      Move(move.group, std::move(replicas), move.reason);
+    }
   }
 
   // ---- leaders ----
 
-  void SpreadLeaders() {
-    std::vector<GroupId> groups;
-    std::vector<std::vector<NodeId>> partitions;
-    std::map<NodeId, int64_t> elsewhere;  // leaders of partitions that must not be touched
-    for (const auto& [number, topic] : metadata_.topics) {
-      for (size_t i = 0; i < topic.partitions.size(); ++i) {
-        const auto& replicas = topic.partitions[i].replicas;
-        if (!settled_.contains(topic.group(i))) {
-          ++elsewhere[replicas.front()];
-        } else {
-          groups.push_back(topic.group(i));
-          partitions.push_back(replicas);
-        }
+  // Puts nodes that should not lead last among the replicas of the partitions that they lead.
+  void RelieveLeaders() {
+    const auto is_unfit = [this](NodeId node) {
+      return usable_.contains(node) && !may_lead_.contains(node);
+    };
+    if (may_lead_.size() == usable_.size()) return;
+    std::vector<LedPartition> partitions = LedPartitionsOf(metadata_);
+    std::map<NodeId, int64_t> leads;
+    for (const LedPartition& partition : partitions) ++leads[partition.replicas.front()];
+    size_t relieved = 0;
+    for (LedPartition& partition : partitions) {
+      const GroupId group = partition.group;
+      std::vector<NodeId>& replicas = partition.replicas;
+      const GroupView* const view = ViewOf(group);
+      if (view == nullptr || changed_.contains(group)) continue;
+      // An election may choose any replica while the preferred leader is away.
+      const bool stands_in = is_unfit(view->leader) && !IsReachable(replicas.front());
+      if (!is_unfit(replicas.front()) && !stands_in) continue;
+      std::optional<NodeId> best;
+      for (const NodeId node : replicas) {
+        if (!may_lead_.contains(node) || !view->configuration.IsVoter(node)) continue;
+        if (view->KeepsUp(node) && (!best || leads[node] < leads[*best])) best = node;
       }
+      // A node with a full disk has already handed over, and each handover interrupts writes.
+      if (may_lead_.contains(view->leader) && Contains(replicas, view->leader)) best = view->leader;
+      if (!best) continue;
+      ++leads[*best];
+      std::stable_partition(replicas.begin(), replicas.end(), std::not_fn(is_unfit));
+      MakeFirst(replicas, *best);
+      Set(group, std::move(replicas));
+      if (++relieved == kMaxMoves) return;
     }
-    for (const size_t i : BalanceLeaders(partitions, elsewhere, usable_, kMaxMoves)) {
-      Set(groups[i], partitions[i]);
+  }
+
+  void SpreadLeaders() {
+    std::vector<LedPartition> partitions = LedPartitionsOf(metadata_);
+    for (LedPartition& partition : partitions)
+      partition.fixed = !settled_.contains(partition.group);
+    for (const size_t i : BalanceLeaders(partitions, may_lead_, kMaxMoves)) {
+      Set(partitions[i].group, std::move(partitions[i].replicas));
     }
   }
 
@@ -553,6 +622,7 @@ class Reconciler {
   const Observed& observed_;
   const int64_t now_ms_;
   const std::set<NodeId> usable_;
+  const std::set<NodeId> may_lead_;  // of these
   Placement placement_;
   const NetworkFaults faults_;
   ReconcilePlan plan_;
@@ -565,10 +635,12 @@ class Reconciler {
   std::vector<Cause> causes_;
   std::map<std::string, size_t> places_;
   std::set<GroupId> settled_;  // reported, and as the metadata wants them
+  std::set<GroupId> changed_;  // by this plan
   std::vector<Change> changes_;
   std::map<NodeId, uint64_t> promised_bytes_;  // for copies that are under way, or planned now
   std::map<NodeId, int64_t> replica_counts_;   // see ReplicasOn
   std::map<NodeId, size_t> copies_;            // of large logs, likewise
+  bool evacuating_ = false;                    // a drain or a repair has moves under way
   size_t moving_ = 0;
   size_t deferred_ = 0;
   size_t unsaid_ = 0;
@@ -592,8 +664,9 @@ std::string_view ToString(GossipStatus status) {
   return "unknown";
 }
 
-ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int64_t now_ms) {
-  return Reconciler(metadata, observed, now_ms).Run();
+ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+                        const std::optional<DiskMarks>& balance) {
+  return Reconciler(metadata, observed, now_ms).Run(balance);
 }
 
 }  // namespace cairn::cluster

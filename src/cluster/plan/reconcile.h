@@ -12,12 +12,15 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster/plan/command.h"
 #include "cluster/plan/metadata.h"
+#include "cluster/plan/move.h"
 #include "cluster/plan/network_faults.h"
+#include "cluster/plan/node_fitness.h"
 #include "cluster/plan/observed.h"
 
 namespace cairn::cluster {
@@ -33,8 +36,11 @@ inline constexpr size_t kMaxWaits = 1000;
 struct ReconcilePlan {
   std::vector<Command> commands;
   std::vector<Wait> waits;
+  std::vector<ReplicaMove> moves;  // those of the commands that change where replicas are
 };
 
-ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int64_t now_ms);
+// With `balance`, replicas also move by the rules of balance.h and these marks.
+ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+                        const std::optional<DiskMarks>& balance = std::nullopt);
 
 }  // namespace cairn::cluster

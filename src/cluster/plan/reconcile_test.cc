@@ -277,9 +277,10 @@ TEST(ReconcileTest, ALowerReplicationFactorRelievesTheFullestNodeAmongTenThousan
   }
   const ReconcilePlan plan = Reconcile(metadata, observed, 1);
   ASSERT_EQ(plan.commands.size(), kMaxMoves);
-  for (const Command& command : plan.commands) {
-    EXPECT_EQ(std::get<SetReplicas>(command).replicas, Ids({1, 2}));
-  }
+  EXPECT_EQ(plan.moves.front().from, NodeId(3));
+  // Node 2 is as full afterwards, so the two take turns.
+  const auto relieved = std::ranges::count(plan.moves, NodeId(3), &ReplicaMove::from);
+  EXPECT_NEAR(static_cast<double>(relieved), static_cast<double>(kMaxMoves) / 2, 1);
 }
 
 TEST(ReconcileTest, SaysThatThereAreTooFewNodes) {

@@ -1,4 +1,4 @@
-// The payload of calls::Room: the free space on a node's disk, and the sizes of the logs that
+// The payload of calls::Room: the state of a node's disk, and the sizes of the logs that
 // the node leads.
 #pragma once
 
@@ -6,8 +6,22 @@
 #include <vector>
 
 #include "base/types.h"
+#include "kafka/fields.h"
 
 namespace cairn::cluster {
+
+struct DiskReport {
+  uint64_t used_bytes = 0;
+  uint64_t replica_bytes = 0;  // of all logs on it, at the same moment
+  int64_t sync_ms = -1;        // the median of the last test writes; -1: too few yet
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("used_bytes", self.used_bytes);
+    v("replica_bytes", self.replica_bytes);
+    v("sync_ms", self.sync_ms);
+  }
+};
 
 struct RoomReport {
   struct Log {
@@ -21,12 +35,14 @@ struct RoomReport {
     }
   };
   uint64_t free_bytes = 0;
-  std::vector<Log> logs;
+  std::vector<Log> logs = {};
+  kafka::Tagged<DiskReport> disk = {};  // absent before 0.4
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("free_bytes", self.free_bytes);
     v("logs", self.logs);
+    v("disk", self.disk, kafka::FieldRule().Tag(0));
   }
 };
 

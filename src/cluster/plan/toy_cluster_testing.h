@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "cluster/plan/cluster_testing.h"
 #include "cluster/plan/controller_target.h"
+#include "cluster/plan/features.h"
 #include "cluster/plan/next_step.h"
 #include "cluster/plan/placement.h"
 #include "cluster/plan/reconcile.h"
@@ -25,6 +26,7 @@ class ToyCluster {
   static constexpr uint64_t kLogEntries = 3'000'000;
   static constexpr uint64_t kCatchUpPerTick = 1'400'000;
   static constexpr uint64_t kLogBytes = 400 << 20;
+  static constexpr uint64_t kDiskBytes = uint64_t{1} << 40;
 
   explicit ToyCluster(const std::vector<std::string>& racks) {
     for (const std::string& rack : racks) Add(rack);
@@ -58,6 +60,10 @@ class ToyCluster {
   void Drain(NodeId node) { Do(metadata_, SetNodeState{node, NodeState::kDraining, now_ms_}); }
   // The node says that its disk has room for so much more.
   void SetFreeBytes(NodeId node, uint64_t bytes) { free_bytes_[node] = bytes; }
+  // Other programs use `other_bytes` of it.
+  void SetDisk(NodeId node, uint64_t size_bytes, uint64_t other_bytes) {
+    disks_[node] = {.size_bytes = size_bytes, .used_bytes = other_bytes};
+  }
   void CreateTopicHere(std::string name, int32_t partitions, int32_t factor = 0) {
     std::set<NodeId> candidates;
     for (const NodeId node : up_) {
@@ -87,6 +93,7 @@ class ToyCluster {
     for (auto& [id, group] : groups_) busy |= StepOf(id, group);
     return Control() || busy;
   }
+  void Sleep(int64_t ms) { now_ms_ += ms; }
   void Run(int ticks) {
     for (int i = 0; i < ticks; ++i) Tick();
   }
@@ -112,6 +119,32 @@ class ToyCluster {
     return text;
   }
 
+  // What the controller sees.
+  Observed View() const {
+    Observed observed;
+    observed.wall_ms = now_ms_;
+    observed.moves = moves_;
+    observed.peak_bytes = peak_bytes_;
+    for (const auto& [node, heard] : heard_ms_) {
+      NodeObservation& seen = observed.nodes[node] = {up_.contains(node), heard};
+      seen.reachable_since_ms = up_since_ms_.at(node);
+      if (balances_ || disks_.contains(node)) seen.disk = DiskOf(node);
+    }
+    for (const auto& [node, bytes] : free_bytes_) observed.nodes[node].free_bytes = bytes;
+    for (const auto& [id, group] : groups_) {
+      observed.groups[id] = ViewOf(group);
+      NoteLogBytes(observed, id, BytesOf(id));
+    }
+    return observed;
+  }
+  size_t PairsInOneRack(const std::vector<NodeId>& replicas) const {
+    size_t pairs = 0;
+    std::map<std::string, size_t> in_rack;
+    for (const NodeId node : replicas) pairs += in_rack[RackOf(*metadata_.FindNode(node))]++;
+    return pairs;
+  }
+
+  int64_t now_ms() const { return now_ms_; }
   Metadata& metadata() { return metadata_; }
   bool is_up(NodeId node) const { return up_.contains(node); }
   const consensus::Configuration& ConfigurationOf(GroupId group) const {
@@ -200,16 +233,31 @@ class ToyCluster {
     }
     return view;
   }
-  Observed View() const {
-    Observed observed;
-    observed.wall_ms = now_ms_;
-    for (const auto& [node, heard] : heard_ms_) observed.nodes[node] = {up_.contains(node), heard};
-    for (const auto& [node, bytes] : free_bytes_) observed.nodes[node].free_bytes = bytes;
+
+  uint64_t BytesOf(GroupId group) const {
+    return sizes_.contains(group) ? sizes_.at(group) : log_bytes_;
+  }
+  DiskUse DiskOf(NodeId node) const {
+    DiskUse disk = disks_.contains(node) ? disks_.at(node) : DiskUse{.size_bytes = kDiskBytes};
     for (const auto& [id, group] : groups_) {
-      observed.groups[id] = ViewOf(group);
-      observed.log_bytes[id] = log_bytes_;
+      if (id != kControllerGroup && group.configuration.Contains(node))
+        disk.replica_bytes += BytesOf(id);
     }
-    return observed;
+    disk.used_bytes += disk.replica_bytes;
+    return disk;
+  }
+
+  // Before the move is applied.
+  void CheckBalanceMove(const ReplicaMove& move) {
+    const std::vector<NodeId>& before = metadata_.FindPartition(move.group)->replicas;
+    std::vector<NodeId> after = before;
+    std::replace(after.begin(), after.end(), move.from, move.to);
+    EXPECT_LE(PairsInOneRack(after), PairsInOneRack(before));
+    EXPECT_TRUE(up_.contains(move.to));
+    const DiskUse disk = DiskOf(move.to);
+    EXPECT_LE((disk.used_bytes + BytesOf(move.group)) * 100,
+              disk.size_bytes * (move.reason <= MoveReason::kFullDisk ? 80 : 70));
+    balance_moves_.push_back(move);
   }
 
   bool StepOf(GroupId id, Group& group) {
@@ -249,8 +297,19 @@ class ToyCluster {
   bool Control() {
     if (groups_[kControllerGroup].leader == NodeId()) return false;
     Observed observed = View();
+    peak_bytes_ = observed.peak_bytes;
     if (observes_late_) std::swap(observed, last_view_);
-    const auto plan = Reconcile(metadata_, observed, now_ms_);
+    std::optional<DiskMarks> balance;
+    if (balances_) {
+      metadata_.feature_level = kNewestFeatureLevel;
+      balance = MarksOf(metadata_.settings);
+    }
+    const auto plan = Reconcile(metadata_, observed, now_ms_, balance);
+    if (balances_) metadata_.feature_level = 0;  // nodes of tests name an old version
+    for (const ReplicaMove& move : plan.moves) {
+      moves_[move.group] = {move.reason, move.to, now_ms_};
+      if (move.reason >= MoveReason::kRacks) CheckBalanceMove(move);
+    }
     for (const Command& command : plan.commands) {
       Do(metadata_, command);
       if (const auto* state = std::get_if<SetNodeState>(&command)) {
@@ -277,12 +336,18 @@ class ToyCluster {
   std::map<NodeId, int64_t> heard_ms_;
   std::map<NodeId, int64_t> up_since_ms_;
   std::map<NodeId, uint64_t> free_bytes_;
+  std::map<NodeId, DiskUse> disks_;  // without the replicas
+  std::map<GroupId, MoveNote> moves_;
+  std::map<GroupId, uint64_t> peak_bytes_;
   std::map<GroupId, Group> groups_;
   std::string transcript_;
   Observed last_view_;
 
  public:
   uint64_t log_bytes_ = kLogBytes;
+  std::map<GroupId, uint64_t> sizes_;  // of the logs that have another size
+  bool balances_ = false;
+  std::vector<ReplicaMove> balance_moves_;
   bool log_controller_ = false;  // the steps of group 0 are told too
   bool observes_late_ = false;   // the controller sees what was true one tick ago
 };

@@ -70,6 +70,7 @@ absl::Status ValidateClusterSettings(const ClusterSettings& settings) {
                                    settings.default_replication_factor, 1, kMaxReplicationFactor));
   CAIRN_RETURN_IF_ERROR(CheckRange("grace_ms", settings.grace_ms, 1, kMaxGraceMs));
   CAIRN_RETURN_IF_ERROR(CheckRange("copy_rate_mib", settings.copy_rate_mib, 1, kMaxCopyRateMib));
+  CAIRN_RETURN_IF_ERROR(CheckRange("disk_high_percent", settings.disk_high_percent, 20, 100));
   CAIRN_RETURN_IF_ERROR(
       CheckRange("controller_voters", settings.controller_voters, 1, kMaxControllerVoters));
   if (settings.controller_voters % 2 == 0) {

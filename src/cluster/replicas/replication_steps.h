@@ -1,9 +1,10 @@
-// ReplicationSteps: the two judgements on which catching up relies. Tests wrap them.
+// ReplicationSteps: the judgements on which catching up and balancing rely. Tests wrap them.
 #pragma once
 
 #include <cstdint>
 #include <span>
 
+#include "cluster/plan/node_fitness.h"
 #include "consensus/peer/archive_link.h"
 #include "consensus/raft/raft_replica.h"
 
@@ -23,6 +24,7 @@ class ReplicationSteps {
                        std::span<const log::Entry> entries) const {
     return consensus::DigestOf(entries) == reference.digest;
   }
+  virtual DiskMarks Marks(const ClusterSettings& settings) const { return MarksOf(settings); }
 };
 
 }  // namespace cairn::cluster

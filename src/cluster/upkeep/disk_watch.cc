@@ -1,7 +1,9 @@
 #include "cluster/upkeep/disk_watch.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/error_info.h"
 #include "base/status_macros.h"
@@ -14,12 +16,32 @@ namespace {
 // Groups with writes hand over their lead after two seconds (CoreOptions::disk_stall_ms). This
 // limit covers the idle groups.
 constexpr int kHangsAfter = 5;
+// A slow disk is judged by the median of so many probes, and not before half of them were made.
+constexpr size_t kTimedProbes = 10;
 
 }  // namespace
 
 DiskWatch::DiskWatch(Dependencies dependencies) : dependencies_(std::move(dependencies)) {
   const auto free = dependencies_.fs->FreeBytes(dependencies_.directory);
   if (free.ok()) state_.free_bytes = *free;
+}
+
+DiskState DiskWatch::Measure() const {
+  DiskState measured;
+  const auto free = dependencies_.fs->FreeBytes(dependencies_.directory);
+  if (!free.ok()) return measured;
+  measured.free_bytes = *free;
+  if (const auto used = dependencies_.fs->UsedBytes(dependencies_.directory); used.ok()) {
+    measured.use = {.used_bytes = *used, .replica_bytes = dependencies_.replica_bytes()};
+  }
+  return measured;
+}
+
+int64_t DiskWatch::MedianSyncMs() const {
+  if (sync_ms_.size() < kTimedProbes / 2) return -1;
+  std::vector<int64_t> sorted(sync_ms_.begin(), sync_ms_.end());
+  std::ranges::sort(sorted);
+  return sorted[(sorted.size() - 1) / 2];
 }
 
 DiskState DiskWatch::state() const {
@@ -47,13 +69,14 @@ void DiskWatch::Look() {
   if (looks_ < kProbeEvery && state().status.ok()) return;
   probing_ = true;
   looks_ = 0;
-  dependencies_.prober->Post([self = shared_from_this()] {
+  const int64_t began_ns = dependencies_.clock->MonotonicNs();
+  dependencies_.prober->Post([self = shared_from_this(), began_ns] {
     absl::Status probed = self->Probe();
-    const auto free = self->dependencies_.fs->FreeBytes(self->dependencies_.directory);
-    self->dependencies_.loop->Post([self, probed = std::move(probed),
-                                    free_bytes = free.ok() ? std::optional(*free) : std::nullopt] {
-      self->OnProbed(probed, free_bytes);
-    });
+    const int64_t took_ms = (self->dependencies_.clock->MonotonicNs() - began_ns) / 1'000'000;
+    self->dependencies_.loop->Post(
+        [self, probed = std::move(probed), took_ms, measured = self->Measure()] {
+          self->OnProbed(probed, took_ms, measured);
+        });
   });
 }
 
@@ -72,12 +95,16 @@ absl::Status DiskWatch::Probe() const {
   return status;
 }
 
-void DiskWatch::OnProbed(const absl::Status& status, std::optional<uint64_t> free_bytes) {
+void DiskWatch::OnProbed(const absl::Status& status, int64_t took_ms, DiskState measured) {
   probing_ = false;
   looks_ = 0;
+  if (status.ok()) sync_ms_.push_back(took_ms);
+  if (sync_ms_.size() > kTimedProbes) sync_ms_.pop_front();
+  if (measured.use) measured.use->sync_ms = MedianSyncMs();
   {
     const base::MutexLock lock(mutex_);
-    state_.free_bytes = free_bytes;
+    state_.free_bytes = measured.free_bytes;
+    state_.use = measured.use;
   }
   const auto info = base::GetErrorInfo(status);
   const bool asked = !info || info->reason != base::reason::kOutOfDescriptors;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "base/mutex.h"
+#include "cluster/plan/room_report.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
@@ -23,6 +25,7 @@ struct DiskState {
   // UNAVAILABLE: the disk takes no writes.
   absl::Status status;
   std::optional<uint64_t> free_bytes;  // at the last probe; absent: unknown
+  std::optional<DiskReport> use = {};  // likewise
 };
 
 class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
@@ -37,6 +40,8 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
     // Counts the other writes that the disk has finished. While the count grows, the disk does not
     // hang.
     std::function<uint64_t()> finished;
+    // The size of all logs on the disk. Called on the prober.
+    std::function<uint64_t()> replica_bytes;
   };
   // Blocks for the disk.
   explicit DiskWatch(Dependencies dependencies);
@@ -52,7 +57,9 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
   static constexpr int kProbeEvery = 3;
 
   absl::Status Probe() const;
-  void OnProbed(const absl::Status& status, std::optional<uint64_t> free_bytes);
+  DiskState Measure() const;  // without a status; blocks for the disk
+  void OnProbed(const absl::Status& status, int64_t took_ms, DiskState measured);
+  int64_t MedianSyncMs() const;
   void Set(absl::Status status);
 
   const Dependencies dependencies_;
@@ -60,6 +67,7 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
   // Since the last probe began, or ended, or the disk finished something.
   int looks_ = kProbeEvery;
   uint64_t finished_ = 0;
+  std::deque<int64_t> sync_ms_;  // of the last probes that succeeded
   mutable base::Mutex mutex_;
   DiskState state_ CAIRN_GUARDED_BY(mutex_);
 };

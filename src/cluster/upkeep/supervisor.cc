@@ -22,6 +22,7 @@ namespace {
 constexpr int64_t kTickMs = 250;
 constexpr int64_t kReportEveryMs = 1'000;
 constexpr int64_t kReconcileEveryMs = 1'000;
+constexpr int64_t kBalanceEveryMs = 5'000;
 // The group of a deleted topic counts as gone when no node has reported it for this long.
 constexpr int64_t kForgetMs = 5'000;
 constexpr int64_t kTidyEveryMs = 1'000;
@@ -119,9 +120,13 @@ void Supervisor::Tick() {
       return group.first != kControllerGroup && now_ms - group.second.reported_ms > kForgetMs &&
              view->metadata.FindPartition(group.first) == nullptr;
     });
-    std::erase_if(observed_.log_bytes, [&](const auto& log) {
-      return view->metadata.FindPartition(log.first) == nullptr;
-    });
+    const auto is_deleted = [&](const auto& entry) {
+      return view->metadata.FindPartition(entry.first) == nullptr;
+    };
+    std::erase_if(observed_.log_bytes, is_deleted);
+    std::erase_if(observed_.peak_bytes, is_deleted);
+    std::erase_if(observed_.moves, is_deleted);
+    JudgeSlowDisks(observed_, now_ms);
     KeepController(view->metadata, now_ms);
     LookWhoIsUnwanted(view->metadata, now_ms);
     Reconcile(view->metadata, now_ms);
@@ -177,10 +182,12 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     } else if (heard || known_ms > kSilentMs) {
       silent.insert(id);
     }
+    seen.disk_trouble = seen.reachable && dependencies_.lags->HasDiskTrouble(id, now_ms);
     if (!seen.reachable) continue;
-    if (dependencies_.lags->HasDiskTrouble(id, now_ms)) looked->disk_trouble.insert(id);
+    if (seen.disk_trouble) looked->disk_trouble.insert(id);
     const auto before = reachability_->since_ms.find(id);
     looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
+    seen.reachable_since_ms = looked->since_ms[id];
   }
   dependencies_.answering->Update(
       members, std::move(answering),
@@ -225,6 +232,7 @@ GroupView Supervisor::Keep(consensus::RaftReplica& replica, const GroupTarget& t
       member.lag_bytes = follower->second.lag_bytes;
       member.behind = steps.IsBehind(follower->second.sync, *member.lag_entries);
       member.offered_lead = follower->second.offered_lead;
+      member.loads_from_archive = follower->second.loads_from_archive;
     }
     view.members[node] = member;
   };
@@ -336,7 +344,13 @@ void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
   }
   reconciled_ms_ = now_ms;
   observed_.wall_ms = dependencies_.clock->WallMs();
-  ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms);
+  std::optional<DiskMarks> balance;
+  if (now_ms - balanced_ms_ >= kBalanceEveryMs) {
+    balanced_ms_ = now_ms;
+    balance = dependencies_.steps->Marks(metadata.settings);
+  }
+  ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms, balance);
+  for (const ReplicaMove& move : plan.moves) OnMove(move);
   const std::optional<SetFeatureLevel> level = NextFeatureLevel(metadata);
   if (!level || !feature_level_due_ms_) feature_level_due_ms_ = now_ms + kFeatureLevelDelayMs;
   if (level && now_ms >= *feature_level_due_ms_) plan.commands.emplace_back(*level);
@@ -346,6 +360,11 @@ void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
     dependencies_.run(std::move(command), scope_.Guard([this](const absl::StatusOr<CommandResult>&,
                                                               Offset) { --commands_under_way_; }));
   }
+}
+
+void Supervisor::OnMove(const ReplicaMove& move) {
+  observed_.moves[move.group] = {.reason = move.reason, .to = move.to, .began_ms = NowMs()};
+  dependencies_.on_move(move);
 }
 
 void Supervisor::SendReport() {
@@ -382,13 +401,14 @@ void Supervisor::TakeReport(NodeId from, GroupReport report) {
 
 void Supervisor::SendRoom(int64_t now_ms) {
   const NodeId controller = dependencies_.controller->replica().leader();
-  const std::optional<uint64_t> free_bytes = dependencies_.free_bytes();
-  if (controller.value() == 0 || !free_bytes) return;
+  const DiskState disk = dependencies_.disk();
+  if (controller.value() == 0 || !disk.free_bytes) return;
   // A new controller knows nothing yet.
   if (controller == told_room_to_ && now_ms - told_room_ms_ < kRoomEveryMs) return;
   told_room_to_ = controller;
   told_room_ms_ = now_ms;
-  RoomReport report{.free_bytes = *free_bytes};
+  RoomReport report{.free_bytes = *disk.free_bytes};
+  if (disk.use) report.disk = *disk.use;
   for (const auto& hosted : dependencies_.host->All()) {
     if (hosted->replica == nullptr || !hosted->replica->is_leader()) continue;
     report.logs.push_back(
@@ -399,8 +419,15 @@ void Supervisor::SendRoom(int64_t now_ms) {
 
 void Supervisor::TakeRoom(NodeId from, const RoomReport& report) {
   if (!IsController()) return;
-  observed_.nodes[from].free_bytes = report.free_bytes;
-  for (const RoomReport::Log& log : report.logs) observed_.log_bytes[log.group] = log.bytes;
+  NodeObservation& seen = observed_.nodes[from];
+  seen.free_bytes = report.free_bytes;
+  if (const auto& disk = report.disk) {
+    seen.disk = {.size_bytes = disk->used_bytes + report.free_bytes,
+                 .used_bytes = disk->used_bytes,
+                 .replica_bytes = disk->replica_bytes};
+    if (disk->sync_ms >= 0) seen.sync_ms = disk->sync_ms;
+  }
+  for (const RoomReport::Log& log : report.logs) NoteLogBytes(observed_, log.group, log.bytes);
 }
 
 void Supervisor::SendReach(const Metadata& metadata) {

@@ -29,6 +29,7 @@
 #include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/lag_table.h"
 #include "cluster/replicas/replication_steps.h"
+#include "cluster/upkeep/disk_watch.h"
 #include "cluster/upkeep/shortages.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -58,8 +59,9 @@ class Supervisor {
     const ReplicationSteps* steps;
     // Whether this node's disk is full or fails.
     std::function<bool()> disk_trouble;
-    // Free space on the disk of the logs; nullopt if unknown.
-    std::function<std::optional<uint64_t>()> free_bytes;
+    std::function<DiskState()> disk;  // of the logs
+    // Called when the controller has begun a move.
+    std::function<void(const ReplicaMove&)> on_move;
     // Nodes that may be added to the groups of compacted topics: CompactionMarks::empty_nodes.
     std::function<EmptyNodes()> empty_nodes;
     // Called every second, for retries.
@@ -88,6 +90,8 @@ class Supervisor {
   // A node that was never heard is awaited for kSilentMs: it has just joined, or this node has just
   // started. Runs on the loop.
   void WhenNodesAreHeard(absl::AnyInvocable<void()> done);
+  // Notes that the controller has begun a move. Runs on the loop.
+  void OnMove(const ReplicaMove& move);
   // This node's observations of the cluster. Use it on the loop.
   const Observed& observed() const { return observed_; }
 
@@ -148,6 +152,7 @@ class Supervisor {
   NodeId told_room_to_;
   int64_t told_room_ms_ = 0;
   int64_t reconciled_ms_ = 0;
+  int64_t balanced_ms_ = 0;
   std::optional<int64_t> feature_level_due_ms_;
   int64_t tidied_ms_ = 0;
   size_t commands_under_way_ = 0;

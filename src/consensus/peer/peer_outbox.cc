@@ -250,6 +250,7 @@ void PeerOutbox::Read(Offset referable_end) {
 }
 
 bool PeerOutbox::SendEntries(std::vector<log::Entry> entries) {
+  refers_ = false;
   OutboxSource& source = *dependencies_.source;
   source.OnSend(options_.to, entries);
   const log::EntryHeader last = entries.back().header;
@@ -309,6 +310,7 @@ Offset PeerOutbox::ReferableEnd() const {
 }
 
 void PeerOutbox::SendReference(std::vector<log::Entry> entries, Offset referable_end) {
+  refers_ = true;
   const OutboxSource& source = *dependencies_.source;
   cursor_->next_offset = entries.front().header.base_offset;
   // An entry without records is archived together with the batch that follows it.

@@ -71,6 +71,8 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   void Close();
 
   bool has_answered() const { return has_answered_; }
+  // The last entries went as a reference to the archive.
+  bool refers() const { return refers_; }
   // How long the follower has left messages unanswered; 0: it owes no answer.
   int64_t SilentMs() const { return asked_ms_ ? NowMs() - *asked_ms_ : 0; }
 
@@ -125,6 +127,7 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   Index match_;
   bool probing_ = false;  // the follower has not accepted a message since its last rejection
   bool has_answered_ = false;
+  bool refers_ = false;
   std::optional<int64_t> asked_ms_;  // of the first message since the last answer
   std::optional<int64_t> sent_ms_;   // of the last message at this cursor
   uint64_t messages_ = 0;            // that the link has taken

@@ -60,6 +60,7 @@ struct FollowerStatus {
   uint64_t lag_bytes = 0;  // an estimate
   // It was offered leadership and has not taken it. The next offer should wait.
   bool offered_lead = false;
+  bool loads_from_archive = false;  // it was last sent a reference instead of entries
 };
 
 // The state of a group, for operators and for the reconcile loop.

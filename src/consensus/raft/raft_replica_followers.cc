@@ -60,9 +60,11 @@ bool RaftReplica::IsNeededForMajority(NodeId node) const {
 
 FollowerStatus RaftReplica::StatusOf(NodeId node, Index match) const {
   const auto offer = offers_.find(node);
+  const auto outbox = outboxes_.find(node);
   return {.sync = SyncOf(node),
           .lag_bytes = BytesAfter(match),
-          .offered_lead = offer != offers_.end() && NowMs() < offer->second.until_ms};
+          .offered_lead = offer != offers_.end() && NowMs() < offer->second.until_ms,
+          .loads_from_archive = outbox != outboxes_.end() && outbox->second->refers()};
 }
 
 // The voter in sync with the most entries, preferably one that answers promptly; 0 if there is

@@ -1,5 +1,6 @@
 // Asks the node how things are, every other second, and has it shown.
 import { ask } from "./ask.js";
+import { loadBalance, setUpBalance } from "./balance.js";
 import { makeCharts } from "./charts.js";
 import { byId, chosenValue, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
@@ -195,6 +196,14 @@ async function pollGroups() {
   return kEveryMs;
 }
 
+// ---- balance ----
+
+// Without a controller, the alerts say why.
+async function pollBalance() {
+  if (currentView() === "nodes" && seesCluster() && status.controller_error === undefined) await loadBalance();
+  return kEveryMs;
+}
+
 // ---- for ever ----
 
 // Nothing is asked while nobody looks.
@@ -210,6 +219,7 @@ async function onViewChange() {
   show();
   await pollStatus();
   if (currentView() === "users") loadUsers();
+  pollBalance();
 }
 
 setUpTopics(pollStatus);
@@ -222,6 +232,7 @@ setUpGroups({
   },
 });
 setUpUsers();
+setUpBalance();
 setUpViews(onViewChange);
 setUpRecords();
 setUpSummary();
@@ -232,4 +243,4 @@ for (const choice of document.querySelectorAll('input[name="span"]')) {
   });
 }
 await onViewChange();
-await Promise.all([keep(pollStatus), keep(pollMetrics), keep(pollGroups), keep(pollHistory)]);
+await Promise.all([keep(pollStatus), keep(pollMetrics), keep(pollGroups), keep(pollHistory), keep(pollBalance)]);

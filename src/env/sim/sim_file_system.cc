@@ -202,6 +202,11 @@ absl::StatusOr<uint64_t> SimFileSystem::FreeBytes(const std::string& path) {
   return core_->tree().free_bytes();
 }
 
+absl::StatusOr<uint64_t> SimFileSystem::UsedBytes(const std::string& path) {
+  CAIRN_RETURN_IF_ERROR(FreeBytes(path).status());
+  return used_bytes() + other_bytes_;
+}
+
 void SimFileSystem::Crash(const CrashChoice& choice) {
   base::MutexLock lock(core_->mutex);
   core_->Restart(core_->tree().AfterCrash(choice));

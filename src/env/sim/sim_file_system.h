@@ -12,6 +12,7 @@
 // What it models is written down in README.md of this folder, at "The simulated disk".
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -48,6 +49,7 @@ class SimFileSystem final : public FileSystem {
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
   absl::Status CheckUnlocked(const std::string& path) override;
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override;
+  absl::StatusOr<uint64_t> UsedBytes(const std::string& path) override;
 
   // The power fails and comes back. Every File, Mapping and FileLock given out is dead: calls
   // return INTERNAL, locks are free, the bytes of a mapping are memory that nobody reads. They must
@@ -81,6 +83,8 @@ class SimFileSystem final : public FileSystem {
   // with RESOURCE_EXHAUSTED; what is removed or cut off gives its room back.
   void SetFreeBytes(uint64_t bytes);
   uint64_t used_bytes() const;
+  // UsedBytes includes this much for the files of other programs. Images do not inherit it.
+  void SetOtherBytes(uint64_t bytes) { other_bytes_ = bytes; }
 
   // Calls so far, in all or of one kind.
   uint64_t call_count() const;
@@ -96,6 +100,7 @@ class SimFileSystem final : public FileSystem {
 
   const std::shared_ptr<class SimCore>
       core_;  // shared with open files, which may outlive this object
+  std::atomic<uint64_t> other_bytes_ = 0;
 };
 
 }  // namespace cairn::env

@@ -50,6 +50,10 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: CAIRN_ADVERTISE_ADDR
               value: $(CAIRN_NODE_NAME).{{ include "cairn.domain" . }}:8400
+            {{- if and .Values.zones.rackLabel (not .Values.config.rack) }}
+            - name: CAIRN_RACK
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zones.rackLabel }}']" } }
+            {{- end }}
             {{- if .Values.gossip.secretName }}
             - name: CAIRN_ENCRYPT
               valueFrom: { secretKeyRef: { name: {{ .Values.gossip.secretName }}, key: {{ .Values.gossip.key }} } }
@@ -154,6 +158,13 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "cairn.selector" . | nindent 14 }}
+        {{- with .Values.zones.topologyKey }}
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $.Values.zones.whenUnsatisfiable }}
+          labelSelector:
+            matchLabels: {{- include "cairn.selector" $ | nindent 14 }}
+        {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -162,6 +173,16 @@ spec:
       {{- end }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
+      {{- else }}
+      # The scheduler ignores both constraints above for machines without a zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "cairn.selector" $ | nindent 20 }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -1,0 +1,329 @@
+// cairn mirror run|status|verify|promote|back.
+
+#include "mirror/mirror.h"
+
+#include <CLI/CLI.hpp>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "apps/command.h"
+#include "apps/interactive.h"
+#include "apps/interrupt.h"
+#include "apps/mirror/console_log.h"
+#include "apps/mirror/metrics_server.h"
+#include "apps/mirror/mirror_output.h"
+#include "apps/mirror/source_flags.h"
+#include "apps/number_flag.h"
+#include "apps/workers.h"
+#include "base/items.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "mirror/back_copier.h"
+#include "mirror/promote.h"
+
+namespace cairn::apps {
+namespace {
+
+constexpr int64_t kMirrorPollMs = 50;
+
+struct MirrorFlags {
+  ClientFlags client;
+  SourceFlags source;
+  std::vector<std::string> topics;
+  std::string metrics_address;
+  uint64_t rate = 0;
+  bool once = false;
+  bool dry_run = false;
+  bool keep_all = false;
+  bool adopt = false;
+  bool yes = false;
+  mirror::PromoteOptions promote;
+
+  mirror::Retention retention() const {
+    return keep_all ? mirror::Retention::kKeepAll : mirror::Retention::kAsSource;
+  }
+};
+
+// What a subcommand works with.
+struct MirrorJob {
+  const MirrorFlags& flags;
+  const mirror::Context& context;
+  const std::vector<broker::TopicInfo>& topics;  // the selected mirror topics; empty for `run`
+  mirror::StopSignal& stop;
+  ConsoleLog& log;
+};
+
+// A process that copies in one direction.
+struct Copying {
+  // Works or waits for a moment.
+  std::function<void()> step;
+  std::function<mirror::RunStats()> stats;
+  std::function<absl::Status()> last_failure;
+  // The last work of --once.
+  std::function<absl::Status()> finish;
+};
+
+// Keeps the latest statistics for the metrics server's thread.
+class PublishedStats {
+ public:
+  void Set(const mirror::RunStats& stats) {
+    const base::MutexLock lock(mutex_);
+    stats_ = stats;
+    age_ = Stopwatch();
+  }
+  // The lag keeps growing while the copying thread is blocked.
+  std::string Text() const {
+    const base::MutexLock lock(mutex_);
+    mirror::RunStats stats = stats_;
+    const auto age_ms = static_cast<int64_t>(age_.seconds() * 1000);
+    stats.groups_lag_ms += age_ms;
+    for (mirror::TopicStats& topic : stats.topics) topic.lag_ms += age_ms;
+    return mirror::MetricsText(stats);
+  }
+
+ private:
+  mutable base::Mutex mutex_;
+  mirror::RunStats stats_ CAIRN_GUARDED_BY(mutex_);
+  Stopwatch age_ CAIRN_GUARDED_BY(mutex_);
+};
+
+// Runs until a signal arrives or, with --once, until the copy is complete or makes no progress.
+absl::Status Supervise(const MirrorJob& job, const Copying& copying, const Stopwatch& watch) {
+  PublishedStats published;
+  published.Set(copying.stats());
+  std::optional<MetricsServer> metrics;
+  if (!job.flags.metrics_address.empty()) {
+    metrics.emplace([&published] { return published.Text(); });
+    CAIRN_ASSIGN_OR_RETURN(const std::string address, metrics->Listen(job.flags.metrics_address));
+    job.log.Line(base::StrCat("serving metrics on http://", address, "/metrics"));
+  }
+  std::pair<uint64_t, uint64_t> reached;
+  absl::Status result;
+  for (Stopwatch stalled; !Interrupted(); copying.step()) {
+    const mirror::RunStats stats = copying.stats();
+    published.Set(stats);
+    const mirror::TopicStats total = TotalOf(stats);
+    job.log.ShowProgress([&] { return MirrorProgressLine(total, watch.seconds()); });
+    if (!job.flags.once) continue;
+    if (!total.is_catching_up) {
+      result = total.error;
+      result.Update(copying.finish());
+      break;
+    }
+    const std::pair now(total.passed_offsets, total.checked_partitions);
+    if (std::exchange(reached, now) != now) stalled = Stopwatch();
+    // A rate limit may pause the copy for long.
+    if (stalled.seconds() > job.flags.client.timeout_s && !copying.last_failure().ok()) {
+      result = copying.last_failure();
+      break;
+    }
+  }
+  job.log.EndProgress();
+  PrintMirrorSummary(copying.stats(), watch.seconds(), job.flags.client.output);
+  return job.flags.once && Interrupted() ? absl::CancelledError("interrupted") : result;
+}
+
+absl::Status RunMirror(const MirrorJob& job) {
+  const MirrorFlags& flags = job.flags;
+  const Stopwatch watch;
+  mirror::Mirror mirror(job.context,
+                        {.topics = mirror::TopicSelection(flags.topics),
+                         .retention = flags.retention(),
+                         .adopt = flags.adopt,
+                         .dry_run = flags.dry_run},
+                        flags.rate);
+  const absl::Cleanup stop = [&job] { job.stop.Set(); };
+  CAIRN_RETURN_IF_ERROR(mirror.Start());
+  if (mirror.Stats().topics.empty()) job.log.Line("no topic to mirror matches at present");
+  if (flags.dry_run) return TotalOf(mirror.Stats()).error;
+  CatchInterrupts();
+  mirror.Follow();
+  if (!flags.once) mirror.FollowGroups();
+  return Supervise(job,
+                   {.step = [] { WaitInterrupted(kMirrorPollMs); },
+                    .stats = [&] { return mirror.Stats(); },
+                    .last_failure = [&] { return mirror.last_failure(); },
+                    .finish = [&] { return mirror.SyncOnce(); }},
+                   watch);
+}
+
+absl::Status CopyBack(const MirrorJob& job) {
+  for (const broker::TopicInfo& topic : job.topics) {
+    if (topic.settings.mirror->is_promoted()) continue;
+    return mirror::Stopped(
+        base::StrCat(topic.name, " is not promoted; run `cairn mirror promote`"));
+  }
+  const Stopwatch watch;
+  const mirror::Context& context = job.context;
+  mirror::BackCopier copier(context, job.topics);
+  CAIRN_RETURN_IF_ERROR(copier.Start());
+  CatchInterrupts();
+  int64_t groups_due_ms = context.NowMs() + mirror::GroupSync::kIntervalMs;
+  const auto step = [&] {
+    if (!copier.CopyOnce()) WaitInterrupted(mirror::Context::kRetryPauseMs);
+    if (context.NowMs() < groups_due_ms) return;
+    copier.SyncGroups().IgnoreError();  // logged, and retried at the next interval
+    groups_due_ms = context.NowMs() + mirror::GroupSync::kIntervalMs;
+  };
+  return Supervise(job,
+                   {.step = step,
+                    .stats = [&] { return copier.Stats(); },
+                    .last_failure = [&] { return copier.last_failure(); },
+                    .finish = [&] { return context.Retry([&] { return copier.SyncGroups(); }); }},
+                   watch);
+}
+
+absl::Status ShowMirrorStatus(const MirrorJob& job) {
+  const mirror::MirrorStatus status = mirror::ReadStatus(job.context, job.topics);
+  PrintMirrorStatus(status, job.flags.client.output);
+  bool has_read_only = false;
+  for (const mirror::PartitionStatus& row : status.partitions) {
+    // A promoted topic no longer needs its source.
+    if (row.state == "promoted") continue;
+    has_read_only = true;
+    CAIRN_RETURN_IF_ERROR(mirror::About(base::StrCat(row.topic, "/", row.partition), row.error));
+  }
+  return has_read_only ? status.groups_error : absl::OkStatus();
+}
+
+absl::Status VerifyMirror(const MirrorJob& job) {
+  mirror::VerifyProgress progress;
+  absl::StatusOr<mirror::Verification> result;
+  const auto verify = [&](size_t) {
+    result = mirror::Verify(job.context, job.topics, job.flags.retention(), progress);
+    return true;
+  };
+  WorkOn(1, 1, verify, [&] {
+    job.log.ShowProgress([&progress] {
+      const auto compared = static_cast<double>(progress.compared);
+      return ProgressBar(compared / std::max({static_cast<double>(progress.total), compared, 1.0}),
+                         base::StrCat(HumanCount(compared), " offsets compared"));
+    });
+  });
+  job.log.EndProgress();
+  CAIRN_RETURN_IF_ERROR(result.status());
+  PrintVerification(*result, job.flags.client.output);
+  if (result->differences.empty()) return absl::OkStatus();
+  return absl::DataLossError("the mirror differs from the source");
+}
+
+absl::Status PromoteMirror(const MirrorJob& job) {
+  if (job.flags.promote.force) {
+    CAIRN_RETURN_IF_ERROR(
+        Confirm(base::StrCat("Promote ", base::JoinItems(mirror::NamesOf(job.topics), ", "),
+                             " without the records that are not copied yet"),
+                job.flags.client, job.flags.yes));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const auto promoted,
+                         mirror::Promote(job.context, job.topics, job.flags.promote));
+  PrintPromoted(promoted, job.flags.client.output);
+  return absl::OkStatus();
+}
+
+using MirrorWork = absl::Status (*)(const MirrorJob&);
+
+absl::Status DoMirrorWork(MirrorWork work, const MirrorFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(auto connection, Connect(flags.client));
+  const client::MirrorTarget target(std::move(connection));
+  SourceFlags source = flags.source;
+  std::vector<broker::TopicInfo> topics;
+  if (work != RunMirror) {
+    CAIRN_ASSIGN_OR_RETURN(topics,
+                           mirror::FindMirrorTopics(target, mirror::TopicSelection(flags.topics)));
+    // Credentials go only to an address that the caller has named.
+    const bool has_secret =
+        !source.user.empty() || !source.token_file.empty() || !source.token_command.empty();
+    if (source.address.empty() && (!has_secret || flags.promote.force)) {
+      source.address = topics.front().settings.mirror->source_address;
+    }
+  }
+  mirror::StopSignal stop;
+  CAIRN_ASSIGN_OR_RETURN(const mirror::SourceAccess access,
+                         AccessOf(source, target.client().options().timeout_ms, stop));
+  ConsoleLog log;
+  const mirror::Context context{access, target, [&log](const auto& line) { log.Line(line); }};
+  return work({flags, context, topics, stop, log});
+}
+
+std::pair<CLI::App*, std::shared_ptr<MirrorFlags>> AddMirrorSubcommand(
+    CLI::App& parent, Chosen& chosen, const char* name, const char* what, MirrorWork work) {
+  auto flags = std::make_shared<MirrorFlags>();
+  CLI::App* const command = parent.add_subcommand(name, what);
+  command->add_option("TOPIC", flags->topics, "Topic names, or prefixes that end with *")
+      ->required(work == PromoteMirror || work == CopyBack);
+  AddSourceFlags(*command, flags->source);
+  AddClientFlags(*command, flags->client);
+  OnChosen(*command, chosen, flags->client.output, [&chosen, flags, work] {
+    const absl::Status status = DoMirrorWork(work, *flags);
+    return status.ok() ? kDone : Fail(chosen, status);
+  });
+  return {command, flags};
+}
+
+// Returns the option --once.
+CLI::Option* AddCopyFlags(CLI::App& command, MirrorFlags& flags) {
+  command.add_option("--metrics-addr", flags.metrics_address, "Serve /metrics on this address")
+      ->envname("CAIRN_MIRROR_METRICS_ADDR")
+      ->type_name("HOST:PORT");
+  return command.add_flag("--once", flags.once,
+                          "Copy the existing records and the group offsets, then exit");
+}
+
+}  // namespace
+
+void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
+  CLI::App* const group = app.add_subcommand(
+      "mirror", "Copy topics from Apache Kafka or another cairn cluster, with the same offsets");
+  group->require_subcommand(1);
+
+  const auto [run, run_flags] = AddMirrorSubcommand(
+      *group, chosen, "run",
+      "Create read-only mirror topics, and keep copying records, configs and group offsets; all "
+      "topics by default",
+      RunMirror);
+  CLI::Option* const once = AddCopyFlags(*run, *run_flags);
+  AddNumber(*run, "--rate", run_flags->rate, Unit::kBytes,
+            "Limit the bytes per second that are read from the source");
+  run->add_flag("--keep-all", run_flags->keep_all,
+                "Disable retention, and keep records that the source deletes");
+  // A service with --adopt would undo a promotion when it restarts.
+  run->add_flag("--adopt", run_flags->adopt,
+                "Turn writable topics into mirror topics, if they are a prefix of their source")
+      ->needs(once);
+  run->add_flag("--dry-run", run_flags->dry_run,
+                "Show what would be created and what cannot be mirrored, and change nothing");
+
+  AddMirrorSubcommand(*group, chosen, "status", "Show the state and lag of partitions and groups",
+                      ShowMirrorStatus);
+
+  const auto [verify, verify_flags] = AddMirrorSubcommand(
+      *group, chosen, "verify",
+      "Compare records, configs and group offsets with the source; exit with 1 if they differ",
+      VerifyMirror);
+  verify->add_flag("--keep-all", verify_flags->keep_all,
+                   "Expect the retention settings of `run --keep-all`");
+
+  const auto [promote, promote_flags] =
+      AddMirrorSubcommand(*group, chosen, "promote",
+                          "Make mirror topics writable, once they are complete", PromoteMirror);
+  promote->add_flag("--force", promote_flags->promote.force,
+                    "Do not ask the source; records that are not copied yet are left behind");
+  AddNumber(*promote, "--quiet-ms", promote_flags->promote.quiet_ms, Unit::kMilliseconds,
+            "How long the source must have received no records")
+      ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
+      ->capture_default_str();
+  AddYesFlag(*promote, promote_flags->yes);
+
+  const auto [back, back_flags] = AddMirrorSubcommand(
+      *group, chosen, "back",
+      "Keep copying new records and group offsets of promoted topics back to their source",
+      CopyBack);
+  AddCopyFlags(*back, *back_flags);
+}
+
+}  // namespace cairn::apps

@@ -1,0 +1,32 @@
+// The flags that name the source cluster of `cairn mirror`, and how to log in to it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "apps/program.h"
+#include "mirror/source/source_access.h"
+#include "security/tls/tls_context.h"
+
+namespace cairn::apps {
+
+struct SourceFlags {
+  std::string address;
+  bool tls = false;
+  security::TlsFiles tls_files;
+  std::string mechanism;
+  std::string user;
+  std::string password_file;
+  std::string token_file;
+  std::string token_command;
+};
+
+void AddSourceFlags(CLI::App& command, SourceFlags& flags);
+
+// Reads the files once, to report their errors early. `stop` outlives the result. Errors:
+// INVALID_ARGUMENT for flags that do not fit together; those of reading the files.
+absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t timeout_ms,
+                                              const mirror::StopSignal& stop);
+
+}  // namespace cairn::apps

@@ -1,0 +1,53 @@
+// TopicMirror: marks a topic as a mirror of a topic in another cluster (docs/adr/0043). Values; any
+// thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace cairn::broker {
+
+// Limits each text of a TopicMirror, because every node keeps them in its metadata.
+inline constexpr size_t kMaxMirrorTextBytes = 4096;
+
+struct TopicMirror {
+  std::string source_address;
+  std::string source_cluster_id;
+  std::string source_topic_id;  // "": the source has no topic ids
+  // The end offset of each partition at the promotion. Empty: the topic is not promoted, and only
+  // the mirror may write to it.
+  std::vector<uint64_t> promoted_ends = {};
+  // The producer id with which `cairn mirror back` writes to the source; -1: none yet.
+  int64_t back_producer_id = -1;
+
+  bool is_promoted() const { return !promoted_ends.empty(); }
+
+  friend bool operator==(const TopicMirror&, const TopicMirror&) = default;
+};
+
+// An optional TopicMirror. It is shared, because every replica has a copy of its topic's settings.
+class SharedMirror {
+ public:
+  SharedMirror() = default;
+  explicit SharedMirror(TopicMirror mirror)
+      : mirror_(std::make_shared<const TopicMirror>(std::move(mirror))) {}
+
+  explicit operator bool() const { return mirror_ != nullptr; }
+  const TopicMirror& operator*() const { return *mirror_; }
+  const TopicMirror* operator->() const { return mirror_.get(); }
+
+  bool is_read_only() const { return mirror_ != nullptr && !mirror_->is_promoted(); }
+
+  friend bool operator==(const SharedMirror& a, const SharedMirror& b) {
+    return a.mirror_ == b.mirror_ || (a && b && *a == *b);
+  }
+
+ private:
+  std::shared_ptr<const TopicMirror> mirror_;
+};
+
+}  // namespace cairn::broker

@@ -1,0 +1,278 @@
+#include "cluster/plan/balance.h"
+
+#include <algorithm>
+#include <numeric>
+#include <optional>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/strings.h"
+#include "cluster/plan/balance_model.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/next_step.h"
+#include "cluster/plan/reconcile.h"
+
+namespace cairn::cluster {
+namespace {
+
+class Balancer {
+ public:
+  Balancer(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+           const BalanceOptions& options)
+      : metadata_(metadata),
+        observed_(observed),
+        now_ms_(now_ms),
+        options_(options),
+        model_(metadata, observed),
+        copies_(options.copies) {}
+
+  // A later rule applies only when the earlier ones have nothing to do, because their moves may
+  // make its own needless.
+  std::vector<ReplicaMove> Run() {
+    size_t before = 0;
+    do {
+      before = moves_.size();
+      SeparateRacks();
+      RelieveDisks();
+      if (!options_.evens_out || waits_ || moves_.size() > before) continue;
+      for (size_t topic = 0; topic < model_.topic_count(); ++topic) SpreadTopic(topic);
+      if (waits_ || moves_.size() > before) continue;
+      while (!IsFull() && SpreadWeight()) {
+      }
+    } while (options_.preview && moves_.size() > before);
+    return std::move(moves_);
+  }
+
+ private:
+  bool IsFull() const { return moves_.size() >= options_.max_moves; }
+  bool IsLarge(size_t partition) const {
+    return model_.partitions[partition].bytes >= kSmallLogBytes;
+  }
+
+  // The partition is at rest, and the replicas that stay keep up.
+  bool MayLeave(size_t partition, size_t from) const {
+    if (options_.preview) return true;
+    const GroupId group = model_.partitions[partition].group;
+    const GroupView* const view = observed_.FreshViewOf(group, now_ms_);
+    if (view == nullptr || moved_.contains(partition)) return false;
+    const PartitionInfo& info = *metadata_.FindPartition(group);
+    return IsSettled(view->configuration, TargetOf(info)) &&
+           std::ranges::all_of(info.replicas, [&](NodeId node) {
+             return node == model_.nodes[from].id || view->KeepsUp(node);
+           });
+  }
+
+  // False when the move has to wait. Another node would be a worse place permanently.
+  bool TryMove(size_t partition, size_t from, size_t to, MoveReason reason) {
+    size_t& copies = copies_[model_.nodes[to].id];
+    if (!MayLeave(partition, from)) return false;
+    if (!options_.preview) {
+      if (IsLarge(partition) && copies >= kMaxCopiesPerNode / 2) {
+        waits_ = true;
+        return false;
+      }
+      if (IsLarge(partition)) ++copies;
+      moved_.insert(partition);
+      model_.nodes[from].leaving_bytes += model_.partitions[partition].bytes;
+    }
+    model_.Move(partition, from, to);
+    moves_.push_back({.group = model_.partitions[partition].group,
+                      .from = model_.nodes[from].id,
+                      .to = model_.nodes[to].id,
+                      .reason = reason});
+    return true;
+  }
+
+  std::tuple<size_t, uint64_t> LoadOf(size_t node, size_t topic) const {
+    return {model_.PartitionsOn(node, topic).size(), model_.nodes[node].weight};
+  }
+
+  // For rules 1 and 2: the best node whose rack has fewer than `rack_limit` of the other replicas.
+  std::optional<size_t> BestTaker(size_t partition, size_t from, size_t rack_limit) const {
+    std::optional<size_t> best;
+    std::tuple<size_t, bool, std::tuple<size_t, uint64_t>> best_cost;
+    for (size_t to = 0; to < model_.nodes.size(); ++to) {
+      const size_t in_rack = model_.InRackOf(to, partition, from);
+      if (in_rack >= rack_limit || model_.Holds(to, partition) ||
+          !model_.Fits(to, partition, options_.marks.urgent)) {
+        continue;
+      }
+      const std::tuple cost(in_rack, model_.nodes[to].slow,
+                            LoadOf(to, model_.partitions[partition].topic));
+      if (best && cost >= best_cost) continue;
+      best = to;
+      best_cost = cost;
+    }
+    return best;
+  }
+
+  // ---- rule 1 ----
+
+  void SeparateRacks() {
+    for (size_t partition = 0; partition < model_.partitions.size() && !IsFull(); ++partition) {
+      const BalanceModel::Partition& info = model_.partitions[partition];
+      const auto crowding = [&](size_t node) { return model_.InRackOf(node, partition, node); };
+      if (info.fixed || std::none_of(info.nodes.begin(), info.nodes.end(), crowding)) continue;
+      const size_t from =
+          *std::max_element(info.nodes.begin(), info.nodes.end(), [&](size_t a, size_t b) {
+            return std::tuple(crowding(a), LoadOf(a, info.topic)) <
+                   std::tuple(crowding(b), LoadOf(b, info.topic));
+          });
+      if (const auto to = BestTaker(partition, from, crowding(from))) {
+        TryMove(partition, from, *to, MoveReason::kRacks);
+      }
+    }
+  }
+
+  // ---- rule 2 ----
+
+  void RelieveDisks() {
+    for (size_t from = 0; from < model_.nodes.size(); ++from) {
+      const BalanceModel::Node& node = model_.nodes[from];
+      const auto too_full = [&] {
+        return node.disk && IsAbove(node.used_bytes, *node.disk, options_.marks.high);
+      };
+      if (!too_full()) continue;
+      std::vector<size_t> largest_first = node.partitions;
+      std::ranges::stable_sort(largest_first, [&](size_t a, size_t b) {
+        return model_.partitions[a].bytes > model_.partitions[b].bytes;
+      });
+      for (const size_t partition : largest_first) {
+        if (IsFull() || !too_full() || model_.partitions[partition].bytes == 0) break;
+        if (model_.partitions[partition].fixed || !MayLeave(partition, from)) continue;
+        const auto to = BestTaker(partition, from, model_.InRackOf(from, partition, from) + 1);
+        if (to && !TryMove(partition, from, *to, MoveReason::kFullDisk)) break;
+      }
+    }
+  }
+
+  // ---- rules 3 and 4 ----
+
+  bool MaySpread(size_t partition, size_t from, size_t to) const {
+    return !model_.partitions[partition].fixed && !model_.nodes[to].slow &&
+           !model_.Holds(to, partition) &&
+           model_.InRackOf(to, partition, from) <= model_.InRackOf(from, partition, from) &&
+           model_.Fits(to, partition, options_.marks.spread);
+  }
+
+  // Calls `visit(from, to)` for the pairs of nodes whose `loads` differ by `gap` or more, the
+  // widest gap first, until it returns true. The lightest node wins a tie.
+  template <typename Visit>
+  bool FindPair(const std::vector<uint64_t>& loads, uint64_t gap, Visit visit) const {
+    const auto [least, most] = std::minmax_element(loads.begin(), loads.end());
+    if (loads.empty() || *most - *least < gap) return false;
+    std::vector<size_t> order(loads.size());
+    std::iota(order.begin(), order.end(), 0);
+    std::ranges::stable_sort(order, [&](size_t a, size_t b) {
+      return std::tuple(loads[a], model_.nodes[a].weight) <
+             std::tuple(loads[b], model_.nodes[b].weight);
+    });
+    for (auto from = order.rbegin(); from != order.rend(); ++from) {
+      for (const size_t to : order) {
+        if (loads[*from] < loads[to] + gap) break;
+        if (visit(*from, to)) return true;
+      }
+    }
+    return false;
+  }
+
+  void SpreadTopic(size_t topic) {
+    if (model_.topic_starts[topic + 1] - model_.topic_starts[topic] < 2) return;
+    std::vector<uint64_t> counts(model_.nodes.size());
+    for (bool moved = true; moved && !IsFull();) {
+      for (size_t node = 0; node < counts.size(); ++node) {
+        counts[node] = model_.PartitionsOn(node, topic).size();
+      }
+      moved = false;
+      // The topic waits for the widest gap. Moves across narrower ones would be undone later.
+      const bool has_gap = FindPair(counts, 2, [&](size_t from, size_t to) {
+        bool possible = false;
+        std::optional<size_t> chosen;
+        for (const size_t partition : model_.PartitionsOn(from, topic)) {
+          if (!MaySpread(partition, from, to)) continue;
+          possible = true;
+          if (!MayLeave(partition, from)) continue;
+          chosen = partition;
+          if (model_.partitions[partition].nodes.front() != from) break;  // needs no handover
+        }
+        moved = chosen && TryMove(*chosen, from, to, MoveReason::kTopic);
+        return possible;
+      });
+      if (has_gap && !moved) waits_ = true;
+    }
+  }
+
+  bool HasJustArrived(size_t partition, size_t node) const {
+    const auto last = observed_.moves.find(model_.partitions[partition].group);
+    return last != observed_.moves.end() && last->second.to == model_.nodes[node].id &&
+           last->second.reason >= MoveReason::kRacks &&
+           now_ms_ - last->second.began_ms < kSettleInMs;
+  }
+
+  // The heaviest replica whose move keeps the order of the two nodes and the spread of its topic.
+  std::optional<size_t> BestToEvenOut(size_t from, size_t to) const {
+    const uint64_t limit = (model_.nodes[from].weight - model_.nodes[to].weight) / 2;
+    std::optional<size_t> best;
+    for (const size_t partition : model_.nodes[from].partitions) {
+      const uint64_t weight = model_.WeightOf(partition);
+      if (weight > limit || (best && weight <= model_.WeightOf(*best))) continue;
+      const size_t topic = model_.partitions[partition].topic;
+      if (MaySpread(partition, from, to) &&
+          model_.PartitionsOn(from, topic).size() > model_.PartitionsOn(to, topic).size() &&
+          !HasJustArrived(partition, from) && MayLeave(partition, from)) {
+        best = partition;
+      }
+    }
+    return best;
+  }
+
+  bool SpreadWeight() {
+    std::vector<uint64_t> weights;
+    weights.reserve(model_.nodes.size());
+    for (const BalanceModel::Node& node : model_.nodes) weights.push_back(node.weight);
+    if (weights.empty()) return false;
+    const uint64_t mean =
+        std::accumulate(weights.begin(), weights.end(), uint64_t{0}) / weights.size();
+    const uint64_t gap = std::max(mean / 100 * kWeightGapPercent, 2 * kMinReplicaWeight);
+    bool moved = false;
+    FindPair(weights, gap, [&](size_t from, size_t to) {
+      const std::optional<size_t> partition = BestToEvenOut(from, to);
+      moved = partition && TryMove(*partition, from, to, MoveReason::kWeight);
+      return partition.has_value();
+    });
+    return moved;
+  }
+
+  const Metadata& metadata_;
+  const Observed& observed_;
+  const int64_t now_ms_;
+  const BalanceOptions& options_;
+  BalanceModel model_;
+  std::map<NodeId, size_t> copies_;
+  std::set<size_t> moved_;  // partitions
+  bool waits_ = false;      // a rule has a move to make later
+  std::vector<ReplicaMove> moves_;
+};
+
+}  // namespace
+
+std::vector<ReplicaMove> Balance(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+                                 const BalanceOptions& options) {
+  return Balancer(metadata, observed, now_ms, options).Run();
+}
+
+std::string WhyBalanceWaits(const Metadata& metadata, const Observed& observed, int64_t now_ms) {
+  if (metadata.settings.balance_paused) return "balancing is paused";
+  if (!Has(metadata, feature::kBalancing)) return "balancing begins when all nodes are upgraded";
+  for (const auto& [id, node] : metadata.nodes) {
+    const NodeObservation& seen = observed.Of(id);
+    const int64_t calm_ms = now_ms - std::max(seen.reachable_since_ms, observed.since_ms);
+    if (node.state != NodeState::kActive || (seen.reachable && calm_ms >= kBalanceCalmMs)) continue;
+    return base::StrCat("balancing begins when ", metadata.NodeText(id),
+                        " has answered the controller for ", kBalanceCalmMs / 1000, " s");
+  }
+  return "";
+}
+
+}  // namespace cairn::cluster

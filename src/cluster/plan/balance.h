@@ -1,0 +1,49 @@
+// Balance: the replicas that should move so that the cluster is evenly loaded (docs/adr/0042).
+//
+// Pure and deterministic. The cost of a placement is a tuple, of which an earlier part always wins:
+//
+//   1 racks       pairs of a partition's replicas in one rack
+//   2 full disks  bytes above the high mark of each disk
+//   3 topics      the sum of squares of each topic's replicas on each node
+//   4 weight      the sum of squares of the nodes' weights
+//
+// Every move lowers it, so with fixed sizes the moves end. Moves under way count as done.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/plan/metadata.h"
+#include "cluster/plan/move.h"
+#include "cluster/plan/node_fitness.h"
+#include "cluster/plan/observed.h"
+
+namespace cairn::cluster {
+
+// The controller has observed for this long, and so long has every active node answered, before a
+// replica moves. A rolling restart therefore moves nothing.
+inline constexpr int64_t kBalanceCalmMs = 30'000;
+// Rule 4 moves a replica when its node is heavier than another by this share of the mean.
+inline constexpr uint64_t kWeightGapPercent = 20;
+// Rule 4 leaves a replica alone for this long after it has arrived, because sizes swing.
+inline constexpr int64_t kSettleInMs = 3'600'000;
+
+struct BalanceOptions {
+  DiskMarks marks;
+  size_t max_moves = 0;
+  bool evens_out = true;  // rules 3 and 4 apply
+  // Plans to the end, as if each move were done at once. Otherwise the moves can all begin now.
+  bool preview = false;
+  std::map<NodeId, size_t> copies = {};  // of large logs that nodes are receiving
+};
+
+std::vector<ReplicaMove> Balance(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+                                 const BalanceOptions& options);
+
+// Why no replica may move for balance now; empty when they may.
+std::string WhyBalanceWaits(const Metadata& metadata, const Observed& observed, int64_t now_ms);
+
+}  // namespace cairn::cluster

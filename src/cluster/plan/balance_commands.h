@@ -1,0 +1,55 @@
+// The commands with which operators steer balancing, and their JSON. Nodes before 0.4 do not know
+// them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/types.h"
+#include "cluster/plan/json_fields.h"
+#include "cluster/plan/metadata.h"
+
+namespace cairn::cluster {
+
+// An operator's replicas for partitions of one topic. Starts the hold (kManualHoldMs). A new number
+// of replicas for all partitions becomes the topic's replication factor. Errors: NOT_FOUND with
+// UNKNOWN_TOPIC or UNKNOWN_PARTITION; INVALID_ARGUMENT, also for a new number for only some.
+struct Reassign {
+  struct Target {
+    PartitionId partition;
+    std::vector<NodeId> replicas;  // the first one should lead
+    friend bool operator==(const Target&, const Target&) = default;
+  };
+  TopicNumber topic;
+  std::vector<Target> targets;
+  bool may_change_factor = true;
+  int64_t time_ms = 0;
+  friend bool operator==(const Reassign&, const Reassign&) = default;
+};
+
+// Fields that are set replace those of NodeInfo. Errors: NOT_FOUND with UNKNOWN_NODE;
+// FAILED_PRECONDITION with NODE_REMOVED; INVALID_ARGUMENT for a negative rate.
+struct ConfigureNode {
+  NodeId node;
+  std::optional<bool> demoted = {};
+  std::optional<int64_t> leader_throttle = {};
+  std::optional<int64_t> follower_throttle = {};
+  friend bool operator==(const ConfigureNode&, const ConfigureNode&) = default;
+};
+
+// The replication factor that `topic` has after the command; nullopt: it stays. Errors: as
+// Reassign.
+absl::StatusOr<std::optional<int32_t>> FactorAfter(const Metadata& metadata, const Topic& topic,
+                                                   const Reassign& command);
+
+// The bytes per second that a node may spend on filling new replicas.
+uint64_t CopyRateOf(const Metadata& metadata, NodeId node);
+
+void Write(const Reassign& command, Json& json);
+void Read(FieldReader& reader, Reassign& command);
+void Write(const ConfigureNode& command, Json& json);
+void Read(FieldReader& reader, ConfigureNode& command);
+
+}  // namespace cairn::cluster

@@ -1,0 +1,38 @@
+// GroupStore: the committed offsets of one cluster's consumer groups.
+//
+// Owned by one thread, which its calls block.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/mirror_target.h"
+#include "mirror/source/kafka_client.h"
+
+namespace cairn::mirror {
+
+using GroupOffsets = client::MirrorTarget::GroupOffsets;
+
+class GroupStore {
+ public:
+  virtual ~GroupStore() = default;
+
+  // Adds the names of the groups. After an error, `groups` has those that could be listed.
+  virtual absl::Status List(std::set<std::string>& groups) = 0;
+  virtual absl::StatusOr<GroupOffsets> Read(const std::string& group) = 0;
+  // Commits without a leader epoch, which has no meaning in another cluster. Returns false, and
+  // commits nothing, if the group has members.
+  virtual absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) = 0;
+};
+
+// Whether Read fails with UNAVAILABLE while a transaction is about to change the group's offsets.
+enum class PendingCommits : uint8_t { kIgnore, kReject };
+
+// The arguments outlive the store.
+std::unique_ptr<GroupStore> SourceGroups(KafkaClient& kafka, PendingCommits pending);
+std::unique_ptr<GroupStore> TargetGroups(const client::MirrorTarget& target);
+
+}  // namespace cairn::mirror

@@ -1,0 +1,56 @@
+#include "mirror/mirrored_configs.h"
+
+#include <string_view>
+
+#include "base/strings.h"
+#include "broker/topic_config_table.h"
+#include "broker/topic_configs.h"
+
+namespace cairn::mirror {
+namespace {
+
+bool BelongsToCluster(std::string_view name) {
+  return name == broker::kMinInsyncReplicas || name.starts_with("remote.") ||
+         name.starts_with("local.retention.") || name.ends_with(".throttled.replicas");
+}
+
+}  // namespace
+
+MirroredConfigs SelectConfigs(const Configs& source, Retention retention) {
+  MirroredConfigs result;
+  for (const auto& [name, value] : source) {
+    if (BelongsToCluster(name)) continue;
+    broker::TopicConfigChange trial({}, {});
+    auto refusal = trial.Set(name, value);
+    if (!refusal) refusal = broker::CheckConfigs(broker::Apply({}, trial.change()));
+    if (refusal) {
+      result.rejected.push_back(base::StrCat(name, "=", value, " is not mirrored: ", refusal->why));
+    } else {
+      result.configs[name] = base::Trim(value);
+    }
+  }
+  if (retention == Retention::kKeepAll) {
+    result.configs["retention.ms"] = result.configs["retention.bytes"] = "-1";
+  }
+  return result;
+}
+
+Configs MissingConfigs(const Configs& wanted, const broker::TopicInfo& topic) {
+  Configs missing = wanted;
+  for (const broker::TopicConfig& present : broker::ConfigsOf(topic, {})) {
+    const auto found = missing.find(present.name);
+    if (found != missing.end() && found->second == present.value) missing.erase(found);
+  }
+  return missing;
+}
+
+Configs ConfigsForCreation(const Configs& wanted) {
+  Configs configs = MissingConfigs(wanted, {});
+  // A node may have other defaults for its native settings.
+  for (const auto& [name, value] : wanted) {
+    if (broker::FindByKafkaName(name) != nullptr) configs[name] = value;
+  }
+  return configs;
+}
+
+}  // namespace cairn::mirror

@@ -1,0 +1,61 @@
+// Requests about the logs of source partitions.
+//
+// Each function sends one request per leader, and returns one result for each partition that it was
+// given, in the same order. A partition appears at most once.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "mirror/source/committed_batches.h"
+#include "mirror/source/kafka_client.h"
+#include "mirror/source/source_topics.h"
+
+namespace cairn::mirror {
+
+struct SourceRange {
+  uint64_t start = 0;
+  uint64_t stable_end = 0;  // before the first open transaction
+  uint64_t end = 0;
+
+  friend bool operator==(const SourceRange&, const SourceRange&) = default;
+};
+
+std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
+                                                          const std::vector<const Route*>& routes);
+// For all partitions of a topic.
+std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
+                                                          const SourceTopic& topic);
+
+struct FetchLimits {
+  int32_t wait_ms = 0;
+  int32_t partition_bytes = 0;
+  int32_t total_bytes = 0;
+};
+struct Fetched {
+  Chunk chunk;
+  int64_t high_watermark = kafka::kNoOffset;
+};
+
+// Reads committed records from `offsets`. Errors: also OUT_OF_RANGE; as DecodeCommitted.
+std::vector<absl::StatusOr<Fetched>> Fetch(KafkaClient& kafka,
+                                           const std::vector<const Route*>& routes,
+                                           const std::vector<uint64_t>& offsets,
+                                           FetchLimits limits);
+
+// The offset at which each of `epochs` ends in the leader's log; kNoOffset if that is unknown.
+std::vector<absl::StatusOr<int64_t>> ReadEpochEnds(KafkaClient& kafka,
+                                                   const std::vector<const Route*>& routes,
+                                                   const std::vector<int32_t>& epochs);
+
+// Appends one encoded batch to each partition with acks=all, and returns its base offset.
+std::vector<absl::StatusOr<int64_t>> Produce(KafkaClient& kafka,
+                                             const std::vector<const Route*>& routes,
+                                             const std::vector<std::string>& batches);
+
+// A new producer id, whose epoch is 0.
+absl::StatusOr<int64_t> NewProducerId(KafkaClient& kafka);
+
+}  // namespace cairn::mirror

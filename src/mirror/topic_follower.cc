@@ -1,0 +1,244 @@
+#include "mirror/topic_follower.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/items.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "mirror/compare.h"
+#include "mirror/tail_check.h"
+
+namespace cairn::mirror {
+namespace {
+
+constexpr int64_t kConfigIntervalMs = 20'000;
+
+absl::Status CannotAdopt(const Route& route, std::string_view why) {
+  return Stopped(base::StrCat(
+      "cannot adopt partition ", route.partition, ": ", why,
+      "; save the records that only this cluster has, and delete the topic to copy it again"));
+}
+
+// Checks that a writable partition holds nothing that its source lacks.
+absl::Status CheckAdoptable(const Context& context, KafkaClient& kafka, const Route& route,
+                            const broker::TopicInfo& topic, const absl::StatusOr<Tail>& tail) {
+  if (IsStopped(tail.status())) {
+    return CannotAdopt(route, "it ends with records that the source does not have");
+  }
+  CAIRN_RETURN_IF_ERROR(tail.status());
+  if (tail->last_timestamp_ms && tail->source.start >= tail->mirror.end) {
+    return CannotAdopt(route, "the source has deleted the records to compare it with");
+  }
+  // The source may have compacted the last record away.
+  if (!broker::IsCompacted(topic.settings)) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const Comparison comparison,
+                         ComparePartition(context, kafka, route, topic));
+  if (comparison.difference) return CannotAdopt(route, comparison.difference->ToString());
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<std::string> TopicFollower::SelectNames(const SourceMetadata& metadata,
+                                                    const LocalTopics& local) {
+  const std::vector<std::string> named = options_.topics.names();
+  std::set<std::string> names(named.begin(), named.end());
+  for (const auto& [name, source] : metadata.topics) {
+    const auto here = local.find(name);
+    // Every cairn cluster has its own default topic.
+    if (name == broker::kDefaultTopic && here != local.end() && !here->second.settings.mirror) {
+      if (options_.topics.Matches(name) && !names.contains(name)) {
+        notes_.Once("default: not mirrored, because this cluster has its own default topic");
+      }
+    } else if (options_.topics.Matches(name)) {
+      names.insert(name);
+    }
+  }
+  for (const auto& [name, topic] : local) {
+    const broker::SharedMirror& mirror = topic.settings.mirror;
+    if (!mirror || !options_.topics.Matches(name)) continue;
+    const bool has_this_source =
+        mirror->source_cluster_id == metadata.cluster_id ||
+        mirror->source_address == base::JoinItems(context_.source.bootstrap, ",");
+    if (has_this_source && !mirror->is_promoted()) names.insert(name);
+    if (has_this_source && mirror->is_promoted() && !options_.adopt) {
+      names.erase(name);
+      notes_.Once(base::StrCat(name, ": is promoted, and no longer mirrored"));
+    }
+  }
+  return {names.begin(), names.end()};
+}
+
+absl::StatusOr<FollowedTopics> TopicFollower::Refresh() {
+  CAIRN_ASSIGN_OR_RETURN(const SourceMetadata metadata,
+                         ReadMetadata(kafka_, options_.topics.metadata_request()));
+  CAIRN_ASSIGN_OR_RETURN(std::vector<broker::TopicInfo> listed, context_.target.ListTopics());
+  LocalTopics local;
+  for (broker::TopicInfo& topic : listed) local[topic.name] = std::move(topic);
+  const std::vector<std::string> names = SelectNames(metadata, local);
+
+  const bool all_due = context_.NowMs() >= configs_due_ms_;
+  if (all_due) configs_due_ms_ = context_.NowMs() + kConfigIntervalMs;
+  std::vector<std::string> due = names;
+  std::erase_if(due, [&](const std::string& name) {
+    return !metadata.topics.contains(name) || (!all_due && local.contains(name));
+  });
+  const auto configs = ReadConfigs(kafka_, due);
+
+  FollowedTopics result;
+  for (const std::string& name : names) {
+    if (context_.stop().is_set()) return absl::CancelledError("interrupted");
+    const auto of_topic = configs.find(name);
+    auto topic =
+        Follow(name, metadata, local, of_topic == configs.end() ? nullptr : &of_topic->second);
+    FollowedTopic& followed = result[name];
+    followed.status = topic.status();
+    if (!topic.ok() || options_.dry_run) continue;
+    followed.routes = metadata.topics.at(name).partitions;
+    // A broker's metadata may lag behind an earlier response.
+    followed.routes.resize(
+        std::min(followed.routes.size(), static_cast<size_t>(topic->partition_count)));
+    followed.topic = std::make_shared<const broker::TopicInfo>(*std::move(topic));
+  }
+  return result;
+}
+
+absl::StatusOr<broker::TopicInfo> TopicFollower::Follow(const std::string& name,
+                                                        const SourceMetadata& metadata,
+                                                        const LocalTopics& local,
+                                                        const absl::StatusOr<Configs>* configs) {
+  const auto here = local.find(name);
+  if (here != local.end() && here->second.settings.mirror.is_read_only()) {
+    CAIRN_ASSIGN_OR_RETURN(const SourceTopic* const source,
+                           FindSourceTopic(metadata, here->second));
+    return Update(here->second, *source, configs);
+  }
+  if (!options_.topics.Matches(name)) return Stopped("internal topics are not mirrored");
+  const auto found = metadata.topics.find(name);
+  if (found == metadata.topics.end()) return Stopped("the source has no such topic");
+  const SourceTopic& source = found->second;
+  CAIRN_RETURN_IF_ERROR(source.status);
+  broker::TopicMirror mirror{.source_address = base::JoinItems(context_.source.bootstrap, ","),
+                             .source_cluster_id = metadata.cluster_id,
+                             .source_topic_id = source.id};
+  if (here == local.end()) {
+    CAIRN_RETURN_IF_ERROR(configs->status());
+    return Create(name, source, std::move(mirror), **configs);
+  }
+  if (here->second.id.ToString() == source.id) {
+    return Stopped("the source is this cluster; --from and --addr must name different clusters");
+  }
+  if (!options_.adopt) {
+    return Stopped(
+        "this cluster has a writable topic of that name; delete it, or use --adopt if it is a "
+        "prefix of the source topic");
+  }
+  CAIRN_ASSIGN_OR_RETURN(broker::TopicInfo adopted, Adopt(here->second, source, std::move(mirror)));
+  return Update(std::move(adopted), source, configs);
+}
+
+Configs TopicFollower::WantedConfigs(const std::string& name, const Configs& source) {
+  MirroredConfigs selected = SelectConfigs(source, options_.retention);
+  for (const std::string& why : selected.rejected) notes_.Once(base::StrCat(name, ": ", why));
+  return std::move(selected.configs);
+}
+
+absl::StatusOr<broker::TopicInfo> TopicFollower::Create(const std::string& name,
+                                                        const SourceTopic& source,
+                                                        broker::TopicMirror mirror,
+                                                        const Configs& configs) {
+  std::vector<uint64_t> first_offsets;
+  uint64_t offsets = 0;
+  for (const auto& range : ReadSourceRanges(kafka_, source)) {
+    CAIRN_RETURN_IF_ERROR(range.status());
+    first_offsets.push_back(range->start);
+    offsets += range->end - std::min(range->end, range->start);
+  }
+  const client::MirrorTarget::Change change{
+      .kafka_configs = ConfigsForCreation(WantedConfigs(name, configs)),
+      .mirror = std::move(mirror)};
+  const std::string size =
+      base::StrCat(first_offsets.size(), first_offsets.size() == 1 ? " partition" : " partitions",
+                   ", ", offsets, " offsets to copy");
+  if (options_.dry_run) {
+    notes_.Once(base::StrCat(name, ": would be created with ", size));
+    return broker::TopicInfo();
+  }
+  auto topic = context_.target.CreateTopic(name, first_offsets, change);
+  // Another mirror process was faster.
+  if (absl::IsAlreadyExists(topic.status())) return absl::AbortedError(topic.status().message());
+  if (topic.ok()) notes_.Always(base::StrCat(name, ": created with ", size));
+  return topic;
+}
+
+absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& topic,
+                                                       const SourceTopic& source,
+                                                       broker::TopicMirror mirror) {
+  if (std::cmp_greater(topic.partition_count, source.partitions.size())) {
+    return Stopped("cannot adopt the topic: it has more partitions than the source topic");
+  }
+  const auto tails = CheckTails(context_, kafka_, source, topic);
+  for (size_t i = 0; i < tails.size(); ++i) {
+    CAIRN_RETURN_IF_ERROR(CheckAdoptable(context_, kafka_, source.partitions[i], topic, tails[i]));
+  }
+  if (options_.dry_run) {
+    notes_.Once(base::StrCat(topic.name, ": would become a read-only mirror topic"));
+    return topic;
+  }
+  auto adopted = context_.target.AlterTopic(topic.name, {.mirror = std::move(mirror)});
+  if (adopted.ok()) notes_.Always(base::StrCat(topic.name, ": is now a read-only mirror topic"));
+  return adopted;
+}
+
+// A change that fails does not hold back the records of the existing partitions.
+absl::StatusOr<broker::TopicInfo> TopicFollower::Update(broker::TopicInfo topic,
+                                                        const SourceTopic& source,
+                                                        const absl::StatusOr<Configs>* configs) {
+  const auto apply = [&](const client::MirrorTarget::Change& change, const std::string& what) {
+    if (options_.dry_run) return notes_.Once(base::StrCat(topic.name, ": would get ", what));
+    auto altered = context_.target.AlterTopic(topic.name, change);
+    if (!altered.ok()) return notes_.Retrying(topic.name, About(what, altered.status()));
+    notes_.Always(base::StrCat(topic.name, ": now has ", what));
+    topic = *std::move(altered);
+  };
+  if (const auto count = static_cast<int32_t>(source.partitions.size());
+      count > topic.partition_count) {
+    apply({.partition_count = count}, base::StrCat(count, " partitions"));
+  }
+  if (configs == nullptr) return topic;
+  if (!configs->ok()) {
+    notes_.Retrying(topic.name, configs->status());
+    return topic;
+  }
+  const Configs missing = MissingConfigs(WantedConfigs(topic.name, **configs), topic);
+  std::vector<std::string> texts;
+  for (const auto& [name, value] : missing) texts.push_back(base::StrCat(name, "=", value));
+  if (!missing.empty()) apply({.kafka_configs = missing}, base::JoinItems(texts, ", "));
+  return topic;
+}
+
+void TopicFollower::FollowLogStarts(const FollowedTopic& followed,
+                                    const std::vector<bool>& may_trim) {
+  const broker::TopicInfo& topic = *followed.topic;
+  if (options_.retention == Retention::kKeepAll || !broker::CheckMayDeleteRecords(topic).ok()) {
+    return;
+  }
+  const auto sources = ReadSourceRanges(kafka_, SourceTopic{.partitions = followed.routes});
+  const auto mirrors = context_.target.Ranges(topic);
+  for (size_t i = 0; i < sources.size() && !context_.stop().is_set(); ++i) {
+    if (!may_trim[i]) continue;
+    absl::Status status = sources[i].ok() ? mirrors[i].status() : sources[i].status();
+    if (status.ok()) {
+      const uint64_t start = std::min(sources[i]->start, mirrors[i]->end);
+      if (start <= mirrors[i]->start) continue;
+      status = context_.target.DeleteBefore(topic.name, static_cast<int32_t>(i), start);
+    }
+    if (!status.ok()) {
+      notes_.Retrying(followed.routes[i].name(), About("cannot follow the log start", status));
+    }
+  }
+}
+
+}  // namespace cairn::mirror

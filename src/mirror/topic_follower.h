@@ -1,0 +1,74 @@
+// TopicFollower: creates the mirror topics, and keeps their partition counts, configs and log
+// starts like those of the source.
+//
+// Owned by one thread, which its calls block.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "mirror/context.h"
+#include "mirror/mirrored_configs.h"
+#include "mirror/notes.h"
+#include "mirror/topic_selection.h"
+
+namespace cairn::mirror {
+
+struct FollowOptions {
+  TopicSelection topics;
+  Retention retention = Retention::kAsSource;
+  // Makes writable topics mirror topics, if they are a prefix of their source topics.
+  bool adopt = false;
+  // Changes nothing, and logs what it would do.
+  bool dry_run = false;
+};
+
+struct FollowedTopic {
+  absl::Status status;                             // why the topic cannot be copied at present
+  std::shared_ptr<const broker::TopicInfo> topic;  // null after an error, and in a dry run
+  std::vector<Route> routes;                       // by partition
+};
+using FollowedTopics = std::map<std::string, FollowedTopic>;
+
+class TopicFollower {
+ public:
+  // The referents outlive it.
+  TopicFollower(const Context& context, Notes& notes, FollowOptions options)
+      : context_(context), notes_(notes), options_(std::move(options)), kafka_(context.source) {}
+
+  // Compares the clusters' topics, and makes the changes that are due. Promoted topics are not in
+  // the result. Errors: those of listing the topics of either cluster.
+  absl::StatusOr<FollowedTopics> Refresh();
+
+  // Deletes the records that the source has deleted. `may_trim` tells which partitions are still a
+  // prefix of the source's.
+  void FollowLogStarts(const FollowedTopic& followed, const std::vector<bool>& may_trim);
+
+ private:
+  using LocalTopics = std::map<std::string, broker::TopicInfo>;
+
+  std::vector<std::string> SelectNames(const SourceMetadata& metadata, const LocalTopics& local);
+  // `configs` is null if the configs are not due.
+  absl::StatusOr<broker::TopicInfo> Follow(const std::string& name, const SourceMetadata& metadata,
+                                           const LocalTopics& local,
+                                           const absl::StatusOr<Configs>* configs);
+  absl::StatusOr<broker::TopicInfo> Create(const std::string& name, const SourceTopic& source,
+                                           broker::TopicMirror mirror, const Configs& configs);
+  absl::StatusOr<broker::TopicInfo> Adopt(const broker::TopicInfo& topic, const SourceTopic& source,
+                                          broker::TopicMirror mirror);
+  absl::StatusOr<broker::TopicInfo> Update(broker::TopicInfo topic, const SourceTopic& source,
+                                           const absl::StatusOr<Configs>* configs);
+  Configs WantedConfigs(const std::string& name, const Configs& source);
+
+  const Context& context_;
+  Notes& notes_;
+  const FollowOptions options_;
+  KafkaClient kafka_;
+  int64_t configs_due_ms_ = 0;
+};
+
+}  // namespace cairn::mirror
