@@ -1,5 +1,6 @@
 #include "client/mirror_target.h"
 
+#include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 
 #include <algorithm>

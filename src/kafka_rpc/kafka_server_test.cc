@@ -40,6 +40,7 @@ std::string BatchOf(const std::vector<std::string>& values, int32_t sequence = -
 kafka::ProduceRequest ProduceOf(std::string_view topic, std::string_view batch, int16_t acks = -1) {
   kafka::ProduceRequest request;
   request.acks = acks;
+  request.timeout_ms = 60'000;
   request.topics.push_back({.name = topic, .partitions = {{.records = kafka::Bytes{batch}}}});
   return request;
 }

@@ -466,7 +466,7 @@ class Reconciler {
 
   void Set(GroupId group, std::vector<NodeId> replicas) {
     changed_.insert(group);
-    plan_.commands.push_back(SetReplicas{TopicOf(group), PartitionOf(group), std::move(replicas)});
+    plan_.commands.emplace_back(SetReplicas{TopicOf(group), PartitionOf(group), std::move(replicas)});
   }
 
   std::optional<std::vector<NodeId>> Grown(const Topic& topic, GroupId group,
@@ -487,7 +487,7 @@ class Reconciler {
   std::optional<std::vector<NodeId>> Replaced(const Topic& topic, GroupId group,
                                               const PartitionInfo& partition, NodeId node) {
     auto replicas = partition.replicas;
-    const auto others = Without(partition.replicas, node);
+    auto others = Without(partition.replicas, node);
     if (static_cast<int32_t>(others.size()) >= metadata_.ReplicationFactor(topic)) return others;
     const auto by = ChooseFor(topic, group, others);
     if (by.has_value()) {
