@@ -232,8 +232,7 @@ std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change)
 
 std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call, const Wanted& one,
                                      std::optional<cluster::ConfigureNode>& planned) {
-  const Refusal not_permitted{ErrorCode::kClusterNotPermitted,
-                              "not permitted to alter the cluster"};
+  Refusal not_permitted{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
   const bool may_throttle = call.client().May(security::Action::kCluster, security::kNoTopic);
   if (!may_throttle && !call.client().Check(security::Action::kAlter, security::kNoTopic)) {
     return not_permitted;

@@ -126,7 +126,7 @@ class CairnGroupStore final : public GroupStore {
   }
 
   absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) override {
-    const absl::Status status = target_.CommitOffsets(group, offsets);
+    absl::Status status = target_.CommitOffsets(group, offsets);
     if (status.ok() || HasReason(status, base::reason::kGroupInUse)) return status.ok();
     return status;
   }

@@ -45,7 +45,7 @@ class CutOver {
     CAIRN_RETURN_IF_ERROR(ReadMetadata(kafka_, NamesOf(topics_)).status());
     const int64_t deadline_ms = context_.NowMs() + quiet_ms_ + context_.source.timeout_ms;
     while (true) {
-      const absl::Status status = Try();
+      absl::Status status = Try();
       if (status.ok()) return ends_;
       if (!IsRetriable(status)) return status;
       if (context_.NowMs() >= deadline_ms) {

@@ -79,10 +79,10 @@ TEST_F(BalanceSimTest, AThrottledMoveShowsItsProgressAndCanBeCancelled) {
   ASSERT_TRUE(Run(cluster::ConfigureNode{.node = before[0], .leader_throttle = 10'000}).ok());
   cluster::Reassignments& moves = On(1).node().reassignments();
   const auto move = [&](NodeId from, NodeId to) {
-    return Await([&](auto done) { moves.Move("t", PartitionId(0), from, to, done); });
+    return Await([&](const auto& done) { moves.Move("t", PartitionId(0), from, to, done); });
   };
   const auto cancel = [&] {
-    return Await([&](auto done) { moves.Cancel("t", PartitionId(0), done); });
+    return Await([&](const auto& done) { moves.Cancel("t", PartitionId(0), done); });
   };
   EXPECT_TRUE(absl::IsFailedPrecondition(cancel()));
   EXPECT_TRUE(absl::IsFailedPrecondition(move(NodeId(4), before[1])));

@@ -38,16 +38,16 @@ class BalanceSimTest : public SimClusterTest {
     return status->value_or(absl::DeadlineExceededError("no answer"));
   }
   absl::Status Run(const cluster::Command& command) {
-    return Await([&](auto done) { On(1).node().commands().Run(command, done); });
+    return Await([&](const auto& done) { On(1).node().commands().Run(command, done); });
   }
   absl::Status Transfer(int32_t partition, NodeId to) {
-    return Await([&](auto done) {
+    return Await([&](const auto& done) {
       On(1).node().leadership().Transfer("t", PartitionId(partition), to, done);
     });
   }
   cluster::BalanceReport Report() {
     const auto report = std::make_shared<cluster::BalanceReport>();
-    const absl::Status status = Await([&](auto done) {
+    const absl::Status status = Await([&](const auto& done) {
       On(2).node().reassignments().Report({.preview = true}, [report, done](const auto& result) {
         if (result.ok()) *report = *result;
         done(result);
@@ -59,7 +59,7 @@ class BalanceSimTest : public SimClusterTest {
 
   // Creates the topic "t".
   void Create(int32_t partitions, int32_t factor = 0) {
-    ASSERT_TRUE(Await([&](auto done) {
+    ASSERT_TRUE(Await([&](const auto& done) {
                   On(1).node().CreateTopic("t", partitions, factor, {}, done);
                 }).ok());
     ASSERT_TRUE(Within(20, [&] { return InPlace(); }));

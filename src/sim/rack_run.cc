@@ -22,6 +22,8 @@ constexpr std::array<uint64_t, 8> kOtherPercent = {5, 5, 30, 30, 60, 60, 75, 83}
 constexpr uint64_t kFilledPercent = 90;
 constexpr int64_t kRackGraceMs = 15'000;
 constexpr int64_t kSlowDiskNs = 500 * kMs;
+// The controller judges a disk by the median of its last test writes, and so with a delay.
+constexpr int64_t kSlowDiskJudgedMs = 40'000;
 constexpr uint64_t kSlowLinkBytesPerSecond = 64 << 10;
 constexpr int64_t kRackLookMs = 250;
 constexpr int64_t kRackStepMs = 30'000;
@@ -127,8 +129,8 @@ class RackRun {
 
   void Join() {
     if (cluster_.size() == kMostMachines) return;
-    std::vector<std::string> addresses;
-    for (size_t i = 0; i < kFirstMachines; ++i) addresses.push_back(cluster_.machine(i).address());
+    std::vector<std::string> addresses(kFirstMachines);
+    for (size_t i = 0; i < kFirstMachines; ++i) addresses[i] = cluster_.machine(i).address();
     Start(cluster_.Add(std::move(addresses)));
   }
 
@@ -149,6 +151,7 @@ class RackRun {
     Machine& machine = AnyMachine();
     world_.Note(base::StrCat("fault slow-disk ", machine.name()));
     machine.SetDiskLatency(kSlowDiskNs);
+    disk_was_slow_ = true;
   }
 
   void SlowLink() {
@@ -201,6 +204,7 @@ class RackRun {
       world_.network.SetLinkSpeed(machine.host(), 0);
       machine.Boot();
     }
+    if (disk_was_slow_) RunFor(kSlowDiskJudgedMs);
     Expect(kBalanceMs, "the replicas are not in place",
            [this] { return cluster_.Unsettled(true); });
     // Ends the hold of the operator's moves.
@@ -229,6 +233,7 @@ class RackRun {
   ReplicationCheck replication_;
   BalanceCheck balance_;
   const int64_t racks_;
+  bool disk_was_slow_ = false;
 };
 
 }  // namespace

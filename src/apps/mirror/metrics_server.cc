@@ -48,8 +48,10 @@ void MetricsServer::Accept() {
   if (listener_ == nullptr) return;
   listener_->Accept([this](absl::StatusOr<std::unique_ptr<env::Connection>> connection) {
     if (absl::IsCancelled(connection.status()) || listener_ == nullptr) return;
-    if (connection.ok()) server_.Serve(*std::move(connection), "");
-    if (connection.ok()) return Accept();
+    if (connection.ok()) {
+      server_.Serve(*std::move(connection), "");
+      return Accept();
+    }
     loop_.PostAfter(kAcceptRetryNs, [this] { Accept(); });
   });
 }

@@ -161,7 +161,7 @@ class Reconciler {
         if (lost || metadata_.FindNodeByName(node.description.name) != nullptr) {
           Retire(node);
         } else if (IsReachable(node.id)) {
-          plan_.commands.push_back(SetNodeState{node.id, NodeState::kActive, observed_.wall_ms});
+          plan_.commands.emplace_back(SetNodeState{node.id, NodeState::kActive, observed_.wall_ms});
         }
         break;
       case NodeState::kDraining:
@@ -185,7 +185,7 @@ class Reconciler {
                      "; most nodes do not answer, which suggests a network partition: no replicas "
                      "are moved until more of them do");
     } else {
-      plan_.commands.push_back(SetNodeState{node.id, NodeState::kDead, observed_.wall_ms});
+      plan_.commands.emplace_back(SetNodeState{node.id, NodeState::kDead, observed_.wall_ms});
     }
   }
 
@@ -234,8 +234,8 @@ class Reconciler {
         });
     // Somebody has called a node so on purpose: then it waits for an operator.
     if (taken) return Note(metadata_.NodeText(node.id), "is dead, and another node has its name");
-    plan_.commands.push_back(UpdateNode{.node = node.id, .name = std::move(name)});
-    plan_.commands.push_back(SetNodeState{node.id, NodeState::kDraining, observed_.wall_ms});
+    plan_.commands.emplace_back(UpdateNode{.node = node.id, .name = std::move(name)});
+    plan_.commands.emplace_back(SetNodeState{node.id, NodeState::kDraining, observed_.wall_ms});
   }
 
   void CheckDrainingNode(const NodeInfo& node, const std::string& text) {
@@ -245,7 +245,7 @@ class Reconciler {
     } else if (const Bonds bonds = BondsOf(metadata_, observed_, node.id); !bonds.none()) {
       Note(text, base::StrCat("is draining: ", Describe(metadata_, bonds)));
     } else {
-      plan_.commands.push_back(RemoveNode{node.id, observed_.wall_ms});
+      plan_.commands.emplace_back(RemoveNode{node.id, observed_.wall_ms});
     }
   }
 
@@ -466,7 +466,8 @@ class Reconciler {
 
   void Set(GroupId group, std::vector<NodeId> replicas) {
     changed_.insert(group);
-    plan_.commands.emplace_back(SetReplicas{TopicOf(group), PartitionOf(group), std::move(replicas)});
+    plan_.commands.emplace_back(
+        SetReplicas{TopicOf(group), PartitionOf(group), std::move(replicas)});
   }
 
   std::optional<std::vector<NodeId>> Grown(const Topic& topic, GroupId group,
