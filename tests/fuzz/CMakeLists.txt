@@ -55,3 +55,6 @@ add_executable(fuzz_http fuzz_http.cc)
 target_link_libraries(fuzz_http PRIVATE cairn::http)
 add_executable(fuzz_http2 fuzz_http2.cc ${PROJECT_SOURCE_DIR}/src/http2/client_testing.cc)
 target_link_libraries(fuzz_http2 PRIVATE cairn::http2)
+
+get_directory_property(fuzzers BUILDSYSTEM_TARGETS)
+add_custom_target(fuzzers DEPENDS ${fuzzers})
