@@ -393,6 +393,22 @@ TEST_F(SegmentRepairTest, APowerCutAtEveryWriteLeavesTheDamagedOrTheNewSegment) 
   ExpectRepaired();
 }
 
+TEST_F(SegmentRepairTest, AFailedWriteDropsTheNewFiles) {
+  ASSERT_TRUE(fs_->FlipBit(Store(Bases()[1]), 8 * 20'000).ok());
+  Open();
+  Sweep(*log_);
+  const auto repair = SegmentRepair::Begin(*fs_, **log_->PrepareRepair()).value();
+  while (*repair->Step() != SegmentRepair::Progress::kEntries) {
+  }
+  const Index at = repair->next_index();
+  const Entry entry = healthy_->ReadByIndex(at, at + 1, 1)->front();
+  EXPECT_FALSE(repair->Take({&entry, 1}, Term(2)).ok());
+  EXPECT_FALSE(repair->made().empty()) << "another source may have the right entries";
+  fs_->FailCall(fs_->call_count() + 1, env::SimFault::kIoError);
+  EXPECT_FALSE(repair->Take({&entry, 1}, Term(3)).ok());
+  EXPECT_TRUE(repair->made().empty());
+}
+
 TEST_F(SegmentRepairTest, ADiskThatFailsLeavesTheDamagedSegmentInUse) {
   const auto bases = Bases();
   ASSERT_TRUE(fs_->FlipBit(Store(bases[1]), 8 * 20'000).ok());

@@ -187,7 +187,10 @@ absl::Status SegmentRepair::Take(std::span<const Entry> entries, Term term_befor
   }
   fetched_entries_ += wanted;
   const std::span<const Entry> taken = entries.first(wanted);
-  return Append(PackRuns({taken.begin(), taken.end()}, target_.end_index));
+  status = Append(PackRuns({taken.begin(), taken.end()}, target_.end_index));
+  // A file that has failed takes no further write, so this repair is over.
+  if (!status.ok()) made_.clear();
+  return status;
 }
 
 // Of entries that follow.

@@ -144,10 +144,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     if (taken.ok() || (found.ok() && unknown)) {
       taken = repair_->Take(found->entries, found->term_before);
     }
-    if (!taken.ok()) {
-      return OnLoop([self = shared_from_this(), taken] { self->AskAnother(taken); });
-    }
-    OnReader([self = shared_from_this()] { self->Step(); });
+    AfterTaking(taken);
   }
 
   void TakeAnswer(absl::StatusOr<EntriesResponse> response) {
@@ -156,8 +153,13 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
         self->TakePruned(response.first, response.start_offset, response.state);
       });
     }
-    const absl::Status taken =
-        response.ok() ? repair_->Take(response->entries, response->term_before) : response.status();
+    AfterTaking(response.ok() ? repair_->Take(response->entries, response->term_before)
+                              : response.status());
+  }
+
+  void AfterTaking(const absl::Status& taken) {
+    // The local disk has failed, so another source would not help.
+    if (!taken.ok() && repair_->made().empty()) return FinishFromReader(taken);
     if (!taken.ok()) {
       return OnLoop([self = shared_from_this(), taken] { self->AskAnother(taken); });
     }
