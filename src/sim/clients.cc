@@ -289,6 +289,7 @@ class Administrator final : public Client {
   }
 
   void AddPartitions(cluster::Node& node, const cluster::MetadataView& view) {
+    if (view.metadata.topics.empty()) return;  // the node has no metadata yet
     auto topic = view.metadata.topics.begin();
     std::advance(topic, world_.dice.Below(view.metadata.topics.size()));
     const auto partitions = static_cast<int32_t>(topic->second.partitions.size());

@@ -370,11 +370,22 @@ void Supervisor::OnMove(const ReplicaMove& move) {
 void Supervisor::SendReport() {
   const int64_t now_ms = NowMs();
   const NodeId controller = dependencies_.controller->replica().leader();
-  if (views_.empty() || controller.value() == 0) return;
+  if (views_.empty()) return;
+  const bool known = controller.value() != 0;
   // A new controller knows nothing yet.
-  if (controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
+  if (known && controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
+  if (!known && now_ms - reported_ms_ < kSilentMs) return;
   reported_to_ = controller;
   reported_ms_ = now_ms;
+  if (known) return SendReportTo(controller);
+  // A node whose disk has closed its controller replica does not learn who leads. Without its
+  // reports, the controller would trust the last one for kReportFreshMs.
+  for (const auto& [node, since_ms] : reachability_->since_ms) {
+    if (node != dependencies_.self) SendReportTo(node);
+  }
+}
+
+void Supervisor::SendReportTo(NodeId controller) {
   if (!Supports(dependencies_.controller->view()->metadata, controller, feature::kLagReports)) {
     for (auto& [group, view] : views_) {
       for (auto& [node, member] : view.members) member.lag_bytes.reset();

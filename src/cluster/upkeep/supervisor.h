@@ -131,6 +131,7 @@ class Supervisor {
   // again.
   void TakeFarewell(NodeId from);
   void SendReport();
+  void SendReportTo(NodeId controller);
   void SendRoom(int64_t now_ms);
   void SendReach(const Metadata& metadata);
   void Reconcile(const Metadata& metadata, int64_t now_ms);
