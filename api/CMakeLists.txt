@@ -41,6 +41,7 @@ endfunction()
 cairn_generate(cold log/v1/log.proto GRPC RENAME)
 cairn_generate(cold cairn/v1/admin.proto GRPC)
 cairn_generate(cold cairn/v1/groups.proto GRPC)
+cairn_generate(cold cairn/v1/transactions.proto GRPC)
 cairn_generate(cold cairn/status/details.proto)
 add_custom_target(cairn_api_files DEPENDS ${cold})
 

@@ -260,3 +260,10 @@ groups:
         annotations:
           summary: "a compacted topic on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }} to be compacted"
           runbook: docs/ops/runbook.md#cairncompactionbehind
+      - alert: CairnTransactionOpenLong
+        expr: cairn_partition_oldest_transaction_seconds > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a transaction in {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}"
+          runbook: docs/ops/runbook.md#cairntransactionopenlong

@@ -52,6 +52,8 @@ struct PartitionInfo {
   std::string error = {};              // why the broker asked does not serve it; empty when it does
   int32_t leader = 0;                  // its node; 0: nobody, as far as the broker asked knows
   std::vector<int32_t> replicas = {};  // the nodes that should hold it; the first should lead
+  // The start of the oldest open transaction, where committed reads stop.
+  std::optional<uint64_t> last_stable_offset = {};
 };
 
 struct TopicInfo {

@@ -34,6 +34,12 @@ struct StartAt {
   }
 };
 
+// Which records of transactions a reader gets.
+enum class Isolation {
+  kCommitted,    // reading stops at the oldest open transaction, and skips aborted ones
+  kUncommitted,  // all records
+};
+
 struct ConsumerOptions {
   std::string topic = {};
   int32_t partition = 0;
@@ -55,6 +61,7 @@ struct ConsumerOptions {
   // The id of the topic that an offset in `start` was read from (TopicInfo::id). When the topic was
   // deleted since, and created again, Next fails. "": the topic that has the name now.
   std::string topic_id = {};
+  Isolation isolation = Isolation::kCommitted;
 };
 
 // Every batch is checked against its CRC32C. After a lost connection reading goes on behind the
@@ -94,7 +101,8 @@ class CAIRN_EXPORT Consumer {
   // again from here by another consumer.
   uint64_t position() const;
 
-  // First offset that was not committed when the broker last answered.
+  // First offset that was not committed when the broker last answered. With Isolation::kCommitted,
+  // the start of the oldest open transaction, if there is one.
   uint64_t high_watermark() const;
 
   // OK, or why Next returned kError: OUT_OF_RANGE (OFFSET_OUT_OF_RANGE with log_start and

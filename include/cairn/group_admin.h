@@ -41,6 +41,8 @@ struct GroupInfo {
     uint64_t log_start = 0;
     uint64_t end = 0;         // the first offset that is not committed to the log yet
     std::string member = {};  // the id of the one that reads it now
+    // After the last record that is not in an open or aborted transaction; nullopt: `end`.
+    std::optional<uint64_t> readable_end = {};
   };
   std::string group = {};
   std::string state = {};

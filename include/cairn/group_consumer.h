@@ -24,6 +24,10 @@
 
 namespace cairn {
 
+namespace client {
+class GroupPositions;
+}
+
 // A partition that became the consumer's.
 struct OwnPartition {
   std::string topic = {};
@@ -60,6 +64,7 @@ struct GroupConsumerOptions {
   // nullopt: the group's. What the program has stored of a topic with another id belongs to a
   // deleted one.
   std::function<std::optional<uint64_t>(const OwnPartition& partition)> start_from = {};
+  Isolation isolation = Isolation::kCommitted;
 };
 
 // Each record reaches the group at least once. A record is done when Next is called again, or by
@@ -117,8 +122,10 @@ class CAIRN_EXPORT GroupConsumer {
   void Cancel();
 
  private:
+  friend class TransactionalProducer;
   class Impl;
   explicit GroupConsumer(std::unique_ptr<Impl> impl);
+  client::GroupPositions& positions();
 
   std::unique_ptr<Impl> impl_;
 };

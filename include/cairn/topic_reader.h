@@ -30,6 +30,7 @@ struct ReadTopicOptions {
   size_t prefetch_bytes = 32 << 20;
   // As of ConsumerOptions.
   int64_t reconnect_timeout_ms = -1;
+  Isolation isolation = Isolation::kCommitted;
 };
 
 // Records of one partition come in order, those of different ones as they arrive. Owned by one

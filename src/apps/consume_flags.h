@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "apps/command.h"
+#include "cairn/consumer.h"
 #include "decoding/record_decoder.h"
 #include "decoding/registry_http.h"
 
@@ -23,6 +24,7 @@ struct ConsumeFlags {
   uint64_t count = std::numeric_limits<uint64_t>::max();
   bool follow = false;
   bool linearizable = false;
+  std::string isolation = "committed";
   std::optional<std::string> key;
   std::string find;
   std::string field;
@@ -31,6 +33,10 @@ struct ConsumeFlags {
   std::string record_schemas;
   decoding::RegistryOptions registry;
   std::string traceparent;
+
+  Isolation chosen_isolation() const {
+    return isolation == "uncommitted" ? Isolation::kUncommitted : Isolation::kCommitted;
+  }
 };
 
 // The schemas that the flags name. Their decoders print each distinct note to stderr once.

@@ -46,14 +46,15 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const WantedRecords wanted,
                          WantedRecords::Make(flags.find, flags.field, flags.key));
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
-  CAIRN_ASSIGN_OR_RETURN(const auto consumer,
-                         GroupConsumer::Create(std::move(client), {.group = flags.group,
-                                                                   .topics = flags.topics,
-                                                                   .start = start.at,
-                                                                   .stop_at_end = !flags.follow,
-                                                                   .client_id = "cairn consume",
-                                                                   .reconnect_timeout_ms =
-                                                                       ReconnectMs(flags.follow)}));
+  CAIRN_ASSIGN_OR_RETURN(
+      const auto consumer,
+      GroupConsumer::Create(std::move(client), {.group = flags.group,
+                                                .topics = flags.topics,
+                                                .start = start.at,
+                                                .stop_at_end = !flags.follow,
+                                                .client_id = "cairn consume",
+                                                .reconnect_timeout_ms = ReconnectMs(flags.follow),
+                                                .isolation = flags.chosen_isolation()}));
   const RecordPrinter printer(flags.format, flags.key_separator);
   std::map<std::string, decoding::RecordDecoder, std::less<>> decoders;  // by topic
   const decoding::SchemaSources schemas = SchemasOf(flags);

@@ -34,6 +34,11 @@ const std::vector<Rights> kOnGroups = {
     {"DELETE", {"delete", "describe"}},
     {"ALL", {"consume", "delete", "describe"}},
 };
+const std::vector<Rights> kOnTransactions = {
+    {"WRITE", {"produce", "describe"}},
+    {"DESCRIBE", {"describe"}},
+    {"ALL", {"produce", "describe"}},
+};
 // The object * stands for the cluster, and matches every topic: only what is meant so there, too.
 const std::vector<Rights> kOnCluster = {
     {"CREATE", {"create"}},
@@ -119,10 +124,11 @@ class Translation {
                          std::string_view operation) {
     const std::vector<Rights>* rights = nullptr;
     std::string object;
-    if (resource.kind == "TOPIC" || resource.kind == "GROUP") {
-      const bool is_group = resource.kind == "GROUP";
-      rights = is_group ? &kOnGroups : &kOnTopics;
-      if (resource.name == "*" && !is_group) {
+    const bool is_group = resource.kind == "GROUP";
+    const bool is_topic = resource.kind == "TOPIC";
+    if (is_topic || is_group || resource.kind == "TRANSACTIONAL_ID") {
+      rights = is_topic ? &kOnTopics : is_group ? &kOnGroups : &kOnTransactions;
+      if (resource.name == "*" && is_topic) {
         return "* would also match consumer groups and the cluster; use a topic prefix, such as "
                "orders*";
       }
@@ -130,7 +136,10 @@ class Translation {
         return "the name cannot be written in a policy";
       }
       const bool is_pattern = resource.prefixed && resource.name != "*";
-      object = base::StrCat(is_group ? "group:" : "", resource.name, is_pattern ? "*" : "");
+      object = base::StrCat(is_topic   ? ""
+                            : is_group ? "group:"
+                                       : "transaction:",
+                            resource.name, is_pattern ? "*" : "");
     } else if (resource.kind == "CLUSTER") {
       // Every client that may produce may do so idempotently.
       if (operation == "IDEMPOTENT_WRITE") return "";

@@ -47,7 +47,7 @@ TEST(KafkaAclsTest, WhatTheModelCannotSayIsNamedAndLeftOut) {
       "(principal=User:eve, host=10.0.0.1, operation=READ, permissionType=ALLOW)\n"
       "(principal=User:*, host=*, operation=READ, permissionType=ALLOW)\n"
       "Error: connection refused\n"
-      "Current ACLs for resource `ResourcePattern(resourceType=TRANSACTIONAL_ID, name=t, "
+      "Current ACLs for resource `ResourcePattern(resourceType=DELEGATION_TOKEN, name=t, "
       "patternType=LITERAL)`: \n"
       "(principal=User:eve, host=*, operation=WRITE, permissionType=ALLOW)\n");
   EXPECT_THAT(translated.rows, IsEmpty());
@@ -55,7 +55,15 @@ TEST(KafkaAclsTest, WhatTheModelCannotSayIsNamedAndLeftOut) {
               ElementsAre(HasSubstr("not preceded by a resource"), HasSubstr("use a topic"),
                           HasSubstr("deny rules"), HasSubstr("host restrictions"),
                           HasSubstr("wildcard principal"), HasSubstr("not the output"),
-                          HasSubstr("TRANSACTIONAL_ID is not supported")));
+                          HasSubstr("DELEGATION_TOKEN is not supported")));
+}
+
+TEST(KafkaAclsTest, TranslatesTransactionalIds) {
+  const TranslatedAcls translated = TranslateKafkaAcls(
+      "Current ACLs for resource `ResourcePattern(resourceType=TRANSACTIONAL_ID, name=billing-, "
+      "patternType=PREFIXED)`: \n"
+      "(principal=User:eve, host=*, operation=WRITE, permissionType=ALLOW)\n");
+  EXPECT_THAT(translated.rows, ElementsAre("p, eve, transaction:billing-*, produce|describe"));
 }
 
 }  // namespace

@@ -184,8 +184,7 @@ absl::Status Archiver::Begin(Building& building) const {
 
 absl::Status Archiver::ReadEntries(Building& building) {
   ObjectBuilder& builder = *building.builder;
-  CAIRN_ASSIGN_OR_RETURN(const Filling filling, FillObject(builder, *building.committed.log,
-                                                           building.committed.end_index));
+  CAIRN_ASSIGN_OR_RETURN(const Filling filling, FillObject(builder, building.committed));
   if (filling == Filling::kGoesOn) return absl::OkStatus();
   building.next.more = filling == Filling::kFull;
   if (builder.empty()) {

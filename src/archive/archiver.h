@@ -34,13 +34,6 @@
 
 namespace cairn::archive {
 
-// The committed part of a log, which may be read.
-struct CommittedLog {
-  std::shared_ptr<const log::Log> log;  // shared with its replica, which may open another one
-  Index end_index;
-  Offset end_offset;
-};
-
 struct ArchiverStatus {
   std::optional<Offset> archived_end;  // absent until the store has answered
   uint64_t chain_bytes = 0;            // up to archived_end, as in ChainEnd

@@ -33,6 +33,7 @@ Segments ArchivedSegments(const BaseWriter::Facts& facts) {
 struct BaseWriter::Copy {
   Segments segments;
   size_t segment = 0;  // the next segment to read
+  log::SharedAborted aborted;
   Offset next;
   std::optional<BatchObjects> objects;  // from the first batch on
   std::vector<BuiltObject> ended;       // not written yet
@@ -57,6 +58,9 @@ struct BaseWriter::Copy {
     }
     next = batches.empty() ? file.end_offset() : batches.back().header.end_offset();
     for (log::Entry& batch : batches) {
+      // A base holds only committed records.
+      if (batch.header.is_marker() || log::IsAborted(batch.header, aborted)) continue;
+      batch.header.attributes &= static_cast<uint16_t>(~log::kTransactionalAttribute);
       base.records += batch.header.records_left();
       last_timestamp_ms = batch.header.max_timestamp_ms;
       CAIRN_RETURN_IF_ERROR(objects->Add(std::move(batch)));
@@ -195,6 +199,7 @@ void BaseWriter::BeginCopy(const Facts& facts) {
   next_base_ms_ = NowMs() + options_.pause_ms;
   const auto copy = std::make_shared<Copy>();
   copy->segments = ArchivedSegments(facts);
+  copy->aborted = facts.aborted;
   if (copy->segments.empty()) return Finish(absl::OkStatus());  // retention was faster
   copy->next = std::max(
       {facts.log->start_offset(), facts.deleted_before, copy->segments.front()->base_offset()});

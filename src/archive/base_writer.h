@@ -43,6 +43,7 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
     bool deletes = false;   // the topic's retention removes old records, also from the chain
     Offset deleted_before;  // by a client
     Offset chain_start;     // of its oldest object; 0: not known
+    log::SharedAborted aborted = nullptr;
   };
 
   // `random` outlives the writer.

@@ -60,7 +60,9 @@ absl::Status BatchObjects::Append(log::Entry batch) {
     batch.header.index = builder_->next();
     builder_->Add(batch);  // an empty object takes any batch
   }
-  if (batch.header.removed > 0) builder_->NoteCompleteAt(partition_end_);
+  if (batch.header.removed > 0 && !batch.header.is_transaction_gap()) {
+    builder_->NoteCompleteAt(partition_end_);
+  }
   return absl::OkStatus();
 }
 

@@ -21,12 +21,18 @@ std::unique_ptr<ObjectBuilder> BeginObject(const ChainIdentity& chain, const Cha
                                          gap ? first.term : end.term, writer, std::move(producers));
 }
 
-absl::StatusOr<Filling> FillObject(ObjectBuilder& builder, const log::Log& log, Index limit,
+absl::StatusOr<Filling> FillObject(ObjectBuilder& builder, const CommittedLog& committed,
                                    std::optional<Offset> end) {
+  const Index limit = committed.end_index;
   if (builder.next() >= limit) return Filling::kEnded;
-  CAIRN_ASSIGN_OR_RETURN(const auto entries, log.ReadByIndex(builder.next(), limit, kLogReadBytes));
-  for (const log::Entry& entry : entries) {
-    if (end && entry.header.end_offset() > *end) return Filling::kEnded;
+  CAIRN_ASSIGN_OR_RETURN(auto entries,
+                         committed.log->ReadByIndex(builder.next(), limit, kLogReadBytes));
+  const Offset last = std::min(committed.end_offset, end.value_or(committed.end_offset));
+  for (log::Entry& entry : entries) {
+    if (entry.header.end_offset() > last) return Filling::kEnded;
+    if (log::IsAborted(entry.header, committed.aborted)) {
+      entry.header.attributes |= log::kHiddenAttribute;
+    }
     if (!builder.Add(entry)) return Filling::kFull;
   }
   return builder.next() < limit ? Filling::kGoesOn : Filling::kEnded;

@@ -11,9 +11,18 @@
 
 #include "absl/status/statusor.h"
 #include "archive/object_builder.h"
+#include "log/aborted_transactions.h"
 #include "log/log.h"
 
 namespace cairn::archive {
+
+// The part of a log that may be archived: it is committed, and all its transactions have ended.
+struct CommittedLog {
+  std::shared_ptr<const log::Log> log;  // shared with its replica, which may open another one
+  Index end_index;                      // may be after end_offset
+  Offset end_offset;
+  log::SharedAborted aborted = nullptr;
+};
 
 // Goes on with the producers that an object ended with; "" at the beginning of a chain. Errors:
 // DATA_LOSS.
@@ -31,9 +40,9 @@ enum class Filling : uint8_t {
   kFull,    // there are more entries than the object takes
   kEnded,   // it has all of them
 };
-// Adds what one read of the log gives, of the entries before `limit` that end at `end` or before.
-// Errors: as of log::Log::ReadByIndex.
-absl::StatusOr<Filling> FillObject(ObjectBuilder& builder, const log::Log& log, Index limit,
+// Adds what one read of the log gives, of the entries that end at `end` or before. Aborted batches
+// get log::kHiddenAttribute. Errors: as of log::Log::ReadByIndex.
+absl::StatusOr<Filling> FillObject(ObjectBuilder& builder, const CommittedLog& committed,
                                    std::optional<Offset> end = std::nullopt);
 
 }  // namespace cairn::archive

@@ -53,8 +53,10 @@ void ObjectBuilder::Append(const log::Entry& entry) {
   ChainEnd& end = summary_.end;
   if (header.removed > 0) {
     store_.format = log::kCleanedStoreFormat;
-    end.lacks_before = header.end_offset();
+    if (!header.is_transaction_gap()) end.lacks_before = header.end_offset();
   }
+  summary_.transactional = summary_.transactional || header.transactional();
+  if (header.hidden() || header.is_marker()) summary_.hidden_records += header.record_count;
   end.offset = header.end_offset();
   end.index = header.index + 1;
   end.term = header.term;

@@ -114,8 +114,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
   }
 
   void ReadOn() {
-    const auto filling =
-        FillObject(*builder_, *repair_.committed.log, repair_.committed.end_index, end_);
+    const auto filling = FillObject(*builder_, repair_.committed, end_);
     if (!filling.ok()) return Answer(filling.status());
     if (*filling == Filling::kGoesOn) {
       return repair_.dependencies.reader->Post([self = shared_from_this()] { self->ReadOn(); });

@@ -26,6 +26,8 @@ std::string EncodeSummary(const ObjectSummary& summary) {
   if (summary.end.lacks_before != Offset()) json["lacks_before"] = summary.end.lacks_before.value();
   if (summary.complete_at != Offset()) json["complete_at"] = summary.complete_at.value();
   if (summary.covers_ms) json["covers_ms"] = *summary.covers_ms;
+  if (summary.transactional) json["transactional"] = 1;
+  if (summary.hidden_records > 0) json["hidden_records"] = summary.hidden_records;
   json["written_ms"] = summary.written_ms;
   json["written_by"] = summary.written_by.value();
   if (summary.is_link()) json["origin"] = summary.origin;
@@ -55,6 +57,8 @@ absl::StatusOr<ObjectSummary> DecodeSummary(std::string_view text) {
   summary.max_timestamp_ms = reader.MaybeInteger<int64_t>("max_timestamp_ms");
   summary.complete_at = Offset(reader.MaybeInteger<uint64_t>("complete_at").value_or(0));
   summary.covers_ms = reader.MaybeInteger<int64_t>("covers_ms");
+  summary.transactional = reader.MaybeInteger<int32_t>("transactional") == 1;
+  summary.hidden_records = reader.MaybeInteger<uint64_t>("hidden_records").value_or(0);
   summary.written_ms = reader.Integer<int64_t>("written_ms");
   summary.written_by = NodeId(reader.Integer<int32_t>("written_by"));
   if (json.contains("origin")) summary.origin = reader.Text("origin");

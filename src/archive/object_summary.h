@@ -58,6 +58,10 @@ struct ObjectSummary {
   // Of a backup: every record that was committed before this time lies before the object's end. 0
   // if its run had more to copy; nullopt if its writer did not say.
   std::optional<int64_t> covers_ms = {};
+  // Some entries are markers or belong to transactions. Such an object has format 2.
+  bool transactional = false;
+  // How many offsets belong to markers and aborted batches, or stand for them.
+  uint64_t hidden_records = 0;
 
   bool has_entries() const { return records > 0; }
   // Retention removed these records before they were archived.

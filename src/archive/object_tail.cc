@@ -33,10 +33,11 @@ absl::StatusOr<PartSizes> DecodeTrailer(std::string_view trailer, uint64_t objec
     return absl::DataLossError("not an archive object: the magic \"cairnarc\" is missing");
   }
   const char* from = trailer.data() + kTrailerMagic.size();
-  if (const auto version = LoadLittleEndian<uint16_t>(from); version != kObjectFormatVersion) {
-    return absl::UnimplementedError(base::StrCat("archive format version ", version,
-                                                 "; this version of cairn supports version ",
-                                                 kObjectFormatVersion, ". Use a newer cairn"));
+  if (const auto version = LoadLittleEndian<uint16_t>(from);
+      version != kObjectFormatVersion && version != kTransactionalObjectFormat) {
+    return absl::UnimplementedError(base::StrCat(
+        "archive format version ", version, "; this version of cairn supports version ",
+        kObjectFormatVersion, " and ", kTransactionalObjectFormat, ". Use a newer cairn"));
   }
   const PartSizes sizes{.store = LoadLittleEndian<uint32_t>(from + 4),
                         .index = LoadLittleEndian<uint32_t>(from + 8),
@@ -78,7 +79,8 @@ std::string EncodeTail(const ObjectTail& tail) {
   const std::string summary = EncodeSummary(tail.summary);
   out += summary;
   out += kTrailerMagic;
-  AppendLittleEndian(out, kObjectFormatVersion);
+  AppendLittleEndian(
+      out, tail.summary.transactional ? kTransactionalObjectFormat : kObjectFormatVersion);
   AppendLittleEndian<uint16_t>(out, 0);
   AppendLittleEndian(out, tail.store_bytes);
   AppendLittleEndian(out, static_cast<uint32_t>(index_bytes));

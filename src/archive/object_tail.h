@@ -17,6 +17,8 @@
 namespace cairn::archive {
 
 inline constexpr uint16_t kObjectFormatVersion = 1;
+// Releases before 0.4 reject it: they would restore aborted records.
+inline constexpr uint16_t kTransactionalObjectFormat = 2;
 inline constexpr size_t kTrailerBytes = 32;
 // Index entries are this far apart: a reader asks the store for more at once.
 inline constexpr uint32_t kObjectIndexIntervalBytes = 256 << 10;

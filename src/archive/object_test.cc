@@ -93,7 +93,7 @@ TEST(ObjectTest, EveryDamagedByteIsFound) {
 
 TEST(ObjectTest, ANewerFormatIsToldFromDamage) {
   std::string object = Content(SmallObject());
-  object[object.size() - kTrailerBytes + 8] = 2;
+  object[object.size() - kTrailerBytes + 8] = kTransactionalObjectFormat + 1;
   EXPECT_EQ(CheckObject(object).status().code(), absl::StatusCode::kUnimplemented);
 }
 

@@ -137,7 +137,7 @@ class PartitionCopy {
     for (; stored.ok() && *stored; stored = reader->Next()) {
       const log::StoredBatch& batch = **stored;
       const uint64_t first = batch.base_offset - batch.removed_before;
-      const bool lacks = batch.removed_before > 0 || batch.batch.removed > 0;
+      const bool lacks = batch.removed_before > 0 || batch.is_thinned();
       watch.Note(batch);
       if ((lacks && has_older && first < batch.deletions_before) || watch.missed()) {
         return CopyAnew(range, watch.gaps_end());
@@ -218,8 +218,11 @@ class PartitionCopy {
     objects.NotePartitionEnd(Offset(stored.high_watermark));
     progress_.records += records;
     progress_.bytes += stored.batch.records.size();
-    CAIRN_RETURN_IF_ERROR(objects.Add(
-        log::MakeBatchEntry(std::move(stored.batch), Index(), Term(), Offset(stored.base_offset))));
+    const bool is_gap = stored.is_transaction_gap();
+    log::Entry entry =
+        log::MakeBatchEntry(std::move(stored.batch), Index(), Term(), Offset(stored.base_offset));
+    if (is_gap) entry.header.attributes = log::kHiddenAttribute;
+    CAIRN_RETURN_IF_ERROR(objects.Add(std::move(entry)));
     CAIRN_RETURN_IF_ERROR(PutEnded(objects, base));
     records_under_way_ += records;
     return absl::OkStatus();

@@ -18,7 +18,7 @@ class PartitionClient {
  public:
   struct Range {
     uint64_t log_start = 0;
-    uint64_t high_watermark = 0;
+    uint64_t high_watermark = 0;  // or the last stable offset, if a transaction is open
   };
 
   class Reader {

@@ -14,6 +14,7 @@
 #include "env/waiting.h"
 #include "log/compression.h"
 #include "log/entry.h"
+#include "log/transaction_marker.h"
 
 namespace cairn::backup {
 namespace {
@@ -23,6 +24,9 @@ constexpr int kMaxReconnects = 35;
 
 // The batch in the API's form, which has neither gzip nor snappy.
 absl::StatusOr<log::StoredBatch> ToStored(const log::EntryHeader& header, std::string_view body) {
+  if (header.is_marker() || (header.hidden() && !header.hollow())) {
+    return ToStored(log::TransactionGap(header).header, "");
+  }
   log::StoredBatch stored{.batch = {.record_count = header.record_count,
                                     .removed = header.removed,
                                     .codec = header.codec(),

@@ -71,6 +71,10 @@ absl::StatusOr<archive::TopicList> ReadTopicList(env::ObjectStore& store,
 
 namespace {
 
+uint32_t RestoredRecords(const log::EntryHeader& batch) {
+  return batch.is_marker() || batch.hidden() ? 0 : batch.records_left();
+}
+
 // The first offset of the batch that holds `offset`. The object must hold that offset.
 absl::StatusOr<uint64_t> BatchHolding(env::ObjectStore& store, const std::string& name,
                                       uint64_t offset) {
@@ -101,10 +105,10 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
     if (end || header.kind != log::EntryKind::kBatch) return;
     if (header.max_timestamp_ms > until_ms) {
       end = header.base_offset.value();
-      part.gap_follows = header.records_left() == 0;
+      part.gap_follows = header.hollow() && !header.hidden();
     } else {
-      part.records += header.records_left();
-      part.has_gaps = part.has_gaps || header.removed > 0;
+      part.records += RestoredRecords(header);
+      part.has_gaps = part.has_gaps || (header.removed > 0 && !header.hidden());
     }
   });
   if (!tail.ok()) {
@@ -122,7 +126,7 @@ absl::StatusOr<uint64_t> CountRecords(env::ObjectStore& store, const std::string
   uint64_t records = 0;
   const auto tail = archive::CheckObject(content, [&](const log::EntryHeader& header, auto) {
     const bool counts = header.end_offset().value() > from && header.base_offset.value() < to;
-    if (counts && header.kind == log::EntryKind::kBatch) records += header.records_left();
+    if (counts && header.kind == log::EntryKind::kBatch) records += RestoredRecords(header);
   });
   if (tail.ok()) return records;
   return absl::Status(tail.status().code(),
@@ -138,8 +142,11 @@ absl::Status CountPlan(env::ObjectStore& store, ChainPlan& plan) {
     const uint64_t to = plan.object_ends[i];
     if (to <= from) continue;
     CAIRN_ASSIGN_OR_RETURN(const auto tail, ReadObject(store, plan.objects[i], /*deep=*/false));
-    uint64_t records = to - from;
-    if (tail.summary.end.lacks_before.value() > from) {
+    const bool is_whole =
+        tail.summary.first_offset.value() == from && tail.summary.end.offset.value() == to;
+    uint64_t records = to - from - (is_whole ? tail.summary.hidden_records : 0);
+    if (tail.summary.end.lacks_before.value() > from ||
+        (!is_whole && tail.summary.hidden_records > 0)) {
       CAIRN_ASSIGN_OR_RETURN(records, CountRecords(store, plan.objects[i].name, from, to));
     }
     plan.records += records;
@@ -202,7 +209,7 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
     archive::ObjectSummary& summary = tail->summary;
     chain.Cut(listed, summary.end);
     const bool lacks = summary.end.lacks_before > summary.first_offset;
-    has_gaps = has_gaps || lacks;
+    has_gaps = has_gaps || lacks || summary.hidden_records > 0;
     if (until_ms && summary.max_timestamp_ms > *until_ms) {
       CAIRN_ASSIGN_OR_RETURN(const ObjectPart part, PartBefore(store, object.name, *until_ms));
       // Otherwise the later record is at the earlier cut of the chain.
@@ -215,7 +222,7 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
         }
         if (gaps_ms > *until_ms) return CompactedBeforeCopy(folder, gaps_ms);
         plan.end_offset = part.end_offset;
-        if (part.records == 0) return plan;
+        if (part.end_offset == summary.first_offset.value()) return plan;
         plan.objects.push_back(object);
         plan.object_ends.push_back(part.end_offset);
         plan.records += part.records;

@@ -27,8 +27,8 @@ class TombstoneWatch {
   void Note(const log::StoredBatch& batch) {
     const bool is_first = !first_deletions_before_;
     if (is_first) first_deletions_before_ = batch.deletions_before;
-    if (batch.removed_before == 0 && batch.batch.removed == 0) return;
-    const uint64_t gap_end = batch.batch.removed > 0 ? batch.end_offset() : batch.base_offset;
+    if (batch.removed_before == 0 && !batch.is_thinned()) return;
+    const uint64_t gap_end = batch.is_thinned() ? batch.end_offset() : batch.base_offset;
     gaps_end_ = std::max(gaps_end_, gap_end);
     const uint64_t gap_start = batch.base_offset - batch.removed_before;
     if (is_first || gap_end <= clean_ || gap_start >= batch.deletions_before) return;

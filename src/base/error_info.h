@@ -68,6 +68,10 @@ inline constexpr std::string_view kArchiveUnreachable = "ARCHIVE_UNREACHABLE";
 inline constexpr std::string_view kUnknownGroup = "UNKNOWN_GROUP";
 inline constexpr std::string_view kGroupInUse = "GROUP_IN_USE";
 inline constexpr std::string_view kStaleMember = "STALE_MEMBER";
+inline constexpr std::string_view kTransactionOver = "TRANSACTION_OVER";
+inline constexpr std::string_view kInvalidTransactionState = "INVALID_TRANSACTION_STATE";
+inline constexpr std::string_view kProducerFenced = "PRODUCER_FENCED";
+inline constexpr std::string_view kUnknownTransaction = "UNKNOWN_TRANSACTION";
 inline constexpr std::string_view kNotSent = "NOT_SENT";  // the client library's own
 }  // namespace reason
 

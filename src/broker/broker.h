@@ -82,6 +82,10 @@ class Broker {
   // the count).
   virtual absl::StatusOr<std::shared_ptr<Partition>> FindPartition(std::string_view topic,
                                                                    PartitionId partition) const = 0;
+  // The same for a reader. The function above serves uncommitted records.
+  virtual absl::StatusOr<std::shared_ptr<Partition>> FindPartition(std::string_view topic,
+                                                                   PartitionId partition,
+                                                                   Isolation isolation) const = 0;
 
   // A producer id that no one else has, for idempotence. Committed before `done` gets it.
   using ProducerIdCallback = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;

@@ -70,10 +70,20 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
       !identity["format"].is_number_integer()) {
     return absl::DataLossError(base::StrCat(file, " has no format version"));
   }
-  if (const int format = identity["format"].get<int>(); format != kDataFormatVersion) {
-    return absl::UnimplementedError(base::StrCat(
-        path_, " has data format ", format, "; this version of cairn supports format ",
-        kDataFormatVersion, ". Use the version of cairn that wrote it, or a newer one"));
+  if (const int format = identity["format"].get<int>();
+      format != kDataFormatVersion && format != kDataFormatWithFeatures) {
+    return absl::UnimplementedError(
+        base::StrCat(path_, " has data format ", format, "; this version of cairn supports format ",
+                     kDataFormatVersion, " and ", kDataFormatWithFeatures,
+                     ". Use the version of cairn that wrote it, or a newer one"));
+  }
+  for (const auto& feature : identity.value("requires", nlohmann::json::array())) {
+    if (!feature.is_string() || feature.get<std::string>() != kTransactionsRequirement) {
+      return absl::UnimplementedError(
+          base::StrCat(path_, " requires the feature ", base::DumpJson(feature),
+                       ". Use the version of cairn that wrote it, or a newer one"));
+    }
+    required_.insert(feature.get<std::string>());
   }
   if (!identity.contains("node_uuid") || !identity["node_uuid"].is_string()) {
     return absl::DataLossError(base::StrCat(file, " has no node_uuid"));
@@ -103,6 +113,10 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
 absl::Status DataDirectory::SaveIdentity() const {
   nlohmann::ordered_json identity = {{"format", kDataFormatVersion},
                                      {"node_uuid", identity_.node_uuid.ToString()}};
+  if (!required_.empty()) {
+    identity["format"] = kDataFormatWithFeatures;
+    identity["requires"] = required_;
+  }
   if (identity_.has_joined()) {
     identity["cluster_id"] = identity_.cluster_id.ToString();
     identity["node_id"] = identity_.node.value();
@@ -132,6 +146,14 @@ absl::Status DataDirectory::Await(const base::Uuid& cluster_id) {
 
 absl::Status DataDirectory::Leave(const base::Uuid& awaited) {
   return ChangeIdentity({.node_uuid = identity_.node_uuid, .awaited = awaited});
+}
+
+absl::Status DataDirectory::Require(std::string_view feature) {
+  const auto [added, is_new] = required_.emplace(feature);
+  if (!is_new) return absl::OkStatus();
+  absl::Status saved = SaveIdentity();
+  if (!saved.ok()) required_.erase(added);
+  return saved;
 }
 
 absl::Status DataDirectory::ChangeIdentity(const Identity& identity) {

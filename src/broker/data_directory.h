@@ -9,7 +9,9 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
@@ -20,6 +22,9 @@
 namespace cairn::broker {
 
 inline constexpr int kDataFormatVersion = 2;
+// The format of a directory that lists features in "requires". Releases before 0.4 reject it.
+inline constexpr int kDataFormatWithFeatures = 3;
+inline constexpr std::string_view kTransactionsRequirement = "transactions";
 
 class DataDirectory {
  public:
@@ -57,6 +62,8 @@ class DataDirectory {
   // The node leaves its cluster and waits for `awaited`. The old cluster's files are removed when
   // the directory is opened again. Durable on return. Blocking.
   absl::Status Leave(const base::Uuid& awaited);
+  // Keeps versions without this feature from opening the directory. Durable on return. Blocking.
+  absl::Status Require(std::string_view feature);
 
  private:
   DataDirectory(env::FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
@@ -69,6 +76,7 @@ class DataDirectory {
   bool is_new_ = false;
   std::unique_ptr<env::FileLock> lock_;
   Identity identity_;
+  std::set<std::string> required_;
 };
 
 }  // namespace cairn::broker

@@ -11,38 +11,39 @@
 namespace cairn::broker {
 namespace {
 
-absl::Status InternalTopicError(std::string_view consequence) {
-  return base::MakeError(
-      absl::StatusCode::kInvalidArgument,
-      base::StrCat("topic \"", kGroupsTopic.name,
-                   "\" is internal and stores the consumer groups: ", consequence),
-      base::reason::kInvalidTopicName);
+absl::Status InternalTopicError(const TopicInfo& topic, std::string_view consequence) {
+  return base::MakeError(absl::StatusCode::kInvalidArgument,
+                         base::StrCat("topic \"", topic.name, "\" is internal and stores the ",
+                                      InternalContent(topic.name), ": ", consequence),
+                         base::reason::kInvalidTopicName);
 }
 
 }  // namespace
 
 absl::Status CheckMayAlter(const TopicInfo& topic, const TopicSettingsChange& change) {
   if (!IsInternal(topic)) return absl::OkStatus();
-  if (change.mirror) return InternalTopicError("it cannot be a mirror topic");
+  if (change.mirror) return InternalTopicError(topic, "it cannot be a mirror topic");
   const TopicSettings altered = Apply(topic.settings, change);
   for (const TopicSetting& setting : kTopicSettings) {
     if (altered.*setting.value == topic.settings.*setting.value) continue;
     return InternalTopicError(
-        base::StrCat(setting.name, " cannot be changed, only the replication factor can"));
+        topic, base::StrCat(setting.name, " cannot be changed, only the replication factor can"));
   }
   const auto effect_of = [](const TopicSettings& settings) {
     const BatchRules rules = BatchRulesOf(settings);
     return std::tuple(rules.max_before_ms, rules.max_after_ms, rules.append_time, rules.codec);
   };
   if (effect_of(altered) != effect_of(topic.settings) || NeedsVersion4(altered)) {
-    return InternalTopicError("its timestamp and compression settings cannot be changed");
+    return InternalTopicError(topic, "its timestamp and compression settings cannot be changed");
   }
   return absl::OkStatus();
 }
 
 absl::Status CheckMayDelete(const TopicInfo& topic) {
   if (!IsInternal(topic)) return absl::OkStatus();
-  return InternalTopicError("it cannot be deleted; delete a group with: cairn group delete NAME");
+  if (topic.name != kGroupsTopic.name) return InternalTopicError(topic, "it cannot be deleted");
+  return InternalTopicError(topic,
+                            "it cannot be deleted; delete a group with: cairn group delete NAME");
 }
 
 }  // namespace cairn::broker

@@ -17,17 +17,23 @@ namespace cairn::broker {
 struct InternalTopic {
   std::string_view name;
   int32_t partitions;
+  std::string_view content;
 
   // Part of the stored format: it says where a key's state is.
   int32_t PartitionOf(std::string_view key) const {
     return static_cast<int32_t>(base::Crc32c(key) % static_cast<uint32_t>(partitions));
   }
 };
-inline constexpr InternalTopic kGroupsTopic{"__groups", 16};
-inline constexpr std::array kInternalTopics = {kGroupsTopic};
+inline constexpr InternalTopic kGroupsTopic{"__groups", 16, "consumer groups"};
+inline constexpr InternalTopic kTransactionsTopic{"__transactions", 16, "transactions"};
+inline constexpr std::array kInternalTopics = {kGroupsTopic, kTransactionsTopic};
 
 inline bool IsInternalName(std::string_view name) {
   return std::ranges::count(kInternalTopics, name, &InternalTopic::name) > 0;
+}
+// What the internal topic of this name stores.
+inline std::string_view InternalContent(std::string_view name) {
+  return std::ranges::find(kInternalTopics, name, &InternalTopic::name)->content;
 }
 // A user's topic that had such a name before the name was reserved is an ordinary topic.
 inline bool IsInternal(const TopicInfo& topic) {

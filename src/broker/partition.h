@@ -33,6 +33,25 @@ struct ProduceResult {
 // Where ReadNow looks for records: only in memory, which never blocks, or on the disk, too.
 enum class ReadSource : uint8_t { kMemory, kDisk };
 
+// Which records of transactions a reader gets. A Partition object has one isolation. For a reader
+// of committed records the log ends at the last stable offset, the start of the oldest open
+// transaction: in this file, "high watermark" is then that offset.
+enum class Isolation : uint8_t {
+  kUncommitted,  // all records
+  kCommitted,    // a log::TransactionGap takes the place of each aborted batch
+};
+
+// The ends of a log, whatever the reader's isolation.
+struct LogEnds {
+  Offset high_watermark;
+  Offset last_stable;
+  Offset readable;  // last_stable without the markers and aborted batches before it
+
+  Offset For(Isolation isolation) const {
+    return isolation == Isolation::kCommitted ? last_stable : high_watermark;
+  }
+};
+
 // Batches, in order. Their offsets are consecutive, unless compaction has removed some. Views live
 // as long as the entries.
 struct FetchResult {
@@ -84,6 +103,13 @@ struct ReadUntil {
   AtEnd at_end = AtEnd::kAnswer;
   // Called once, on a worker, if the read has to wait for records. May be empty.
   absl::AnyInvocable<void()> on_wait = nullptr;
+  // The form of transaction markers and aborted batches in the result.
+  enum class Gaps : uint8_t {
+    kSkipped,       // left out; the read continues to the next record
+    kEmptyBatches,  // a log::TransactionGap for each, so that the reader reaches the end
+    kAsRead,        // as ReadNow returns them
+  };
+  Gaps gaps = Gaps::kSkipped;
 };
 
 class PartitionRead;
@@ -134,6 +160,10 @@ class Partition {
   // be out of date; Find tells whether they are. Readable: [start, watermark).
   virtual Offset log_start() const = 0;
   virtual Offset high_watermark() const = 0;
+  virtual LogEnds ends() const {
+    const Offset end = high_watermark();
+    return {end, end, end};
+  }
 
   // ---- reads ----
 

@@ -8,6 +8,8 @@
 #include "base/mutex.h"
 #include "base/status_macros.h"
 #include "broker/partition.h"
+#include "log/entry_run.h"
+#include "log/transaction_marker.h"
 
 namespace cairn::broker {
 namespace {
@@ -15,6 +17,16 @@ namespace {
 // Retention may trim the disk while the archive is asked for the log's start. The search is then
 // repeated, up to this many times.
 constexpr int kMaxPlaceSearches = 4;
+
+// As many offsets as a batch may take.
+constexpr uint64_t kMaxEndGapRecords = 1 << 20;
+
+// A log that was restored or mirrored may end in offsets without records.
+log::Entry EndGap(Offset from, Offset end) {
+  const auto count = static_cast<uint32_t>(std::min(end - from, kMaxEndGapRecords));
+  return log::TransactionGap(
+      {.index = Index(1), .base_offset = end - count, .record_count = count});
+}
 
 }  // namespace
 
@@ -85,6 +97,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
     if (waits && from > place->high_watermark) return AwaitRecords(from);
 
     auto read = partition_.ReadNow(from, max_bytes_, ReadSource::kDisk);
+    if (read.ok() && !ShowGaps(from, *read)) return LookSoon();
     const bool at_end = read.ok() && read->entries.empty();
     // The read always waits for records that are in the archive or on another node.
     if (at_end && (waits || read->from < read->high_watermark)) return AwaitRecords(read->from);
@@ -93,6 +106,34 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
       return partition_.AwaitPlace(LogPlace::End(), EndIs::kKnown, ThenLook());
     }
     Finish(std::move(read));
+  }
+
+  // Gives markers and aborted batches the form that the caller wants. False: there was nothing
+  // else, and the read continues after them.
+  bool ShowGaps(Offset from, FetchResult& read) {
+    std::vector<log::Entry>& entries = read.entries;
+    if (until_.gaps != ReadUntil::Gaps::kSkipped) {
+      if (entries.empty() && read.from > from) {
+        entries.push_back(EndGap(from, std::exchange(read.from, from)));
+      }
+      if (until_.gaps == ReadUntil::Gaps::kAsRead) return true;
+      for (log::Entry& entry : entries) {
+        if (entry.header.is_marker()) entry = log::TransactionGap(entry.header);
+      }
+      return true;
+    }
+    if (entries.empty()) return true;
+    const Offset end = entries.back().header.end_offset();
+    std::erase_if(entries, [](const log::Entry& entry) {
+      return entry.header.is_marker() || entry.header.is_transaction_gap();
+    });
+    if (!entries.empty()) {
+      read.from = skipped_from_.value_or(read.from);
+      return true;
+    }
+    if (!skipped_from_) skipped_from_ = from;
+    where_ = LogPlace::At(end);
+    return false;
   }
 
   // A result without entries.
@@ -143,6 +184,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   env::Workers& workers_;
   Partition::ReadDone done_;
   int place_searches_ = 0;
+  std::optional<Offset> skipped_from_;  // where the read began, if it has skipped batches
   bool end_confirmed_ = false;
 
   base::Mutex mutex_;

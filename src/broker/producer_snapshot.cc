@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -13,12 +14,15 @@ namespace cairn::broker {
 namespace {
 
 constexpr std::string_view kFileName = "producers.snapshot";
-// 36 MiB: every producer that is remembered, with a full window, and the forgotten.
-constexpr uint64_t kMaxFileBytes = 40 << 20;
+// 36 MiB for all producers that are remembered or forgotten, and 25 MiB for transactions.
+constexpr uint64_t kMaxFileBytes = 64 << 20;
+// Followed by the length of the producers' part (4), that part, and the transactions' part.
+constexpr std::string_view kWithTransactionsMagic = "cairnpar1";
 constexpr size_t kReplayBytes = 1 << 20;
 
-absl::Status ReadBatches(const log::Log& log, Offset from, Offset to,
-                         std::vector<log::EntryHeader>& batches) {
+absl::Status ReadBatches(const log::Log& log, int64_t now_ms, LoadedProducers& loaded) {
+  Offset from = loaded.end;
+  const Offset to = log.end_offset();
   while (from < to) {
     const auto entries = log.ReadAllBatches(from, to, kReplayBytes);
     if (absl::IsDataLoss(entries.status())) {
@@ -29,12 +33,16 @@ absl::Status ReadBatches(const log::Log& log, Offset from, Offset to,
         std::from_chars(text.data(), text.data() + text.size(), end);
       }
       if (Offset(end) <= from) return entries.status();
+      loaded.transactions.NoteDamage(from);
       from = Offset(end);
       continue;
     }
     if (!entries.ok()) return entries.status();
     if (entries->empty()) break;
-    for (const log::Entry& entry : *entries) batches.push_back(entry.header);
+    for (const log::Entry& entry : *entries) {
+      loaded.batches.push_back(entry.header);
+      loaded.transactions.Note(entry, now_ms);
+    }
     from = entries->back().header.end_offset();
   }
   return absl::OkStatus();
@@ -47,24 +55,49 @@ absl::Status WriteProducerSnapshot(env::FileSystem& fs, const std::string& direc
   return env::ReplaceChecksummedFile(fs, env::JoinPath(directory, kFileName), encoded);
 }
 
-absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Log& log) {
+std::string EncodeProducerSnapshot(const ProducerStates& states,
+                                   const TransactionStates& transactions, Offset end) {
+  std::string producers = states.Encode(end);
+  if (!transactions.used()) return producers;
+  std::string bytes(kWithTransactionsMagic);
+  base::AppendLittleEndian(bytes, static_cast<uint32_t>(producers.size()));
+  return bytes + producers + transactions.Encode();
+}
+
+absl::StatusOr<LoadedProducers> DecodeProducerSnapshot(std::string_view bytes) {
+  constexpr size_t kHeaderBytes = kWithTransactionsMagic.size() + sizeof(uint32_t);
+  LoadedProducers loaded;
+  if (bytes.starts_with(kWithTransactionsMagic) && bytes.size() >= kHeaderBytes) {
+    const auto size = base::LoadLittleEndian<uint32_t>(&bytes[kWithTransactionsMagic.size()]);
+    bytes.remove_prefix(kHeaderBytes);
+    if (size > bytes.size()) return absl::DataLossError("the producer snapshot is truncated");
+    CAIRN_ASSIGN_OR_RETURN(loaded.transactions, TransactionStates::Decode(bytes.substr(size)));
+    bytes = bytes.substr(0, size);
+  }
+  CAIRN_ASSIGN_OR_RETURN(ProducerStates::Snapshot snapshot, ProducerStates::Decode(bytes));
+  loaded.states = std::move(snapshot.states);
+  loaded.end = snapshot.end_offset;
+  if (!loaded.transactions.used()) loaded.transactions.SetReadableEnd(loaded.end);
+  return loaded;
+}
+
+absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Log& log,
+                                              int64_t now_ms) {
   LoadedProducers loaded;
   loaded.end = log.start_offset();
   const auto bytes = env::ReadChecksummedFile(fs, env::JoinPath(log.options().directory, kFileName),
                                               kMaxFileBytes);
   if (bytes.ok()) {
-    auto snapshot = ProducerStates::Decode(*bytes);
+    auto snapshot = DecodeProducerSnapshot(*bytes);
     // A snapshot of more than the log holds is of another life of the log. To one that ends before
     // the log begins batches are missing: it would take the next ones for out of order.
-    if (snapshot.ok() && snapshot->end_offset >= log.start_offset() &&
-        snapshot->end_offset <= log.end_offset()) {
-      loaded.states = std::move(snapshot->states);
-      loaded.end = snapshot->end_offset;
+    if (snapshot.ok() && snapshot->end >= log.start_offset() && snapshot->end <= log.end_offset()) {
+      loaded = *std::move(snapshot);
     }
   } else if (!absl::IsNotFound(bytes.status()) && !absl::IsDataLoss(bytes.status())) {
     return bytes.status();
   }
-  CAIRN_RETURN_IF_ERROR(ReadBatches(log, loaded.end, log.end_offset(), loaded.batches));
+  CAIRN_RETURN_IF_ERROR(ReadBatches(log, now_ms, loaded));
   return loaded;
 }
 

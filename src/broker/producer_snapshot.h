@@ -1,6 +1,6 @@
-// The snapshot of a partition's ProducerStates: file "producers.snapshot" beside the store files.
-// It is a cache: without it the states are rebuilt from all headers of the log, and the producers
-// of what retention removed are forgotten.
+// The snapshot of a partition's ProducerStates and TransactionStates: file "producers.snapshot"
+// beside the store files. It is a cache: without it the states are rebuilt from all headers of the
+// log, and the producers of what retention removed are forgotten.
 #pragma once
 
 #include <string>
@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "broker/producer_states.h"
+#include "broker/transaction_states.h"
 #include "env/file_system.h"
 #include "log/log.h"
 
@@ -24,11 +25,19 @@ struct LoadedProducers {
   ProducerStates states;
   Offset end;                             // of what `states` covers
   std::vector<log::EntryHeader> batches;  // behind it, in order
+  TransactionStates transactions = {};    // has noted these batches, but not committed them
 };
+
+// The content of the file, and the state in a Raft snapshot. Without transactions it is that of
+// ProducerStates::Encode. Errors of Decode: DATA_LOSS.
+std::string EncodeProducerSnapshot(const ProducerStates& states,
+                                   const TransactionStates& transactions, Offset end);
+absl::StatusOr<LoadedProducers> DecodeProducerSnapshot(std::string_view bytes);
 
 // From the snapshot, if it fits the log, otherwise from the log's start. Damaged ranges are passed
 // over: their producers are then unknown, which accepts any sequence. Blocking. Errors: those of
 // the file system.
-absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Log& log);
+absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Log& log,
+                                              int64_t now_ms);
 
 }  // namespace cairn::broker

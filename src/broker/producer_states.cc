@@ -102,6 +102,21 @@ absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
   return OutOfOrder(batch, expected);
 }
 
+std::optional<ProducerStates::Position> ProducerStates::PositionOf(int64_t producer) const {
+  const auto it = producers_.find(producer);
+  if (it == producers_.end()) return std::nullopt;
+  const Appended& last = it->second.window.back();
+  return Position{producer, last.epoch, Advance(last.base_sequence, last.record_count - 1)};
+}
+
+std::vector<ProducerStates::Position> ProducerStates::Positions() const {
+  std::vector<Position> all;
+  all.reserve(producers_.size());
+  for (const auto& [id, producer] : producers_) all.push_back(*PositionOf(id));
+  std::ranges::sort(all, {}, &Position::producer);
+  return all;
+}
+
 void ProducerStates::Note(const log::EntryHeader& header) {
   if (header.producer_id == log::kNoProducerId) return;
   producers_[header.producer_id].window.push_back({.base_offset = header.base_offset,

@@ -57,6 +57,15 @@ class ProducerStates {
   // DUPLICATE_SEQUENCE when it was stored and has left the window.
   absl::StatusOr<std::optional<Stored>> Check(const log::Batch& batch) const;
 
+  // A producer's last batch.
+  struct Position {
+    int64_t producer = 0;
+    int16_t epoch = 0;
+    int32_t last_sequence = 0;
+  };
+  std::optional<Position> PositionOf(int64_t producer) const;
+  std::vector<Position> Positions() const;  // by producer
+
   // Takes note of an entry that was appended. Entries without a producer are passed over.
   void Note(const log::EntryHeader& header);
 

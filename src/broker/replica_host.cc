@@ -90,7 +90,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
     hosted->damaged_log = std::move(opened->log);
     return hosted;
   }
-  auto producers = LoadProducers(*dependencies_.fs, *opened->log);
+  auto producers = LoadProducers(*dependencies_.fs, *opened->log, dependencies_.clock->WallMs());
   if (!producers.ok()) {
     hosted->status = producers.status();
     return hosted;
@@ -127,13 +127,13 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
       .on_closed = dependencies_.on_closed,
       .tracer = dependencies_.tracer};
   // Consumers must join their groups and commit offsets while records are rejected.
-  const bool holds_groups = IsInternal(spec.topic) && spec.topic.name == kGroupsTopic.name;
+  const bool is_internal = IsInternal(spec.topic);
   hosted->replica = std::make_shared<consensus::RaftReplica>(
       replica,
       consensus::RaftReplica::Options{.group = spec.group,
                                       .self = self,
                                       .timeouts = timeouts_,
-                                      .keep_free_bytes = holds_groups
+                                      .keep_free_bytes = is_internal
                                                              ? consensus::kLastReservedBytes
                                                              : consensus::kReservedFreeBytes},
       std::move(opened->log), *std::move(opened->state), *hosted->partition);

@@ -30,6 +30,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
       batch_rules_(BatchRulesOf(settings)),
       settings_(WithoutKept(std::move(settings))),
       states_(std::move(producers.states)),
+      transactions_(std::move(producers.transactions)),
       states_end_(producers.end),
       snapshot_end_(producers.end),
       counted_offset_(producers.end) {
@@ -38,6 +39,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
     uncommitted_.push_back(header);
     counted_offset_ = header.end_offset();
   }
+  PublishTransactions();
 }
 
 void ShardPartition::SetReplica(std::shared_ptr<consensus::Replica> replica) {
@@ -68,23 +70,27 @@ Offset ShardPartition::high_watermark() const {
   return Offset(high_watermark_.load(std::memory_order_acquire));
 }
 
-std::string ShardPartition::SnapshotState() { return states_.Encode(high_watermark()); }
+std::string ShardPartition::SnapshotState() {
+  return EncodeProducerSnapshot(states_, transactions_, std::max(high_watermark(), states_end_));
+}
 
 // Until the disk has reset the log, readers see the old log up to the old high watermark.
 // OnCommitted then reports the new one.
 consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
                                                                const std::string& state) {
-  auto snapshot = ProducerStates::Decode(state);
+  auto snapshot = DecodeProducerSnapshot(state);
   absl::Status status = snapshot.status();
-  if (status.ok() && snapshot->end_offset < start) {
+  if (status.ok() && snapshot->end < start) {
     status = absl::DataLossError("the producer state ends before the log begins");
   }
   if (!status.ok()) {
     return [status] { return status; };
   }
   states_ = std::move(snapshot->states);
-  states_end_ = snapshot->end_offset;
-  snapshot_end_ = snapshot->end_offset;
+  transactions_ = std::move(snapshot->transactions);
+  publish_at_ = start;
+  states_end_ = snapshot->end;
+  snapshot_end_ = snapshot->end;
   uncommitted_.clear();
   return [fs = dependencies_.fs, directory = replica_->log()->options().directory, state] {
     return WriteProducerSnapshot(*fs, directory, state);
@@ -94,7 +100,7 @@ consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
 void ShardPartition::OnLeader(NodeId leader) {
   leader_ = leader;
   ++leader_changes_;
-  if (leader.value() == 0 && !readers_.empty()) EndReadersLater();
+  if (leader.value() == 0 && !(readers_.empty() && committed_readers_.empty())) EndReadersLater();
   if (dependencies_.on_leader) dependencies_.on_leader(leader);
 }
 
@@ -137,6 +143,7 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
   dependencies_.loop->Post([self = shared_from_this(), policy, below] {
     if (!self->CheckOpen().ok()) return;
     const Offset limit = std::min(below, self->high_watermark());
+    if (self->has_transactions()) self->ForgetAbortedBefore(self->replica_->log()->first().offset);
     // The producer states depend on the batches after the snapshot. Retention removes those only
     // after a newer snapshot.
     auto more = std::make_shared<bool>(false);
@@ -160,15 +167,16 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
 
 // Returns an operation that saves the producer states at `end`, the high watermark, beside the log.
 consensus::Replica::LogOperation ShardPartition::SnapshotProducers(Offset end) const {
-  return [fs = dependencies_.fs, encoded = states_.Encode(end)](log::Log& log) {
+  return [fs = dependencies_.fs,
+          encoded = EncodeProducerSnapshot(states_, transactions_, end)](log::Log& log) {
     return WriteProducerSnapshot(*fs, log.options().directory, encoded);
   };
 }
 
 void ShardPartition::MaybeSnapshotProducers(bool now) {
-  if (!now || bytes_since_snapshot_ == 0) return;
+  if (!now || bytes_since_snapshot_ == 0 || !transactions_.complete()) return;
   bytes_since_snapshot_ = 0;
-  const Offset end = high_watermark();
+  const Offset end = std::max(high_watermark(), states_end_);
   // A failure only makes a restart replay more. The next occasion tries again.
   replica_->RunOnLog(SnapshotProducers(end),
                      [self = shared_from_this(), end](const absl::Status& status) {
@@ -189,6 +197,7 @@ void ShardPartition::DropWaiting() {
   const auto gathered = std::exchange(gathered_, {});
   const auto waiters = std::exchange(waiters_, {});
   readers_.Drop();
+  committed_readers_.Drop();
   replica_->DropWaiting();
 }
 
@@ -200,10 +209,12 @@ void ShardPartition::Stop(absl::Status reason, absl::AnyInvocable<void(absl::Sta
   dependencies_.loop->Post([self = shared_from_this(), reason = std::move(reason),
                             done = std::move(done)]() mutable {
     self->readers_.TellUpTo(self->readers_.NewId(), reason);
+    self->committed_readers_.TellUpTo(self->readers_.NewId(), reason);
     self->PlaceGathered();
+    const bool saves = self->bytes_since_snapshot_ > 0 && self->transactions_.complete();
     self->replica_->Stop(
-        self->bytes_since_snapshot_ == 0 ? nullptr
-                                         : self->SnapshotProducers(self->high_watermark()),
+        saves ? self->SnapshotProducers(std::max(self->high_watermark(), self->states_end_))
+              : nullptr,
         [self, done = std::move(done)](absl::Status status) mutable { done(std::move(status)); });
   });
 }

@@ -66,6 +66,29 @@ class ShardPartition final : public Partition,
   void AwaitPlace(LogPlace place, EndIs end, Ready ready) override;
   void CountConsumed(uint64_t records, uint64_t bytes) override;
 
+  // ---- transactions; any thread. The functions above serve uncommitted records. ----
+
+  LogEnds ends() const override;
+  absl::StatusOr<FetchResult> ReadNow(Offset from, size_t max_bytes, ReadSource source,
+                                      Isolation isolation);
+  RecordWait AwaitRecords(Offset from, Isolation isolation, Ready ready);
+  // Unlike ends().last_stable, this may be before the start of the log.
+  Offset decided_end() const;
+  // Has the aborted transactions before the decided_end() of an earlier call. Call it before
+  // reading the log.
+  log::SharedAborted aborted() const;
+  std::optional<OpenTransaction> oldest_transaction() const;
+  bool has_transactions() const { return has_transactions_.load(std::memory_order_relaxed); }
+  struct Producers {
+    std::vector<ProducerStates::Position> positions;
+    std::vector<OpenTransaction> open;
+    std::vector<Offset> last_markers;  // sorted
+  };
+  // `done` runs on the loop.
+  void DescribeProducers(absl::AnyInvocable<void(Producers)> done);
+  // No replica has an aborted record before `offset` any more.
+  void ForgetAbortedBefore(Offset offset);
+
   // Of RecordWait.
   void Cancel(uint64_t wait);
 
@@ -140,13 +163,17 @@ class ShardPartition final : public Partition,
   BatchRules batch_rules() const;  // any thread
   TopicSettings settings() const;  // any thread
   // The readable range of the log.
-  FetchResult Bounds() const;
+  FetchResult Bounds(Isolation isolation = Isolation::kUncommitted) const;
   absl::Status OffsetOutOfRange(Offset asked) const;
   void TakeArrived();
   void PlaceGathered();
   void PlaceSoon();
   void Settle(Request& request, Wave& wave);
   absl::StatusOr<Offset> Place(Request& request, Wave& wave);
+  // Builds the marker that the request asks for. If none is needed, returns the offset that must be
+  // committed before the answer.
+  std::optional<Offset> PrepareMarker(log::Batch& request, Offset next) const;
+  void PublishTransactions();
   void TraceWait(const base::TraceContext& trace, int64_t start_ns) const;
   void Fail(Offset from, const absl::Status& error);
   void Answer();
@@ -159,6 +186,10 @@ class ShardPartition final : public Partition,
   const Dependencies dependencies_;
   std::shared_ptr<consensus::Replica> replica_;
   std::atomic<uint64_t> high_watermark_{0};
+  // These change before high_watermark_.
+  std::atomic<uint64_t> unstable_from_{UINT64_MAX};
+  std::atomic<uint64_t> readable_end_{UINT64_MAX};
+  std::atomic<bool> has_transactions_{false};
   std::atomic<uint64_t> deleted_before_{0};
   std::atomic<uint64_t> deletions_before_{UINT64_MAX};
   std::atomic<bool> compacted_;
@@ -169,12 +200,17 @@ class ShardPartition final : public Partition,
   BatchRules batch_rules_ CAIRN_GUARDED_BY(mutex_);
   TopicSettings settings_ CAIRN_GUARDED_BY(mutex_);
   absl::Status closed_ CAIRN_GUARDED_BY(mutex_);  // why new work is refused; OK while open
+  log::SharedAborted aborted_ CAIRN_GUARDED_BY(mutex_);
+  std::optional<OpenTransaction> oldest_transaction_ CAIRN_GUARDED_BY(mutex_);
 
   base::Mutex arrived_mutex_;
   std::vector<Request> arrived_ CAIRN_GUARDED_BY(arrived_mutex_);  // in the order of the calls
   bool taking_arrived_ CAIRN_GUARDED_BY(arrived_mutex_) = false;   // TakeArrived is posted
 
   ProducerStates states_;
+  TransactionStates transactions_;
+  // After a reset, readers keep the old log's transactions until the high watermark is here.
+  std::optional<Offset> publish_at_;
   base::LazyDeque<log::EntryHeader> uncommitted_;  // in states_, but may be truncated
   Offset states_end_;              // states_ was loaded with the batches before this offset
   Offset snapshot_end_;            // producers.snapshot covers the batches before this offset
@@ -186,8 +222,9 @@ class ShardPartition final : public Partition,
   base::LazyDeque<Waiter> waiters_;  // in the order of the calls
   bool answering_ = false;
   WaitingReaders readers_;
-  NodeId leader_;                // from the last OnLeader; 0: no leader
-  uint64_t leader_changes_ = 0;  // calls of OnLeader
+  WaitingReaders committed_readers_;  // with ids of readers_
+  NodeId leader_;                     // from the last OnLeader; 0: no leader
+  uint64_t leader_changes_ = 0;       // calls of OnLeader
   uint64_t bytes_since_snapshot_ = 0;
 };
 

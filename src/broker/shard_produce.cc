@@ -26,6 +26,8 @@ constexpr size_t kWaveRequests = 1024;
 }  // namespace
 
 absl::Status ShardPartition::CheckRequest(Request& request, int64_t now_ms) const {
+  // No limit of the topic or the node may keep a transaction open.
+  if (request.batch.transaction.is_marker()) return CheckOpen();
   const BatchRules rules = batch_rules();
   log::Batch& batch = request.batch;
   // A clock that may be wrong must not refuse producers.
@@ -151,13 +153,16 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   if (!wave.has_room) {
     CAIRN_RETURN_IF_ERROR(replica_->CheckProposable(wave.batches.size() + 1));
   }
-  if (batch.producer_id != log::kNoProducerId) {
+  if (batch.transaction.is_marker()) {
+    if (const auto until = PrepareMarker(batch, wave.next)) return *until;
+  } else if (batch.producer_id != log::kNoProducerId) {
     CAIRN_ASSIGN_OR_RETURN(const auto stored, states_.Check(batch));
     if (stored) {
       waiter.result->base_offset = stored->base_offset;
       waiter.result->duplicate = true;
       return stored->end_offset;
     }
+    CAIRN_RETURN_IF_ERROR(transactions_.Check(batch));
   }
   if (expected_offset && *expected_offset != wave.next) {
     return base::MakeError(absl::StatusCode::kFailedPrecondition,
@@ -177,6 +182,7 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   wave.batches.push_back(log::MakeBatchEntry(std::move(batch), Index(), Term(), wave.next));
   const log::EntryHeader& header = wave.batches.back().header;
   states_.Note(header);
+  transactions_.Note(wave.batches.back(), waiter.result->timestamp_ms);
   uncommitted_.push_back(header);
   waiter.result->base_offset = header.base_offset;
   wave.next = header.end_offset();
@@ -222,6 +228,8 @@ void ShardPartition::Count(const Waiter& waiter, int64_t now_ns) {
 
 void ShardPartition::OnCommitted(Offset high_watermark) {
   NodeCounters& counters = *dependencies_.counters;
+  bool publishes = publish_at_ && high_watermark >= *publish_at_;
+  if (publishes) publish_at_.reset();
   while (!uncommitted_.empty() && uncommitted_.front().end_offset() <= high_watermark) {
     const log::EntryHeader& header = uncommitted_.front();
     bytes_since_snapshot_ += header.body_bytes;
@@ -229,26 +237,36 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
       counters.records_appended.fetch_add(header.record_count, std::memory_order_relaxed);
       counters.bytes_appended.fetch_add(header.body_bytes, std::memory_order_relaxed);
     }
-    if (header.base_offset >= states_end_) states_.Commit(header);
+    if (header.base_offset >= states_end_) {
+      states_.Commit(header);
+      publishes = transactions_.Commit(header) || publishes;
+    }
     uncommitted_.pop_front();
   }
+  if (publishes) PublishTransactions();
+  if (transactions_.used()) readable_end_.store(transactions_.readable_end().value());
   high_watermark_.store(high_watermark.value(), std::memory_order_release);
   while (!waves_.empty() && waves_.front() <= high_watermark) waves_.pop_front();
   if (waves_.size() < kWavesUnderWay && !gathered_.empty()) PlaceSoon();
   Answer();
   readers_.Wake(high_watermark);
+  committed_readers_.Wake(decided_end());
   MaybeSnapshotProducers(bytes_since_snapshot_ >= kSnapshotIntervalBytes);
 }
 
 void ShardPartition::OnAppended(std::span<const log::Entry> batches) {
   for (const log::Entry& entry : batches) {
     if (entry.header.kind != log::EntryKind::kBatch) continue;
-    if (entry.header.base_offset >= states_end_) states_.Note(entry.header);
+    if (entry.header.base_offset >= states_end_) {
+      states_.Note(entry.header);
+      if (entry.header.transactional()) transactions_.Note(entry, dependencies_.clock->WallMs());
+    }
     uncommitted_.push_back(entry.header);
   }
 }
 
 void ShardPartition::OnTruncated(Offset from) {
+  transactions_.Truncate(from);
   while (!uncommitted_.empty() && uncommitted_.back().base_offset >= from) {
     states_.Forget(uncommitted_.back());
     uncommitted_.pop_back();

@@ -22,12 +22,13 @@ constexpr int64_t kLeaderlessReadNs = 4'000'000'000;
 
 }  // namespace
 
-FetchResult ShardPartition::Bounds() const {
+FetchResult ShardPartition::Bounds(Isolation isolation) const {
   FetchResult bounds;
   bounds.log_start = log_start();
   // The high watermark may lag behind the log's start: the disk has just reset the log and
   // OnCommitted is still to come, or this replica lacks deleted records, which are committed.
-  bounds.high_watermark = std::max(high_watermark(), bounds.log_start);
+  const Offset end = isolation == Isolation::kCommitted ? decided_end() : high_watermark();
+  bounds.high_watermark = std::max(end, bounds.log_start);
   return bounds;
 }
 
@@ -38,12 +39,20 @@ absl::Status ShardPartition::OffsetOutOfRange(Offset asked) const {
 
 absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_bytes,
                                                     ReadSource source) {
+  return ReadNow(from, max_bytes, source, Isolation::kUncommitted);
+}
+
+absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_bytes,
+                                                    ReadSource source, Isolation isolation) {
   CAIRN_RETURN_IF_ERROR(CheckOpen());
   const auto log = replica_->log();
-  FetchResult result = Bounds();
+  FetchResult result = Bounds(isolation);
   result.from = from;
-  if (from > result.high_watermark || from < result.log_start) return OffsetOutOfRange(from);
-  if (from == result.high_watermark) return result;
+  if (from > std::max(result.high_watermark, high_watermark()) || from < result.log_start) {
+    return OffsetOutOfRange(from);
+  }
+  if (from >= result.high_watermark) return result;
+  const log::SharedAborted hidden = isolation == Isolation::kCommitted ? aborted() : nullptr;
   if (source == ReadSource::kMemory) {
     auto entries = log->ReadCached(from, result.high_watermark, max_bytes);
     result.needs_disk = !entries.has_value() || entries->empty();
@@ -56,6 +65,7 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
     if (!entries.ok()) return entries.status();
     result.entries = *std::move(entries);
   }
+  if (isolation == Isolation::kCommitted) log::HideAborted(result.entries, hidden);
   if (result.entries.empty()) result.from = result.high_watermark;
   // Load this after the read, because a pass may have begun meanwhile.
   if (may_lack_records_.load(std::memory_order_relaxed)) {
@@ -70,24 +80,32 @@ void ShardPartition::CountConsumed(uint64_t records, uint64_t bytes) {
 }
 
 RecordWait ShardPartition::AwaitRecords(Offset from, Ready ready) {
+  return AwaitRecords(from, Isolation::kUncommitted, std::move(ready));
+}
+
+RecordWait ShardPartition::AwaitRecords(Offset from, Isolation isolation, Ready ready) {
   const WaitingReaders::Id id = readers_.NewId();
-  dependencies_.loop->Post(
-      [self = shared_from_this(), from, id, ready = std::move(ready)]() mutable {
-        if (absl::Status status = self->CheckOpen(); !status.ok()) {
-          ready(std::move(status));
-        } else if (self->high_watermark() > from || from < self->log_start()) {
-          ready(absl::OkStatus());
-        } else {
-          self->readers_.Add(id, from, std::move(ready));
-          if (self->leader_.value() == 0) self->EndReadersLater();
-        }
-      });
+  dependencies_.loop->Post([self = shared_from_this(), from, id,
+                            committed = isolation == Isolation::kCommitted,
+                            ready = std::move(ready)]() mutable {
+    const Offset end = committed ? self->decided_end() : self->high_watermark();
+    if (absl::Status status = self->CheckOpen(); !status.ok()) {
+      ready(std::move(status));
+    } else if (end > from || from < self->log_start()) {
+      ready(absl::OkStatus());
+    } else {
+      (committed ? self->committed_readers_ : self->readers_).Add(id, from, std::move(ready));
+      if (self->leader_.value() == 0) self->EndReadersLater();
+    }
+  });
   return {shared_from_this(), id};
 }
 
 void ShardPartition::Cancel(uint64_t wait) {
   dependencies_.loop->Post([self = shared_from_this(), wait] {
-    self->readers_.Tell(wait, absl::CancelledError("the wait was cancelled"));
+    const absl::Status cancelled = absl::CancelledError("the wait was cancelled");
+    self->readers_.Tell(wait, cancelled);
+    self->committed_readers_.Tell(wait, cancelled);
   });
 }
 
@@ -99,10 +117,12 @@ void ShardPartition::EndReadersLater() {
                                                     changes = leader_changes_] {
     const auto self = weak.lock();
     if (self == nullptr || self->leader_changes_ != changes) return;
-    self->readers_.TellUpTo(last, base::MakeError(absl::StatusCode::kUnavailable,
-                                                  "this replica has no contact with a partition "
-                                                  "leader and may be stale; try another node",
-                                                  base::reason::kNotLeader));
+    const absl::Status stale = base::MakeError(
+        absl::StatusCode::kUnavailable,
+        "this replica has no contact with a partition leader and may be stale; try another node",
+        base::reason::kNotLeader);
+    self->readers_.TellUpTo(last, stale);
+    self->committed_readers_.TellUpTo(last, stale);
   });
 }
 

@@ -103,6 +103,8 @@ TopicInfo FromProto(const v1::Topic& from) {
          .error = partition.error(),
          .leader = partition.leader(),
          .replicas = {partition.replicas().begin(), partition.replicas().end()}});
+    if (partition.has_last_stable_offset())
+      topic.partitions.back().last_stable_offset = partition.last_stable_offset();
   }
   return topic;
 }
@@ -217,7 +219,7 @@ absl::StatusOr<client::ProducerIdentity> client::AllocateProducerId(const Client
 
 absl::StatusOr<client::LogRange> client::DescribeRange(const Client::Impl& client,
                                                        const std::string& topic, int32_t partition,
-                                                       RangeUse use) {
+                                                       RangeUse use, Isolation isolation) {
   v1::DescribeTopicRequest request;
   request.set_name(topic);
   const auto deadline =
@@ -234,17 +236,20 @@ absl::StatusOr<client::LogRange> client::DescribeRange(const Client::Impl& clien
         return absl::InternalError("the broker described a topic without its partitions");
       }
       const v1::Partition& row = response.topic().partitions(partition);
+      const bool stops_early = isolation == Isolation::kCommitted && row.has_last_stable_offset();
+      LogRange range{row.log_start(), stops_early ? row.last_stable_offset() : row.high_watermark(),
+                     best.address};
       // Brokers that say nothing of leaders are their cluster.
       const bool leads = row.leader() == response.node();
       // A leader that is known and does not answer is waited for a little, then done without.
       // Without one nobody knows the range: a log may look empty that is not.
       const bool done_without = row.leader() != 0 && attempt >= kLeaderTries;
       if (row.error().empty() && (leads || done_without)) {
-        return LogRange{row.log_start(), row.high_watermark(), best.address};
+        return range;
       }
       // Nobody can say more about a partition that its leader cannot serve.
       if (leads && use == RangeUse::kReadLimit) {
-        return LogRange{row.log_start(), row.high_watermark(), best.address};
+        return range;
       }
       error = absl::UnavailableError(
           !row.error().empty() ? row.error()

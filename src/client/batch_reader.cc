@@ -25,7 +25,7 @@ BatchReader::BatchReader(std::shared_ptr<Client> client, std::string topic, int3
               .start = StartAt::Offset(from),
               .stop_at_end = true,
               .reconnect_timeout_ms = kReconnectMs},
-             range) {}
+             range, nullptr, true) {}
 
 BatchReader::~BatchReader() = default;
 

@@ -76,15 +76,16 @@ absl::StatusOr<ProducerIdentity> AllocateProducerId(const Client::Impl& client,
 // nobody is known to lead, as a replica says. Blocking; errors as in Admin.
 struct LogRange {
   uint64_t log_start = 0;
-  uint64_t high_watermark = 0;
-  std::string address;  // who said so
+  uint64_t high_watermark = 0;  // for a reader of committed records: the last stable offset
+  std::string address;          // who said so
 };
 // A leader that cannot serve the partition reports meaningless offsets. That is an error for a
 // caller that relies on them (kOffsets). A caller that only bounds a read (kReadLimit) gets them
 // anyway, because the read fails with the precise error.
 enum class RangeUse : uint8_t { kOffsets, kReadLimit };
 absl::StatusOr<LogRange> DescribeRange(const Client::Impl& client, const std::string& topic,
-                                       int32_t partition, RangeUse use = RangeUse::kOffsets);
+                                       int32_t partition, RangeUse use = RangeUse::kOffsets,
+                                       Isolation isolation = Isolation::kCommitted);
 
 // The use of the range by a reader that starts at `start`.
 inline RangeUse RangeUseFor(const StartAt& start) {

@@ -31,9 +31,9 @@ absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(std::shared_ptr<Clien
   // So is the end: other replicas may be behind the leader.
   client::LogRange range;
   if (options.start.kind == StartAt::Kind::kLatest || options.stop_at_end) {
-    CAIRN_ASSIGN_OR_RETURN(range,
-                           client::DescribeRange(client->impl(), topic.name, options.partition,
-                                                 client::RangeUseFor(options.start)));
+    CAIRN_ASSIGN_OR_RETURN(
+        range, client::DescribeRange(client->impl(), topic.name, options.partition,
+                                     client::RangeUseFor(options.start), options.isolation));
   }
   if (options.start.kind == StartAt::Kind::kLatest) {
     options.start = StartAt::Offset(range.high_watermark);

@@ -38,6 +38,8 @@ logapi::v1::ConsumeRequest MakeRequest(const ConsumerOptions& options, bool line
   request.set_topic_id(options.topic_id);
   request.set_as_batches(true);
   request.set_sparse(true);
+  if (options.isolation == Isolation::kUncommitted)
+    request.set_isolation(logapi::v1::ISOLATION_UNCOMMITTED);
   request.set_max_bytes(options.response_bytes);
   request.set_stop_at_end(options.stop_at_end);
   if (linearizable) request.set_consistency(logapi::v1::CONSISTENCY_LINEARIZABLE);
@@ -73,11 +75,12 @@ size_t SizeOf(const logapi::v1::ConsumeResponse& response) {
 }  // namespace
 
 FetchThread::FetchThread(std::shared_ptr<Client> client, ConsumerOptions options, LogRange end,
-                         std::function<void()> on_change)
+                         std::function<void()> on_change, bool empty_batches)
     : client_(std::move(client)),
       options_(std::move(options)),
       end_(std::move(end)),
       on_change_(std::move(on_change)),
+      empty_batches_(empty_batches),
       thread_([this] {
         Run();
         if (on_change_) on_change_();
@@ -210,8 +213,9 @@ absl::Status FetchThread::ReadStream() {
     if (cancelled_) return absl::OkStatus();
     context_ = &context;
   }
-  const auto stream =
-      stub.ConsumeStream(&context, MakeRequest(options_, linearizable_, next_offset_, !IsKnown()));
+  auto request = MakeRequest(options_, linearizable_, next_offset_, !IsKnown());
+  request.set_empty_batches(empty_batches_);
+  const auto stream = stub.ConsumeStream(&context, request);
   while (true) {
     Response response = NewResponse();
     if (!stream->Read(response.get())) break;

@@ -40,9 +40,9 @@ class FetchThread {
 
   // `options.start` is an offset, the earliest record or a timestamp. `end`, with stop_at_end: the
   // high watermark to read up to, and who named it. `on_change` is called, on the thread, when
-  // there is something new to take.
+  // there is something new to take. `empty_batches` is as in ConsumeRequest.
   FetchThread(std::shared_ptr<Client> client, ConsumerOptions options, LogRange end,
-              std::function<void()> on_change = {});
+              std::function<void()> on_change = {}, bool empty_batches = false);
   // Cancels and joins.
   ~FetchThread();
 
@@ -74,6 +74,7 @@ class FetchThread {
   const ConsumerOptions options_;
   const LogRange end_;
   const std::function<void()> on_change_;
+  const bool empty_batches_;
 
   // Of the fetch thread.
   std::optional<uint64_t> next_offset_;  // behind what was fetched

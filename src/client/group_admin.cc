@@ -74,6 +74,7 @@ absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
                  .end = row.end(),
                  .member = row.member()};
     if (row.has_committed()) partition.committed = row.committed();
+    if (row.has_readable_end()) partition.readable_end = row.readable_end();
   }
   return info;
 }

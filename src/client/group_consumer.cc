@@ -7,11 +7,15 @@
 #include <utility>
 
 #include "base/error_info.h"
+#include "base/escaped_name.h"
+#include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
+#include "cairn/v1/transactions.pb.h"
 #include "client/bell.h"
 #include "client/callback.h"
+#include "client/group_positions.h"
 #include "client/membership.h"
 #include "client/partition_reader.h"
 
@@ -29,7 +33,7 @@ constexpr milliseconds kLeaveTimeout(5'000);
 
 }  // namespace
 
-class GroupConsumer::Impl {
+class GroupConsumer::Impl final : public client::GroupPositions {
  public:
   Impl(std::shared_ptr<Client> client, GroupConsumerOptions options)
       : client_(std::move(client)),
@@ -91,6 +95,59 @@ class GroupConsumer::Impl {
   const absl::Status& status() const { return status_; }
   void Cancel() { membership_.Cancel(); }
 
+  absl::Status AddTo(v1::WriteOffsetsRequest& request) override {
+    if (options_.auto_commit_ms > 0) {
+      return absl::InvalidArgumentError(
+          "a consumer whose offsets are committed in transactions needs auto_commit_ms = 0");
+    }
+    Done();
+    for (const auto& [key, reading] : readings_) {
+      if (!reading.owned || !reading.done || reading.done == reading.stored) continue;
+      v1::GroupOffset& offset = *request.add_offsets();
+      offset.set_topic(key.first);
+      offset.set_partition(key.second);
+      offset.set_offset(*reading.done);
+      offset.set_topic_id(reading.topic_id);
+    }
+    const auto identity = membership_.Identity();
+    if (lost_reads_ || (!identity && !request.offsets().empty())) {
+      return base::MakeError(absl::StatusCode::kFailedPrecondition,
+                             "the group has reassigned the partitions during the transaction",
+                             base::reason::kStaleMember);
+    }
+    request.set_group(base::IsUtf8(options_.group) ? options_.group
+                                                   : base::EscapeName(options_.group));
+    request.set_instance(options_.instance);
+    if (!identity) return absl::OkStatus();
+    request.set_member(identity->first);
+    request.set_generation(identity->second);
+    return absl::OkStatus();
+  }
+
+  void OnCommitted(const v1::WriteOffsetsRequest& request) override {
+    for (const v1::GroupOffset& offset : request.offsets()) {
+      const auto found = readings_.find({offset.topic(), offset.partition()});
+      if (found != readings_.end()) found->second.stored = offset.offset();
+    }
+  }
+
+  absl::Status Rewind() override {
+    Done();
+    current_ = nullptr;
+    promised_ = lost_reads_ = false;
+    std::erase_if(readings_, [](const auto& one) { return !one.second.owned; });
+    for (auto& [key, reading] : readings_) {
+      if (!reading.has_uncommitted()) continue;
+      const std::optional<uint64_t> stored = reading.stored;
+      const client::GroupPlace place{.offset = stored ? stored : reading.begun,
+                                     .topic_id = reading.topic_id};
+      // Going on from here would skip records.
+      status_.Update(Reopen(reading, place, options_.start));
+      reading.stored = stored;
+    }
+    return status_;
+  }
+
  private:
   // A partition that is, or was, this consumer's.
   struct Reading {
@@ -102,6 +159,9 @@ class GroupConsumer::Impl {
     bool at_end = false;
     bool from_start = false;  // it began where the application says
     std::string topic_id;
+    std::optional<uint64_t> begun;  // `done` when it was opened
+
+    bool has_uncommitted() const { return done != (stored ? stored : begun); }
   };
 
   // ---- what the group says ----
@@ -125,7 +185,10 @@ class GroupConsumer::Impl {
 
   // What was read ahead is kept: most partitions come back.
   void Park() {
-    for (auto& [key, reading] : readings_) reading.owned = false;
+    for (auto& [key, reading] : readings_) {
+      lost_reads_ = lost_reads_ || (reading.owned && reading.has_uncommitted());
+      reading.owned = false;
+    }
     is_assigned_ = false;
     current_ = nullptr;
     last_ = nullptr;
@@ -181,11 +244,13 @@ class GroupConsumer::Impl {
                              .start = committed ? StartAt::Offset(*committed) : start,
                              .stop_at_end = options_.stop_at_end,
                              .reconnect_timeout_ms = options_.reconnect_timeout_ms,
-                             .topic_id = place.topic_id});
+                             .topic_id = place.topic_id,
+                             .isolation = options_.isolation});
     client::LogRange range;
     if (options.start.kind == StartAt::Kind::kLatest || options_.stop_at_end) {
-      CAIRN_ASSIGN_OR_RETURN(range, client::DescribeRange(client_->impl(), key.first, key.second,
-                                                          client::RangeUseFor(options.start)));
+      CAIRN_ASSIGN_OR_RETURN(
+          range, client::DescribeRange(client_->impl(), key.first, key.second,
+                                       client::RangeUseFor(options.start), options.isolation));
     }
     Reading reading;
     reading.done = committed;
@@ -197,6 +262,7 @@ class GroupConsumer::Impl {
       options.start = StartAt::Offset(range.high_watermark);
       reading.done = range.high_watermark;
     }
+    reading.begun = reading.done;
     reading.reader = std::make_unique<PartitionReader>(client_, std::move(options),
                                                        std::move(range), [this] { bell_.Ring(); });
     return reading;
@@ -317,6 +383,7 @@ class GroupConsumer::Impl {
   bool promised_ = false;       // the next record comes from current_, and at once
   Reading* last_ = nullptr;     // of the record that Next returned last, unless it is done
   uint64_t last_offset_ = 0;
+  bool lost_reads_ = false;  // a rebalance came before records that were read were committed
   Clock::time_point next_commit_;
   client::Membership membership_;  // last: its thread rings the bell
 };
@@ -366,5 +433,6 @@ absl::Status GroupConsumer::Commit() { return impl_->Commit(); }
 absl::Status GroupConsumer::Close() { return impl_->Close(); }
 const absl::Status& GroupConsumer::status() const { return impl_->status(); }
 void GroupConsumer::Cancel() { impl_->Cancel(); }
+client::GroupPositions& GroupConsumer::positions() { return *impl_; }
 
 }  // namespace cairn

@@ -379,4 +379,10 @@ void Membership::Run() {
   End(left ? absl::OkStatus() : absl::CancelledError("the consumer was cancelled"));
 }
 
+std::optional<std::pair<std::string, int32_t>> Membership::Identity() const {
+  const base::MutexLock lock(mutex_);
+  if (!generation_ || news_.lost || (news_.assigned && !news_.resumed)) return std::nullopt;
+  return std::pair(member_, *generation_);
+}
+
 }  // namespace cairn::client

@@ -65,6 +65,10 @@ class Membership {
   // Why it is over; nullopt while it is not. OK after Leave.
   std::optional<absl::Status> end() const;
 
+  // The member id and the generation; nullopt if the consumer has yet to hear that it has lost its
+  // partitions.
+  std::optional<std::pair<std::string, int32_t>> Identity() const;
+
   void LetGo();
   // Has these stored, soon.
   void Commit(const GroupPlaces& places);

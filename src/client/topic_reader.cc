@@ -82,8 +82,9 @@ class TopicReader::Impl {
       client::LogRange range;
       StartAt start = options_.start;
       if (start.kind == StartAt::Kind::kLatest || !options_.follow) {
-        CAIRN_ASSIGN_OR_RETURN(range, client::DescribeRange(client_->impl(), options_.topic, i,
-                                                            client::RangeUseFor(start)));
+        CAIRN_ASSIGN_OR_RETURN(
+            range, client::DescribeRange(client_->impl(), options_.topic, i,
+                                         client::RangeUseFor(start), options_.isolation));
       }
       if (start.kind == StartAt::Kind::kLatest) start = StartAt::Offset(range.high_watermark);
       ConsumerOptions options =
@@ -93,7 +94,8 @@ class TopicReader::Impl {
                                .start = start,
                                .stop_at_end = !options_.follow,
                                .reconnect_timeout_ms = options_.reconnect_timeout_ms,
-                               .topic_id = topic_id_});
+                               .topic_id = topic_id_,
+                               .isolation = options_.isolation});
       readers_.push_back(
           {i, std::make_unique<client::PartitionReader>(
                   client_, std::move(options), std::move(range), [this] { bell_.Ring(); })});

@@ -82,8 +82,9 @@ absl::Status RecordsEndpoint::Admit(Poll& poll) {
   poll.guard_version = dependencies_.guard.version();
   CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(poll.request, security::Action::kConsume,
                                                   {.topic = poll.query.topic}));
-  CAIRN_ASSIGN_OR_RETURN(
-      poll.partition, dependencies_.broker->FindPartition(poll.query.topic, poll.query.partition));
+  CAIRN_ASSIGN_OR_RETURN(poll.partition,
+                         dependencies_.broker->FindPartition(poll.query.topic, poll.query.partition,
+                                                             broker::Isolation::kCommitted));
   // Release decrements the count.
   poll.counted = true;
   if (++admitted_ <= kMaxPolls) return absl::OkStatus();

@@ -90,7 +90,8 @@ http::Response SearchEndpoint::Run(const Search& search) const {
     const bool wanted =
         query.at.empty() ? query.partition.value_or(number) == number : query.at.contains(number);
     if (!wanted) continue;
-    auto partition = dependencies_.broker->FindPartition(query.topic, number);
+    auto partition =
+        dependencies_.broker->FindPartition(query.topic, number, broker::Isolation::kCommitted);
     if (!partition.ok()) return refuse(partition.status());
     found.Add(number, *std::move(partition));
   }

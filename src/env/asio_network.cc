@@ -18,6 +18,7 @@
 #include "base/strings.h"
 #include "env/host_port.h"
 #include "env/loop_turn.h"
+#include "env/posix.h"
 
 namespace cairn::env {
 namespace {
@@ -136,6 +137,7 @@ class AsioConnection final : public Connection {
     state_->socket.close(ignored);
   }
 
+  int64_t opened_ns() const override { return opened_ns_; }
   const std::string& peer_address() const override { return state_->peer; }
 
   std::optional<int> ReleaseDescriptor() override {
@@ -205,6 +207,7 @@ class AsioConnection final : public Connection {
   }
 
   const std::shared_ptr<State> state_;
+  const int64_t opened_ns_ = SystemClock().MonotonicNs();
 };
 
 class AsioListener final : public Listener {

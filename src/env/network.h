@@ -48,6 +48,9 @@ class Connection {
   // "host:port" of the other end.
   virtual const std::string& peer_address() const = 0;
 
+  // When the socket was accepted or connected, on the system's monotonic clock. 0: unknown.
+  virtual int64_t opened_ns() const { return 0; }
+
   // Hands the socket over to other code (gRPC takes accepted sockets): returns its descriptor,
   // non-blocking, owned by the caller, and leaves the connection closed. nullopt where there is no
   // descriptor (simulation). Nothing may be pending.

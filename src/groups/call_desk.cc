@@ -37,6 +37,17 @@ auto AsOutcome(absl::AnyInvocable<void(const Outcome&)> reply) {
   return [reply = std::move(reply)](ErrorCode error) mutable { reply({error}); };
 }
 
+OffsetsAnswer OffsetsOf(const GroupTable::Entry* entry, ErrorCode error) {
+  OffsetsAnswer answer{.error = error};
+  if (entry == nullptr) return answer;
+  for (const auto& [place, offset] : entry->offsets) answer.offsets.push_back(offset);
+  for (const auto& [topic, partition] : entry->Pending()) {
+    if (!answer.pending) answer.pending.emplace();
+    answer.pending->push_back({.topic = topic, .partition = partition});
+  }
+  return answer;
+}
+
 FoundOffset FindOffset(const cluster::Node& node, const FindOffsetsCall::Place& place,
                        int64_t timestamp_ms) {
   FoundOffset found;
@@ -59,10 +70,15 @@ FoundOffset FindOffset(const cluster::Node& node, const FindOffsetsCall::Place& 
   found.log_start = static_cast<int64_t>(start->value());
   found.end = static_cast<int64_t>((*partition)->high_watermark().value());
   found.offset = found.end;
+  if (const broker::LogEnds ends = (*partition)->ends(); ends.readable < ends.high_watermark) {
+    found.offset = found.last_stable.emplace(static_cast<int64_t>(ends.last_stable.value()));
+    found.readable_end.emplace(static_cast<int64_t>(ends.readable.value()));
+  }
   if (timestamp_ms < 0) return found;
   const auto offset = (*partition)->Find(broker::LogPlace::Time(timestamp_ms));
   if (!offset.ok()) return fail(offset.status());
-  found.offset = static_cast<int64_t>(offset->value());
+  found.offset =
+      std::min(static_cast<int64_t>(offset->value()), found.last_stable.value_or(INT64_MAX));
   return found;
 }
 
@@ -100,18 +116,23 @@ void CallDesk::Answer(std::string_view call, CallDone done) {
       return at(CommitCall(), [](Coordinator& coordinator, CommitCall&& one, auto reply) {
         coordinator.Commit(one.group, one.who, std::move(one.offsets), AsOutcome(std::move(reply)));
       });
+    case CallKind::kCommitPending:
+      return at(
+          CommitPendingCall(), [](Coordinator& coordinator, CommitPendingCall&& one, auto reply) {
+            coordinator.CommitPending(one.who, std::move(one.record), AsOutcome(std::move(reply)));
+          });
+    case CallKind::kEndTransaction:
+      return at(EndTransactionCall(),
+                [](Coordinator& coordinator, EndTransactionCall&& one, auto reply) {
+                  coordinator.EndTransaction(std::move(one.record), AsOutcome(std::move(reply)));
+                });
     case CallKind::kReadOffsets:
       return at(ReadOffsetsCall(),
                 [](Coordinator& coordinator, const ReadOffsetsCall& one, auto reply) {
                   coordinator.ReadOffsets(one.group,
                                           [reply = std::move(reply)](const GroupTable::Entry* entry,
                                                                      ErrorCode error) mutable {
-                                            OffsetsAnswer answer{.error = error};
-                                            if (entry != nullptr) {
-                                              for (const auto& [place, offset] : entry->offsets)
-                                                answer.offsets.push_back(offset);
-                                            }
-                                            reply(answer);
+                                            reply(OffsetsOf(entry, error));
                                           });
                 });
     case CallKind::kDescribe:

@@ -75,28 +75,70 @@ void Coordinator::End(ErrorCode error) {
 
 // ---- offsets ----
 
-void Coordinator::Commit(const std::string& group, const MemberRef& who,
-                         std::vector<CommittedOffset> offsets, Done done) {
+ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who) {
   const std::shared_ptr<Live> live = FindLive(group);
-  const bool as_member = who.generation >= 0 || !who.member.empty();
-  ErrorCode error = as_member ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
-  if (live != nullptr) {
-    auto* const classic = As<Group>(live);
-    error = classic != nullptr ? classic->MayCommit(who, now_ns())
-                               : As<ConsumerGroup>(live)->MayCommit(who);
+  if (live == nullptr) {
+    const bool as_member = who.generation >= 0 || !who.member.empty();
+    return as_member ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
   }
-  if (error != ErrorCode::kNone || offsets.empty()) return done(error);
-  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
-  const size_t growth = table_.GrowthBy(group, offsets);
+  auto* const classic = As<Group>(live);
+  return classic != nullptr ? classic->MayCommit(who, now_ns())
+                            : As<ConsumerGroup>(live)->MayCommit(who);
+}
+
+bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const {
   const GroupTable::Entry* entry = table_.Find(group);
   const size_t before = entry == nullptr ? 0 : entry->offset_bytes;
-  std::string record = Encode(OffsetsRecord{
-      .group = group, .committed_ms = dependencies_.clock.WallMs(), .offsets = std::move(offsets)});
   const bool grows_too_far =
       growth > 0 &&
       (!HasRoomFor(growth) || before + log_.queued_bytes() + growth > kMaxOffsetBytes);
-  if (record.size() > kMaxCommitBytes || grows_too_far) return done(ErrorCode::kTooManyOffsets);
+  return record_bytes <= kMaxCommitBytes && !grows_too_far;
+}
+
+void Coordinator::Commit(const std::string& group, const MemberRef& who,
+                         std::vector<CommittedOffset> offsets, Done done) {
+  const ErrorCode error = MayCommit(group, who);
+  if (error != ErrorCode::kNone || offsets.empty()) return done(error);
+  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+  const size_t growth = table_.GrowthBy(group, offsets);
+  std::string record = Encode(OffsetsRecord{
+      .group = group, .committed_ms = dependencies_.clock.WallMs(), .offsets = std::move(offsets)});
+  if (!HasRoomFor(group, growth, record.size())) return done(ErrorCode::kTooManyOffsets);
   Write({std::move(record)}, std::move(done));
+}
+
+void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done) {
+  // Clients from before KIP-447 name no member.
+  const bool anonymous = who.generation < 0 && who.member.empty() && who.instance.empty();
+  const bool checks = !anonymous || FindConsumers(record.group) != nullptr;
+  ErrorCode error = checks ? MayCommit(record.group, who) : ErrorCode::kNone;
+  // Producers take these two for fatal. The member's generation is still current in the first.
+  if (error == ErrorCode::kRebalanceInProgress) error = ErrorCode::kNone;
+  if (error == ErrorCode::kStaleMemberEpoch) error = ErrorCode::kIllegalGeneration;
+  Sift(record.group, record.offsets);
+  if (error != ErrorCode::kNone || record.offsets.empty()) return done(error);
+  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+  record.time_ms = dependencies_.clock.WallMs();
+  std::string bytes = Encode(record);
+  // Pending offsets stand beside the committed ones, and are rewritten with them.
+  size_t growth = bytes.size();
+  if (const GroupTable::Entry* entry = table_.Find(record.group)) growth += entry->pending_bytes();
+  if (growth > kMaxCommitBytes || !HasRoomFor(record.group, growth, bytes.size())) {
+    return done(ErrorCode::kTooManyOffsets);
+  }
+  Write({std::move(bytes)},
+        [this, group = record.group, producer = record.producer, number = record.number,
+         done = std::move(done)](ErrorCode written) mutable {
+          const bool late = written == ErrorCode::kNone && table_.HasEnded(group, producer, number);
+          done(late ? ErrorCode::kTransactionAbortable : written);
+        });
+}
+
+void Coordinator::EndTransaction(TransactionEndRecord record, Done done) {
+  if (table_.HasEnded(record.group, record.producer, record.number)) return done(ErrorCode::kNone);
+  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+  record.time_ms = dependencies_.clock.WallMs();
+  Write({Encode(record)}, std::move(done));
 }
 
 void Coordinator::ReadOffsets(const std::string& group, Read read) {
@@ -143,6 +185,9 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
   const bool whole = offsets.empty();
   if (live == nullptr && table_.Find(group) == nullptr) return done(ErrorCode::kUnknownGroup);
   if (whole && live != nullptr && live->has_members()) return done(ErrorCode::kNonEmptyGroup);
+  if (const auto* entry = table_.Find(group); whole && entry && entry->pending_bytes() > 0) {
+    return done(ErrorCode::kNonEmptyGroup);
+  }
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   if (whole && live != nullptr) {
     dependencies_.executor.Cancel(live->timer);

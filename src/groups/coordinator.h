@@ -79,6 +79,10 @@ class Coordinator final : public GroupStore,
   void Beat(const std::string& group, ConsumerBeat beat, ConsumerDone done);
   void Commit(const std::string& group, const MemberRef& who, std::vector<CommittedOffset> offsets,
               Done done);
+  // As Commit, in a transaction. Errors: also kTransactionAbortable when that has ended.
+  void CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done);
+  // Stores a transaction's marker, unless the group has it.
+  void EndTransaction(TransactionEndRecord record, Done done);
   // `read` gets the group's latest committed state, or null if there is none.
   using Read = absl::AnyInvocable<void(const GroupTable::Entry* entry, ErrorCode error)>;
   void ReadOffsets(const std::string& group, Read read);
@@ -140,6 +144,9 @@ class Coordinator final : public GroupStore,
   }
   void Schedule(const std::shared_ptr<Live>& live);
   void LookAtTopics(const std::shared_ptr<Live>& live);
+  ErrorCode MayCommit(const std::string& group, const MemberRef& who);
+  // True if the group has room for these offsets, in a record of this size.
+  bool HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const;
   // True if the partition has room for this many more bytes.
   bool HasRoomFor(size_t bytes) const;
   // Calls `done` when the records are applied.

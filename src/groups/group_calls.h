@@ -29,6 +29,8 @@ enum class CallKind : uint8_t {
   kDelete = 8,
   kList = 9,
   kFindOffsets = 10,
+  kCommitPending = 11,
+  kEndTransaction = 12,
 };
 
 struct Outcome {
@@ -124,14 +126,43 @@ struct CommitCall {
   }
 };
 
+struct CommitPendingCall {
+  static constexpr CallKind kKind = CallKind::kCommitPending;
+  using Answer = Outcome;
+  std::string group;
+  MemberRef who;
+  PendingOffsetsRecord record;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("who", self.who);
+    v("record", self.record);
+  }
+};
+struct EndTransactionCall {
+  static constexpr CallKind kKind = CallKind::kEndTransaction;
+  using Answer = Outcome;
+  std::string group;
+  TransactionEndRecord record;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("record", self.record);
+  }
+};
+
 struct OffsetsAnswer {
   ErrorCode error = ErrorCode::kNone;
   std::vector<CommittedOffset> offsets;
+  kafka::Tagged<std::vector<CommittedOffset>> pending = {};  // in open transactions
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("error", self.error);
     v("offsets", self.offsets);
+    v("pending", self.pending, kafka::FieldRule().Tag(0));
   }
 };
 // Reads all committed offsets of the group.
@@ -222,6 +253,9 @@ struct FoundOffset {
   int64_t log_start = 0;
   int64_t end = 0;     // the high watermark
   int64_t offset = 0;  // of the first record at or after the timestamp; else the end
+  // As in broker::LogEnds; absent: `end`.
+  kafka::Tagged<int64_t> last_stable = {};
+  kafka::Tagged<int64_t> readable_end = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -229,6 +263,8 @@ struct FoundOffset {
     v("log_start", self.log_start);
     v("end", self.end);
     v("offset", self.offset);
+    v("last_stable", self.last_stable, kafka::FieldRule().Tag(0));
+    v("readable_end", self.readable_end, kafka::FieldRule().Tag(1));
   }
 };
 struct FoundOffsets {

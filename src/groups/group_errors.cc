@@ -39,9 +39,10 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
       return base::MakeError(StatusCode::kNotFound, base::StrCat("there is no ", name),
                              base::reason::kUnknownGroup);
     case ErrorCode::kNonEmptyGroup:
-      return base::MakeError(StatusCode::kFailedPrecondition,
-                             base::StrCat(name, " has members; stop them first"),
-                             base::reason::kGroupInUse);
+      return base::MakeError(
+          StatusCode::kFailedPrecondition,
+          base::StrCat(name, " has members or an open transaction; stop them first"),
+          base::reason::kGroupInUse);
     case ErrorCode::kUnknownMember:
     case ErrorCode::kIllegalGeneration:
     case ErrorCode::kRebalanceInProgress:

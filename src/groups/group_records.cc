@@ -56,6 +56,10 @@ absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {
       return Read<ConsumerRecord>(bytes);
     case RecordKind::kConsumerGone:
       return Read<ConsumerGoneRecord>(bytes);
+    case RecordKind::kPendingOffsets:
+      return Read<PendingOffsetsRecord>(bytes);
+    case RecordKind::kTransactionEnd:
+      return Read<TransactionEndRecord>(bytes);
   }
   return absl::UnimplementedError(
       base::StrCat("consumer group record of unknown kind ", kind,

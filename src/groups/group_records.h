@@ -24,6 +24,8 @@ enum class RecordKind : uint8_t {
   kLeads = 4,
   kConsumer = 16,
   kConsumerGone = 17,
+  kPendingOffsets = 32,
+  kTransactionEnd = 33,
 };
 
 struct GroupProtocol {
@@ -241,8 +243,52 @@ struct ConsumerGoneRecord {
   friend bool operator==(const ConsumerGoneRecord&, const ConsumerGoneRecord&) = default;
 };
 
+// Offsets that count once their transaction commits.
+struct PendingOffsetsRecord {
+  static constexpr RecordKind kKind = RecordKind::kPendingOffsets;
+
+  std::string group;
+  int64_t producer = 0;
+  int64_t number = 0;  // of the transaction
+  int64_t ticket = 0;  // orders the commits of one transaction
+  int64_t time_ms = 0;
+  std::vector<CommittedOffset> offsets;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("producer", self.producer);
+    v("number", self.number);
+    v("ticket", self.ticket);
+    v("time_ms", self.time_ms);
+    v("offsets", self.offsets);
+  }
+  friend bool operator==(const PendingOffsetsRecord&, const PendingOffsetsRecord&) = default;
+};
+
+// A transaction marker.
+struct TransactionEndRecord {
+  static constexpr RecordKind kKind = RecordKind::kTransactionEnd;
+
+  std::string group;
+  int64_t producer = 0;
+  int64_t number = 0;
+  bool commit = false;
+  int64_t time_ms = 0;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("producer", self.producer);
+    v("number", self.number);
+    v("commit", self.commit);
+    v("time_ms", self.time_ms);
+  }
+  friend bool operator==(const TransactionEndRecord&, const TransactionEndRecord&) = default;
+};
+
 using AnyRecord = std::variant<GroupRecord, OffsetsRecord, GoneRecord, LeadsRecord, ConsumerRecord,
-                               ConsumerGoneRecord>;
+                               ConsumerGoneRecord, PendingOffsetsRecord, TransactionEndRecord>;
 
 std::string Encode(const AnyRecord& record);
 // Errors: UNIMPLEMENTED for a kind that this version does not know; DATA_LOSS.

@@ -10,6 +10,10 @@ constexpr size_t kOffsetBytes = 40;
 // Offsets in one record, so that none is too long.
 constexpr size_t kOffsetsPerRecord = 1000;
 
+constexpr size_t kProducerBytes = 48;
+// A producer's last marker is remembered this long.
+constexpr int64_t kProducerMemoryMs = 7LL * 24 * 3600 * 1000;
+
 size_t SizeOf(const CommittedOffset& offset) {
   return kOffsetBytes + offset.topic.size() + offset.metadata.size();
 }
@@ -50,16 +54,108 @@ void GroupTable::Apply(const GroupRecord& record, std::string_view bytes) {
 
 void GroupTable::Apply(const OffsetsRecord& record, std::string_view /*bytes*/) {
   Entry& entry = Open(record.group);
-  const size_t before = entry.offset_bytes;
   entry.committed_ms = record.committed_ms;
   for (const CommittedOffset& offset : record.offsets) {
-    const auto [place, is_new] = entry.offsets.try_emplace({offset.topic, offset.partition});
-    if (!is_new) entry.offset_bytes -= SizeOf(place->second);
-    place->second = offset;
-    entry.offset_bytes += SizeOf(offset);
+    Store(entry, offset);
+    DropPending(entry, offset, INT64_MAX);
   }
-  size_bytes_ += entry.offset_bytes - before;
 }
+
+void GroupTable::Store(Entry& entry, const CommittedOffset& offset) {
+  const auto [place, is_new] = entry.offsets.try_emplace({offset.topic, offset.partition});
+  const size_t before = is_new ? 0 : SizeOf(place->second);
+  place->second = offset;
+  entry.offset_bytes += SizeOf(offset) - before;
+  size_bytes_ += SizeOf(offset) - before;
+}
+
+// ---- transactions ----
+
+std::set<std::pair<std::string, int32_t>> GroupTable::Entry::Pending() const {
+  std::set<std::pair<std::string, int32_t>> places;
+  for (const auto& [id, producer] : producers) {
+    for (const auto& [place, offset] : producer.pending) places.insert(place);
+  }
+  return places;
+}
+
+size_t GroupTable::Entry::pending_bytes() const {
+  size_t bytes = 0;
+  for (const auto& [id, producer] : producers) {
+    for (const auto& [place, offset] : producer.pending) bytes += SizeOf(offset);
+  }
+  return bytes;
+}
+
+bool GroupTable::HasEnded(const std::string& group, int64_t producer, int64_t number) const {
+  const Entry* const entry = Find(group);
+  if (entry == nullptr) return false;
+  const auto known = entry->producers.find(producer);
+  return known != entry->producers.end() && known->second.ended >= number;
+}
+
+void GroupTable::DropPending(Entry& entry, const CommittedOffset& newer, int64_t before_ms) {
+  for (auto& [id, producer] : entry.producers) {
+    if (producer.pending.empty() || producer.time_ms >= before_ms) continue;
+    const auto older = producer.pending.extract({newer.topic, newer.partition});
+    if (!older.empty()) size_bytes_ -= SizeOf(older.mapped());
+  }
+}
+
+void GroupTable::ClearPending(Producer& producer) {
+  for (const auto& [place, offset] : std::exchange(producer.pending, {})) {
+    size_bytes_ -= SizeOf(offset);
+  }
+}
+
+GroupTable::Producer& GroupTable::OpenProducer(Entry& entry, int64_t id, int64_t now_ms) {
+  if (!entry.producers.contains(id)) {
+    size_bytes_ -=
+        kProducerBytes * std::erase_if(entry.producers, [now_ms](const auto& one) {
+          return one.second.pending.empty() && now_ms - one.second.time_ms > kProducerMemoryMs;
+        });
+    size_bytes_ += kProducerBytes;
+  }
+  if (entry.committed_ms == 0) entry.committed_ms = now_ms;  // a new group must not expire at once
+  return entry.producers[id];
+}
+
+// A late record changes nothing.
+void GroupTable::Apply(const PendingOffsetsRecord& record, std::string_view /*bytes*/) {
+  Producer& producer = OpenProducer(Open(record.group), record.producer, record.time_ms);
+  if (record.number <= producer.ended || record.number < producer.number) return;
+  if (record.number > producer.number) {
+    ClearPending(producer);
+  } else if (record.ticket < producer.ticket) {
+    return;
+  }
+  producer.number = record.number;
+  producer.ticket = record.ticket;
+  producer.time_ms = record.time_ms;
+  for (const CommittedOffset& offset : record.offsets) {
+    const auto [place, is_new] = producer.pending.try_emplace({offset.topic, offset.partition});
+    size_bytes_ += SizeOf(offset) - (is_new ? 0 : SizeOf(place->second));
+    place->second = offset;
+  }
+}
+
+void GroupTable::Apply(const TransactionEndRecord& record, std::string_view /*bytes*/) {
+  Entry& entry = Open(record.group);
+  Producer& producer = OpenProducer(entry, record.producer, record.time_ms);
+  if (record.number <= producer.ended) return;
+  if (record.commit && record.number == producer.number) {
+    entry.committed_ms = record.time_ms;
+    for (const auto& [place, offset] : producer.pending) {
+      Store(entry, offset);
+      DropPending(entry, offset, producer.time_ms);
+    }
+  }
+  if (record.number >= producer.number) ClearPending(producer);
+  producer.ended = record.number;
+  producer.time_ms = record.time_ms;
+}
+
+// ---- members, and deletions ----
 
 void GroupTable::Apply(const GoneRecord& record, std::string_view /*bytes*/) {
   const auto entry = entries_.find(record.group);
@@ -73,6 +169,8 @@ void GroupTable::Apply(const GoneRecord& record, std::string_view /*bytes*/) {
     offsets.erase(offset);
   }
   if (!record.offsets.empty()) return;
+  for (auto& [id, producer] : entry->second.producers) ClearPending(producer);
+  size_bytes_ -= kProducerBytes * entry->second.producers.size();
   size_bytes_ -= entry->first.size() + entry->second.stored.size() + entry->second.consumer_bytes +
                  entry->second.offset_bytes;
   entries_.erase(entry);
@@ -123,6 +221,13 @@ std::vector<std::string> GroupTable::RecordsBehind(std::string& after, size_t ma
       offsets.offsets.clear();
     }
     if (!offsets.offsets.empty()) add(Encode(offsets));
+    for (const auto& [id, producer] : entry.producers) {
+      add(Encode(TransactionEndRecord{
+          .group = group, .producer = id, .number = producer.ended, .time_ms = producer.time_ms}));
+      PendingOffsetsRecord pending{group, id, producer.number, producer.ticket, producer.time_ms};
+      for (const auto& [place, offset] : producer.pending) pending.offsets.push_back(offset);
+      if (!pending.offsets.empty()) add(Encode(pending));
+    }
     after = group;
   }
   if (next == entries_.end()) after.clear();

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,14 +20,29 @@ namespace cairn::groups {
 // Thread-compatible.
 class GroupTable final : public broker::StateLog::State {
  public:
+  using Offsets =
+      std::map<std::pair<std::string, int32_t>, CommittedOffset>;  // by topic, partition
+  // A producer that commits the group's offsets in transactions.
+  struct Producer {
+    int64_t ended = 0;   // the number in its last marker
+    int64_t number = 0;  // of the transaction that `pending` belongs to
+    int64_t ticket = 0;
+    int64_t time_ms = 0;  // of its last record
+    Offsets pending;
+  };
   struct Entry {
     std::string stored;  // its last GroupRecord, as written; "": it never had members
     // The last ConsumerRecord of each member, as written. If there is one, this is a KIP-848 group.
     std::map<std::string, std::string> consumers;
-    size_t consumer_bytes = 0;                                           // of these
-    int64_t committed_ms = 0;                                            // of the last commit
-    std::map<std::pair<std::string, int32_t>, CommittedOffset> offsets;  // by topic and partition
+    size_t consumer_bytes = 0;  // of these
+    int64_t committed_ms = 0;   // of the last commit
+    Offsets offsets;
     size_t offset_bytes = 0;  // approximate size of the offsets as records
+    std::map<int64_t, Producer> producers;
+
+    // The partitions with offsets in open transactions.
+    std::set<std::pair<std::string, int32_t>> Pending() const;
+    size_t pending_bytes() const;
   };
 
   // Applies the next record. Errors: those of Decode.
@@ -34,6 +50,8 @@ class GroupTable final : public broker::StateLog::State {
 
   const std::map<std::string, Entry>& entries() const { return entries_; }
   const Entry* Find(const std::string& group) const;
+  // Whether the group has the marker of this transaction, or a later one.
+  bool HasEnded(const std::string& group, int64_t producer, int64_t number) const;
 
   // The approximate size of the whole table as records.
   size_t size_bytes() const override { return size_bytes_; }
@@ -52,6 +70,13 @@ class GroupTable final : public broker::StateLog::State {
   void Apply(const LeadsRecord& /*record*/, std::string_view /*bytes*/) {}
   void Apply(const ConsumerRecord& record, std::string_view bytes);
   void Apply(const ConsumerGoneRecord& record, std::string_view bytes);
+  void Apply(const PendingOffsetsRecord& record, std::string_view bytes);
+  void Apply(const TransactionEndRecord& record, std::string_view bytes);
+  Producer& OpenProducer(Entry& entry, int64_t id, int64_t now_ms);
+  void Store(Entry& entry, const CommittedOffset& offset);
+  // Of two commits for a partition, the later one wins.
+  void DropPending(Entry& entry, const CommittedOffset& newer, int64_t before_ms);
+  void ClearPending(Producer& producer);
   void ForgetConsumer(Entry& entry, const std::string& id);
 
   std::map<std::string, Entry> entries_;  // by group

@@ -7,10 +7,11 @@ namespace cairn::groups {
 
 absl::Status CheckIsNotGroupsTopic(std::string_view topic) {
   if (!broker::IsInternalName(topic)) return absl::OkStatus();
-  return base::MakeError(absl::StatusCode::kInvalidArgument,
-                         base::StrCat("the topic ", topic,
-                                      " stores consumer groups; only the servers can write to it"),
-                         base::reason::kInvalidTopicName);
+  return base::MakeError(
+      absl::StatusCode::kInvalidArgument,
+      base::StrCat("the topic ", topic, " stores ", broker::InternalContent(topic),
+                   "; only the servers can write to it"),
+      base::reason::kInvalidTopicName);
 }
 
 absl::Status CheckMayWrite(const broker::Broker& broker, std::string_view topic) {

@@ -11,13 +11,17 @@ namespace cairn::groups {
 struct LogRange {
   int64_t start = 0;
   int64_t end = 0;
+  // With transactions, as in broker::LogEnds; absent: `end`.
+  std::optional<int64_t> last_stable = {};
+  std::optional<int64_t> readable_end = {};
 };
 
 // The number of offsets that a group has yet to read. A group without a committed offset has the
-// whole log to read, and deleted records do not count. In a compacted topic, this is an upper bound
-// of the number of records.
+// whole log to read, and deleted records do not count. With compaction or transactions, this is an
+// upper bound of the number of records. It is 0 after the last committed record.
 constexpr int64_t LagOf(std::optional<int64_t> committed, LogRange range) {
-  return std::max<int64_t>(0, range.end - std::max(committed.value_or(0), range.start));
+  return std::max<int64_t>(
+      0, range.readable_end.value_or(range.end) - std::max(committed.value_or(0), range.start));
 }
 
 }  // namespace cairn::groups

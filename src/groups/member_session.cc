@@ -31,6 +31,17 @@ std::map<std::string, int32_t> CountPartitions(const MemberSession::Dependencies
   return counts;
 }
 
+// Whether an open transaction may still change the offset of an assigned partition.
+bool HasPendingOffset(const OffsetsAnswer& answer,
+                      const std::vector<kafka::TopicPartitions>& assigned) {
+  return answer.pending && std::ranges::any_of(*answer.pending, [&](const CommittedOffset& one) {
+           const auto topic =
+               std::ranges::find(assigned, one.topic, &kafka::TopicPartitions::topic);
+           return topic != assigned.end() &&
+                  std::ranges::count(topic->partitions, one.partition) > 0;
+         });
+}
+
 }  // namespace
 
 MemberSession::MemberSession(Dependencies dependencies, MemberOptions options)
@@ -193,7 +204,8 @@ void MemberSession::ReadOffsets(const std::vector<kafka::TopicPartitions>& assig
         [assigned](MemberSession& self, const absl::StatusOr<OffsetsAnswer>& answer) {
           if (self.state_ != State::kSharing) return;
           if (!answer.ok() && !IsPassing(answer.status())) return self.Fail(answer.status());
-          if (!answer.ok() || answer->error != ErrorCode::kNone) {
+          if (!answer.ok() || answer->error != ErrorCode::kNone ||
+              HasPendingOffset(*answer, assigned)) {
             return self.Later(kRetryNs, [assigned](MemberSession& again) {
               if (again.state_ == State::kSharing) again.ReadOffsets(assigned);
             });

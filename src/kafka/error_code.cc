@@ -31,6 +31,9 @@ constexpr std::array kReasons = {
     ReasonRow{base::reason::kDuplicateSequence, ErrorCode::kDuplicateSequence},
     ReasonRow{base::reason::kStaleProducerEpoch, ErrorCode::kInvalidProducerEpoch},
     ReasonRow{base::reason::kUnknownProducer, ErrorCode::kUnknownProducer},
+    // The retry is verified again, and gets the coordinator's error.
+    ReasonRow{base::reason::kTransactionOver, ErrorCode::kNotEnoughReplicas},
+    ReasonRow{base::reason::kInvalidTransactionState, ErrorCode::kInvalidTransactionState},
     ReasonRow{base::reason::kInvalidTopicName, ErrorCode::kInvalidTopic},
     ReasonRow{base::reason::kTopicIsMirror, ErrorCode::kPolicyViolation},
     ReasonRow{base::reason::kTopicExists, ErrorCode::kTopicExists},
@@ -82,6 +85,8 @@ bool IsForGood(ErrorCode code) {
     case ErrorCode::kInvalidRequest:
     case ErrorCode::kPolicyViolation:
     case ErrorCode::kTransactionNotPermitted:
+    case ErrorCode::kInvalidTransactionState:
+    case ErrorCode::kInvalidTransactionTimeout:
     case ErrorCode::kSecurityDisabled:
     case ErrorCode::kLoginFailed:
     case ErrorCode::kUnsupportedCompression:

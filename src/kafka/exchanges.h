@@ -31,6 +31,11 @@ using Exchanges = std::tuple<
     Exchange<DeleteRecordsRequest, DeleteRecordsResponse>,
     Exchange<InitProducerIdRequest, InitProducerIdResponse>,
     Exchange<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>,
+    Exchange<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>,
+    Exchange<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>,
+    Exchange<EndTxnRequest, EndTxnResponse>,
+    Exchange<WriteTxnMarkersRequest, WriteTxnMarkersResponse>,
+    Exchange<TxnOffsetCommitRequest, TxnOffsetCommitResponse>,
     Exchange<DescribeAclsRequest, DescribeAclsResponse>,
     Exchange<CreateAclsRequest, CreateAclsResponse>,
     Exchange<DeleteAclsRequest, DeleteAclsResponse>,
@@ -49,6 +54,9 @@ using Exchanges = std::tuple<
     Exchange<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>,
     Exchange<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
     Exchange<DescribeQuorumRequest, DescribeQuorumResponse>,
+    Exchange<DescribeProducersRequest, DescribeProducersResponse>,
+    Exchange<DescribeTransactionsRequest, DescribeTransactionsResponse>,
+    Exchange<ListTransactionsRequest, ListTransactionsResponse>,
     Exchange<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
     Exchange<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>>;
 static_assert(std::tuple_size_v<Exchanges> == kApis.size(), "each call has its messages");

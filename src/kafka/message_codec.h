@@ -30,6 +30,8 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
 // (kafka_rpc/merge_answers.h), and PLAIN(Name) for each other API.
 // clang-format off
 #define CAIRN_KAFKA_APIS(PLAIN, MERGED) \
+  PLAIN(AddOffsetsToTxn) \
+  PLAIN(AddPartitionsToTxn) \
   PLAIN(AlterConfigs) \
   PLAIN(AlterPartitionReassignments) \
   PLAIN(AlterUserScramCredentials) \
@@ -48,9 +50,12 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(DescribeConfigs) \
   MERGED(DescribeGroups) \
   PLAIN(DescribeLogDirs) \
+  MERGED(DescribeProducers) \
   PLAIN(DescribeQuorum) \
+  PLAIN(DescribeTransactions) \
   PLAIN(DescribeUserScramCredentials) \
   PLAIN(ElectLeaders) \
+  PLAIN(EndTxn) \
   PLAIN(Fetch) \
   PLAIN(FindCoordinator) \
   PLAIN(Heartbeat) \
@@ -61,6 +66,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   MERGED(ListGroups) \
   MERGED(ListOffsets) \
   PLAIN(ListPartitionReassignments) \
+  PLAIN(ListTransactions) \
   PLAIN(Metadata) \
   PLAIN(OffsetCommit) \
   PLAIN(OffsetDelete) \
@@ -69,7 +75,9 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(Produce) \
   PLAIN(SaslAuthenticate) \
   PLAIN(SaslHandshake) \
-  PLAIN(SyncGroup)
+  PLAIN(SyncGroup) \
+  PLAIN(TxnOffsetCommit) \
+  MERGED(WriteTxnMarkers)
 // clang-format on
 
 }  // namespace cairn::kafka

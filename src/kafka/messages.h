@@ -25,6 +25,7 @@
 #include "kafka/messages_partitions.h"
 #include "kafka/messages_produce.h"
 #include "kafka/messages_reassignments.h"
+#include "kafka/messages_transactions.h"
 #include "kafka/messages_users.h"
 
 namespace cairn::kafka {

@@ -30,7 +30,6 @@ constexpr int8_t kMagic = 2;
 
 // Bits of the attributes.
 constexpr uint16_t kCodecBits = 7;
-constexpr uint16_t kTransactional = 1 << 4;
 
 constexpr int32_t kMaxRecords = 1 << 20;  // as log::BatchLimits
 
@@ -47,10 +46,7 @@ std::optional<Refusal> CheckAttributes(uint16_t attributes) {
   if ((attributes & log::kAppendTimeAttribute) != 0) {
     return Refusal{ErrorCode::kInvalidTimestamp, "only the broker can set the log append time"};
   }
-  if ((attributes & kTransactional) != 0) {
-    return Refusal{ErrorCode::kTransactionNotPermitted, "transactions are not supported"};
-  }
-  if ((attributes & ~kCodecBits) != 0) {
+  if ((attributes & ~(kCodecBits | log::kTransactionalAttribute)) != 0) {
     return Refusal{ErrorCode::kInvalidRecord,
                    base::StrCat("unknown attributes of the batch: ", attributes)};
   }
@@ -109,10 +105,24 @@ std::optional<Refusal> DecodeBatch(std::string_view bytes, log::Batch& batch) {
     batch.producer_epoch = Load<int16_t>(bytes, kProducerEpochAt);
     batch.base_sequence = Load<int32_t>(bytes, kBaseSequenceAt);
   }
+  if ((attributes & log::kTransactionalAttribute) != 0) {
+    if (batch.producer_id == log::kNoProducerId) {
+      return Refusal{ErrorCode::kInvalidRecord, "a transactional batch has no producer id"};
+    }
+    batch.transaction.role = log::TransactionRole::kRecords;
+  }
   batch.records.assign(records);
   batch.records_crc = records_crc;
   batch.from_kafka = true;
   return std::nullopt;
+}
+
+std::optional<BatchProducer> TransactionalProducerOf(std::string_view bytes) {
+  if (bytes.size() < kBatchHeaderBytes || Load<int8_t>(bytes, kMagicAt) != kMagic ||
+      (Load<uint16_t>(bytes, kAttributesAt) & log::kTransactionalAttribute) == 0) {
+    return std::nullopt;
+  }
+  return BatchProducer{Load<int64_t>(bytes, kProducerIdAt), Load<int16_t>(bytes, kProducerEpochAt)};
 }
 
 void EncodeBatchHeader(const log::EntryHeader& entry, char* to) {
@@ -121,13 +131,14 @@ void EncodeBatchHeader(const log::EntryHeader& entry, char* to) {
                  static_cast<uint32_t>(kBatchHeaderBytes - kLeaderEpochAt) + entry.body_bytes);
   StoreBigEndian(to + kLeaderEpochAt, entry.term.value());
   StoreBigEndian(to + kMagicAt, kMagic);
-  StoreBigEndian(to + kAttributesAt, entry.attributes);
+  StoreBigEndian(to + kAttributesAt,
+                 static_cast<uint16_t>(entry.attributes & ~log::kHiddenAttribute));
   StoreBigEndian(to + kLastOffsetDeltaAt, entry.record_count - 1);
   StoreBigEndian(to + kBaseTimestampAt, entry.base_timestamp_ms);
   StoreBigEndian(to + kMaxTimestampAt, entry.max_timestamp_ms);
   StoreBigEndian(to + kProducerIdAt, entry.producer_id);
   StoreBigEndian(to + kProducerEpochAt, entry.producer_epoch);
-  StoreBigEndian(to + kBaseSequenceAt, entry.base_sequence);
+  StoreBigEndian(to + kBaseSequenceAt, entry.is_marker() ? log::kNoSequence : entry.base_sequence);
   StoreBigEndian(to + kRecordCountAt, entry.records_left());
   StoreBigEndian(to + kCrcAt,
                  base::CombineCrc32c(base::Crc32c({to + kAttributesAt, kSummedHeaderBytes}),

@@ -23,6 +23,15 @@ inline constexpr size_t kBatchHeaderBytes = 61;
 // all clients count. Returns why the batch is refused, if it is; `batch` is then half filled.
 std::optional<Refusal> DecodeBatch(std::string_view bytes, log::Batch& batch);
 
+struct BatchProducer {
+  int64_t id = log::kNoProducerId;
+  int16_t epoch = log::kNoProducerEpoch;
+
+  friend bool operator==(const BatchProducer&, const BatchProducer&) = default;
+};
+// The producer in the header of a batch, if that is transactional. Checks nothing else.
+std::optional<BatchProducer> TransactionalProducerOf(std::string_view bytes);
+
 // Writes the header of the batch that an entry of kind batch holds: kBatchHeaderBytes, which stand
 // before the entry's body. O(log size): the checksum comes from the entry's.
 void EncodeBatchHeader(const log::EntryHeader& entry, char* to);

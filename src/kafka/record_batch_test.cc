@@ -144,7 +144,6 @@ TEST(RecordBatchTest, RefusesWhatItCannotKeep) {
   EXPECT_EQ(with_attributes(4), ErrorCode::kNone) << "the records are looked at later";
   EXPECT_EQ(with_attributes(5), ErrorCode::kUnsupportedCompression);
   EXPECT_EQ(with_attributes(1 << 3), ErrorCode::kInvalidTimestamp);
-  EXPECT_EQ(with_attributes(1 << 4), ErrorCode::kTransactionNotPermitted);
   EXPECT_EQ(with_attributes(1 << 5), ErrorCode::kInvalidRecord);
 
   for (const int32_t count : {-1, 0, 1, 3, (1 << 20) + 1}) {

@@ -23,13 +23,22 @@ bool IsSoftwareName(std::string_view text) {
 constexpr std::string_view kMetadataVersion = "metadata.version";
 constexpr int16_t kMetadataVersionLevel = 21;
 
-kafka::ApiVersionsResponse List() {
+// With level 2, clients use the transaction protocol of KIP-890.
+constexpr std::string_view kTransactionVersion = "transaction.version";
+constexpr int16_t kTransactionVersionLevel = 2;
+
+kafka::ApiVersionsResponse List(int16_t version) {
   kafka::ApiVersionsResponse response;
   response.supported_features.emplace().push_back(
       {kMetadataVersion, kMetadataVersionLevel, kMetadataVersionLevel});
-  response.features_epoch = 0;
-  response.finalized_features.emplace().push_back(
-      {kMetadataVersion, kMetadataVersionLevel, kMetadataVersionLevel});
+  // Java clients up to 3.7 cannot connect to a broker that supports a level 0.
+  if (version >= 4) {
+    response.supported_features->push_back({kTransactionVersion, 0, kTransactionVersionLevel});
+  }
+  response.features_epoch = 1;
+  response.finalized_features.emplace() = {
+      {kMetadataVersion, kMetadataVersionLevel, kMetadataVersionLevel},
+      {kTransactionVersion, kTransactionVersionLevel, kTransactionVersionLevel}};
   for (const ServedApi& one : ServedApis()) {
     response.apis.push_back({.key = static_cast<int16_t>(one.key),
                              .min = one.told_min_version,
@@ -48,11 +57,11 @@ void Handle(const Services& /*services*/, const CallPtr& call, kafka::ApiVersion
     return call->Answer(response);
   }
   call->broker_view() = BrokerViewFor(request.software);
-  call->Answer(List());
+  call->Answer(List(call->header().version));
 }
 
 void AnswerUnknownVersion(const CallPtr& call) {
-  kafka::ApiVersionsResponse response = List();
+  kafka::ApiVersionsResponse response = List(0);
   response.error = Code(kafka::ErrorCode::kUnsupportedVersion);
   call->AnswerInVersion(0, response);
 }

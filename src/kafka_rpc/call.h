@@ -21,6 +21,7 @@
 #include "kafka_rpc/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
 #include "kafka_rpc/refused_partitions.h"
+#include "kafka_rpc/verified_partitions.h"
 
 namespace cairn::kafka_rpc {
 
@@ -49,6 +50,8 @@ class CallOwner {
   virtual KafkaObserver& observer() = 0;     // any thread
 
   BrokerView broker_view = BrokerView::kEachNode;  // applies to clients of a gateway
+  transactions::Origin origin;
+  VerifiedPartitions verified;  // any thread
 };
 
 // Belongs to the connection's loop but for what is marked.
@@ -79,6 +82,8 @@ class Call : public std::enable_shared_from_this<Call> {
   int64_t start_ns() const { return start_ns_; }
   size_t size_bytes() const { return frame_.size(); }
   RefusedPartitions& refused() const { return owner_->refused(); }
+  VerifiedPartitions& verified() const { return owner_->verified; }
+  const transactions::Origin& origin() const { return owner_->origin; }
 
   // Tells the log and the metrics that `about`, a topic or a partition, is refused for good. Errors
   // that pass by themselves, or that the client expects, are left out.

@@ -45,7 +45,8 @@ Connection::Connection(const Context& context, std::unique_ptr<env::Connection> 
       login_(context.services.guards.logins, client_->address()),
       fetch_waits_(std::make_shared<FetchWaits>(context.loop)) {}
 
-void Connection::Start(std::string received) {
+void Connection::Start(std::string received, int64_t opened_ns) {
+  origin = context_.services.transactions.NewOrigin(opened_ns);
   buffer_ = std::move(received);
   end_ = buffer_.size();
   started_ns_ = read_ns_ = now_ns();

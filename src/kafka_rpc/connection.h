@@ -46,8 +46,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   Connection(const Context& context, std::unique_ptr<env::Connection> socket, ClientIdentity client,
              std::shared_ptr<void> place);
 
-  // `received` was read of the socket already.
-  void Start(std::string received);
+  // `received` was read of the socket already. The client opened it at or after `opened_ns`.
+  void Start(std::string received, int64_t opened_ns);
 
   // Closes the connection when nothing has happened on it for too long.
   void Look(int64_t now_ns);

@@ -24,7 +24,7 @@ class Connections {
 
   // Serves a client of which `received` was read already. `place` is let go when it has left.
   void Serve(std::unique_ptr<env::Connection> socket, ClientIdentity client, std::string received,
-             std::shared_ptr<void> place);
+             std::shared_ptr<void> place, int64_t opened_ns);
 
   // Closes each connection when its requests are answered, or after `deadline_ms`; then `done`.
   // Once.

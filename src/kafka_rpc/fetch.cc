@@ -54,6 +54,16 @@ absl::Status RecompressWithin(size_t room, std::vector<log::Entry>& entries) {
   return absl::OkStatus();
 }
 
+// Aborted batches are not sent, so clients need no list of them. A marker takes the place of the
+// last one, or the client would not get past it.
+void DropTransactionGaps(std::vector<log::Entry>& entries, Term term) {
+  if (!entries.empty() && entries.back().header.is_transaction_gap()) {
+    const log::EntryHeader gap = entries.back().header;
+    entries.back() = MakeEndMarker(gap.end_offset() - 1, gap.term == Term() ? term : gap.term);
+  }
+  std::erase_if(entries, [](const log::Entry& entry) { return entry.header.is_transaction_gap(); });
+}
+
 // One running request. It collects the available records. When they are not enough, it waits in its
 // partitions, and collects anew when a partition has more. Belongs to the call's loop, except
 // Collect, which a worker runs while the loop leaves the request alone.
@@ -63,7 +73,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       : services_(services), call_(std::move(call)), request_(std::move(request)) {
     const int64_t wait_ms = std::clamp(request_.max_wait_ms, 0, kMaxFetchWaitMs);
     deadline_ns_ = services_.clock.MonotonicNs() + wait_ms * 1'000'000;
-    TargetFinder finder(services_, call_->client(), security::Action::kConsume);
+    TargetFinder finder(services_, call_->client(), security::Action::kConsume,
+                        IsolationOf(request_));
     const bool by_id = call_->header().version >= kFirstVersionWithIds;
     if (by_id) names_ = services_.topic_ids.Names();
     for (const FetchRequest::Topic& topic : request_.topics) {
@@ -208,7 +219,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     const size_t room = std::min(limit - std::min(limit, bytes_),
                                  static_cast<size_t>(std::max(asked.max_bytes, 0)));
     part.seen = partition.high_watermark();
-    SetEnds(partition.log_start(), part.seen, out);
+    SetEnds(partition, partition.log_start(), part.seen, out);
+    if (reads_committed()) out.aborted.emplace();
     if (part.target.read_replica != NodeId()) out.read_replica = part.target.read_replica.value();
     // The first batch comes whatever its size, or a small limit would stop a consumer for ever.
     if ((bytes_ > 0 && room == 0) || out.read_replica >= 0) {
@@ -236,13 +248,14 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         fetched->from == fetched->high_watermark) {
       fetched->entries.push_back(MakeEndMarker(fetched->from - 1, part.target.leads.term));
     }
+    DropTransactionGaps(fetched->entries, part.target.leads.term);
     if (std::ranges::any_of(fetched->entries, NeedsRecompression)) {
       if (source == broker::ReadSource::kMemory) return false;  // too slow for the loop
       out.error = Code(CodeOf(RecompressWithin(room, fetched->entries)));
       if (out.error != 0) return true;
     }
     part.seen = fetched->entries.empty() ? fetched->from : fetched->high_watermark;
-    SetEnds(fetched->log_start, fetched->high_watermark, out);
+    SetEnds(partition, fetched->log_start, fetched->high_watermark, out);
     const bool no_room =
         bytes_ > 0 && !fetched->entries.empty() &&
         kafka::kBatchHeaderBytes + fetched->entries.front().header.body_bytes > room;
@@ -255,10 +268,18 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     return true;
   }
 
-  static void SetEnds(Offset log_start, Offset high_watermark, FetchResponse::Partition& out) {
+  bool reads_committed() const { return IsolationOf(request_) == broker::Isolation::kCommitted; }
+
+  // `end` is where the log ends for this reader.
+  void SetEnds(const broker::Partition& partition, Offset log_start, Offset end,
+               FetchResponse::Partition& out) const {
+    const broker::LogEnds ends = partition.ends();
+    const bool is_open = ends.last_stable < ends.high_watermark;
+    const Offset high = reads_committed() && is_open ? std::max(end, ends.high_watermark) : end;
+    const Offset stable = !reads_committed() && is_open ? std::min(end, ends.last_stable) : end;
     out.log_start = static_cast<int64_t>(log_start.value());
-    out.high_watermark = static_cast<int64_t>(high_watermark.value());
-    out.stable_offset = out.high_watermark;  // there are no transactions
+    out.high_watermark = static_cast<int64_t>(high.value());
+    out.stable_offset = static_cast<int64_t>(stable.value());
   }
 
   // Sets the stable offset of an answer without a batch, although there may be records that have no
@@ -277,13 +298,13 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
 
   // The end of a log on another node is reported as unknown, not as an old value. With an old
   // value, clients would think that they have read everything.
-  static void SetEndsElsewhere(const Part& part, FetchResponse::Partition& out) {
+  void SetEndsElsewhere(const Part& part, FetchResponse::Partition& out) const {
     broker::Partition& partition = *part.target.partition;
     if (!partition.Find(broker::LogPlace::End()).ok()) {
       out.log_start = out.high_watermark = out.stable_offset = kafka::kNoOffset;
       return;
     }
-    SetEnds(partition.log_start(), partition.high_watermark(), out);
+    SetEnds(partition, partition.log_start(), partition.high_watermark(), out);
     SetStableWithoutBatch(part.asked, out);
   }
 
@@ -337,7 +358,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         uint64_t records = 0;
         uint64_t bytes = 0;
         for (const log::Entry& entry : partition.records->entries) {
-          records += entry.header.records_left();
+          if (!entry.header.is_marker()) records += entry.header.records_left();
           bytes += entry.header.body_bytes;
         }
         if (records > 0) part.target.partition->CountConsumed(records, bytes);
@@ -349,7 +370,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   const Services& services_;
   const CallPtr call_;
   const FetchRequest request_;
-  const RackReads rack_reads_{services_, request_.rack_id};
+  const RackReads rack_reads_{services_, request_.rack_id, IsolationOf(request_)};
   std::shared_ptr<const TopicNames> names_;  // of topics that the request names by id; shared
   std::vector<Part> parts_;                  // in the order of the request
   int64_t deadline_ns_ = 0;

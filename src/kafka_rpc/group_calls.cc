@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/plan/features.h"
 #include "env/host_port.h"
 #include "groups/limits.h"
 #include "kafka_rpc/group_rights.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
+#include "kafka_rpc/transaction_calls.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -21,13 +23,28 @@ using kafka::ErrorCode;
 using kafka::FindCoordinatorRequest;
 using kafka::FindCoordinatorResponse;
 
-constexpr int8_t kGroups = 0;  // transactions have coordinators, too
+// The types of coordinators.
+constexpr int8_t kGroups = 0;
+constexpr int8_t kTransactions = 1;
+
+// librdkafka's transactional producer asks for a group's coordinator three times, and then waits
+// indefinitely unless a connection changes. But it keeps retrying when the named node is the wrong
+// one.
+bool NamesThisNodeDuringElections(const Services& services, Call& call, int8_t type) {
+  const auto view = services.node.metadata();
+  return type == kGroups && call.broker_view() == BrokerView::kOneBroker &&
+         cluster::UsesTransactions(view->metadata);
+}
 
 void FindCoordinator(const Services& services, const Reply<FindCoordinatorResponse>& reply,
-                     FindCoordinatorResponse::Coordinator& row) {
-  const auto fill = [&row, gateway = services.gateway,
+                     int8_t type, FindCoordinatorResponse::Coordinator& row) {
+  const auto fill = [&row, &node = services.node, gateway = services.gateway,
+                     names_this_node = NamesThisNodeDuringElections(services, *reply->call, type),
                      one_broker = SeesOneBroker(services, *reply->call)](
-                        auto& draft, const groups::CoordinatorAddress& found) {
+                        auto& draft, groups::CoordinatorAddress found) {
+    if (found.error == ErrorCode::kCoordinatorNotAvailable && names_this_node) {
+      found = {.node = node.id(), .address = node.AddressOf(node.id())};
+    }
     row.error = Code(found.error);
     if (found.error != ErrorCode::kNone) return;
     auto address = gateway != nullptr ? gateway->advertised : env::ParseHostPort(found.address);
@@ -36,6 +53,7 @@ void FindCoordinator(const Services& services, const Reply<FindCoordinatorRespon
     row.host = draft.Keep(address->host);
     row.port = address->port;
   };
+  if (type == kTransactions) return services.transactions.Locate(row.key, reply.Part(fill));
   services.groups.Locate(row.key, reply.Part(fill));
 }
 
@@ -110,15 +128,20 @@ void Handle(const Services& services, const CallPtr& call, FindCoordinatorReques
   for (const std::string_view key : request.keys)
     reply->response.coordinators.emplace_back().key = key;
   for (auto& row : reply->response.coordinators) {
-    if (request.type != kGroups) {
-      row.error = Code(ErrorCode::kTransactionNotPermitted);
-      row.error_text = "transactions are not supported";
+    if (request.type == kTransactions && !row.key.empty()) {
+      if (!MaySeeTransaction(*call, row.key)) {
+        row.error = Code(ErrorCode::kTransactionNotPermitted);
+      } else {
+        FindCoordinator(services, reply, kTransactions, row);
+      }
+    } else if (request.type != kGroups) {
+      row.error = Code(ErrorCode::kInvalidRequest);
     } else if (row.key.empty()) {
       row.error = Code(ErrorCode::kInvalidGroupId);
     } else if (!MaySeeGroup(*call, row.key)) {
       row.error = Code(ErrorCode::kGroupNotPermitted);
     } else {
-      FindCoordinator(services, reply, row);
+      FindCoordinator(services, reply, kGroups, row);
     }
   }
 }

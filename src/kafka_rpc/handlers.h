@@ -67,6 +67,8 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::OffsetCommitRequest& request);
 void Handle(const Services& services, const CallPtr& call, kafka::OffsetFetchRequest request);
 void Handle(const Services& services, const CallPtr& call, kafka::OffsetDeleteRequest request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::TxnOffsetCommitRequest& request);
 // producer_ids.cc
 void Handle(const Services& services, const CallPtr& call, kafka::InitProducerIdRequest request);
 // quorum.cc
@@ -91,6 +93,21 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::SaslAuthenticateRequest& request);
 // topics.cc
 void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRequest request);
+// transaction_calls.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::AddPartitionsToTxnRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::AddOffsetsToTxnRequest& request);
+void Handle(const Services& services, const CallPtr& call, const kafka::EndTxnRequest& request);
+// transaction_lists.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeProducersRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeTransactionsRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ListTransactionsRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::WriteTxnMarkersRequest& request);
 // users.cc
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeClientQuotasRequest& request);

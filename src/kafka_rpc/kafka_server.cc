@@ -22,13 +22,15 @@ Services WithGateway(Services services, const std::optional<Gateway>& gateway) {
 
 }  // namespace
 
-KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups, env::Clock& clock,
+KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups,
+                         transactions::TransactionService& transactions, env::Clock& clock,
                          KafkaObserver& observer, KafkaServerOptions options)
     : options_(std::move(options)),
       workers_("cairn-kafka-job", options_.workers, kMaxQueuedJobs),
       topic_ids_(node),
       here_{.node = node,
             .groups = groups,
+            .transactions = transactions,
             .topic_ids = topic_ids_,
             .clock = clock,
             .workers = workers_,
@@ -69,7 +71,8 @@ port::ClientLoops::Options KafkaServer::LoopOptions() {
                         ? ClientIdentity(services_.guards, arrival.socket->peer_address())
                         : ClientIdentity(services_.guards, *arrival.tls);
                 connections_[loop]->Serve(std::move(arrival.socket), std::move(client),
-                                          std::move(arrival.received), std::move(arrival.place));
+                                          std::move(arrival.received), std::move(arrival.place),
+                                          arrival.opened_ns);
               }};
 }
 

@@ -51,7 +51,8 @@ struct KafkaServerOptions {
 class KafkaServer {
  public:
   // The referents outlive the server.
-  KafkaServer(cluster::Node& node, groups::Coordinators& groups, env::Clock& clock,
+  KafkaServer(cluster::Node& node, groups::Coordinators& groups,
+              transactions::TransactionService& transactions, env::Clock& clock,
               KafkaObserver& observer, KafkaServerOptions options);
   // After Stop, and after the node's: it still answers what was accepted.
   ~KafkaServer();

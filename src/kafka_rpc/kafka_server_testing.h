@@ -23,9 +23,11 @@
 #include "env/posix.h"
 #include "env/raw_client_testing.h"
 #include "env/temporary_directory_testing.h"
+#include "groups/call_desk.h"
 #include "kafka/messages.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/kafka_server.h"
+#include "transactions/transaction_service.h"
 
 namespace cairn::kafka_rpc {
 
@@ -176,6 +178,7 @@ class KafkaServerTest : public testing::Test {
       closed.set_value();
     });
     closed.get_future().wait();
+    transactions_->Stop();
     groups_->Stop();
     server_->Stop(5000);
     node_->Stop();
@@ -231,9 +234,26 @@ class KafkaServerTest : public testing::Test {
   std::unique_ptr<cluster::Node> node_;
   env::EventLoop groups_loop_{"test-groups"};
   std::unique_ptr<groups::Coordinators> groups_;
+  std::unique_ptr<transactions::TransactionService> transactions_;
   std::unique_ptr<KafkaServer> server_;
 
  private:
+  // Leads to the coordinators that run at the moment.
+  class GroupRoute final : public groups::CallRoute {
+   public:
+    explicit GroupRoute(KafkaServerTest& test) : test_(test) {}
+    void Carry(const std::string& group, std::string call, int64_t /*timeout_ns*/,
+               groups::CallDone done) override {
+      test_.groups_->Locate(group, [this, bytes = std::move(call),
+                                    then = std::move(done)](const auto& /*found*/) mutable {
+        test_.desk_->Answer(bytes, std::move(then));
+      });
+    }
+
+   private:
+    KafkaServerTest& test_;
+  };
+
   void Serve() {
     groups_ = std::make_unique<groups::Coordinators>(
         groups::Coordinators::Dependencies{.node = *node_,
@@ -246,8 +266,18 @@ class KafkaServerTest : public testing::Test {
                                                  ADD_FAILURE() << partition << " " << why;
                                                }},
         groups::CoordinatorOptions{.group = {.initial_delay_ms = 0}});
-    server_ = std::make_unique<KafkaServer>(*node_, *groups_, env::SystemClock(), observer_,
-                                            KafkaServerOptions{.loops = 2});
+    desk_ = std::make_unique<groups::CallDesk>(*node_, *groups_, disk_);
+    if (transactions_ == nullptr) {
+      transactions_ = std::make_unique<transactions::TransactionService>(
+          transactions::TransactionService::Dependencies{.node = *node_,
+                                                         .groups = group_route_,
+                                                         .executor = groups_loop_,
+                                                         .reader = disk_,
+                                                         .events = nullptr},
+          transactions::TransactionOptions());
+    }
+    server_ = std::make_unique<KafkaServer>(*node_, *groups_, *transactions_, env::SystemClock(),
+                                            observer_, KafkaServerOptions{.loops = 2});
   }
 
   void AcceptNext() {
@@ -258,6 +288,8 @@ class KafkaServerTest : public testing::Test {
     });
   }
 
+  GroupRoute group_route_{*this};
+  std::unique_ptr<groups::CallDesk> desk_;
   env::TemporaryDirectory directory_;
   std::unique_ptr<env::FileSystem> fs_ = env::NewPosixFileSystem();
   std::unique_ptr<env::Listener> listener_;

@@ -57,6 +57,15 @@ inline void Merge(kafka::DeleteRecordsResponse& into, kafka::DeleteRecordsRespon
   MergeTopics(into, from);
 }
 
+inline void Merge(kafka::DescribeProducersResponse& into, kafka::DescribeProducersResponse& from) {
+  MergeTopics(into, from);
+}
+inline void Merge(kafka::WriteTxnMarkersResponse& into, kafka::WriteTxnMarkersResponse& from) {
+  for (size_t i = 0; i < std::min(into.markers.size(), from.markers.size()); ++i) {
+    MergeTopics(into.markers[i], from.markers[i]);
+  }
+}
+
 inline constexpr auto kIsSameGroup = [](const auto& a, const auto& b) {
   return a.group == b.group;
 };

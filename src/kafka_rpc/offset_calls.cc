@@ -11,6 +11,7 @@
 #include "kafka/subscription.h"
 #include "kafka_rpc/group_rights.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/transaction_calls.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -94,6 +95,30 @@ OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, con
   return group;
 }
 
+// Replaces the offsets that an open transaction may still change by an error that clients retry.
+void HidePending(const Call& call, const OffsetFetchRequest::Group& asked,
+                 const GroupTable::Entry& entry, OffsetFetchResponse::Group& group) {
+  for (const auto& [id, producer] : entry.producers) {
+    for (const auto& [place, offset] : producer.pending) {
+      if (!call.client().May(security::Action::kDescribe, place.first)) continue;
+      auto topic = std::ranges::find(group.topics, place.first, &OffsetFetchResponse::Topic::name);
+      if (topic == group.topics.end()) {
+        if (asked.topics) continue;
+        topic = group.topics.insert(topic, {.name = place.first});
+      }
+      const OffsetFetchResponse::Partition unstable{
+          .partition = place.second, .metadata = "", .error = Code(ErrorCode::kUnstableOffsets)};
+      const auto row = std::ranges::find(topic->partitions, place.second,
+                                         &OffsetFetchResponse::Partition::partition);
+      if (row != topic->partitions.end()) {
+        *row = unstable;
+      } else if (!asked.topics) {
+        topic->partitions.push_back(unstable);
+      }
+    }
+  }
+}
+
 // Before version 8, a request has one group, and its answer is at the top of the response.
 void FlattenOffsets(Draft<OffsetFetchResponse>& draft) {
   if (draft.call->header().version >= 8) return;
@@ -102,16 +127,16 @@ void FlattenOffsets(Draft<OffsetFetchResponse>& draft) {
 }
 
 // What may be committed; the response has the errors of the rest.
+template <typename Request, typename Response>
 std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& call,
-                                          const OffsetCommitRequest& request,
-                                          OffsetCommitResponse& response) {
+                                          const Request& request, Response& response) {
   const auto view = services.node.metadata();
   std::vector<groups::CommittedOffset> offsets;
-  for (const OffsetCommitRequest::Topic& topic : request.topics) {
+  for (const auto& topic : request.topics) {
     const bool allowed = call.client().Check(security::Action::kConsume, topic.name);
     auto& told = response.topics.emplace_back();
     told.name = topic.name;
-    for (const OffsetCommitRequest::Partition& partition : topic.partitions) {
+    for (const auto& partition : topic.partitions) {
       const cluster::Topic* known = FindTopic(*view, topic.name, partition.partition);
       const std::string_view metadata = partition.metadata.value_or("");
       ErrorCode error = ErrorCode::kNone;
@@ -138,9 +163,11 @@ std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& 
 // For all that had no error of its own.
 template <typename Response>
 void SetErrors(Response& response, ErrorCode error) {
+  // As in Kafka, a denied transactional id takes precedence over the errors of the partitions.
+  const bool overrides = error == ErrorCode::kTransactionNotPermitted;
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
-      if (partition.error == 0) partition.error = Code(error);
+      if (overrides || partition.error == 0) partition.error = Code(error);
     }
   }
 }
@@ -183,6 +210,34 @@ void Handle(const Services& services, const CallPtr& call, const OffsetCommitReq
   });
 }
 
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::TxnOffsetCommitRequest& request) {
+  kafka::TxnOffsetCommitResponse response;
+  std::vector<groups::CommittedOffset> offsets = Sift(services, *call, request, response);
+  auto answer = [call, response = std::move(response)](ErrorCode error) mutable {
+    if (ClosesConnection(*call, error)) return;
+    SetErrors(response, TransactionErrorFor(*call, error));
+    call->Answer(response);
+  };
+  if (!MayTransact(*call, request.transaction)) return answer(ErrorCode::kTransactionNotPermitted);
+  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+    return answer(ErrorCode::kGroupNotPermitted);
+  }
+  if (request.group.empty()) return answer(ErrorCode::kInvalidGroupId);
+  // From version 5 on, the request adds its group, and the epoch tells a late copy.
+  const bool adds = call->header().version >= 5;
+  services.transactions.CommitOffsets(
+      {.operation = adds ? transactions::Operation::kAdd : transactions::Operation::kVerify,
+       .id = std::string(request.transaction),
+       .producer = {request.producer, request.epoch},
+       .groups = {std::string(request.group)},
+       .origin = adds ? transactions::Origin() : call->origin()},
+      {.member = std::string(request.member),
+       .instance = std::string(request.instance.value_or("")),
+       .generation = request.generation},
+      std::move(offsets), std::move(answer));
+}
+
 void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest request) {
   if (call->header().version < 8) {
     request.groups = {{.group = request.group, .topics = std::move(request.topics)}};
@@ -192,12 +247,14 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
   reply->response.groups.resize(asked_groups.size());
   for (size_t i = 0; i < asked_groups.size(); ++i) {
     const OffsetFetchRequest::Group& asked = asked_groups[i];
-    const auto done = reply.Part(
-        [&services, &asked, i](auto& draft, const GroupTable::Entry* entry, ErrorCode error) {
-          const auto view = services.node.metadata();
-          draft.response.groups[i] = OffsetsOfGroup(
-              *view, *draft.call, asked, entry == nullptr ? nullptr : &draft.Keep(*entry), error);
-        });
+    const auto done = reply.Part([&services, &asked, i, stable = request.stable](
+                                     auto& draft, const GroupTable::Entry* entry, ErrorCode error) {
+      const auto view = services.node.metadata();
+      if (entry != nullptr) entry = &draft.Keep(*entry);
+      OffsetFetchResponse::Group& group = draft.response.groups[i];
+      group = OffsetsOfGroup(*view, *draft.call, asked, entry, error);
+      if (stable && entry != nullptr) HidePending(*draft.call, asked, *entry, group);
+    });
     services.groups.With(asked.group,
                          [call, &asked, done](Coordinator* coordinator, ErrorCode error) {
                            if (!MaySeeGroup(*call, asked.group))

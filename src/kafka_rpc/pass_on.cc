@@ -33,7 +33,11 @@ std::set<NodeId> LeadersOf(const Services& services, const Request& request) {
   for (const auto& topic : request.topics) {
     const cluster::Topic* const known = view->metadata.FindTopic(topic.name);
     for (const auto& partition : topic.partitions) {
-      AddLeader(services, known, partition.partition, nodes);
+      if constexpr (std::is_integral_v<std::decay_t<decltype(partition)>>) {
+        AddLeader(services, known, partition, nodes);
+      } else {
+        AddLeader(services, known, partition.partition, nodes);
+      }
     }
   }
   return nodes;
@@ -88,6 +92,14 @@ Route RouteOf(const Services& services, const kafka::OffsetForLeaderEpochRequest
 }
 Route RouteOf(const Services& services, const kafka::DeleteRecordsRequest& request) {
   return {LeadersOf(services, request), AnswerMerged<kafka::DeleteRecordsResponse>};
+}
+Route RouteOf(const Services& services, const kafka::DescribeProducersRequest& request) {
+  return {LeadersOf(services, request), AnswerMerged<kafka::DescribeProducersResponse>};
+}
+Route RouteOf(const Services& services, const kafka::WriteTxnMarkersRequest& request) {
+  Route route{.merge = AnswerMerged<kafka::WriteTxnMarkersResponse>};
+  for (const auto& marker : request.markers) route.nodes.merge(LeadersOf(services, marker));
+  return route;
 }
 
 Route RouteOf(const Services& services, const kafka::JoinGroupRequest& request) {

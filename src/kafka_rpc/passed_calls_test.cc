@@ -33,6 +33,7 @@ class PassedCallsTest : public KafkaServerTest {
     env::WorkerPool workers("test-jobs", 1, 16);
     const Services services{.node = *node_,
                             .groups = *groups_,
+                            .transactions = *transactions_,
                             .topic_ids = topic_ids,
                             .clock = env::SystemClock(),
                             .workers = workers,

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,10 +14,13 @@
 #include "base/strings.h"
 #include "broker/batch_rules.h"
 #include "env/host_port.h"
+#include "env/scope.h"
+#include "groups/groups_topic.h"
 #include "kafka/record_batch.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/target.h"
+#include "kafka_rpc/transaction_calls.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -23,6 +28,9 @@ namespace {
 using kafka::ErrorCode;
 using kafka::ProduceRequest;
 using kafka::ProduceResponse;
+
+// From this version on, a transactional batch adds its partition to the transaction.
+constexpr int16_t kFirstVersionThatAdds = 12;
 
 size_t CountPartitions(const ProduceRequest& request) {
   size_t count = 0;
@@ -73,6 +81,13 @@ class Production : public std::enable_shared_from_this<Production> {
       }
     }
     CountDown();
+  }
+
+  // The coordinator has confirmed that the batches belong to this transaction. Before Run.
+  void SetTransaction(const transactions::Request& verified, int64_t number) {
+    transaction_ = number;
+    producer_ = {verified.producer.id, verified.producer.epoch};
+    in_transaction_.insert(verified.partitions.begin(), verified.partitions.end());
   }
 
   // The same error for all partitions.
@@ -128,7 +143,9 @@ class Production : public std::enable_shared_from_this<Production> {
     if (auto refusal = kafka::DecodeBatch(records, batch))
       return Refuse(place, *std::move(refusal));
     // Who has written to a topic of that name goes on counting when it is made anew.
-    batch.may_begin_anywhere = !call_->refused().Has(target.group);
+    // With KIP-890, each transaction begins at sequence 0.
+    const bool begins_at_0 = transaction_ != 0 && call_->header().version >= kFirstVersionThatAdds;
+    batch.may_begin_anywhere = !begins_at_0 && !call_->refused().Has(target.group);
     Store(target, std::move(batch), place);
   }
 
@@ -153,6 +170,21 @@ class Production : public std::enable_shared_from_this<Production> {
   }
 
   void Store(const Target& target, log::Batch batch, Place place) {
+    if (batch.transaction.role != log::TransactionRole::kNone) {
+      if (!request_.transaction) {
+        return Refuse(place, {ErrorCode::kTransactionNotPermitted,
+                              "a transactional batch needs a transactional id"});
+      }
+      if (!in_transaction_.contains(target.group)) {  // its topic was created meanwhile
+        call_->refused().StopPassing(target.group, services_.clock.MonotonicNs());
+        return Refuse(place, {ErrorCode::kNotEnoughReplicas, "the partition is new; try again"});
+      }
+      if (producer_ != kafka::BatchProducer{batch.producer_id, batch.producer_epoch}) {
+        return Refuse(place, {ErrorCode::kInvalidRecord,
+                              "the batches of a request have different producers"});
+      }
+      batch.transaction.number = transaction_;
+    }
     missing_.fetch_add(1, std::memory_order_relaxed);
     if (!target.leads.leads_here) call_->refused().BeginPassing(target.group);
     target.partition->Produce(
@@ -175,7 +207,8 @@ class Production : public std::enable_shared_from_this<Production> {
     RefusedPartitions& refused = call_->refused();
     const int64_t now_ns = services_.clock.MonotonicNs();
     ErrorCode code = CodeOf(why);
-    if (code == ErrorCode::kNotLeader) {
+    if (code == ErrorCode::kNotEnoughReplicas) call_->verified().Clear();
+    if (code == ErrorCode::kNotLeader || code == ErrorCode::kNotEnoughReplicas) {
       refused.StopPassing(group, now_ns);
     } else if (code == ErrorCode::kOutOfOrderSequence && refused.IsBehindRefused(group, now_ns)) {
       code = ErrorCode::kNotLeader;  // the batches before it are on their way again
@@ -244,6 +277,9 @@ class Production : public std::enable_shared_from_this<Production> {
   std::atomic<size_t> missing_{1};       // answers; one is Run's
   std::atomic<bool> failed_{false};
   std::atomic<bool> ended_{false};
+  int64_t transaction_ = 0;  // its number
+  kafka::BatchProducer producer_;
+  std::set<GroupId> in_transaction_;
 };
 
 // Whether the node compresses what it stores in this topic.
@@ -273,33 +309,99 @@ bool TakesLong(const Services& services, const ProduceRequest& request) {
          });
 }
 
+// What to ask the coordinator before the transactional batches of a request are stored. Leaves out
+// the partitions that will be refused anyway.
+transactions::Request VerificationOf(const Services& services, const Call& call,
+                                     const ProduceRequest& request) {
+  const bool adds = call.header().version >= kFirstVersionThatAdds;
+  transactions::Request verify{
+      .operation = adds ? transactions::Operation::kAdd : transactions::Operation::kVerify,
+      .id = std::string(*request.transaction)};
+  const auto view = services.node.metadata();
+  for (const ProduceRequest::Topic& topic : request.topics) {
+    const cluster::Topic* const known = view->metadata.FindTopic(topic.name);
+    if (known == nullptr || !call.client().May(security::Action::kProduce, topic.name) ||
+        !groups::CheckMayWrite(services.node, topic.name).ok()) {
+      continue;
+    }
+    for (const ProduceRequest::Partition& partition : topic.partitions) {
+      const auto number = static_cast<size_t>(partition.partition);
+      const auto producer =
+          kafka::TransactionalProducerOf(partition.records ? partition.records->view : "");
+      if (!producer || number >= known->partitions.size()) continue;
+      verify.producer = {producer->id, producer->epoch};
+      verify.partitions.push_back(known->group(number));
+    }
+  }
+  return verify;
+}
+
+// The requests after this one wait until its batches are handed over, so that they keep their
+// order.
+void RunInOrder(const Services& services, const CallPtr& call,
+                const std::shared_ptr<Production>& production, bool takes_long) {
+  if (!takes_long) {
+    production->Run();
+    return call->AllowNext();
+  }
+  call->HoldNext();
+  const bool queued = services.workers.Submit([call, production] {
+    production->Run();
+    call->loop().Post([call] { call->AllowNext(); });
+  });
+  if (queued) return;
+  call->AllowNext();
+  production->RefuseAll(ErrorCode::kRequestTimedOut, "the node is overloaded; try again");
+}
+
+void VerifyAndRun(const Services& services, const CallPtr& call,
+                  const std::shared_ptr<Production>& production,
+                  const transactions::Request& verify, bool takes_long) {
+  if (const int64_t number = call->verified().Find(verify); number != 0) {
+    production->SetTransaction(verify, number);
+    return RunInOrder(services, call, production, takes_long);
+  }
+  call->HoldNext();
+  services.transactions.Ask(
+      verify, env::On(call->loop(), [&services, call, production, verify,
+                                     takes_long](const transactions::Answer& answer) {
+        if (answer.error == ErrorCode::kNone) {
+          if (verify.operation == transactions::Operation::kAdd)
+            call->verified().Add(verify, answer.number);
+          production->SetTransaction(verify, answer.number);
+          return RunInOrder(services, call, production, takes_long);
+        }
+        // The batches behind these get an error that the client retries.
+        for (const GroupId partition : verify.partitions) {
+          call->refused().StopPassing(partition, services.clock.MonotonicNs());
+        }
+        production->RefuseAll(TransactionErrorFor(*call, answer.error),
+                              "the transaction coordinator has not confirmed these partitions");
+        call->AllowNext();
+      }));
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest request) {
-  const bool transactional = request.transaction.has_value();
+  const bool may_transact = !request.transaction || MayTransact(*call, *request.transaction);
+  std::optional<transactions::Request> verify;
+  if (request.transaction && may_transact) verify = VerificationOf(services, *call, request);
   const int16_t acks = request.acks;
   const bool takes_long = TakesLong(services, request);
   const auto production = std::make_shared<Production>(services, call, std::move(request));
-  if (transactional) {
+  if (!may_transact) {
     return production->RefuseAll(ErrorCode::kTransactionNotPermitted,
-                                 "transactions are not supported");
+                                 "no permission to produce with this transactional id");
   }
   // One acknowledgement is as good as all: the leader waits for a majority.
   if (acks < -1 || acks > 1) {
     return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
   }
   production->ExpireInTime();
-  if (!takes_long) return production->Run();
-  // What follows waits, so that batches keep their order.
-  call->HoldNext();
-  const bool queued = services.workers.Submit([call, production] {
-    production->Run();
-    call->loop().Post([call] { call->AllowNext(); });
-  });
-  if (!queued) {
-    call->AllowNext();
-    production->RefuseAll(ErrorCode::kRequestTimedOut, "the node is overloaded; try again");
-  }
+  if (!verify || verify->partitions.empty())
+    return RunInOrder(services, call, production, takes_long);
+  VerifyAndRun(services, call, production, *verify, takes_long);
 }
 
 }  // namespace cairn::kafka_rpc

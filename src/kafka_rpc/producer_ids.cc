@@ -1,5 +1,7 @@
 // InitProducerId: ids that make retries recognisable.
+#include "base/strings.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/transaction_calls.h"
 
 namespace cairn::kafka_rpc {
 
@@ -14,14 +16,34 @@ void Refuse(const CallPtr& call, ErrorCode code) {
   call->Answer(response);
 }
 
+void InitTransactional(const Services& services, const CallPtr& call,
+                       const kafka::InitProducerIdRequest& request) {
+  transactions::Request init{.operation = transactions::Operation::kInit,
+                             .id = std::string(*request.transaction),
+                             .producer = {request.producer_id, request.producer_epoch},
+                             .timeout_ms = request.transaction_ms};
+  // A late copy would fence the running producer. With a producer id, the epoch tells one.
+  if (request.producer_id < 0) init.origin = call->origin();
+  AskCoordinator(
+      services, call, std::move(init),
+      [call, id = *request.transaction,
+       longest_ms =
+           services.transactions.options().max_timeout_ms](const transactions::Answer& answer) {
+        if (answer.error == ErrorCode::kInvalidTransactionTimeout) {
+          call->NoteRefused(
+              id, {answer.error, base::StrCat("transaction.timeout.ms must be 1 to ", longest_ms,
+                                              "; see --transaction-max-timeout-ms")});
+        }
+        call->Answer(InitProducerIdResponse{.error = Code(answer.error),
+                                            .producer_id = answer.producer.id,
+                                            .producer_epoch = answer.producer.epoch});
+      });
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::InitProducerIdRequest request) {
-  if (request.transaction) {
-    call->NoteRefused(*request.transaction,
-                      {ErrorCode::kTransactionNotPermitted, "transactions are not supported"});
-    return Refuse(call, ErrorCode::kTransactionNotPermitted);
-  }
+  if (request.transaction) return InitTransactional(services, call, request);
   const bool queued = services.workers.Submit([&services, call] {
     if (!call->client().MayProduceSomewhere()) {
       return Refuse(call, ErrorCode::kClusterNotPermitted);

@@ -67,7 +67,7 @@ void RackReads::Route(std::string_view topic, const kafka::FetchRequest::Partiti
     if (!start.ok() || offset >= *start) return;
   }
   auto remote = services_.node.FindPartition(topic, PartitionId(asked.partition),
-                                             cluster::ReadsFrom::kLeader);
+                                             cluster::ReadsFrom::kLeader, isolation_);
   if (!remote.ok()) {
     target.error = kafka::CodeOf(remote.status());
     return;

@@ -18,8 +18,10 @@ namespace cairn::kafka_rpc {
 class RackReads {
  public:
   // Both outlive it. `rack` is the client's; empty: it names none.
-  RackReads(const Services& services, std::string_view rack)
-      : services_(services), rack_(services.gateway == nullptr ? rack : std::string_view()) {}
+  RackReads(const Services& services, std::string_view rack, broker::Isolation isolation)
+      : services_(services),
+        rack_(services.gateway == nullptr ? rack : std::string_view()),
+        isolation_(isolation) {}
 
   // Amends what TargetFinder found for the partition of `topic` that is `asked` for.
   void Route(std::string_view topic, const kafka::FetchRequest::Partition& asked,
@@ -34,6 +36,7 @@ class RackReads {
 
   const Services& services_;
   const std::string_view rack_;
+  const broker::Isolation isolation_;
 };
 
 }  // namespace cairn::kafka_rpc

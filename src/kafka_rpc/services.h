@@ -11,6 +11,7 @@
 #include "kafka_rpc/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
 #include "kafka_rpc/topic_ids.h"
+#include "transactions/transaction_service.h"
 
 namespace cairn::kafka_rpc {
 
@@ -18,6 +19,7 @@ namespace cairn::kafka_rpc {
 struct Services {
   cluster::Node& node;
   groups::Coordinators& groups;
+  transactions::TransactionService& transactions;
   TopicIds& topic_ids;
   env::Clock& clock;
   env::Workers& workers;  // for what reads the disk or takes a millisecond

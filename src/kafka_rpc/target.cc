@@ -44,7 +44,8 @@ Target TargetFinder::Find(int32_t partition, int32_t epoch) const {
   }
   auto found = services_.node.FindPartition(
       name_, PartitionId(partition),
-      services_.gateway != nullptr ? cluster::ReadsFrom::kLeader : cluster::ReadsFrom::kAnyReplica);
+      services_.gateway != nullptr ? cluster::ReadsFrom::kLeader : cluster::ReadsFrom::kAnyReplica,
+      isolation_);
   const auto view = services_.node.metadata();
   const cluster::Topic* topic = view->metadata.FindTopic(name_);
   if (!found.ok() || topic == nullptr) {

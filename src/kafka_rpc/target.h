@@ -32,12 +32,22 @@ struct Target {
   kafka::Tagged<kafka::CurrentLeader> CurrentLeader() const;
 };
 
+// The isolation of a Fetch or ListOffsets request.
+template <typename Request>
+broker::Isolation IsolationOf(const Request& request) {
+  if constexpr (requires { request.isolation; }) {
+    if (request.isolation == 1) return broker::Isolation::kCommitted;
+  }
+  return broker::Isolation::kUncommitted;
+}
+
 // Looks at the partitions of one topic after the other, and asks for the right once for each.
 class TargetFinder {
  public:
   // All outlive it.
-  TargetFinder(const Services& services, const ClientIdentity& client, security::Action action)
-      : services_(services), client_(client), action_(action) {}
+  TargetFinder(const Services& services, const ClientIdentity& client, security::Action action,
+               broker::Isolation isolation = broker::Isolation::kUncommitted)
+      : services_(services), client_(client), action_(action), isolation_(isolation) {}
 
   void SetTopic(std::string_view name);
   // `epoch` is the leader's as the client knows it; -1 when it does not say.
@@ -47,6 +57,7 @@ class TargetFinder {
   const Services& services_;
   const ClientIdentity& client_;
   const security::Action action_;
+  const broker::Isolation isolation_;
   std::string_view name_;
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kTopicNotPermitted;
 };

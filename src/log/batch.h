@@ -24,6 +24,31 @@ inline constexpr int64_t kUnknownTimestampMs = std::numeric_limits<int64_t>::min
 inline constexpr int64_t kNoRecordTimestampMs = -1;
 // Batch::append_time among the attributes of an entry, and of a Kafka record batch.
 inline constexpr uint16_t kAppendTimeAttribute = 1 << 3;
+// The batch belongs to a transaction, or is the marker that ends one (transaction_marker.h).
+inline constexpr uint16_t kTransactionalAttribute = 1 << 4;
+inline constexpr uint16_t kMarkerAttribute = 1 << 5;
+// cairn's own, in reads and in the archive: readers of committed records do not get this batch.
+inline constexpr uint16_t kHiddenAttribute = 1 << 14;
+
+// What a batch does in a transaction.
+enum class TransactionRole : uint8_t {
+  kNone = 0,
+  kRecords = 1,
+  // Requests for a marker. They have no records; the partition builds the marker.
+  kCommit = 2,
+  kAbort = 3,
+  kAbortHanging = 4,  // of a transaction that no coordinator knows
+};
+
+struct BatchTransaction {
+  TransactionRole role = TransactionRole::kNone;
+  // The coordinator's count of the producer's transactions. With kAbortHanging: the transaction's
+  // first offset.
+  int64_t number = 0;
+  int32_t coordinator_epoch = 0;  // of a marker
+
+  bool is_marker() const { return role > TransactionRole::kRecords; }
+};
 
 // A batch that has no place in a log yet. `records` is the records section (records.h), compressed
 // as a whole by `codec`. Timestamps are milliseconds since the Unix epoch; each record's own is a
@@ -53,6 +78,7 @@ struct Batch {
   bool append_time = false;
   // Whose work it is, when that is traced: sampled, or nothing. Never stored.
   base::TraceContext trace = {};
+  BatchTransaction transaction = {};
 };
 
 }  // namespace cairn::log

@@ -145,6 +145,9 @@ Entry MakeBatchEntry(Batch batch, Index index, Term term, Offset base_offset) {
   if (batch.append_time && batch.removed < batch.record_count) {
     header.attributes |= kAppendTimeAttribute;
   }
+  if (batch.transaction.role != TransactionRole::kNone)
+    header.attributes |= kTransactionalAttribute;
+  if (batch.transaction.is_marker()) header.attributes |= kMarkerAttribute;
   header.term = term;
   header.index = index;
   header.base_offset = base_offset;

@@ -46,6 +46,12 @@ struct EntryHeader {
   Codec codec() const { return static_cast<Codec>(attributes & 7); }
   bool append_time() const { return (attributes & kAppendTimeAttribute) != 0; }
   uint32_t records_left() const { return record_count - removed; }
+  // True for markers, too.
+  bool transactional() const { return (attributes & kTransactionalAttribute) != 0; }
+  bool is_marker() const { return (attributes & kMarkerAttribute) != 0; }
+  bool hidden() const { return (attributes & kHiddenAttribute) != 0; }
+  // It stands for a marker or an aborted batch, in a read or a backup.
+  bool is_transaction_gap() const { return hidden() && hollow(); }
   // A batch without a record: it has no body, and still takes its offsets.
   bool hollow() const { return kind == EntryKind::kBatch && removed == record_count; }
   // First index behind the entry.

@@ -103,6 +103,9 @@ absl::Status LogCleaning::ReadKeys() {
 
 // False when there is no room for all of its keys.
 absl::StatusOr<bool> LogCleaning::NoteKeys(const Entry& batch) {
+  // The key of a marker is not an application's key.
+  if (batch.header.is_marker()) last_record_ = batch.header.base_offset;
+  if (batch.header.is_marker() || IsAborted(batch.header, plan_.aborted)) return true;
   bool noted = true;
   // Every pass takes at least one batch, or compaction would never get past a large one.
   const auto limit = keys_.size() == 0 ? KeyOffsets::Limit::kIgnored : KeyOffsets::Limit::kApplies;
@@ -151,6 +154,31 @@ bool LogCleaning::Stays(const KeyedRecord& record) const {
   return record.has_value || record.offset >= plan_.deletions_before;
 }
 
+bool LogCleaning::MarkerStays(Offset offset) const {
+  return offset >= plan_.markers_before || offset == last_record_ ||
+         std::ranges::binary_search(plan_.last_markers, offset);
+}
+
+absl::StatusOr<bool> LogCleaning::Changes(const Entry& batch) const {
+  if (batch.header.base_offset >= end_) return false;
+  if (batch.header.is_marker()) return !MarkerStays(batch.header.base_offset);
+  if (batch.header.transactional()) return true;
+  bool loses = false;
+  CAIRN_RETURN_IF_ERROR(
+      ForEachRecord(batch, [&](const KeyedRecord& record) { loses = loses || !Stays(record); }));
+  return loses;
+}
+
+absl::StatusOr<Entry> LogCleaning::Clean(const Entry& batch) const {
+  const EntryHeader& header = batch.header;
+  if (header.base_offset >= end_) return batch;
+  if (header.is_marker() && MarkerStays(header.base_offset)) return batch;
+  if (header.is_marker() || IsAborted(header, plan_.aborted)) return Bodiless(Hollowed(header));
+  Entry plain = batch;
+  plain.header.attributes &= static_cast<uint16_t>(~kTransactionalAttribute);
+  return Thin(plain, [this](const KeyedRecord& record) { return Stays(record); });
+}
+
 // ---- the new files ----
 
 absl::Status LogCleaning::Look(const Segment& segment) {
@@ -165,10 +193,8 @@ absl::Status LogCleaning::Look(const Segment& segment) {
   next_offset_ = batches.empty() ? end : batches.back().header.end_offset();
   for (const Entry& batch : batches) {
     read_bytes_ += batch.size_bytes();
-    bool loses = false;
-    CAIRN_RETURN_IF_ERROR(
-        ForEachRecord(batch, [&](const KeyedRecord& record) { loses = loses || !Stays(record); }));
-    if (!loses) continue;
+    CAIRN_ASSIGN_OR_RETURN(const bool changes, Changes(batch));
+    if (!changes) continue;
     looks_ = false;
     return absl::OkStatus();
   }
@@ -199,8 +225,7 @@ absl::Status LogCleaning::CopyEntries(const Sources& sources) {
       read_bytes_ += entry.size_bytes();
       Entry kept = entry;
       if (entry.header.kind == EntryKind::kBatch && !entry.header.hollow()) {
-        CAIRN_ASSIGN_OR_RETURN(
-            kept, Thin(entry, [this](const KeyedRecord& record) { return Stays(record); }));
+        CAIRN_ASSIGN_OR_RETURN(kept, Clean(entry));
         removed_records_ += entry.header.records_left() - kept.header.records_left();
       }
       if (!FitsRun(kept.header) || !ContinuesRun(run_, kept.header)) TakeRun(entries);

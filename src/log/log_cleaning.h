@@ -14,6 +14,7 @@
 //
 // Invariant: every entry keeps its index, term, offsets and producer. Invariant: behind every
 // offset below end() there is a record below end(), so that readers get on.
+// Invariant: below end(), aborted batches are empty and committed ones are not transactional.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "env/file_system.h"
+#include "log/aborted_transactions.h"
 #include "log/batch_thinning.h"
 #include "log/key_offsets.h"
 #include "log/log.h"
@@ -44,6 +46,11 @@ struct CleaningPlan {
   // Retention removes a file when its newest record has expired. So a file takes in no neighbour
   // whose records are more than this much younger than the file.
   int64_t merge_span_ms = INT64_MAX;
+  // Every transaction with a batch before `limit` has ended. These were aborted.
+  SharedAborted aborted = nullptr;
+  // Transaction markers may go below this offset, except the last one of each producer.
+  Offset markers_before = {};
+  std::vector<Offset> last_markers = {};  // sorted
 };
 
 class LogCleaning {
@@ -86,6 +93,10 @@ class LogCleaning {
   absl::StatusOr<bool> NoteKeys(const Entry& batch);
   void ChooseSources();
   bool Stays(const KeyedRecord& record) const;
+  bool MarkerStays(Offset offset) const;
+  // Whether Clean would change the batch.
+  absl::StatusOr<bool> Changes(const Entry& batch) const;
+  absl::StatusOr<Entry> Clean(const Entry& batch) const;
   // Finds out whether the segment loses records.
   absl::Status Look(const Segment& segment);
   absl::Status BeginFile(const Sources& sources);

@@ -99,7 +99,7 @@ class LogCleaningTest : public LogTest {
   Offset Sealed() const { return log_->sealed_segments().back()->end_offset(); }
 
   // One pass over all that is sealed.
-  absl::Status Clean(CleaningPlan plan = {}) { return Clean(*fs_, plan); }
+  absl::Status Clean(const CleaningPlan& plan = {}) { return Clean(*fs_, plan); }
   absl::Status Clean(env::FileSystem& fs, CleaningPlan plan = {}) {
     plan.clean = clean_;
     plan.last_record = last_record_;

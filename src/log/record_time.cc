@@ -12,6 +12,7 @@ absl::StatusOr<std::optional<Offset>> FirstRecordAt(const Entry& entry, int64_t 
                                                     Offset from) {
   const EntryHeader& header = entry.header;
   if (header.max_timestamp_ms < timestamp_ms || header.end_offset() <= from) return std::nullopt;
+  if (header.is_marker()) return std::nullopt;
   std::string scratch;
   CAIRN_ASSIGN_OR_RETURN(const std::string_view records, UncompressedRecords(entry, scratch));
   RecordsReader reader(records, header.base_timestamp_ms);

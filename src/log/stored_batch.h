@@ -14,6 +14,10 @@ struct StoredBatch {
   uint64_t deletions_before = 0;  // compaction may have dropped tombstones before this offset
   uint64_t high_watermark = 0;    // when the batch was read
 
+  // An empty batch in a read stands for a transaction marker or an aborted batch.
+  bool is_transaction_gap() const { return batch.removed == batch.record_count; }
+  // Compaction has removed some of its records.
+  bool is_thinned() const { return batch.removed > 0 && !is_transaction_gap(); }
   uint64_t end_offset() const { return base_offset + batch.record_count; }
 };
 

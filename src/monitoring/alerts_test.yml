@@ -112,3 +112,18 @@ tests:
             exp_annotations:
               summary: a needs a new revocation list of old (for the server side)
               runbook: docs/ops/runbook.md#cairnrevocationlistexpires
+
+  - interval: 1m
+    input_series:
+      - series: 'cairn_partition_oldest_transaction_seconds{instance="a", topic="orders", partition="1"}'
+        values: '0+60x30'
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: CairnTransactionOpenLong
+      - eval_time: 25m
+        alertname: CairnTransactionOpenLong
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, topic: orders, partition: "1" }
+            exp_annotations:
+              summary: a transaction in orders/1 has been open for 25m 0s
+              runbook: docs/ops/runbook.md#cairntransactionopenlong

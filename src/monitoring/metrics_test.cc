@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cairn/transactions.h"
 #include "env/raw_client_testing.h"
 #include "monitoring/group_client_testing.h"
 #include "monitoring/scrape_testing.h"
@@ -113,6 +114,21 @@ class MetricsTest : public SecureFixture {
 
 class AllMetricsTest : public MetricsTest {
  protected:
+  void MakeTransaction() {
+    SetPolicy(
+        "p, alice, *, consume, allow\np, alice, transaction:t, produce, allow\np, alice, default, "
+        "produce, allow\n");
+    server_->Reload(Config());
+    const security::TlsFiles alice = Issue(ClientRequest("alice"));
+    const auto client = Client::Create(
+        {.address = server_->address(), .tls = {alice.authorities, alice.certificate, alice.key}});
+    ASSERT_TRUE(Await([&] {
+      const auto producer = TransactionalProducer::Create(client.value(), {.id = "t"});
+      return producer.ok() && (*producer)->Produce("default", {.value = ""}).ok() &&
+             (*producer)->Commit().ok();
+    }));
+  }
+
   ServerConfig Config() override {
     ServerConfig config = MetricsTest::Config();
     config.passwords = true;  // beside certificates
@@ -125,6 +141,7 @@ TEST_F(AllMetricsTest, ShowsEveryMetricOfTheTable) {
   ASSERT_TRUE(
       Await([&] { return Now()[monitoring::OfPartition("cairn_partition_consumers")] == 1; }));
   MakeGroup();
+  MakeTransaction();
   // The store is asked first.
   const MetricSpec& archived = telemetry::SpecOf(telemetry::Metric::kArchiveBytes);
   EXPECT_TRUE(Await([&] { return Now().Shows(archived); }));

@@ -51,7 +51,7 @@ uint64_t FollowerLagBytes(const ReplicaStatus& status) {
 
 void AddPartition(Samples& samples, const broker::HostedReplica& hosted,
                   const ReplicaStatus& status, const rpc::ConsumerLags& consumers,
-                  const cluster::ArchiveService::Archived& archived) {
+                  const cluster::ArchiveService::Archived& archived, int64_t now_ms) {
   const std::string partition = std::to_string(hosted.spec.partition.value());
   const auto add = [&](Metric metric, auto value) {
     samples.Add(metric, value, {hosted.spec.topic.name, partition});
@@ -65,6 +65,12 @@ void AddPartition(Samples& samples, const broker::HostedReplica& hosted,
   add(Metric::kRaftFollowerLagBytes, FollowerLagBytes(status));
   const auto log = hosted.replica->log();
   add(Metric::kHighWatermark, hosted.partition->high_watermark().value());
+  if (hosted.partition->has_transactions()) {
+    const auto oldest = hosted.partition->oldest_transaction();
+    const int64_t age_ms = oldest ? std::max<int64_t>(0, now_ms - oldest->started_ms) : 0;
+    add(Metric::kLastStableOffset, hosted.partition->ends().last_stable.value());
+    add(Metric::kOldestTransaction, static_cast<double>(age_ms) / 1e3);
+  }
   add(Metric::kLogStart, log->start_offset().value());
   add(Metric::kLogEnd, log->end_offset().value());
   add(Metric::kLogSize, log->size_bytes());
@@ -87,7 +93,7 @@ void AddPartition(Samples& samples, const broker::HostedReplica& hosted,
 
 void AddPartitions(Samples& samples, const broker::ReplicaHost& host,
                    const rpc::ConsumerLags& consumers,
-                   const cluster::ArchiveService::Archived& archived) {
+                   const cluster::ArchiveService::Archived& archived, int64_t now_ms) {
   std::map<std::string_view, uint64_t> roles = {
       {"leader", 0}, {"candidate", 0}, {"follower", 0}, {kClosed, 0}};
   uint64_t without_leader = 0;
@@ -97,7 +103,7 @@ void AddPartitions(Samples& samples, const broker::ReplicaHost& host,
     if (status.leader.value() == 0) ++without_leader;
     if (hosted->damaged()) ++damaged;
     if (samples.AdmitPartition()) {
-      AddPartition(samples, *hosted, status, consumers, archived);
+      AddPartition(samples, *hosted, status, consumers, archived, now_ms);
     }
   }
   for (const auto& [role, count] : roles) samples.Add(Metric::kReplicas, count, {role});
@@ -145,7 +151,7 @@ void AddPeers(Samples& samples, const consensus::PeerCounters& counters) {
 
 void AddNodeMetrics(Samples& samples, cluster::Node& node, const rpc::ConsumerLags& consumers,
                     const cluster::ArchiveService::Archived& archived) {
-  AddPartitions(samples, node.host(), consumers, archived);
+  AddPartitions(samples, node.host(), consumers, archived, node.clock().WallMs());
   AddController(samples, node.ControllerStatus());
   AddCounters(samples, node.host().counters());
   samples.Add(Metric::kDiskFull, node.host().disk_full() ? 1.0 : 0.0);

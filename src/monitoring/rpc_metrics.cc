@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/groups.pb.h"
+#include "cairn/v1/transactions.pb.h"
 #include "log/v1/log.pb.h"
 
 namespace cairn::monitoring {
@@ -15,7 +16,7 @@ RpcMetrics::RpcMetrics(rpc::RpcObserver& next) : next_(next) {
   // One message of each file leads to the file's service, without the large headers of gRPC.
   for (const auto* message :
        {logapi::v1::Record::descriptor(), cairn::v1::TopicSettings::descriptor(),
-        cairn::v1::GroupOffset::descriptor()}) {
+        cairn::v1::GroupOffset::descriptor(), cairn::v1::Transaction::descriptor()}) {
     const google::protobuf::ServiceDescriptor& service = *message->file()->service(0);
     for (int i = 0; i < service.method_count(); ++i) {
       methods_.emplace_back(base::StrCat("/", service.full_name(), "/", service.method(i)->name()));

@@ -22,13 +22,13 @@ class ClientLoops::Loop {
   size_t size() const { return size_->load(std::memory_order_relaxed); }
 
   // Any thread.
-  void Take(int descriptor, std::string peer, std::string first_bytes) {
+  void Take(int descriptor, std::string peer, std::string first_bytes, int64_t opened_ns) {
     ++*size_;
     // The last holder releases the slot, wherever the connection ends.
     std::shared_ptr<void> place(nullptr, [size = size_](void*) { --*size; });
-    events.Post([this, descriptor, peer = std::move(peer), first_bytes = std::move(first_bytes),
-                 place = std::move(place)]() mutable {
-      Adopt(descriptor, peer, std::move(first_bytes), std::move(place));
+    events.Post([this, descriptor, opened_ns, peer = std::move(peer),
+                 first_bytes = std::move(first_bytes), place = std::move(place)]() mutable {
+      Adopt(descriptor, peer, std::move(first_bytes), std::move(place), opened_ns);
     });
   }
 
@@ -44,25 +44,27 @@ class ClientLoops::Loop {
 
  private:
   void Adopt(int descriptor, const std::string& peer, std::string first_bytes,
-             std::shared_ptr<void> place) {
+             std::shared_ptr<void> place, int64_t opened_ns) {
     auto socket = events.Adopt(descriptor, peer);
     if (stopped_) return;
     if (!socket.ok()) return options_.on_lost(peer, base::StdView(socket.status().message()));
     if (options_.tls == nullptr) {
       return options_.serve(number_, {.socket = *std::move(socket),
                                       .received = std::move(first_bytes),
-                                      .place = std::move(place)});
+                                      .place = std::move(place),
+                                      .opened_ns = opened_ns});
     }
     const auto identity = options_.tls->Get();
     acceptor_.Accept(*std::move(socket), std::move(first_bytes), options_.context(*identity),
-                     [this, identity, place = std::move(place)](
+                     [this, identity, opened_ns, place = std::move(place)](
                          std::unique_ptr<security::TlsConnection> secured) mutable {
                        options_.tls->Watch(*secured, security::PeerKind::kClient, identity);
                        const security::TlsConnection* const tls = secured.get();
                        options_.serve(number_, {.socket = std::move(secured),
                                                 .received = "",
                                                 .place = std::move(place),
-                                                .tls = tls});
+                                                .tls = tls,
+                                                .opened_ns = opened_ns});
                      });
   }
 
@@ -87,12 +89,13 @@ ClientLoops::~ClientLoops() = default;
 
 void ClientLoops::Take(std::unique_ptr<env::Connection> connection, std::string first_bytes) {
   std::string peer = connection->peer_address();
+  const int64_t opened_ns = connection->opened_ns();
   const std::optional<int> descriptor = connection->ReleaseDescriptor();
   if (!descriptor) return options_.on_lost(peer, "the connection has no socket to hand over");
   const auto least =
       std::min_element(loops_.begin(), loops_.end(),
                        [](const auto& a, const auto& b) { return a->size() < b->size(); });
-  (*least)->Take(*descriptor, std::move(peer), std::move(first_bytes));
+  (*least)->Take(*descriptor, std::move(peer), std::move(first_bytes), opened_ns);
 }
 
 void ClientLoops::StopAccepting() {

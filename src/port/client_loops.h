@@ -30,6 +30,7 @@ struct Arrival {
   std::shared_ptr<void> place;
   // With TLS: `socket`, which ends when its certificate counts no more.
   const security::TlsConnection* tls = nullptr;
+  int64_t opened_ns = 0;  // as env::Connection::opened_ns, when the port accepted it
 };
 
 class ClientLoops {

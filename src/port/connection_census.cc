@@ -66,6 +66,7 @@ class ConnectionCensus::HeldConnection final : public env::Connection {
     place_.Release();
   }
   const std::string& peer_address() const override { return connection_->peer_address(); }
+  int64_t opened_ns() const override { return connection_->opened_ns(); }
   std::optional<int> ReleaseDescriptor() override {
     const std::optional<int> descriptor = connection_->ReleaseDescriptor();
     Place place = std::move(place_);

@@ -40,6 +40,9 @@ absl::Status DescribePartition(broker::Partition& partition, v1::Partition& to) 
   // Read the offsets after the checks, so that the checks hold for them.
   to.set_log_start(partition.log_start().value());
   to.set_high_watermark(partition.high_watermark().value());
+  if (const broker::LogEnds ends = partition.ends(); ends.last_stable < ends.high_watermark) {
+    to.set_last_stable_offset(std::min(ends.last_stable.value(), to.high_watermark()));
+  }
   if (!status.ok()) to.set_error(std::string(base::StdView(status.message())));
   return status;
 }
@@ -71,6 +74,9 @@ void DescribePartitions(const ServiceContext& context, UnaryCall* call,
       v1::Partition& row = *topic.mutable_partitions(name.second);
       row.set_log_start(static_cast<uint64_t>(range.start));
       row.set_high_watermark(static_cast<uint64_t>(range.end));
+      row.clear_last_stable_offset();
+      if (range.last_stable && *range.last_stable < range.end)
+        row.set_last_stable_offset(static_cast<uint64_t>(*range.last_stable));
       row.clear_error();
     }
     call->End(absl::OkStatus());

@@ -37,7 +37,9 @@ class ConsumeCall final : public CallEvents {
     partition_ = *std::move(found);
     input_.stop_at_end = false;  // has no meaning for a unary call
     partition_->Read(PlaceOf(input_), input_.max_bytes,
-                     {.end = EndNeededBy(input_), .at_end = broker::ReadUntil::AtEnd::kConfirm},
+                     {.end = EndNeededBy(input_),
+                      .at_end = broker::ReadUntil::AtEnd::kConfirm,
+                      .gaps = input_.gaps},
                      context_.readers, [this](absl::StatusOr<broker::FetchResult> fetched) {
                        End(fetched.ok() ? Build(*std::move(fetched)) : fetched.status());
                      });

@@ -36,6 +36,10 @@ absl::StatusOr<ConsumeInput> ReadConsumeRequest(const logapi::v1::ConsumeRequest
     return absl::InvalidArgumentError(
         base::StrCat("unknown consistency ", static_cast<int>(request.consistency())));
   }
+  if (!logapi::v1::Isolation_IsValid(request.isolation())) {
+    return absl::InvalidArgumentError(
+        base::StrCat("unknown isolation ", static_cast<int>(request.isolation())));
+  }
   if (request.as_batches() && request.max_records() != 0) {
     return absl::InvalidArgumentError(
         "max_records cannot be combined with as_batches; use max_bytes");
@@ -60,6 +64,12 @@ absl::StatusOr<ConsumeInput> ReadConsumeRequest(const logapi::v1::ConsumeRequest
     CAIRN_ASSIGN_OR_RETURN(input.topic_id, base::Uuid::Parse(request.topic_id()));
   }
   input.sparse = request.sparse();
+  if (request.isolation() == logapi::v1::ISOLATION_UNCOMMITTED) {
+    input.isolation = broker::Isolation::kUncommitted;
+  }
+  if (request.empty_batches() && request.as_batches() && input.sparse) {
+    input.gaps = broker::ReadUntil::Gaps::kEmptyBatches;
+  }
   input.refuse_beyond_end = request.refuse_beyond_end() && input.start == StartAt::kOffset;
   return input;
 }

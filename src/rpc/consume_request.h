@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "base/uuid.h"
+#include "broker/partition.h"
 #include "log/v1/log.pb.h"
 
 namespace cairn::rpc {
@@ -36,10 +37,12 @@ struct ConsumeInput {
   std::optional<base::Uuid> topic_id;  // the topic must have this id
   bool refuse_beyond_end = false;      // kOffset: fail instead of waiting for the offset to come
   bool sparse = false;  // kBatches: the client skips the gaps that compaction has left
+  broker::Isolation isolation = broker::Isolation::kCommitted;
+  broker::ReadUntil::Gaps gaps = broker::ReadUntil::Gaps::kSkipped;
 };
 
-// Errors: INVALID_ARGUMENT for an unknown `start` or `consistency`, for max_records with
-// as_batches, and for a topic_id that is no UUID.
+// Errors: INVALID_ARGUMENT for an unknown `start`, `consistency` or `isolation`, for max_records
+// with as_batches, and for a topic_id that is no UUID.
 absl::StatusOr<ConsumeInput> ReadConsumeRequest(const logapi::v1::ConsumeRequest& request);
 
 }  // namespace cairn::rpc

@@ -10,7 +10,7 @@ namespace cairn::rpc {
 
 absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(const broker::Broker& broker,
                                                                  const ConsumeInput& input) {
-  auto found = broker.FindPartition(input.topic, input.partition);
+  auto found = broker.FindPartition(input.topic, input.partition, input.isolation);
   if (!found.ok() || !input.topic_id) return found;
   // Describe the topic after finding the partition, so that a deletion in between is noticed.
   CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, broker.DescribeTopic(input.topic));

@@ -1,5 +1,6 @@
 #include "rpc/consume_stream.h"
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <memory>
@@ -118,10 +119,12 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     using AtEnd = broker::ReadUntil::AtEnd;
     // Compaction may have removed all records before `end_`, and only an answer shows that.
     const AtEnd at_end = end_.has_value() && !was_empty_ ? AtEnd::kAnswer : AtEnd::kWait;
-    return partition_->Read(
-        broker::LogPlace::At(next_fetch_), builder_->empty() ? input_.max_bytes : 0,
-        {.at_end = at_end, .on_wait = [self = shared_from_this()] { self->OnWait(); }},
-        context_.readers, std::move(done));
+    return partition_->Read(broker::LogPlace::At(next_fetch_),
+                            builder_->empty() ? input_.max_bytes : 0,
+                            {.at_end = at_end,
+                             .on_wait = [self = shared_from_this()] { self->OnWait(); },
+                             .gaps = input_.gaps},
+                            context_.readers, std::move(done));
   }
 
   // Tells the client that its position is fixed, although there is nothing to send yet.
@@ -153,7 +156,9 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
 
   absl::Status Begin(const broker::FetchResult& place) {
     start_ = next_fetch_ = place.from;
-    if ((input_.refuse_beyond_end || input_.stop_at_end) && start_ > place.high_watermark) {
+    // An offset within an open transaction is in the log, too.
+    const Offset log_end = std::max(place.high_watermark, partition_->ends().high_watermark);
+    if ((input_.refuse_beyond_end || input_.stop_at_end) && start_ > log_end) {
       return OutOfRange(start_, *partition_);
     }
     if (input_.stop_at_end) end_ = place.high_watermark;

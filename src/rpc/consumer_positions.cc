@@ -30,7 +30,7 @@ ConsumerLags ConsumerPositions::Lags() const {
   ConsumerLags lags;
   for (const auto& position : Open()) {
     const uint64_t next = position->next_.load(std::memory_order_relaxed).value();
-    const uint64_t end = position->log_->high_watermark().value();
+    const uint64_t end = position->log_->ends().readable.value();
     ConsumerLag& lag = lags[{position->topic_, position->partition_.value()}];
     ++lag.consumers;
     // One that waits for an offset to come is not behind.

@@ -18,6 +18,10 @@ void AddLocalRange(const cluster::Node& node, const TopicPartition& name, LogRan
   if (!end.ok()) return;
   ranges[name] = {.start = static_cast<int64_t>((*partition)->log_start().value()),
                   .end = static_cast<int64_t>(end->value())};
+  if (const broker::LogEnds ends = (*partition)->ends(); ends.readable < ends.high_watermark) {
+    ranges[name].last_stable = static_cast<int64_t>(ends.last_stable.value());
+    ranges[name].readable_end = static_cast<int64_t>(ends.readable.value());
+  }
 }
 
 }  // namespace
@@ -47,7 +51,10 @@ void FetchLogRanges(cluster::Node& node, const std::set<TopicPartition>& partiti
         const groups::FoundOffset& found = answer->found[i];
         const TopicPartition name(places[i].topic, places[i].partition);
         if (found.error == groups::ErrorCode::kNone) {
-          all[name] = {.start = found.log_start, .end = found.end};
+          all[name] = {.start = found.log_start,
+                       .end = found.end,
+                       .last_stable = found.last_stable,
+                       .readable_end = found.readable_end};
         } else if (found.error != groups::ErrorCode::kNotLeader) {
           AddLocalRange(node, name, all);
         }

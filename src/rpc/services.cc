@@ -9,12 +9,14 @@
 #include "rpc/log_service.h"
 #include "rpc/reflection_service.h"
 #include "rpc/service_context.h"
+#include "rpc/transactions_service.h"
 
 namespace cairn::rpc {
 
 class Services::Impl {
  public:
-  Impl(cluster::Node& node, groups::GroupClient& groups, env::Clock& clock, env::Executor& timers,
+  Impl(cluster::Node& node, groups::GroupClient& groups,
+       transactions::TransactionService& transactions, env::Clock& clock, env::Executor& timers,
        RpcObserver& observer, const ServicesOptions& options)
       : identities(options.tls == nullptr && options.logins == nullptr
                        ? nullptr
@@ -38,10 +40,12 @@ class Services::Impl {
         log_(context_),
         admin_(context_),
         groups_(context_),
+        transactions_(context_, transactions),
         connect(methods, identities.get(), readers_, timers) {
     log_.AddTo(methods);
     admin_.AddTo(methods);
     groups_.AddTo(methods);
+    transactions_.AddTo(methods);
     health.AddTo(methods);
     if (options.reflection) AddReflection(methods, security_, readers_);
     for (const std::string_view service : kHealthServices) health.SetServing(service, false);
@@ -60,14 +64,16 @@ class Services::Impl {
   LogService log_;
   AdminService admin_;
   GroupsService groups_;
+  TransactionsService transactions_;
 
  public:
   ConnectCalls connect;
 };
 
-Services::Services(cluster::Node& node, groups::GroupClient& groups, env::Clock& clock,
+Services::Services(cluster::Node& node, groups::GroupClient& groups,
+                   transactions::TransactionService& transactions, env::Clock& clock,
                    env::Executor& timers, RpcObserver& observer, const ServicesOptions& options)
-    : impl_(std::make_unique<Impl>(node, groups, clock, timers, observer, options)) {}
+    : impl_(std::make_unique<Impl>(node, groups, transactions, clock, timers, observer, options)) {}
 Services::~Services() = default;
 
 const MethodTable& Services::methods() const { return impl_->methods; }

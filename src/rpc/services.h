@@ -1,5 +1,5 @@
 // Services: everything that can be called on the RPC port, whichever server takes the calls:
-// log.v1.Log, cairn.v1.Admin, cairn.v1.Groups, health and reflection.
+// log.v1.Log, cairn.v1.Admin, cairn.v1.Groups, cairn.v1.Transactions, health and reflection.
 //
 // Threads: thread-safe. Produce requests go from a server's thread to the partition's shard,
 // fetches to a small pool of reader threads.
@@ -22,6 +22,7 @@
 #include "security/access.h"
 #include "security/tls/tls_identity.h"
 #include "telemetry/head_tracer.h"
+#include "transactions/transaction_service.h"
 
 namespace cairn::rpc {
 
@@ -30,8 +31,9 @@ inline constexpr std::string_view kWholeServer = "";
 inline constexpr std::string_view kLogService = "log.v1.Log";
 inline constexpr std::string_view kAdminService = "cairn.v1.Admin";
 inline constexpr std::string_view kGroupsService = "cairn.v1.Groups";
+inline constexpr std::string_view kTransactionsService = "cairn.v1.Transactions";
 inline constexpr std::array kHealthServices = {kWholeServer, kLogService, kAdminService,
-                                               kGroupsService};
+                                               kGroupsService, kTransactionsService};
 
 struct ServicesOptions {
   // Threads that fetches block on. One per core keeps the page cache and the disk busy.
@@ -55,9 +57,10 @@ struct ServicesOptions {
 
 class Services {
  public:
-  // `node`, `groups`, `clock`, `timers` and `observer` outlive the services.
-  Services(cluster::Node& node, groups::GroupClient& groups, env::Clock& clock,
-           env::Executor& timers, RpcObserver& observer, const ServicesOptions& options);
+  // The referents outlive the services, except for `options`.
+  Services(cluster::Node& node, groups::GroupClient& groups,
+           transactions::TransactionService& transactions, env::Clock& clock, env::Executor& timers,
+           RpcObserver& observer, const ServicesOptions& options);
   // The servers have ended their calls.
   ~Services();
 

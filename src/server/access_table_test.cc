@@ -31,6 +31,7 @@ constexpr const char* kActions[] = {"produce", "consume",  "create", "delete",
 constexpr const char* kGrpcServices[] = {"log.v1.Log",
                                          "cairn.v1.Admin",
                                          "cairn.v1.Groups",
+                                         "cairn.v1.Transactions",
                                          "grpc.health.v1.Health",
                                          "grpc.reflection.v1.ServerReflection",
                                          "grpc.reflection.v1alpha.ServerReflection"};
@@ -230,7 +231,8 @@ class EveryProtocol {
       return received.size() >= size ? size : 0;
     });
     if (answer.empty()) return Verdict::kNotKnown;
-    static const std::regex kRefused(R"("error":(29|30|31)\b)");  // of topic, group and cluster
+    static const std::regex kRefused(
+        R"("error":(29|30|31|53)\b)");  // of topic, group, cluster and transaction
     return std::regex_search(call.describe(answer), kRefused) ? Verdict::kNotPermitted
                                                               : Verdict::kPassed;
   }
@@ -254,7 +256,7 @@ std::string RightOf(const AccessRow& row) {
          (row.somewhere        ? "some topic"
           : row.field.empty()  ? "`*`"
           : row.prefix.empty() ? "the topic"
-                               : "`group:NAME`");
+                               : "`" + row.prefix + "NAME`");
 }
 
 // A row for each right, in the order of the file, and a column for each protocol.
@@ -317,7 +319,8 @@ class AccessTableTest : public SecureFixture {
     std::string rules;
     for (const std::string action : kActions) {
       for (const std::string& subject : {"may-" + action, std::string("may-everything")}) {
-        for (const std::string& on : {object, "group:" + object, std::string("*")}) {
+        for (const std::string& on :
+             {object, "group:" + object, "transaction:" + object, std::string("*")}) {
           rules += base::StrCat("p, ", subject, ", ", on, ", ", action, ", allow\n");
         }
       }

@@ -342,6 +342,13 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Time after which a consumer group without members is deleted, along with its offsets",
      SetInteger<&C::group_offsets_retention_ms, 60'000, 3'650LL * 24 * 3600 * 1000>,
      ShowInteger<&C::group_offsets_retention_ms>},
+    {"transaction_max_timeout_ms", "MS", "Longest transaction timeout that a producer may request",
+     SetInteger<&C::transaction_max_timeout_ms, 1'000, 7LL * 24 * 3600 * 1000>,
+     ShowInteger<&C::transaction_max_timeout_ms>},
+    {"transactional_id_retention_ms", "MS",
+     "Time after which an unused transactional id is deleted",
+     SetInteger<&C::transactional_id_retention_ms, 60'000, 3'650LL * 24 * 3600 * 1000>,
+     ShowInteger<&C::transactional_id_retention_ms>},
     {"max_connections", "N",
      "Maximum number of connections to the RPC port; 0 for three quarters of the file descriptor "
      "limit",

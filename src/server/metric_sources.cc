@@ -44,6 +44,16 @@ void AddSecurityMetrics(telemetry::Samples& samples, const SecurityFiles& files,
   samples.Add(Metric::kAuditFailures, counters.failures);
 }
 
+void AddTransactionMetrics(telemetry::Samples& samples,
+                           const transactions::TransactionCounters& counters) {
+  using telemetry::Metric;
+  samples.Add(Metric::kTransactionsOpen, static_cast<double>(counters.unfinished.load()));
+  samples.Add(Metric::kTransactionsEnded, counters.committed.load(), {"committed"});
+  samples.Add(Metric::kTransactionsEnded, counters.aborted.load(), {"aborted"});
+  samples.Add(Metric::kTransactionsEnded, counters.timed_out.load(), {"timed out"});
+  samples.Add(Metric::kTransactionRequestsLate, counters.late_requests.load());
+}
+
 }  // namespace
 
 void AddMetricSources(telemetry::Registry& registry, const MetricSources& sources) {
@@ -60,6 +70,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
         monitoring::AddConnectionMetrics(samples, sources.port->counters(),
                                          sources.tls_refused->value());
         AddSecurityMetrics(samples, *sources.security, sources.audit);
+        AddTransactionMetrics(samples, *sources.transactions);
         if (sources.logins != nullptr) sources.logins->AddTo(samples);
         monitoring::AddProcessMetrics(samples, start_ms);
         monitoring::AddLogMetrics(samples, *sources.logger);

@@ -19,6 +19,7 @@
 #include "server/server_logins.h"
 #include "telemetry/instruments.h"
 #include "telemetry/registry.h"
+#include "transactions/transaction_coordinator.h"
 
 namespace cairn::server {
 
@@ -29,6 +30,7 @@ struct MetricSources {
   cluster::Node* node;
   rpc::Services* services;
   groups::Coordinators* groups;
+  const transactions::TransactionCounters* transactions;
   Port* port;
   telemetry::Counter* tls_refused;  // handshakes that failed
   SecurityFiles* security;

@@ -11,6 +11,7 @@
 #include "server/access_table_testing.h"
 #include "server/secure_dialer.h"
 #include "server/secure_testing.h"
+#include "transactions/transaction_calls.h"
 
 namespace cairn::server {
 namespace {
@@ -42,6 +43,11 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Lagging", cluster::calls::Lagging::kMethod},
     {"LoadEntries", cluster::calls::LoadEntries::kMethod},
     {"Balance", cluster::calls::Balance::kMethod},
+    {"ProduceTransactional", cluster::calls::ProduceTransactional::kMethod},
+    {"ReadWithEnds", cluster::calls::ReadWithEnds::kMethod},
+    {"Transaction", transactions::RequestCall::kMethod},
+    {"ListTransactions", transactions::ListCall::kMethod},
+    {"MonotonicClock", transactions::ClockCall::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.

@@ -99,7 +99,7 @@ void Server::Impl::Stop() {
     StopAndWait(&report_);
     StopAndWait(&history_);
     StopAndWait(security_);
-    if (groups_ != nullptr) groups_->coordinators().Stop();
+    if (groups_ != nullptr) groups_->Stop();
     if (kafka_gateway_ != nullptr) kafka_gateway_->Stop(kDrainMs);
     if (kafka_ != nullptr) kafka_->Stop(kDrainMs);
     if (services_ != nullptr) services_->Drain();

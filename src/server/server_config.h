@@ -66,6 +66,8 @@ struct ServerConfig {
   // How long the members of a new group wait for more members.
   int64_t group_initial_delay_ms = 500;
   int64_t group_offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // once a group has no members
+  int64_t transaction_max_timeout_ms = 3'600'000;
+  int64_t transactional_id_retention_ms = 7LL * 24 * 3600 * 1000;
 
   uint32_t max_connections = 0;  // to the RPC port; 0: as many as there are descriptors for
   uint32_t max_connections_per_address = 4096;  // of clients of one IP address; 0: any number

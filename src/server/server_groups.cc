@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
 #include "env/posix.h"
+#include "monitoring/node_events.h"
 
 namespace cairn::server {
 
@@ -27,7 +28,24 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
                     {.group = {.initial_delay_ms = config.group_initial_delay_ms},
                      .offsets_retention_ms = config.group_offsets_retention_ms}),
       desk_(node, coordinators_, reader),
-      client_(node, coordinators_, loop) {}
+      client_(node, coordinators_, loop),
+      transactions_({.node = node,
+                     .groups = client_,
+                     .executor = loop,
+                     .reader = reader,
+                     .events =
+                         [&logger](cluster::EventLevel level, const std::string& event,
+                                   const cluster::EventFields& fields) {
+                           monitoring::LogEvent(logger, monitoring::LogModule::kServer, level,
+                                                event, fields);
+                         }},
+                    {.max_timeout_ms = config.transaction_max_timeout_ms,
+                     .id_retention_ms = config.transactional_id_retention_ms}) {}
+
+void ServerGroups::Stop() {
+  transactions_.Stop();
+  coordinators_.Stop();
+}
 
 void ServerGroups::AddMethods(cluster::Peers& peers, const std::atomic<ServerGroups*>& here) {
   peers.Serve<cluster::calls::Groups>([&here](NodeId, const std::string& call, auto respond) {

@@ -1,5 +1,5 @@
-// ServerGroups: the consumer groups of a server: its own coordinators, and the route to those of
-// other nodes.
+// ServerGroups: the consumer groups and transactions of a server: its own coordinators, and the
+// route to those of other nodes.
 #pragma once
 
 #include <atomic>
@@ -10,6 +10,7 @@
 #include "groups/group_client.h"
 #include "monitoring/logger.h"
 #include "server/server_config.h"
+#include "transactions/transaction_service.h"
 
 namespace cairn::server {
 
@@ -26,12 +27,17 @@ class ServerGroups {
 
   groups::Coordinators& coordinators() { return coordinators_; }
   groups::GroupClient& client() { return client_; }
+  transactions::TransactionService& transactions() { return transactions_; }
+
+  // Ends the coordinators. Blocks.
+  void Stop();
 
  private:
   // In dependency order.
   groups::Coordinators coordinators_;
   groups::CallDesk desk_;
   groups::GroupClient client_;
+  transactions::TransactionService transactions_;
 };
 
 }  // namespace cairn::server

@@ -34,8 +34,8 @@ void Server::Impl::StartServices() {
   options.logins = Logins();
   options.reflection = !config_.no_reflection;
   options.tracer = exporter_.tracer();
-  services_ = std::make_unique<rpc::Services>(*node_, groups_->client(), node_->clock(),
-                                              groups_loop_, rpc_metrics_, options);
+  services_ = std::make_unique<rpc::Services>(*node_, groups_->client(), groups_->transactions(),
+                                              node_->clock(), groups_loop_, rpc_metrics_, options);
   StartHttp2(options.tls);
 }
 
@@ -106,7 +106,8 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
       http_->Serve(std::move(far), std::move(received), std::move(subject));
     });
   };
-  return std::make_unique<kafka_rpc::KafkaServer>(*node_, groups_->coordinators(), node_->clock(),
+  return std::make_unique<kafka_rpc::KafkaServer>(*node_, groups_->coordinators(),
+                                                  groups_->transactions(), node_->clock(),
                                                   kafka_log_, std::move(options));
 }
 
@@ -168,6 +169,7 @@ MetricSources Server::Impl::Sources() {
           .node = node_.get(),
           .services = services_.get(),
           .groups = &groups_->coordinators(),
+          .transactions = &groups_->transactions().counters(),
           .port = port_.get(),
           .tls_refused = &tls_refusals_.counter(),
           .security = security_.get(),

@@ -5,7 +5,7 @@ cairn_layer(sim
        history.cc http_caller.cc http_port.cc kafka_batches.cc kafka_client.cc kafka_committer.cc kafka_connection.cc
        kafka_consumer.cc kafka_port.cc kafka_producer.cc last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc
        replication_check.cc restored_topic.cc sim_cluster.cc sim_run.cc stream_reader.cc why_check.cc workload.cc world.cc
-       balance_check.cc rack_run.cc
+       balance_check.cc rack_run.cc kafka_teller.cc ledger.cc
        backup_client.cc backup_workload.cc table_history.cc
   DEPENDS cairn::backup cairn::rpc cairn::kafka_rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
           absl::str_format)
@@ -13,4 +13,4 @@ add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)
 
 cairn_test(sim SOURCES balance_test.cc kafka_balance_test.cc
-  backup_test.cc compaction_test.cc controller_members_test.cc cut_network_test.cc damaged_log_test.cc deleted_records_test.cc failing_disk_test.cc feature_level_test.cc full_disk_test.cc kafka_fetch_test.cc kafka_test.cc lost_disk_test.cc lost_node_test.cc metadata_log_test.cc moved_nodes_test.cc moving_replica_test.cc new_leader_test.cc new_topic_test.cc old_metadata_test.cc other_cluster_test.cc producers_test.cc reads_on_full_disks_test.cc replication_test.cc sim_test.cc trace_test.cc archive_test.cc archived_log_test.cc wrong_clock_test.cc)
+  backup_test.cc compaction_test.cc controller_members_test.cc cut_network_test.cc damaged_log_test.cc deleted_records_test.cc failing_disk_test.cc feature_level_test.cc full_disk_test.cc kafka_fetch_test.cc kafka_test.cc lost_disk_test.cc lost_node_test.cc metadata_log_test.cc moved_nodes_test.cc moving_replica_test.cc new_leader_test.cc new_topic_test.cc old_metadata_test.cc other_cluster_test.cc producers_test.cc reads_on_full_disks_test.cc replication_test.cc sim_test.cc trace_test.cc transfers_test.cc open_transaction_test.cc archive_test.cc archived_log_test.cc wrong_clock_test.cc)

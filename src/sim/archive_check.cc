@@ -71,10 +71,8 @@ std::string Unlisted(SimCluster& cluster, const cluster::Metadata& metadata) {
 }
 
 // Reads as a restore does: the base, if there is one, and the chain from its end on.
-absl::StatusOr<LastValues::Table> ArchivedTable(const Objects& objects, const std::string& folder,
-                                                const archive::ChainBase* base,
-                                                LastValues& values) {
-  LastValues::Table seen;
+absl::Status ReadChain(const Objects& objects, const std::string& folder,
+                       const archive::ChainBase* base, const OnArchivedBatch& on_batch) {
   Offset next;
   const auto read = [&](const std::string& content) -> absl::Status {
     std::vector<log::Entry> batches;
@@ -87,7 +85,7 @@ absl::StatusOr<LastValues::Table> ArchivedTable(const Objects& objects, const st
       if (batch.header.base_offset > next) {
         return absl::DataLossError(base::StrCat("nothing holds offset ", next.value()));
       }
-      values.Apply(batch, next, seen);
+      on_batch(batch, next);
       next = std::max(next, batch.header.end_offset());
     }
     return absl::OkStatus();
@@ -100,29 +98,39 @@ absl::StatusOr<LastValues::Table> ArchivedTable(const Objects& objects, const st
   for (const auto& [name, content] : objects) {
     if (name.starts_with(folder)) CAIRN_RETURN_IF_ERROR(read(content));
   }
-  return seen;
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-void CompareArchivedTable(SimCluster& cluster, LastValues& values) {
-  World& world = cluster.world();
+absl::Status ReadArchived(SimCluster& cluster, std::string_view name, int32_t partition,
+                          const OnArchivedBatch& on_batch) {
+  env::SimObjectStore& store = cluster.world().store;
   const auto view = cluster.Metadata();
-  const cluster::Topic* const topic = view->metadata.FindTopic(kTableTopic);
-  const Objects objects = world.store.Objects();
+  const cluster::Topic* const topic = view->metadata.FindTopic(name);
+  const std::string folder = archive::ChainFolder(
+      view->metadata.cluster_id, base::StrCat(topic->name, "~", topic->number.value()),
+      PartitionId(partition));
+  store.AnswerAtOnce(true);
+  const auto found = env::Await<absl::StatusOr<archive::FoundBases>>(
+      [&](auto done) { archive::FindBases(store, folder, std::move(done)); });
+  store.AnswerAtOnce(false);
+  CAIRN_RETURN_IF_ERROR(found.status());
+  const absl::Status read = ReadChain(
+      store.Objects(), folder, found->bases.empty() ? nullptr : &found->bases.back(), on_batch);
+  return read.ok() ? absl::OkStatus()
+                   : absl::DataLossError(base::StrCat(folder, ": ", read.ToString()));
+}
+
+void CompareArchivedTable(SimCluster& cluster, LastValues& values) {
   for (int32_t partition = 0; partition < kTablePartitions; ++partition) {
-    const std::string folder = archive::ChainFolder(
-        view->metadata.cluster_id, base::StrCat(topic->name, "~", topic->number.value()),
-        PartitionId(partition));
-    world.store.AnswerAtOnce(true);
-    const auto found = env::Await<absl::StatusOr<archive::FoundBases>>(
-        [&](auto done) { archive::FindBases(world.store, folder, std::move(done)); });
-    world.store.AnswerAtOnce(false);
-    if (!found.ok()) return world.Find(found.status().ToString());
-    const auto seen = ArchivedTable(objects, folder,
-                                    found->bases.empty() ? nullptr : &found->bases.back(), values);
-    if (!seen.ok()) return world.Find(base::StrCat(folder, ": ", seen.status().ToString()));
-    values.Compare("the archive " + folder, partition, values.Of(partition), *seen);
+    LastValues::Table seen;
+    const absl::Status read = ReadArchived(
+        cluster, kTableTopic, partition,
+        [&](const log::Entry& batch, Offset from) { values.Apply(batch, from, seen); });
+    if (!read.ok()) return cluster.world().Find(read.ToString());
+    values.Compare(base::StrCat("the archive of table ", partition), partition,
+                   values.Of(partition), seen);
   }
 }
 

@@ -2,7 +2,9 @@
 // the committed entry, and no committed entry is missing.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "sim/last_values.h"
 #include "sim/sim_cluster.h"
@@ -14,5 +16,10 @@ std::string Unarchived(SimCluster& cluster);
 
 // Reads the compacted topic from its newest bases and its chains. A wrong value is a finding.
 void CompareArchivedTable(SimCluster& cluster, LastValues& values);
+
+// Reads a partition's archive as a restore does. The records of a batch count from `from` on.
+using OnArchivedBatch = std::function<void(const log::Entry& batch, Offset from)>;
+absl::Status ReadArchived(SimCluster& cluster, std::string_view name, int32_t partition,
+                          const OnArchivedBatch& on_batch);
 
 }  // namespace cairn::sim

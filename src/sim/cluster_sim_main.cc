@@ -2,7 +2,7 @@
 // gRPC.
 //
 //   cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] [--faults LIST] [--for SECONDS]
-//               [--plant FAULT] [--backups] [--racks [--rest SECONDS]] [--verbose]
+//               [--plant FAULT] [--backups] [--transfers] [--racks [--rest SECONDS]] [--verbose]
 //
 // FAULT is a name from planted_faults_testing.h.
 // Prints one JSON object for each seed. Exit 1 after a finding.
@@ -24,7 +24,7 @@ int Usage() {
   std::fprintf(stderr,
                "usage: cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] "
                "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--backups] "
-               "[--racks [--rest SECONDS]] [--verbose]\n");
+               "[--transfers] [--racks [--rest SECONDS]] [--verbose]\n");
   return 2;
 }
 
@@ -41,6 +41,10 @@ int Main(int argc, char** argv) {
     }
     if (flag == "--backups") {
       options.backups = true;
+      continue;
+    }
+    if (flag == "--transfers") {
+      options.transfers = true;
       continue;
     }
     if (flag == "--racks") {

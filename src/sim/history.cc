@@ -16,8 +16,10 @@ constexpr size_t kReadBytes = 256 << 10;
 uint64_t HashOf(const log::Entry& entry, bool compacted) {
   const log::EntryHeader& h = entry.header;
   uint64_t hash = compacted ? 0 : HashBytes(entry.body());
+  const uint64_t attributes =
+      h.attributes & ~uint64_t{log::kHiddenAttribute};  // the archive sets it
   for (const uint64_t field :
-       {static_cast<uint64_t>(h.kind), uint64_t{compacted ? uint16_t{0} : h.attributes},
+       {static_cast<uint64_t>(h.kind), compacted ? 0 : attributes,
         static_cast<uint64_t>(h.term.value()), h.index.value(), h.base_offset.value(),
         uint64_t{h.record_count}, static_cast<uint64_t>(h.base_timestamp_ms),
         static_cast<uint64_t>(h.max_timestamp_ms), static_cast<uint64_t>(h.producer_id),
@@ -166,7 +168,7 @@ bool History::Take(GroupId id, Group& group, const log::Entry& entry, const std:
                               ", which ends at offset ", before->second.end.value()));
   }
   if (h.kind == log::EntryKind::kBatch) {
-    fact.key = KeyOf(entry.body());
+    if (!h.is_marker()) fact.key = KeyOf(entry.body());
     const auto [first, fresh] = group.keys.emplace(fact.key, fact.base);
     if (!fresh && !fact.key.empty() && !group.compacted) {  // commands of the controller have none
       return wrong(base::StrCat("holds ", fact.key, ", which is at offset ", first->second.value(),

@@ -35,6 +35,7 @@ class HttpPort {
   // Serves a client from which `received` was read already.
   void Serve(std::unique_ptr<env::Connection> socket, const std::string& received);
   groups::CallDesk& group_calls() { return desk_; }
+  groups::GroupClient& group_client() { return groups_; }
 
   // The process is gone: its calls end silently. At this point the network has forgotten the
   // machine, its other threads stand still, and the node still exists.

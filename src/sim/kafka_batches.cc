@@ -24,15 +24,18 @@ constexpr size_t kBatchRecordsAt = 57;
 
 std::string EncodeKafkaBatch(const log::Batch& batch) {
   std::string bytes(kafka::kBatchHeaderBytes, '\0');
-  kafka::EncodeBatchHeader({.body_bytes = static_cast<uint32_t>(batch.records.size()),
-                            .body_crc = base::Crc32c(batch.records),
-                            .record_count = batch.record_count,
-                            .base_timestamp_ms = batch.base_timestamp_ms,
-                            .max_timestamp_ms = batch.max_timestamp_ms,
-                            .producer_id = batch.producer_id,
-                            .producer_epoch = batch.producer_epoch,
-                            .base_sequence = batch.base_sequence},
-                           bytes.data());
+  const bool transactional = batch.transaction.role != log::TransactionRole::kNone;
+  kafka::EncodeBatchHeader(
+      {.body_bytes = static_cast<uint32_t>(batch.records.size()),
+       .body_crc = base::Crc32c(batch.records),
+       .attributes = transactional ? log::kTransactionalAttribute : uint16_t{0},
+       .record_count = batch.record_count,
+       .base_timestamp_ms = batch.base_timestamp_ms,
+       .max_timestamp_ms = batch.max_timestamp_ms,
+       .producer_id = batch.producer_id,
+       .producer_epoch = batch.producer_epoch,
+       .base_sequence = batch.base_sequence},
+      bytes.data());
   return bytes + batch.records;
 }
 

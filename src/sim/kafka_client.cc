@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "broker/internal_topic.h"
 #include "kafka_rpc/served.h"
 #include "sim/kafka_port.h"
 #include "sim/workload.h"
@@ -16,6 +17,8 @@ namespace {
 // The versions that carry the client's software name, and the ids of cluster and topics.
 constexpr int16_t kApiVersionsWithName = 3;
 constexpr int16_t kMetadataWithIds = 12;
+// The last version that names one key.
+constexpr int16_t kFindOneCoordinator = 3;
 
 // https://kafka.apache.org/protocol.html#protocol_error_codes marks these as retriable.
 constexpr std::array kRetriableErrors = {kafka::ErrorCode::kUnknownTopicOrPartition,
@@ -26,6 +29,9 @@ constexpr std::array kRetriableErrors = {kafka::ErrorCode::kUnknownTopicOrPartit
                                          kafka::ErrorCode::kCoordinatorNotAvailable,
                                          kafka::ErrorCode::kNotCoordinator,
                                          kafka::ErrorCode::kNotEnoughReplicasAfterAppend,
+                                         kafka::ErrorCode::kNotEnoughReplicas,
+                                         kafka::ErrorCode::kConcurrentTransactions,
+                                         kafka::ErrorCode::kUnstableOffsets,
                                          kafka::ErrorCode::kStorageError,
                                          kafka::ErrorCode::kFencedLeaderEpoch,
                                          kafka::ErrorCode::kUnknownLeaderEpoch,
@@ -33,6 +39,12 @@ constexpr std::array kRetriableErrors = {kafka::ErrorCode::kUnknownTopicOrPartit
                                          kafka::ErrorCode::kUnknownTopicId};
 
 }  // namespace
+
+std::string GroupInFirstPartition(std::string name) {
+  while (broker::kGroupsTopic.PartitionOf(name) != 0)
+    name += static_cast<char>('a' + name.size() % 26);
+  return name;
+}
 
 KafkaClient::KafkaClient(SimCluster& cluster, Workload& workload, std::string name,
                          KafkaRoute route)
@@ -45,6 +57,7 @@ KafkaClient::KafkaClient(SimCluster& cluster, Workload& workload, std::string na
 
 void KafkaClient::LeaveNetwork() {
   connection_.reset();
+  abandoned_.clear();
   network_.reset();
 }
 
@@ -57,7 +70,10 @@ void KafkaClient::ActIn(int64_t low_ms, int64_t high_ms) {
 }
 
 void KafkaClient::SetTarget(const cluster::Topic& topic, size_t partitions) {
-  const size_t number = world_.dice.Below(std::min(partitions, topic.partitions.size()));
+  SetPartition(topic, world_.dice.Below(std::min(partitions, topic.partitions.size())));
+}
+
+void KafkaClient::SetPartition(const cluster::Topic& topic, size_t number) {
   target_ = {.topic = topic.name,
              .topic_id = topic.id,
              .partition = static_cast<int32_t>(number),
@@ -143,6 +159,18 @@ void KafkaClient::Locate() {
         NoteLeaderEpoch(partition->leader_epoch);
         GoTo(leader->host, leader->port);
       });
+}
+
+void KafkaClient::LocateCoordinator(std::string_view key, int8_t type) {
+  Send<kafka::FindCoordinatorResponse>(kafka::FindCoordinatorRequest{.key = key, .type = type},
+                                       kFindOneCoordinator,
+                                       [this](const kafka::FindCoordinatorResponse* response) {
+                                         if (response != nullptr && response->error == 0)
+                                           return GoTo(response->host, response->port);
+                                         if (response != nullptr)
+                                           ExpectRetriable("FindCoordinator", response->error);
+                                         RouteFailed();
+                                       });
 }
 
 void KafkaClient::GoTo(std::string_view host, int32_t port) {

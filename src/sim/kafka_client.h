@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,6 +19,10 @@
 #include "sim/kafka_counts.h"
 
 namespace cairn::sim {
+
+// Extends the name until the group is in the only partition of `__groups` that the simulator
+// creates.
+std::string GroupInFirstPartition(std::string name);
 
 class KafkaClient : public Client {
  public:
@@ -41,6 +46,7 @@ class KafkaClient : public Client {
   void SetTarget(const cluster::Topic& topic, size_t partitions);
   // The same for a topic by name. False while no node knows the topic.
   bool SetTarget(std::string_view topic, size_t partitions = SIZE_MAX);
+  void SetPartition(const cluster::Topic& topic, size_t number);
   const TopicPartition& target() const { return target_; }
   // The highest leader epoch of the target that this client has seen; kNoEpoch through a gateway.
   int32_t leader_epoch() const { return leader_epoch_; }
@@ -67,6 +73,18 @@ class KafkaClient : public Client {
     connection_->Send<Response>(request, version, std::move(done));
   }
 
+  // The client gives up its connection, on which the request arrives after `delay_ms`.
+  template <typename Request>
+  void SendLate(const Request& request, int16_t version, int64_t delay_ms) {
+    constexpr size_t kMaxAbandoned = 16;
+    connection_->SendLate(request, version, delay_ms);
+    if (abandoned_.size() == kMaxAbandoned) abandoned_.pop_front();
+    abandoned_.push_back(std::exchange(connection_, nullptr));
+    routed_ = false;
+  }
+  // Asks for the coordinator of a group (type 0) or a transactional id (type 1); for Locate.
+  void LocateCoordinator(std::string_view key, int8_t type);
+
   // Notes an error. It is a finding if real clients would not retry after it.
   void ExpectRetriable(std::string_view api, int16_t error);
   // Records a finding about the target.
@@ -86,7 +104,8 @@ class KafkaClient : public Client {
   KafkaCounts& counts_;
   std::unique_ptr<env::Network> network_;
   std::shared_ptr<KafkaConnection> connection_;  // shared with its callbacks while they run
-  std::string address_;                          // of the connection
+  std::deque<std::shared_ptr<KafkaConnection>> abandoned_;
+  std::string address_;  // of the connection
   bool routed_ = false;
   TopicPartition target_;
   int32_t leader_epoch_ = kafka::kNoEpoch;
@@ -108,6 +127,12 @@ std::shared_ptr<Client> NewKafkaRackConsumer(SimCluster& cluster, Workload& work
 // Reads the compacted topic from its start, and expects the last value of each key.
 std::shared_ptr<Client> NewKafkaTableReader(SimCluster& cluster, Workload& workload,
                                             std::string name, KafkaRoute route);
+// Reads committed records of the ledger.
+std::shared_ptr<Client> NewKafkaLedgerReader(SimCluster& cluster, Workload& workload,
+                                             std::string name, KafkaRoute route);
+// Moves money between its accounts in transactions, with or without KIP-890.
+std::shared_ptr<Client> NewKafkaTeller(SimCluster& cluster, Workload& workload, std::string name,
+                                       KafkaRoute route, bool bumps_epoch);
 // Commits the offsets of a consumer group, and reads them back.
 std::shared_ptr<Client> NewKafkaCommitter(SimCluster& cluster, Workload& workload, std::string name,
                                           KafkaRoute route);

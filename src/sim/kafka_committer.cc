@@ -12,16 +12,8 @@
 namespace cairn::sim {
 namespace {
 
-// The last versions that name one group.
-constexpr int16_t kFindOneCoordinator = 3;
+// The last version that names one group.
 constexpr int16_t kFetchOneGroup = 7;
-
-// The simulator creates only the first partition of the groups topic.
-std::string GroupInFirstPartition(std::string name) {
-  while (groups::kGroupsTopic.PartitionOf(name) != 0)
-    name += static_cast<char>('a' + name.size() % 26);
-  return name;
-}
 
 class KafkaCommitter final : public KafkaClient {
  public:
@@ -38,16 +30,7 @@ class KafkaCommitter final : public KafkaClient {
   }
 
  private:
-  void Locate() override {
-    Send<kafka::FindCoordinatorResponse>(
-        kafka::FindCoordinatorRequest{.key = group_}, kFindOneCoordinator,
-        [this](const kafka::FindCoordinatorResponse* response) {
-          if (response == nullptr || Failed("FindCoordinator", response->error)) {
-            return RouteFailed();
-          }
-          GoTo(response->host, response->port);
-        });
-  }
+  void Locate() override { LocateCoordinator(group_, 0); }
 
   void Commit() {
     const int64_t offset = next_offset_++;

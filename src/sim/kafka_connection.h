@@ -50,6 +50,19 @@ class KafkaConnection : public std::enable_shared_from_this<KafkaConnection> {
         });
   }
 
+  // Sends the request after `delay_ms`, as a slow network or proxy would. Nobody reads the
+  // response.
+  template <typename Request>
+  void SendLate(const Request& request, int16_t version, int64_t delay_ms) {
+    env::SliceBuffer body;
+    kafka::Encode(request, version, body);
+    world_.After(delay_ms, [weak = weak_from_this(), version, bytes = std::move(body)]() mutable {
+      const auto self = weak.lock();
+      if (self != nullptr && !self->broken_)
+        self->SendFrame(Request::kApi, version, std::move(bytes), [](auto /*body*/) {});
+    });
+  }
+
  private:
   using OnResponse = absl::AnyInvocable<void(std::optional<std::string_view> body)>;
   struct Pending {

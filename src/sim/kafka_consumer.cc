@@ -11,6 +11,7 @@
 #include "sim/kafka_batches.h"
 #include "sim/kafka_client.h"
 #include "sim/last_values.h"
+#include "sim/ledger.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {
@@ -62,6 +63,7 @@ class KafkaReader : public KafkaClient {
                                               .offset = static_cast<int64_t>(position_->value()),
                                               .max_bytes = max_bytes}}});
     request.rack_id = rack_;
+    request.isolation = isolation_;
     const int16_t version = rack_.empty() ? AnyVersion(kafka::ApiKey::kFetch) : kFetchWithRack;
     Send<kafka::FetchResponse>(request, version, [this](const kafka::FetchResponse* response) {
       const auto* const partition = OnlyPartition(response);
@@ -84,6 +86,7 @@ class KafkaReader : public KafkaClient {
   virtual void OnFetched(std::optional<Offset> high_watermark, bool progressed) = 0;
 
   std::optional<Offset> position_;
+  int8_t isolation_ = 0;  // 1: read_committed
 
  private:
   bool IsKept() const { return target().topic == kKeptTopic || target().topic == kTableTopic; }
@@ -237,6 +240,35 @@ class KafkaTableReader final : public KafkaReader {
   Offset end_;
 };
 
+class KafkaLedgerReader final : public KafkaReader {
+ public:
+  using KafkaReader::KafkaReader;
+
+  void Act() override {
+    if (target().topic.empty() || world_.Chance(20)) {
+      if (!SetTarget(world_.Chance(600) ? kKeptTopic : kTableTopic, kTablePartitions))
+        return ActIn(100, 500);
+      position_.reset();
+    }
+    if (!routed()) return Route();
+    if (!position_) return ListOffsets(kEarliestOffset);
+    isolation_ = 1;
+    from_ = *position_;
+    Fetch(500, static_cast<int32_t>(world_.Between(1, 16 << 10)));
+  }
+
+ private:
+  void OnBatch(const log::Entry& batch) override { batches_.push_back(batch); }
+  void OnFetched(std::optional<Offset> /*high_watermark*/, bool /*progressed*/) override {
+    workload_.ledger().Compare(name_, {target().topic, target().partition}, from_, *position_,
+                               std::exchange(batches_, {}));
+    ActIn(5, 300);
+  }
+
+  Offset from_;
+  std::vector<log::Entry> batches_;
+};
+
 }  // namespace
 
 std::shared_ptr<Client> NewKafkaConsumer(SimCluster& cluster, Workload& workload, std::string name,
@@ -253,6 +285,11 @@ std::shared_ptr<Client> NewKafkaRackConsumer(SimCluster& cluster, Workload& work
 std::shared_ptr<Client> NewKafkaTableReader(SimCluster& cluster, Workload& workload,
                                             std::string name, KafkaRoute route) {
   return std::make_shared<KafkaTableReader>(cluster, workload, std::move(name), route);
+}
+
+std::shared_ptr<Client> NewKafkaLedgerReader(SimCluster& cluster, Workload& workload,
+                                             std::string name, KafkaRoute route) {
+  return std::make_shared<KafkaLedgerReader>(cluster, workload, std::move(name), route);
 }
 
 }  // namespace cairn::sim

@@ -49,6 +49,8 @@ void KafkaPort::Observer::OnUnsupported(const kafka_rpc::RequestOutcome& outcome
 }
 
 void KafkaPort::Observer::OnRefused(const kafka_rpc::RefusedPart& refused) {
+  // Late requests get this error; the client judges the others.
+  if (refused.code == static_cast<int16_t>(kafka::ErrorCode::kInvalidTransactionState)) return;
   world_.Find(base::StrCat(refused.client_id, ": ", refused.about,
                            " was rejected permanently: ", refused.why));
 }
@@ -64,6 +66,7 @@ KafkaPort::KafkaPort(const Dependencies& dependencies)
       topic_ids_(dependencies.node),
       direct_services_{.node = dependencies.node,
                        .groups = dependencies.groups,
+                       .transactions = dependencies.transactions,
                        .topic_ids = topic_ids_,
                        .clock = dependencies.node.clock(),
                        .workers = workers_,
@@ -85,21 +88,24 @@ KafkaPort::KafkaPort(const Dependencies& dependencies)
 void KafkaPort::AcceptNext() {
   listener_->Accept([this](absl::StatusOr<std::unique_ptr<env::Connection>> accepted) {
     if (!accepted.ok()) return;
-    ServeOn(gateway_clients_, *std::move(accepted), "");
+    ServeOn(gateway_clients_, *std::move(accepted), "", direct_services_.clock.MonotonicNs());
     AcceptNext();
   });
 }
 
-void KafkaPort::Serve(std::unique_ptr<env::Connection> socket, std::string received) {
-  ServeOn(direct_clients_, std::move(socket), std::move(received));
+void KafkaPort::Serve(std::unique_ptr<env::Connection> socket, std::string received,
+                      int64_t opened_ns) {
+  ServeOn(direct_clients_, std::move(socket), std::move(received), opened_ns);
 }
 
 void KafkaPort::ServeOn(kafka_rpc::Connections& connections,
-                        std::unique_ptr<env::Connection> socket, std::string received) {
-  loop_.Post([&connections, client = std::make_unique<SocketOnLoop>(std::move(socket), loop_),
+                        std::unique_ptr<env::Connection> socket, std::string received,
+                        int64_t opened_ns) {
+  loop_.Post([&connections, opened_ns,
+              client = std::make_unique<SocketOnLoop>(std::move(socket), loop_),
               first = std::move(received)]() mutable {
     kafka_rpc::ClientIdentity identity({}, client->peer_address());
-    connections.Serve(std::move(client), std::move(identity), std::move(first), nullptr);
+    connections.Serve(std::move(client), std::move(identity), std::move(first), nullptr, opened_ns);
   });
 }
 

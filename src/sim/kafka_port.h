@@ -35,6 +35,7 @@ class KafkaPort {
     env::Network& network;
     cluster::Node& node;
     groups::Coordinators& groups;
+    transactions::TransactionService& transactions;
     MachineExecutor& loop;
     MachineExecutor& reader;
   };
@@ -42,7 +43,7 @@ class KafkaPort {
   explicit KafkaPort(const Dependencies& dependencies);
 
   // Serves a client of the node's own port, from which `received` was read already.
-  void Serve(std::unique_ptr<env::Connection> socket, std::string received);
+  void Serve(std::unique_ptr<env::Connection> socket, std::string received, int64_t opened_ns);
   // Answers a request that the gateway of another node has forwarded.
   void AnswerPassed(std::string payload, kafka_rpc::PassedDone done);
 
@@ -65,7 +66,7 @@ class KafkaPort {
 
   void AcceptNext();
   void ServeOn(kafka_rpc::Connections& connections, std::unique_ptr<env::Connection> socket,
-               std::string received);
+               std::string received, int64_t opened_ns);
 
   MachineExecutor& loop_;
   Observer observer_;

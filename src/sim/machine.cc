@@ -220,13 +220,16 @@ void Machine::Boot() {
                                                                   .clock = boot_->node->clock(),
                                                                   .loop = boot_->http_loop,
                                                                   .reader = boot_->reader});
-  boot_->kafka = std::make_unique<KafkaPort>(KafkaPort::Dependencies{.world = world_,
-                                                                     .host = host_,
-                                                                     .network = *boot_->network,
-                                                                     .node = *boot_->node,
-                                                                     .groups = groups(),
-                                                                     .loop = boot_->http_loop,
-                                                                     .reader = boot_->reader});
+  StartTransactions();
+  boot_->kafka =
+      std::make_unique<KafkaPort>(KafkaPort::Dependencies{.world = world_,
+                                                          .host = host_,
+                                                          .network = *boot_->network,
+                                                          .node = *boot_->node,
+                                                          .groups = groups(),
+                                                          .transactions = *boot_->transactions,
+                                                          .loop = boot_->http_loop,
+                                                          .reader = boot_->reader});
   AcceptNext();
   if (world_.archives && has_archive_) StartArchive();
 }
@@ -272,17 +275,34 @@ void Machine::StartGroups() {
       std::make_unique<groups::Coordinators>(dependencies, groups::CoordinatorOptions());
 }
 
+void Machine::StartTransactions() {
+  boot_->transactions = std::make_unique<transactions::TransactionService>(
+      transactions::TransactionService::Dependencies{
+          .node = *boot_->node,
+          .groups = boot_->http->group_client(),
+          .executor = boot_->groups_loop,
+          .reader = boot_->reader,
+          .events = [this](cluster::EventLevel, const std::string& event,
+                           const cluster::EventFields& fields) { OnEvent(event, fields); },
+          .orders_connections = world_.orders_connections},
+      transactions::TransactionOptions());
+}
+
 void Machine::AcceptNext() {
   boot_->listener->Accept([this](absl::StatusOr<std::unique_ptr<env::Connection>> accepted) {
     if (!accepted.ok()) return;
     auto connection = std::make_shared<std::unique_ptr<env::Connection>>(*std::move(accepted));
     auto first = std::make_shared<std::string>(1, '\0');
-    (*connection)->Read(*first, [this, connection, first](absl::StatusOr<size_t> size) {
-      if (!size.ok() || *size != 1) return;
-      if (first->front() == kHttp2Byte) return boot_->http->Serve(std::move(*connection), *first);
-      if (first->front() == kKafkaByte) return boot_->kafka->Serve(std::move(*connection), *first);
-      if (first->front() == kPeerByte) node().Accept(std::move(*connection), *first);
-    });
+    (*connection)
+        ->Read(*first, [this, connection, first,
+                        opened_ns = clock_->MonotonicNs()](absl::StatusOr<size_t> size) {
+          if (!size.ok() || *size != 1) return;
+          if (first->front() == kHttp2Byte)
+            return boot_->http->Serve(std::move(*connection), *first);
+          if (first->front() == kKafkaByte)
+            return boot_->kafka->Serve(std::move(*connection), *first, opened_ns);
+          if (first->front() == kPeerByte) node().Accept(std::move(*connection), *first);
+        });
     AcceptNext();
   });
 }
@@ -339,6 +359,7 @@ void Machine::Bury() {
   boot_->held.clear();
   boot_->store.reset();
   boot_->archive.reset();
+  boot_->transactions.reset();
   boot_->groups.reset();
   boot_->listener.reset();
   boot_->node.reset();

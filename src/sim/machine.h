@@ -33,6 +33,7 @@
 #include "sim/http_port.h"
 #include "sim/machine_executor.h"
 #include "sim/world.h"
+#include "transactions/transaction_service.h"
 
 namespace cairn::sim {
 
@@ -116,6 +117,7 @@ class Machine {
   uint64_t pauses() const { return pauses_; }  // so far
   cluster::Node& node() const { return *boot_->node; }
   groups::Coordinators& groups() const { return *boot_->groups; }
+  transactions::TransactionService& transactions() const { return *boot_->transactions; }
   // Null: it does not archive.
   const cluster::ArchiveService* archive() const { return boot_->archive.get(); }
   // The open replicas, the controller's first.
@@ -213,6 +215,7 @@ class Machine {
     std::unique_ptr<groups::Coordinators> groups;
     MachineExecutor http_loop;
     std::unique_ptr<HttpPort> http;
+    std::unique_ptr<transactions::TransactionService> transactions;
     std::unique_ptr<KafkaPort> kafka;
     MachineExecutor archive_loop;
     std::unique_ptr<archive::StoreGate> store;
@@ -252,6 +255,7 @@ class Machine {
   void OnEnd(uint64_t boot, cluster::NodeEnd end);
   void AcceptNext();
   void StartGroups();
+  void StartTransactions();
   void StartArchive();
   int64_t DiskLatency();
   int64_t LoopLatency();

@@ -60,6 +60,27 @@ class OldLog final : public cluster::CompactionSteps {
   }
 };
 
+// An aborted record replaces the committed value of its key.
+class AbortedWins final : public cluster::CompactionSteps {
+ public:
+  log::CleaningPlan Plan(log::CleaningPlan plan) const override {
+    plan.aborted = nullptr;
+    return plan;
+  }
+};
+
+// A transaction marker is dropped while other replicas still need it.
+class EarlyMarkerDrop final : public cluster::CompactionSteps {
+ public:
+  log::CleaningPlan Plan(log::CleaningPlan plan) const override {
+    plan.markers_before = plan.limit;
+    return plan;
+  }
+};
+
+// A coordinator takes a late request of the older protocol for the next one (KAFKA-17754).
+inline void AcceptAnyConnection(World& world) { world.orders_connections = false; }
+
 template <typename Steps>
 void PlantInCompaction(World& world) {
   static const Steps kSteps;
@@ -171,6 +192,9 @@ inline constexpr std::array kPlantedFaults = {
     PlantedFault{"early-drop", PlantInCompaction<EarlyDrop>},
     PlantedFault{"half-pass", PlantInCompaction<HalfPass>},
     PlantedFault{"old-log", PlantInCompaction<OldLog>},
+    PlantedFault{"aborted-wins", PlantInCompaction<AbortedWins>},
+    PlantedFault{"early-marker-drop", PlantInCompaction<EarlyMarkerDrop>},
+    PlantedFault{"any-connection", AcceptAnyConnection},
     PlantedFault{"no-producer-id", PlantInKafka<DropProducerId>},
     PlantedFault{"skipped-records", PlantInKafka<SkipRecords>},
     PlantedFault{"lost-tombstones", PlantInKafka<LoseTombstones>},

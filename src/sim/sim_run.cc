@@ -15,6 +15,7 @@
 #include "sim/group_member.h"
 #include "sim/heirs.h"
 #include "sim/last_values.h"
+#include "sim/ledger.h"
 #include "sim/rack_run.h"
 #include "sim/replication_check.h"
 #include "sim/why_check.h"
@@ -38,6 +39,8 @@ constexpr int64_t kGraceMs = 20'000;
 // The time to archive the rest: a node tries again a minute after its last failure.
 constexpr int64_t kArchiveMs = 130'000;
 constexpr int64_t kTableLookMs = 2'000;
+// The time until no transaction is open.
+constexpr int64_t kDecideMs = 130'000;
 constexpr size_t kHeirs = 3;
 
 class Run {
@@ -68,6 +71,8 @@ class Run {
     result.kafka_gateway = workload_.kafka(KafkaRoute::kGateway);
     if (backups_ != nullptr) result.backups = backups_->counts();
     result.restored = restored_;
+    result.committed = workload_.ledger().Count(true);
+    result.aborted = workload_.ledger().Count(false);
     result.tables = workload_.last_values().compared();
     result.group_commits = workload_.group().commits();
     result.generations = workload_.group().generations();
@@ -88,6 +93,7 @@ class Run {
     Form();
     if (world_.failed()) return;
     if (options_.backups) return SimulateBackups();
+    if (options_.transfers) return SimulateTransfers();
     workload_.Start();
     workload_.StartKafka();
     if (options_.faults.Has(Fault::kClient)) workload_.StartHttp();
@@ -112,11 +118,26 @@ class Run {
     backups_->Finish();
   }
 
+  void SimulateTransfers() {
+    workload_.StartTransfers();
+    faults_.Start();
+    WatchTable();
+    world_.RunUntil(options_.duration_ms, [] { return std::string("not over"); });
+    if (world_.failed()) return;
+    faults_.Heal();
+    Settle();
+    world_.Expect(kDecideMs, "not every transaction has ended",
+                  [this] { return workload_.ledger().CompareReplicas(); });
+    if (world_.archives && !world_.failed()) workload_.ledger().CompareArchive();
+  }
+
   // Check often: a key that has wrongly come back is soon overwritten with a correct value.
   void WatchTable() {
     world_.After(kTableLookMs, [this] {
       if (heirs_ != nullptr) return;
-      workload_.last_values().CompareReplicas(cluster_);  // a damaged replica is read at the end
+      // A damaged replica is read at the end.
+      options_.transfers ? workload_.ledger().CompareReplicas()
+                         : workload_.last_values().CompareReplicas(cluster_);
       WatchTable();
     });
   }
@@ -191,7 +212,7 @@ class Run {
     replication_.CheckSentBytes();
     ReadAllAgain();
     if (world_.archives) ExpectArchived();
-    if (world_.archives && !world_.failed()) LoseAll();
+    if (world_.archives && !options_.transfers && !world_.failed()) LoseAll();
   }
 
   void LoseAll() {
@@ -285,7 +306,10 @@ std::string ReplayCommand(const SimOptions& options) {
   }
   return absl::StrFormat("cairn sim --seed %d --nodes %d --hours %g --faults %s%s", options.seed,
                          options.nodes, static_cast<double>(options.duration_ms) / 3'600'000,
-                         options.faults.ToString(), options.backups ? " --backups" : "");
+                         options.faults.ToString(),
+                         options.backups     ? " --backups"
+                         : options.transfers ? " --transfers"
+                                             : "");
 }
 
 std::string ToJson(const SimOptions& options, const SimResult& result) {
@@ -320,6 +344,8 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
     json["moves"] = result.moves;
     json["redirected"] = result.kafka_direct.redirected;
   }
+  if (options.transfers)
+    json["transactions"] = {{"committed", result.committed}, {"aborted", result.aborted}};
   if (options.backups) json["backups"] = BackupJson(result.backups);
   if (!result.finding.empty()) {
     json["finding"] = result.finding;

@@ -17,6 +17,7 @@ struct SimOptions {
   FaultSet faults;
   void (*prepare)(World& world) = nullptr;  // runs before the first machine starts
   bool backups = false;                     // run BackupWorkload instead of the usual clients
+  bool transfers = false;                   // run transactional clients instead (ledger.h)
   bool racks = false;                       // run the simulation of balancing instead (rack_run.h)
   int64_t rest_ms = 15'000;                 // with `racks`: how long nothing may move at the end
   bool verbose = false;                     // every event of note to stderr
@@ -38,6 +39,8 @@ struct SimResult {
   uint64_t flips = 0;          // bits on disks
   uint64_t repairs = 0;        // of logs, from other replicas
   uint64_t moves = 0;          // of replicas, for balance
+  uint64_t committed = 0;      // transactions
+  uint64_t aborted = 0;
   KafkaCounts kafka_direct;
   KafkaCounts kafka_gateway;
   BackupCounts backups;

@@ -8,6 +8,7 @@
 #include "sim/group_member.h"
 #include "sim/kafka_client.h"
 #include "sim/last_values.h"
+#include "sim/ledger.h"
 
 namespace cairn::sim {
 namespace {
@@ -65,7 +66,8 @@ Workload::Workload(SimCluster& cluster)
     : cluster_(cluster),
       group_facts_(std::make_shared<GroupFacts>(cluster.world())),
       reader_facts_(std::make_shared<ReaderFacts>(cluster.world())),
-      last_values_(std::make_shared<LastValues>(cluster.world())) {}
+      last_values_(std::make_shared<LastValues>(cluster.world())),
+      ledger_(std::make_unique<Ledger>(cluster)) {}
 Workload::~Workload() {
   for (const auto& client : clients_) client->LeaveNetwork();
 }
@@ -138,6 +140,16 @@ void Workload::StartTableWriters() {
         NewTableWriter(cluster_, *this, base::StrCat("table-writer", i), i, last_values_));
     clients_.back()->Act();
   }
+}
+
+void Workload::StartTransfers() {
+  for (const KafkaRoute route : {KafkaRoute::kDirect, KafkaRoute::kGateway}) {
+    const std::string suffix = route == KafkaRoute::kDirect ? "" : "-via-gateway";
+    clients_.push_back(NewKafkaTeller(cluster_, *this, "old-teller" + suffix, route, false));
+    clients_.push_back(NewKafkaTeller(cluster_, *this, "new-teller" + suffix, route, true));
+    clients_.push_back(NewKafkaLedgerReader(cluster_, *this, "auditor" + suffix, route));
+  }
+  for (const auto& client : clients_) client->Act();
 }
 
 void Workload::StartInRack(const std::string& rack) {

@@ -21,6 +21,7 @@ namespace cairn::sim {
 class Client;
 class GroupFacts;
 class LastValues;
+class Ledger;
 class ReaderFacts;
 
 // A topic of which only those records are removed that a client deletes, though the disks do not
@@ -40,6 +41,8 @@ class Workload {
   void StartKafka();
   // Instead of all these: only the writers of the compacted topic.
   void StartTableWriters();
+  // Instead of all these: transactional producers, and readers of committed records.
+  void StartTransfers();
   // Instead of all these: one producer, and one Kafka consumer that names this rack.
   void StartInRack(const std::string& rack);
   // No new requests but those of Probe.
@@ -62,6 +65,7 @@ class Workload {
   uint64_t archived() const { return archived_; }
   const GroupFacts& group() const { return *group_facts_; }
   LastValues& last_values() { return *last_values_; }
+  Ledger& ledger() { return *ledger_; }
   KafkaCounts& kafka(KafkaRoute route) { return kafka_[route]; }
   void CountRead() { ++reads_; }
   void CountStreamed() { ++streamed_; }
@@ -86,6 +90,7 @@ class Workload {
   std::shared_ptr<GroupFacts> group_facts_;    // shared by the members
   std::shared_ptr<ReaderFacts> reader_facts_;  // the same
   std::shared_ptr<LastValues> last_values_;    // shared by the clients of the table
+  const std::unique_ptr<Ledger> ledger_;
   std::shared_ptr<Client> group_probe_;
   std::shared_ptr<Client> consumer_probe_;
 };

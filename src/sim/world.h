@@ -100,6 +100,7 @@ class World {
   // Of all machines from their next start on; null: the standard steps.
   const cluster::CompactionSteps* compaction_steps = nullptr;
   const cluster::ReplicationSteps* replication_steps = nullptr;
+  bool orders_connections = true;  // as in transactions::TransactionService
   // May change each Kafka request, with its length, on its way to a node; null: there is no proxy.
   void (*kafka_proxy)(std::string& frame) = nullptr;
   // Gets every event of note; may be empty.

@@ -20,6 +20,7 @@ constexpr Names<1> kApi = {"api"};
 constexpr Names<2> kApiAndCode = {"api", "code"};
 constexpr Names<1> kRole = {"role"};
 constexpr Names<1> kReason = {"reason"};
+constexpr Names<1> kTransactionOutcome = {"outcome"};
 constexpr Names<1> kProtocol = {"protocol"};
 constexpr Names<2> kProtocolAndResult = {"protocol", "result"};
 constexpr Names<1> kOutcome = {"outcome"};
@@ -151,6 +152,12 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      kPartition, true},
     {Metric::kHighWatermark, "cairn_partition_high_watermark", kGauge, "offset",
      "First uncommitted offset", kPartition, true},
+    {Metric::kLastStableOffset, "cairn_partition_last_stable_offset", kGauge, "offset",
+     "Offset at which committed reads stop. Only for partitions with transactions", kPartition,
+     true},
+    {Metric::kOldestTransaction, "cairn_partition_oldest_transaction_seconds", kGauge, "seconds",
+     "Age of the oldest open transaction, or 0. Only for partitions with transactions", kPartition,
+     true},
     {Metric::kLogStart, "cairn_partition_log_start", kGauge, "offset",
      "Earliest available offset; advanced by retention", kPartition, true},
     {Metric::kLogEnd, "cairn_partition_log_end", kGauge, "offset",
@@ -188,6 +195,12 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "Consumer lag: readable offsets from the committed offset to the leader's high watermark, for "
      "each committed or assigned partition. Absent while the partition has no reachable leader",
      kGroupAndPartition},
+    {Metric::kTransactionsOpen, "cairn_transactions_open", kGauge, "transaction",
+     "Open or ending transactions that this node coordinates"},
+    {Metric::kTransactionsEnded, "cairn_transactions_ended_total", kCounter, "transaction",
+     "Transactions that this node has ended: committed, aborted or timed out", kTransactionOutcome},
+    {Metric::kTransactionRequestsLate, "cairn_transaction_requests_late_total", kCounter, "request",
+     "Transactional requests that were rejected because they came on a stale connection"},
     {Metric::kPeerMessagesSent, "cairn_peer_messages_sent_total", kCounter, "message",
      "Raft messages queued for sending to other nodes"},
     {Metric::kPeerMessagesReceived, "cairn_peer_messages_received_total", kCounter, "message",

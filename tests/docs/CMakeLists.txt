@@ -13,9 +13,13 @@ cairn_script_test(docs/ops/three-machines-and-their-monitoring
 cairn_script_test(docs/from-kafka
   COMMAND tests/docs/from_kafka_test $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
 # It compiles the client library, as whoever fetches it does. scripts/test-clients has the other languages, which need
-# packages from elsewhere.
+# packages from elsewhere. The page on transactions continues the same project, and also needs Maven.
+find_program(MAVEN mvn)
+if(MAVEN)
+  set(transactions_page docs/transactions.md)
+endif()
 cairn_script_test(docs/clients-cpp
-  COMMAND tests/docs/run docs/clients.md docs/clients/cpp.md $<TARGET_FILE_DIR:cairn> LABELS docs slow TIMEOUT 1800)
+  COMMAND tests/docs/run docs/clients.md docs/clients/cpp.md ${transactions_page} $<TARGET_FILE_DIR:cairn> LABELS docs slow TIMEOUT 1800)
 set_tests_properties(docs/clients-cpp PROPERTIES PROCESSORS ${CAIRN_SLOTS_COMPUTING})
 cairn_script_test(docs/kafka
   COMMAND tests/docs/run docs/clients.md docs/kafka.md $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)

@@ -54,7 +54,7 @@ install_clients() {
     go) list=go/go.sum ;;
     mvn) list=java/pom.xml ;;
     connect) list=connect/pom.xml ;; # by Maven, too
-    mirrormaker) list=mirrormaker/pom.xml ;;
+    mirrormaker | flink) list=$manager/pom.xml ;;
     make) list=librdkafka/package-lock.json ;;
   esac
   mkdir -p "$directory"
@@ -68,8 +68,8 @@ install_clients() {
         (cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts)
         ;;
       python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
-      go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance) ;;
-      mvn | connect | mirrormaker) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
+      go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance ./copy) ;;
+      mvn | connect | mirrormaker | flink) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
       make)
         cp "$sources"/librdkafka/package*.json "$directory"
         cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts

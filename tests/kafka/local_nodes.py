@@ -1,5 +1,6 @@
 """Nodes of one cluster on fixed ports of this machine."""
 import re
+import socket
 import subprocess
 import sys
 import time
@@ -14,6 +15,18 @@ def wait_until(condition, what):
         if time.monotonic() > ends:
             sys.exit(f"FAILED: after {LIMIT_S} s {what}")
         time.sleep(0.1)
+
+
+def free_base_port(lowest=24_000):
+    """The first of 40 free ports below the range that the kernel hands out."""
+    for base in range(lowest, 29_000, 50):
+        try:
+            for port in range(base, base + 40):
+                socket.create_server(("127.0.0.1", port)).close()
+        except OSError:
+            continue
+        return base
+    sys.exit("FAILED: no free ports")
 
 
 class Node:

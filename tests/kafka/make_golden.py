@@ -31,18 +31,18 @@ from kio.static.primitive import i32Timedelta
 from kafka import protocol  # noqa: F401  (loads the classes below)
 
 VERSIONS = {
-    "Produce": (producer, 3, 11),
+    "Produce": (producer, 3, 12),
     "Fetch": (consumer, 4, 17),
     "ListOffsets": (consumer, 1, 8),
     "Metadata": (metadata, 0, 12),
     "ApiVersions": (metadata, 0, 4),
     "CreateTopics": (admin, 2, 7),
-    "InitProducerId": (producer, 0, 4),
+    "InitProducerId": (producer, 0, 5),
     "OffsetForLeaderEpoch": (consumer, 2, 4),
     "DeleteTopics": (admin, 1, 6),
     "OffsetCommit": (consumer, 2, 9),
     "OffsetFetch": (consumer, 1, 9),
-    "FindCoordinator": (metadata, 0, 4),
+    "FindCoordinator": (metadata, 0, 5),
     "JoinGroup": (consumer, 0, 9),
     "Heartbeat": (consumer, 0, 4),
     "LeaveGroup": (consumer, 0, 5),
@@ -186,6 +186,14 @@ KIO_VERSIONS = {
     "AlterPartitionReassignments": ("alter_partition_reassignments", 0, 1),
     "ListPartitionReassignments": ("list_partition_reassignments", 0, 0),
     "DescribeQuorum": ("describe_quorum", 0, 1),
+    "AddPartitionsToTxn": ("add_partitions_to_txn", 0, 3),
+    "AddOffsetsToTxn": ("add_offsets_to_txn", 0, 4),
+    "EndTxn": ("end_txn", 0, 5),
+    "WriteTxnMarkers": ("write_txn_markers", 1, 1),
+    "TxnOffsetCommit": ("txn_offset_commit", 0, 5),
+    "DescribeProducers": ("describe_producers", 0, 0),
+    "DescribeTransactions": ("describe_transactions", 0, 0),
+    "ListTransactions": ("list_transactions", 0, 2),
 }
 KIO_NAMES = {
     "assignor_name": "assignor",
@@ -225,6 +233,39 @@ KIO_NAMES = {
     "responses": "topics",
     "timeout": "timeout_ms",
     "topic": "name",
+}
+
+TRANSACTION_NAMES = {
+    "active_producers": "producers",
+    "committed": "commit",
+    "committed_leader_epoch": "leader_epoch",
+    "committed_metadata": "metadata",
+    "committed_offset": "offset",
+    "current_txn_start_offset": "first_offset",
+    "duration_filter": "longer_than_ms",
+    "generation_id": "generation",
+    "group_instance_id": "instance",
+    "last_timestamp": "last_ms",
+    "partition_error_code": "error",
+    "producer_epoch": "epoch",
+    "producer_id": "producer",
+    "producer_id_filters": "producers",
+    "results_by_partition": "partitions",
+    "results_by_topic_v3_and_below": "topics",
+    "state_filters": "states",
+    "transaction_result": "commit",
+    "transaction_start_time": "started_ms",
+    "transaction_state": "state",
+    "transaction_states": "transactions",
+    "transaction_timeout": "timeout_ms",
+    "transactional_id": "transaction",
+    "transactional_id_pattern": "pattern",
+    "transactional_ids": "transactions",
+    "unknown_state_filters": "unknown_states",
+    "v3_and_below_producer_epoch": "epoch",
+    "v3_and_below_producer_id": "producer",
+    "v3_and_below_topics": "topics",
+    "v3_and_below_transactional_id": "transaction",
 }
 
 # Tags that cairn does not know.
@@ -333,6 +374,9 @@ def kio_value_of(hint, kind, chance):
     if kind == "error_code":
         value = chance.choice(list(ErrorCode))
         return value, str(value.value)
+    if kind == "datetime_i64":
+        seconds = chance.randrange(1 << 31)
+        return datetime.datetime.fromtimestamp(seconds, datetime.UTC), str(seconds * 1000)
     if kind == "timedelta_i32":
         value = chance.randrange(1 << 30)
         return i32Timedelta.parse(datetime.timedelta(milliseconds=value)), str(value)
@@ -346,7 +390,7 @@ def kio_struct_of(message, chance):
         value, text = kio_value_of(hints[field.name], field.metadata.get("kafka_type"), chance)
         theirs[field.name] = value
         # What a member has is called by what it means there.
-        names = {**KIO_NAMES, "topic_partitions": "owned" if message.__name__.endswith("HeartbeatRequest") else "topics"}
+        names = {**KIO_NAMES, **TRANSACTION_NAMES, "topic_partitions": "owned" if message.__name__.endswith("HeartbeatRequest") else "topics"}
         ours.append(f'"{names.get(field.name, field.name)}":{text}')
     return message(**theirs), "{" + ",".join(ours) + "}"
 

@@ -1,5 +1,6 @@
 """rolling_upgrade.py OLD NEW DIRECTORY - see scripts/rolling-upgrade."""
 import random
+import subprocess
 import sys
 import threading
 import time
@@ -68,6 +69,26 @@ def read(servers):
     return table, records
 
 
+def check_transactions(old, servers, directory):
+    """The earlier program reads, backs up and restores only the committed records."""
+    def run_old(*arguments):
+        return subprocess.run([old, *arguments, "--addr", servers], capture_output=True, text=True, check=True).stdout.split()
+    run_old("topic", "create", "payments")
+    producer = Producer({"bootstrap.servers": servers, "transactional.id": "payments", "log_level": 2})
+    producer.init_transactions(60)
+    for value in ("first", "aborted", "second", "aborted"):
+        producer.begin_transaction()
+        producer.produce("payments", value)
+        producer.flush()
+        (producer.abort_transaction if value == "aborted" else producer.commit_transaction)(60)
+    run_old("backup", f"{directory}/backup", "payments")
+    run_old("restore", "--copy", "--from", f"{directory}/backup", "--topic", "payments", "--as", "restored")
+    for topic in ("payments", "restored"):
+        if (found := run_old("consume", topic)) != ["first", "second"]:
+            sys.exit(f"FAILED: the earlier program reads {found} in {topic}")
+    print("the earlier program reads, backs up and restores the committed transactions")
+
+
 def main(old, new, directory):
     base_port = random.randrange(20000, 30000, 100)
     nodes = [Node(number, base_port, directory) for number in range(NODES)]
@@ -93,6 +114,7 @@ def main(old, new, directory):
         print(f"{writer.written} records written, {len(writer.errors)} refused, {records} left for {len(table)} keys, {len(wrong)} of them wrong")
         if wrong or writer.errors:
             sys.exit(f"FAILED: {sorted(wrong)[:5]} {writer.errors[:3]}")
+        check_transactions(old, servers, directory)
     finally:
         for node in nodes:
             if node.process is not None and node.process.poll() is None:

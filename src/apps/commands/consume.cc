@@ -120,7 +120,8 @@ class PartitionsReader {
                                    .stop_at_end = !flags_.follow,
                                    .linearizable = flags_.linearizable,
                                    .reconnect_timeout_ms = ReconnectMs(flags_.follow),
-                                   .traceparent = TraceparentOf(flags_.traceparent)}));
+                                   .traceparent = TraceparentOf(flags_.traceparent),
+                                   .isolation = flags_.chosen_isolation()}));
     OutputBuffer out(output_);
     ConsumedRecord record;
     while (!Interrupted() && !stop_.load(std::memory_order_relaxed)) {
@@ -218,9 +219,10 @@ absl::Status Consume(const ConsumeFlags& flags) {
   }
   for (size_t i = 0; start.last > 0 && i < partitions.size(); ++i) {
     // Only a partition's leader knows where it ends.
-    CAIRN_ASSIGN_OR_RETURN(const auto range,
-                           cairn::client::DescribeRange(client->impl(), flags.topics.front(),
-                                                        partitions[i].partition));
+    CAIRN_ASSIGN_OR_RETURN(
+        const auto range,
+        cairn::client::DescribeRange(client->impl(), flags.topics.front(), partitions[i].partition,
+                                     cairn::client::RangeUse::kOffsets, flags.chosen_isolation()));
     partitions[i].log_start = range.log_start;
     partitions[i].high_watermark = range.high_watermark;
   }
@@ -346,6 +348,13 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   command->add_flag("--linearizable", flags->linearizable,
                     "Check with the leader first, so that the output includes every record "
                     "acknowledged before the command started");
+  command
+      ->add_option("--isolation", flags->isolation,
+                   "committed: stop at open transactions and skip aborted ones; uncommitted: print "
+                   "all records")
+      ->type_name("LEVEL")
+      ->check(CLI::IsMember({"committed", "uncommitted"}))
+      ->capture_default_str();
   command
       ->add_option("--rack", flags->client.rack, "Read from replicas in this rack where possible")
       ->envname("CAIRN_RACK")

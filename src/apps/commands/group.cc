@@ -39,9 +39,10 @@ struct GroupFlags {
 };
 
 uint64_t LagOf(const GroupInfo::Partition& row) {
-  return static_cast<uint64_t>(groups::LagOf(
-      static_cast<int64_t>(row.committed.value_or(0)),
-      {.start = static_cast<int64_t>(row.log_start), .end = static_cast<int64_t>(row.end)}));
+  return static_cast<uint64_t>(
+      groups::LagOf(static_cast<int64_t>(row.committed.value_or(0)),
+                    {.start = static_cast<int64_t>(row.log_start),
+                     .end = static_cast<int64_t>(row.readable_end.value_or(row.end))}));
 }
 
 uint64_t TotalLag(const GroupInfo& info) {

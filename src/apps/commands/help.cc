@@ -35,6 +35,7 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
     {"group reset",
      "cairn group reset billing --topic orders --to 1h --dry-run\n"
      "cairn group reset billing --topic orders:2 --to 1042"},
+    {"transaction list", "cairn transaction list --longer-than 10m"},
     {"mirror run",
      "cairn mirror run --from kafka-1:9092 orders 'billing.*'\n"
      "cairn mirror run --from kafka-1:9093 --from-tls --from-user mirror --from-password-file pw"},

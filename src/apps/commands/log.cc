@@ -21,6 +21,7 @@
 #include "log/compression.h"
 #include "log/entry.h"
 #include "log/records.h"
+#include "log/transaction_marker.h"
 
 namespace cairn::apps {
 namespace {
@@ -114,6 +115,17 @@ const char* KindName(log::EntryKind kind) {
   return "unknown";
 }
 
+absl::StatusOr<const char*> TransactionRoleOf(const env::File& file,
+                                              const log::StoreScanner::Step& step) {
+  if (!step.header.is_marker()) return "records";
+  CAIRN_ASSIGN_OR_RETURN(std::string body, ReadBody(file, step));
+  CAIRN_ASSIGN_OR_RETURN(
+      const log::TransactionMarker marker,
+      log::ReadMarker(
+          {.header = step.header, .buffer = std::make_shared<std::string>(std::move(body))}));
+  return marker.commit ? "commit" : "abort";
+}
+
 // Prints the entries of store files, and on demand their records.
 class Dumper {
  public:
@@ -137,7 +149,8 @@ class Dumper {
         AppendDamage(segment.path, step.position, step.damage);
         continue;
       }
-      AppendEntry(step);
+      CAIRN_ASSIGN_OR_RETURN(const char* const role, TransactionRoleOf(*store->file, step));
+      AppendEntry(step, role);
       if (flags_.records && step.header.kind == log::EntryKind::kBatch && !step.header.hollow()) {
         CAIRN_RETURN_IF_ERROR(AppendRecords(*store->file, step));
       }
@@ -181,7 +194,8 @@ class Dumper {
         base::StrCat("  DAMAGED at byte ", position, ": ", base::StdView(what.message()), "\n");
   }
 
-  void AppendEntry(const log::StoreScanner::Step& step) {
+  // `role` is that of a transactional batch.
+  void AppendEntry(const log::StoreScanner::Step& step, const char* role) {
     const log::EntryHeader& header = step.header;
     if (flags_.output == OutputFormat::kJson) {
       Json json = {{"position", step.position},
@@ -195,6 +209,7 @@ class Dumper {
                    {"base_timestamp_ms", header.base_timestamp_ms},
                    {"max_timestamp_ms", header.max_timestamp_ms}};
       if (header.removed > 0) json["removed_records"] = header.removed;
+      if (header.transactional()) json["transaction"] = role;
       if (header.kind == log::EntryKind::kRun) json["entries"] = header.base_sequence;
       if (header.producer_id != log::kNoProducerId) {
         json["producer"] = {{"id", header.producer_id},
@@ -214,6 +229,7 @@ class Dumper {
     if (header.kind == log::EntryKind::kRun) {
       text += base::StrCat(", for ", header.base_sequence, " entries whose records are removed");
     }
+    if (header.transactional()) text += base::StrCat(", transaction ", role);
     text += "  " + Rfc3339(header.base_timestamp_ms);
     if (header.producer_id != log::kNoProducerId) {
       text += base::StrCat("  producer ", header.producer_id, "/", header.producer_epoch, " from ",

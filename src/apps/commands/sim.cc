@@ -67,6 +67,8 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
       ->capture_default_str();
   command->add_flag("--backups", flags->options.backups,
                     "Back up and restore a compacted topic instead of running the usual clients");
+  command->add_flag("--transfers", flags->options.transfers,
+                    "Run transactional clients instead of the usual ones");
   command->add_flag("--verbose", flags->options.verbose, "Print every event to stderr");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {

@@ -142,6 +142,8 @@ void PrintText(const TopicInfo& topic) {
   for (const PartitionInfo& partition : topic.partitions) {
     std::cout << "  partition " << partition.partition << ": offsets [" << partition.log_start
               << ", " << partition.high_watermark << ")";
+    if (partition.last_stable_offset)
+      std::cout << "  open transaction at " << *partition.last_stable_offset;
     if (partition.leader != 0) std::cout << "  leader " << partition.leader;
     if (!partition.replicas.empty()) {
       std::cout << "  replicas";

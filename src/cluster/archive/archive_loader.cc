@@ -26,6 +26,7 @@ log::Entry DetachedFromObject(const log::Entry& entry) {
   log::Entry copy{.header = entry.header,
                   .buffer = std::make_shared<const std::string>(entry.body())};
   copy.header.durable_bytes = 0;
+  copy.header.attributes &= static_cast<uint16_t>(~log::kHiddenAttribute);
   return copy;
 }
 

@@ -127,7 +127,7 @@ ArchiveReport ArchiveService::Report() const {
         {.group = group,
          .log_start = hosted->partition->log_start(),
          .archived = work.Range(),
-         .end = hosted->partition->high_watermark(),  // the archiver may not know it yet
+         .end = hosted->partition->ends().last_stable,  // the archiver may not know it yet
          .waiting_ms = status.waiting_ms,
          .waiting_bytes = status.waiting_bytes,
          .trouble = std::move(trouble)});
@@ -330,7 +330,8 @@ void ArchiveService::Look() {
         consensus::RaftReplica& replica = *one.hosted->replica;
         one.committed = {.log = replica.log(),
                          .end_index = replica.committed_here() + 1,
-                         .end_offset = one.hosted->partition->high_watermark()};
+                         .end_offset = one.hosted->partition->decided_end(),
+                         .aborted = one.hosted->partition->aborted()};
       }
       done(std::move(groups));
     });
@@ -414,7 +415,8 @@ void ArchiveService::KeepBases() {
                                            .compacted = broker::IsCompacted(topic->settings),
                                            .deletes = retention.ms >= 0 || retention.bytes >= 0,
                                            .deleted_before = partition->deleted_before,
-                                           .chain_start = work.Range().start.value_or(Offset())};
+                                           .chain_start = work.Range().start.value_or(Offset()),
+                                           .aborted = hosted->partition->aborted()};
     if (!work.bases->IsDue(facts)) continue;
     keeps_base_ = true;
     return work.bases->Work(facts, [weak = weak_from_this(),

@@ -85,8 +85,7 @@ Offset ArchiveReferences::ArchivedEnd(GroupId group) const {
   const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
   // The archive of a compacted topic has records that the replicas have dropped (docs/adr/0028).
   if (topic == nullptr || broker::MayLackRecords(topic->settings) ||
-      topic->name == broker::kGroupsTopic.name ||
-      !Has(view->metadata, feature::kArchiveReferences)) {
+      broker::IsInternalName(topic->name) || !Has(view->metadata, feature::kArchiveReferences)) {
     return {};
   }
   return reads->ArchivedEnd(group);

@@ -323,7 +323,20 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
     core_.dependencies.on_users(view->metadata.users);
   }
   standing_.DescribeSelf(view->metadata);
+  if (UsesTransactions(view->metadata)) RequireTransactions();
   core_.arranger->Follow(view);
+}
+
+// An earlier release would compact aborted records into committed ones.
+void Node::RequireTransactions() {
+  if (requires_transactions_.exchange(true)) return;
+  core_.host->opener(kControllerGroup).Post([this] {
+    const absl::Status saved = core_.directory->Require(broker::kTransactionsRequirement);
+    if (saved.ok()) return;
+    requires_transactions_ = false;  // the next change of the metadata tries again
+    core_.Event(EventLevel::kWarn, "cannot raise the format of the data directory",
+                {{"error", std::string(saved.message())}});
+  });
 }
 
 void Node::OnGroupClosed(GroupId group, const absl::Status& why) {
@@ -436,11 +449,11 @@ consensus::ReplicaStatus Node::ControllerStatus() const {
   return status.get_future().get();
 }
 
-absl::StatusOr<std::shared_ptr<broker::Partition>> Node::FindPartition(std::string_view topic,
-                                                                       PartitionId partition,
-                                                                       ReadsFrom reads) const {
+absl::StatusOr<std::shared_ptr<broker::Partition>> Node::FindPartition(
+    std::string_view topic, PartitionId partition, ReadsFrom reads,
+    broker::Isolation isolation) const {
   CAIRN_ASSIGN_OR_RETURN(const GroupId group, topics_.FindGroup(topic, partition));
-  return routes_.Open(base::StrCat(topic, "/", partition.value()), group, reads);
+  return routes_.Open(base::StrCat(topic, "/", partition.value()), group, reads, isolation);
 }
 
 }  // namespace cairn::cluster

@@ -65,6 +65,7 @@ class Node final : public broker::Broker {
 
   // ---- components ----
   Commands& commands() { return commands_; }
+  Peers& peers() { return core_.peers; }
   Topics& topics() { return topics_; }
   Reports& reports() { return reports_; }
   Leadership& leadership() { return leadership_; }
@@ -106,9 +107,18 @@ class Node final : public broker::Broker {
       std::string_view topic, PartitionId partition) const override {
     return FindPartition(topic, partition, ReadsFrom::kAnyReplica);
   }
-  absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(std::string_view topic,
-                                                                   PartitionId partition,
-                                                                   ReadsFrom reads) const;
+  absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(
+      std::string_view topic, PartitionId partition, broker::Isolation isolation) const override {
+    return FindPartition(topic, partition, ReadsFrom::kAnyReplica, isolation);
+  }
+  absl::StatusOr<std::shared_ptr<broker::Partition>> FindPartition(
+      std::string_view topic, PartitionId partition, ReadsFrom reads,
+      broker::Isolation isolation = broker::Isolation::kUncommitted) const;
+  // Requires a partition that the metadata has, or had.
+  std::shared_ptr<broker::Partition> OpenPartition(GroupId group) const {
+    return routes_.Open(metadata()->metadata.GroupText(group), group, ReadsFrom::kAnyReplica,
+                        broker::Isolation::kUncommitted);
+  }
   void AllocateProducerId(ProducerIdCallback done) override {
     topics_.AllocateProducerId(std::move(done));
   }
@@ -117,6 +127,7 @@ class Node final : public broker::Broker {
 
   // ---- state; NodeCore explains the functions of the same name ----
   NodeId id() const { return core_.id(); }
+  const base::Uuid& run() const { return core_.run; }
   // Nil until the node is a member. Available before the metadata.
   base::Uuid cluster_id() const { return core_.cluster_id(); }
   bool ended() const { return core_.ended; }
@@ -171,6 +182,7 @@ class Node final : public broker::Broker {
   void MakeCompactor();
   void StopGossip();
   void OnMetadata(const std::shared_ptr<const MetadataView>& view);  // on the controller's loop
+  void RequireTransactions();
   void OnGroupClosed(GroupId group, const absl::Status& why);
   // As Arranger::Dependencies::producers_before.
   void FindProducersBefore(const broker::ReplicaSpec& spec,
@@ -193,7 +205,8 @@ class Node final : public broker::Broker {
   ArchiveReferences references_{core_};
   std::shared_ptr<CompactionMarks> compaction_marks_;
   CompactionCounters compaction_counters_;
-  bool gossips_ = false;  // the membership knows this node
+  bool gossips_ = false;                            // the membership knows this node
+  std::atomic<bool> requires_transactions_{false};  // the data directory does, or is about to
 };
 
 }  // namespace cairn::cluster

@@ -32,12 +32,13 @@ absl::Status LeaderNotAsked() {
 }  // namespace
 
 NodePartition::NodePartition(NodeCore& core, PartitionRoutes& routes, std::string name,
-                             GroupId group, ReadsFrom reads)
+                             GroupId group, ReadsFrom reads, broker::Isolation isolation)
     : core_(core),
       routes_(routes),
       name_(std::move(name)),
       group_(group),
       reads_(reads),
+      isolation_(isolation),
       local_(core.host->Find(group)),
       has_caught_up_(local_ != nullptr) {}
 
@@ -63,7 +64,7 @@ std::shared_ptr<RemoteLog> NodePartition::Remote(
   }
   if (!of_leader && routes_.NodeWithRecords(group_, false).value() == 0) return nullptr;
   base::MutexLock lock(mutex_);
-  remote_ = routes_.RemoteLogOf(group_, of_leader);
+  remote_ = routes_.RemoteLogOf(group_, of_leader, isolation_);
   remote_is_leader_ = of_leader;
   return remote_;
 }
@@ -82,7 +83,7 @@ bool NodePartition::HasCaughtUp(const broker::HostedReplica& local) const {
   if (!local.partition->Find(LogPlace::End()).ok()) return false;
   {
     base::MutexLock lock(mutex_);
-    if (remote_ != nullptr && remote_->high_watermark() > local.partition->high_watermark()) {
+    if (remote_ != nullptr && remote_->high_watermark() > EndOf(local)) {
       return false;
     }
   }
@@ -230,8 +231,19 @@ Offset NodePartition::high_watermark() const {
   const auto local = Local();
   if (const auto remote = Remote(local)) return remote->high_watermark();
   if (local == nullptr) return {};
+  return EndOf(*local);
+}
+
+Offset NodePartition::EndOf(const broker::HostedReplica& local) const {
+  if (isolation_ == broker::Isolation::kCommitted) return local.partition->ends().last_stable;
   // A replica that is behind may lack the deleted records, which are committed.
-  return std::max(local->partition->high_watermark(), local->partition->deleted_before());
+  return std::max(local.partition->high_watermark(), local.partition->deleted_before());
+}
+
+broker::LogEnds NodePartition::ends() const {
+  const auto local = Local();
+  if (const auto remote = Remote(local)) return remote->ends();
+  return local == nullptr ? broker::LogEnds() : local->partition->ends();
 }
 
 absl::StatusOr<broker::FetchResult> NodePartition::ReadNow(Offset from, size_t max_bytes,
@@ -242,14 +254,14 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadNow(Offset from, size_t m
   if (local == nullptr) return NoReplica(local);
   const auto is_on_disk = [&] { return from >= local->partition->log_start(); };
   if (is_on_disk()) {
-    auto read = local->partition->ReadNow(from, max_bytes, source);
+    auto read = local->partition->ReadNow(from, max_bytes, source, isolation_);
     // Retention may have removed the records meanwhile.
     if (!absl::IsOutOfRange(read.status()) || is_on_disk()) return read;
   }
   CAIRN_RETURN_IF_ERROR(local->partition->CheckOpen());
   CAIRN_ASSIGN_OR_RETURN(const auto archive, Archive(*local));
   // Without an archive, the replica reports where the log begins.
-  return archive == nullptr ? local->partition->ReadNow(from, max_bytes, source)
+  return archive == nullptr ? local->partition->ReadNow(from, max_bytes, source, isolation_)
                             : ReadArchived(*local, *archive, from, max_bytes);
 }
 
@@ -261,7 +273,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
   broker::FetchResult result;
   result.from = from;
   result.log_start = disk_start;
-  result.high_watermark = std::max(local.partition->high_watermark(), disk_start);
+  result.high_watermark = std::max(EndOf(local), disk_start);
   CAIRN_ASSIGN_OR_RETURN(const auto start, archive.Start(disk_start));
   if (!start) return result;
   result.log_start = std::max(*start, local.partition->deleted_before());
@@ -270,6 +282,7 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
   CAIRN_ASSIGN_OR_RETURN(auto batches, archive.Read(from, max_bytes));
   if (!batches) return result;
   result.entries = *std::move(batches);
+  if (isolation_ == broker::Isolation::kCommitted) log::HideAborted(result.entries, nullptr);
   // Archived records are committed, even if this replica does not know that yet.
   result.high_watermark =
       std::max(result.high_watermark, result.entries.back().header.end_offset());
@@ -303,7 +316,7 @@ broker::RecordWait NodePartition::AwaitRecords(Offset from, Ready ready) {
     return {archive, known ? archive->AwaitRecords(from, std::move(ready))
                            : archive->AwaitStart(disk_start, std::move(ready))};
   }
-  return local->partition->AwaitRecords(from, std::move(ready));
+  return local->partition->AwaitRecords(from, isolation_, std::move(ready));
 }
 
 absl::StatusOr<Offset> NodePartition::Find(LogPlace place) const {
@@ -338,7 +351,9 @@ absl::StatusOr<Offset> NodePartition::FindTime(const broker::HostedReplica& loca
       if (*found < disk_start) return std::max(*found, start);
     }
   }
-  return local.partition->Find(LogPlace::Time(timestamp_ms));
+  const Offset end = EndOf(local);
+  CAIRN_ASSIGN_OR_RETURN(const Offset found, local.partition->Find(LogPlace::Time(timestamp_ms)));
+  return isolation_ == broker::Isolation::kCommitted ? std::min(found, end) : found;
 }
 
 absl::Status NodePartition::CheckRemote(RemoteLog& remote) const {
@@ -389,12 +404,12 @@ void NodePartition::AwaitPlace(LogPlace place, EndIs end, Ready ready) {
 // Asks the leader for the high watermark, and waits until the local replica reaches it.
 void NodePartition::BarrierOfLeader(const std::shared_ptr<const broker::HostedReplica>& local,
                                     Ready done) {
-  routes_.RemoteLogOf(group_, true)
+  routes_.RemoteLogOf(group_, true, broker::Isolation::kUncommitted)
       ->Ask({.barrier = true}, [self = shared_from_this(), local, done = std::move(done)](
                                    const absl::StatusOr<ReadAnswer>& answer) mutable {
         if (!answer.ok()) return done(answer.status());
         const Offset end = answer->high_watermark;
-        if (self->high_watermark() >= end) return done(absl::OkStatus());
+        if (local->partition->ends().high_watermark >= end) return done(absl::OkStatus());
         local->partition->AwaitRecords(end - 1, std::move(done));
       });
 }

@@ -21,13 +21,14 @@ class NodePartition final : public broker::Partition,
   // Lives in a shared_ptr, because answers may arrive after the caller has released it. The node
   // outlives it, because streams are drained before a node stops.
   NodePartition(NodeCore& core, PartitionRoutes& routes, std::string name, GroupId group,
-                ReadsFrom reads);
+                ReadsFrom reads, broker::Isolation isolation);
 
   void Produce(log::Batch batch, std::optional<Offset> expected_offset,
                ProduceCallback done) override;
   void PostBehindAnswers(absl::AnyInvocable<void()> task) override;
   Offset log_start() const override;
   Offset high_watermark() const override;
+  broker::LogEnds ends() const override;
   absl::StatusOr<broker::FetchResult> ReadNow(Offset from, size_t max_bytes,
                                               broker::ReadSource source) override;
   broker::RecordWait AwaitRecords(Offset from, Ready ready) override;
@@ -57,6 +58,8 @@ class NodePartition final : public broker::Partition,
       const std::shared_ptr<const broker::HostedReplica>& local) const;
   // True if only the leader may serve reads: for Kafka's clients and for compacted topics.
   bool NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const;
+  // Where the local replica's log ends for this object's readers.
+  Offset EndOf(const broker::HostedReplica& local) const;
   // True if readers may switch to the local replica.
   bool HasCaughtUp(const broker::HostedReplica& local) const;
   // Asks the remote log and notes that it has answered. `done` runs on the shard's loop.
@@ -74,6 +77,7 @@ class NodePartition final : public broker::Partition,
   const std::string name_;  // "orders/2"
   const GroupId group_;
   const ReadsFrom reads_;
+  const broker::Isolation isolation_;
   mutable base::Mutex mutex_;
   mutable std::shared_ptr<const broker::HostedReplica> local_ CAIRN_GUARDED_BY(mutex_);
   mutable std::shared_ptr<archive::ChainReader> archive_ CAIRN_GUARDED_BY(mutex_);

@@ -15,17 +15,22 @@
 namespace cairn::cluster {
 
 PartitionRoutes::PartitionRoutes(NodeCore& core) : core_(core) {
-  core.peers.Serve<calls::Produce>([this](NodeId, ForwardedProduce produce, auto respond) {
-    OnProduce(std::move(produce), std::move(respond));
-  });
-  core.peers.Serve<calls::Read>([this](NodeId, const ReadRequest& request, auto respond) {
+  const auto produce = [this](NodeId, ForwardedProduce request, auto respond) {
+    OnProduce(std::move(request), std::move(respond));
+  };
+  core.peers.Serve<calls::Produce>(produce);
+  core.peers.Serve<calls::ProduceTransactional>(produce);
+  const auto read = [this](NodeId, const ReadRequest& request, auto respond) {
     ReadHere(request, std::move(respond));
-  });
+  };
+  core.peers.Serve<calls::Read>(read);
+  core.peers.Serve<calls::ReadWithEnds>(read);
 }
 
 std::shared_ptr<broker::Partition> PartitionRoutes::Open(std::string name, GroupId group,
-                                                         ReadsFrom reads) {
-  return std::make_shared<NodePartition>(core_, *this, std::move(name), group, reads);
+                                                         ReadsFrom reads,
+                                                         broker::Isolation isolation) {
+  return std::make_shared<NodePartition>(core_, *this, std::move(name), group, reads, isolation);
 }
 
 void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
@@ -35,13 +40,19 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
                 batch.trace);
   batch.trace = span.context();
   // Answer on the shard's thread, like a local append.
-  core_.peers.Call<calls::Produce>(
-      leader, {group, expected_offset, std::move(batch)},
+  PeerDone<calls::Produce> answer =
       [leader, span, then = env::On(*core_.host->executors(group).loop, std::move(done))](
           absl::StatusOr<broker::ProduceResult> result) mutable {
         span.End(result.status(), leader);
         then(std::move(result));
-      });
+      };
+  const bool transactional = batch.transaction.role != log::TransactionRole::kNone;
+  ForwardedProduce produce{group, expected_offset, std::move(batch)};
+  if (transactional) {
+    core_.peers.Call<calls::ProduceTransactional>(leader, std::move(produce), std::move(answer));
+  } else {
+    core_.peers.Call<calls::Produce>(leader, std::move(produce), std::move(answer));
+  }
 }
 
 void PartitionRoutes::OnProduce(ForwardedProduce produce, broker::Partition::ProduceCallback done) {
@@ -62,8 +73,9 @@ void PartitionRoutes::OnProduce(ForwardedProduce produce, broker::Partition::Pro
       });
 }
 
-std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_leader) {
-  return remote_logs_.Find(group, of_leader, [&] {
+std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_leader,
+                                                        broker::Isolation isolation) {
+  return remote_logs_.Find(group, of_leader, isolation, [&] {
     return std::make_shared<RemoteLog>(
         RemoteLog::Dependencies{
             .clock = core_.dependencies.clock,
@@ -72,7 +84,7 @@ std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_l
                 [this](const ReadRequest& request, RemoteLog::Answered answered) {
                   AskForRecords(request, std::move(answered));
                 }},
-        group, of_leader);
+        group, of_leader, isolation);
   });
 }
 
@@ -114,8 +126,12 @@ void PartitionRoutes::AskForRecords(const ReadRequest& request, RemoteLog::Answe
                                " has the records but runs a version that cannot "
                                "serve forwarded reads; connect to it directly"));
   }
-  core_.peers.Call<calls::Read>(node, request, std::move(on_loop),
-                                calls::Read::kTimeoutNs + (request.wait_ms * int64_t{1'000'000}));
+  const int64_t timeout_ns = calls::Read::kTimeoutNs + (request.wait_ms * int64_t{1'000'000});
+  if (Supports(view->metadata, node, feature::kTransactions)) {
+    core_.peers.Call<calls::ReadWithEnds>(node, request, std::move(on_loop), timeout_ns);
+  } else {
+    core_.peers.Call<calls::Read>(node, request, std::move(on_loop), timeout_ns);
+  }
 }
 
 void PartitionRoutes::ReadHere(const ReadRequest& request, RemoteLog::Answered answered) {
@@ -131,11 +147,14 @@ void PartitionRoutes::ReadHere(const ReadRequest& request, RemoteLog::Answered a
                                            IsAuthority(*hosted, core_.id(), view->metadata);
   if (!may) return refuse("this node does not lead the partition");
   const broker::ShardExecutors& shard = core_.host->executors(group);
-  AnswerRead({.partition = Open(view->metadata.GroupText(group), group, ReadsFrom::kHere),
-              .loop = shard.loop,
-              .reader = shard.reader != nullptr ? shard.reader : shard.disk,
-              .log_end = [hosted] { return hosted->replica->log()->end_offset(); }},
-             request, std::move(answered));
+  const auto isolation = request.committed.value_or(false) ? broker::Isolation::kCommitted
+                                                           : broker::Isolation::kUncommitted;
+  AnswerRead(
+      {.partition = Open(view->metadata.GroupText(group), group, ReadsFrom::kHere, isolation),
+       .loop = shard.loop,
+       .reader = shard.reader != nullptr ? shard.reader : shard.disk,
+       .log_end = [hosted] { return hosted->replica->log()->end_offset(); }},
+      request, std::move(answered));
 }
 
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata) {

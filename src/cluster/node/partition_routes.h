@@ -28,7 +28,8 @@ class PartitionRoutes {
   explicit PartitionRoutes(NodeCore& core);
 
   // `name` is "orders/2".
-  std::shared_ptr<broker::Partition> Open(std::string name, GroupId group, ReadsFrom reads);
+  std::shared_ptr<broker::Partition> Open(std::string name, GroupId group, ReadsFrom reads,
+                                          broker::Isolation isolation);
   // Drops the waiting readers without an answer.
   void DropWaiting() { remote_logs_.DropWaiting(); }
 
@@ -38,7 +39,8 @@ class PartitionRoutes {
                std::optional<Offset> expected_offset,
                broker::Partition::ProduceCallback done) const;
   // `of_leader`: only the leader's records count.
-  std::shared_ptr<RemoteLog> RemoteLogOf(GroupId group, bool of_leader);
+  std::shared_ptr<RemoteLog> RemoteLogOf(GroupId group, bool of_leader,
+                                         broker::Isolation isolation);
   // Returns another node that has the records and answers, or 0.
   NodeId NodeWithRecords(GroupId group, bool of_leader) const;
 

@@ -13,10 +13,33 @@
 namespace cairn::cluster {
 namespace {
 
+constexpr int64_t kLongTransactionMs = 600'000;
+
 // `reads` null: there is no archive.
 std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
   const std::string words = reads == nullptr ? "" : reads->trouble();
   return words.empty() ? "" : base::StrCat("its archive: ", words);
+}
+
+// The oldest transaction that has been open for long in a partition that the node leads.
+std::string TransactionTrouble(const NodeCore& core) {
+  const int64_t now_ms = core.dependencies.clock->WallMs();
+  std::optional<broker::OpenTransaction> oldest;
+  GroupId group;
+  for (const auto& hosted : core.host->All()) {
+    if (hosted->replica == nullptr || !hosted->partition->has_transactions()) continue;
+    const auto open = hosted->partition->oldest_transaction();
+    if (!open || !hosted->replica->is_leader()) continue;
+    if (oldest && oldest->started_ms <= open->started_ms) continue;
+    oldest = open;
+    group = hosted->spec.group;
+  }
+  if (!oldest || now_ms - oldest->started_ms < kLongTransactionMs) return "";
+  return base::StrCat(core.metadata()->metadata.GroupText(group), ": a transaction of producer ",
+                      oldest->producer, " has been open for ",
+                      (now_ms - oldest->started_ms) / 60'000,
+                      " min; committed reads stop at offset ", oldest->first.value(),
+                      "; see `cairn transaction list --open`");
 }
 
 }  // namespace
@@ -61,6 +84,7 @@ std::string ShortageTeller::Shortage() const {
   const auto add = [&shortage](const std::string& one) {
     if (!one.empty()) shortage += base::StrCat(shortage.empty() ? "" : "\n", one);
   };
+  add(TransactionTrouble(core_));
   if (core_.host->disk_full()) {
     add(base::StrCat("its disk is full: ", core_.options.broker.data_dir,
                      " has no space for records"));

@@ -83,5 +83,13 @@ using Clean = PeerCall<23, CleanReport, CleanAnswer, 10'000>;
 using Lagging = PeerCall<24, LagReport, NoPayload, 5'000>;
 // A leader's reference to archived entries. Answered when the follower's replica has them.
 using LoadEntries = PeerCall<25, LoadRequest, LoadAnswer, 30'000>;
+// As Produce, for a batch or a marker of a transaction.
+using ProduceTransactional =
+    PeerCall<26, Legacy<ForwardedProduce, EncodeTransactional, DecodeTransactionalProduce>,
+             Legacy<broker::ProduceResult, Encode, DecodeProduceResult>, 30'000>;
+// As Read, with the ends of a log that has transactions.
+using ReadWithEnds =
+    PeerCall<27, ReadRequest, Legacy<ReadAnswer, EncodeWithEnds, DecodeReadAnswerWithEnds>, 10'000>;
+// Methods 40 to 42 are declared in transactions/transaction_calls.h.
 
 }  // namespace cairn::cluster::calls

@@ -1,5 +1,6 @@
 #include "cluster/peers/produce_codec.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/bytes.h"
@@ -115,6 +116,30 @@ absl::StatusOr<ForwardedProduce> DecodeForwardedProduce(std::string_view bytes) 
     bytes.remove_prefix(sizeof(uint32_t));
   }
   batch.records = bytes;
+  return produce;
+}
+
+std::string EncodeTransactional(const ForwardedProduce& produce) {
+  const log::BatchTransaction& transaction = produce.batch.transaction;
+  std::string bytes = Encode(produce);
+  base::AppendLittleEndian(bytes, static_cast<uint8_t>(transaction.role));
+  base::AppendLittleEndian(bytes, transaction.number);
+  base::AppendLittleEndian(bytes, transaction.coordinator_epoch);
+  return bytes;
+}
+
+absl::StatusOr<ForwardedProduce> DecodeTransactionalProduce(std::string_view bytes) {
+  constexpr size_t kTransactionBytes = 13;
+  const size_t end = bytes.size() - std::min(bytes.size(), kTransactionBytes);
+  auto produce = DecodeForwardedProduce(bytes.substr(0, end));
+  if (!produce.ok()) return produce;
+  const auto role = static_cast<log::TransactionRole>(bytes[end]);
+  if (role == log::TransactionRole::kNone || role > log::TransactionRole::kAbortHanging) {
+    return absl::InvalidArgumentError("a forwarded batch has an unknown role in its transaction");
+  }
+  produce->batch.transaction = {.role = role,
+                                .number = LoadLittleEndian<int64_t>(&bytes[end + 1]),
+                                .coordinator_epoch = LoadLittleEndian<int32_t>(&bytes[end + 9])};
   return produce;
 }
 

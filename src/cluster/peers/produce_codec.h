@@ -27,6 +27,11 @@ std::string Encode(const ForwardedProduce& produce);
 // Errors: INVALID_ARGUMENT for bytes that Encode would not write. The records are not checked.
 absl::StatusOr<ForwardedProduce> DecodeForwardedProduce(std::string_view bytes);
 
+// The same for a batch of a transaction. The role (1), the number (8) and the coordinator's epoch
+// (4) follow the records.
+std::string EncodeTransactional(const ForwardedProduce& produce);
+absl::StatusOr<ForwardedProduce> DecodeTransactionalProduce(std::string_view bytes);
+
 std::string Encode(const broker::ProduceResult& result);
 absl::StatusOr<broker::ProduceResult> DecodeProduceResult(std::string_view bytes);
 

@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/batch_rules.h"
+#include "broker/internal_topic.h"
 
 namespace cairn::cluster {
 namespace {
@@ -81,6 +82,12 @@ bool Supports(const Metadata& metadata, NodeId node, const Feature& feature) {
   if (metadata.feature_level >= feature.level) return true;
   const NodeInfo* const info = metadata.FindNode(node);
   return info != nullptr && LevelOf(info->description) >= feature.level;
+}
+
+bool UsesTransactions(const Metadata& metadata) {
+  const Topic* const topic = metadata.FindTopic(broker::kTransactionsTopic.name);
+  return metadata.feature_level >= feature::kTransactions.level && topic != nullptr &&
+         std::cmp_equal(topic->partitions.size(), broker::kTransactionsTopic.partitions);
 }
 
 absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {

@@ -42,6 +42,7 @@ inline constexpr Feature kCopyRate{4, "copy_rate_mib"};
 inline constexpr Feature kArchiveReferences{4, "loading replicas from the archive"};
 inline constexpr Feature kBalancing{4, "balancing and reassignments"};
 inline constexpr Feature kFollowerFetch{4, "fetching from followers"};
+inline constexpr Feature kTransactions{4, "transactions"};
 inline constexpr Feature kFeatureLevels{4, "feature levels"};
 }  // namespace feature
 
@@ -51,6 +52,9 @@ bool Has(const Metadata& metadata, const Feature& feature);
 absl::Status Require(const Metadata& metadata, const Feature& feature);
 // For calls to a single node. False for an unknown node before the level is committed.
 bool Supports(const Metadata& metadata, NodeId node, const Feature& feature);
+
+// True once a client has used transactions. Earlier releases cannot open the cluster's data then.
+bool UsesTransactions(const Metadata& metadata);
 
 // Removes from `command` what an older node does not know and nothing depends on. Errors: as
 // Require, when something does depend on it.

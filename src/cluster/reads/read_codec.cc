@@ -39,4 +39,27 @@ absl::StatusOr<ReadAnswer> DecodeReadAnswer(std::string bytes) {
   return answer;
 }
 
+std::string EncodeWithEnds(const ReadAnswer& answer) {
+  const Offset end = answer.high_watermark;
+  const broker::LogEnds ends = answer.ends.value_or(broker::LogEnds{end, end, end});
+  std::string bytes = Encode(answer);
+  for (const Offset offset : {ends.high_watermark, ends.last_stable, ends.readable}) {
+    base::AppendLittleEndian<uint64_t>(bytes, offset.value());
+  }
+  return bytes;
+}
+
+absl::StatusOr<ReadAnswer> DecodeReadAnswerWithEnds(std::string bytes) {
+  if (bytes.size() < kOffsetsBytes) return absl::InvalidArgumentError("truncated read response");
+  const size_t at = bytes.size() - kOffsetsBytes;
+  const auto load = [&](size_t i) {
+    return Offset(base::LoadLittleEndian<uint64_t>(&bytes[at + 8 * i]));
+  };
+  const broker::LogEnds ends{load(0), load(1), load(2)};
+  bytes.resize(at);
+  CAIRN_ASSIGN_OR_RETURN(ReadAnswer answer, DecodeReadAnswer(std::move(bytes)));
+  answer.ends = ends;
+  return answer;
+}
+
 }  // namespace cairn::cluster

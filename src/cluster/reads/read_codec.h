@@ -6,12 +6,15 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
+#include "broker/partition.h"
+#include "kafka/fields.h"
 #include "log/entry.h"
 
 namespace cairn::cluster {
@@ -33,7 +36,8 @@ struct ReadRequest {
   // Batches from this offset on; -1: none are wanted.
   int64_t from = -1;
   int32_t max_bytes = 0;
-  int32_t wait_ms = 0;  // how long to wait for the first batch
+  int32_t wait_ms = 0;                 // how long to wait for the first batch
+  kafka::Tagged<bool> committed = {};  // as broker::Isolation::kCommitted
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -46,6 +50,7 @@ struct ReadRequest {
     v("from", self.from);
     v("max_bytes", self.max_bytes);
     v("wait_ms", self.wait_ms);
+    v("committed", self.committed, kafka::FieldRule().Tag(0));
   }
 };
 
@@ -55,10 +60,15 @@ struct ReadAnswer {
   // With find_time: the record that was found. With batches: FetchResult::deletions_before.
   Offset found;
   std::vector<log::Entry> entries = {};
+  std::optional<broker::LogEnds> ends = {};  // absent: all are high_watermark
 };
 
 std::string Encode(const ReadAnswer& answer);
 // Errors: INVALID_ARGUMENT, DATA_LOSS, as DecodeEntriesResponse.
 absl::StatusOr<ReadAnswer> DecodeReadAnswer(std::string bytes);
+
+// The same, followed by the three offsets of `ends` (8 each).
+std::string EncodeWithEnds(const ReadAnswer& answer);
+absl::StatusOr<ReadAnswer> DecodeReadAnswerWithEnds(std::string bytes);
 
 }  // namespace cairn::cluster

@@ -43,7 +43,8 @@ class RemoteRead : public std::enable_shared_from_this<RemoteRead> {
   void ReadRecords(const broker::FetchResult& place) {
     answer_ = {.log_start = place.log_start,
                .high_watermark = place.high_watermark,
-               .found = request_.find_time ? place.from : Offset()};
+               .found = request_.find_time ? place.from : Offset(),
+               .ends = place_.partition->ends()};
     if (request_.from < 0) return done_(std::move(answer_));
     const Offset from(static_cast<uint64_t>(request_.from));
     // An offset that a leader holds and has not committed yet is no error.
@@ -52,8 +53,8 @@ class RemoteRead : public std::enable_shared_from_this<RemoteRead> {
     const broker::Reading reading = place_.partition->Read(
         broker::LogPlace::At(from),
         static_cast<size_t>(std::clamp(request_.max_bytes, 1, kMaxReadBytes)),
-        {.at_end = comes ? AtEnd::kWait : AtEnd::kAnswer}, workers_,
-        [self = shared_from_this()](absl::StatusOr<broker::FetchResult> fetched) {
+        {.at_end = comes ? AtEnd::kWait : AtEnd::kAnswer, .gaps = broker::ReadUntil::Gaps::kAsRead},
+        workers_, [self = shared_from_this()](absl::StatusOr<broker::FetchResult> fetched) {
           self->OnRecords(std::move(fetched));
         });
     const int64_t wait_ms = std::clamp(request_.wait_ms, 0, kMaxWaitMs);
@@ -64,12 +65,13 @@ class RemoteRead : public std::enable_shared_from_this<RemoteRead> {
     if (absl::IsCancelled(fetched.status())) return done_(std::move(answer_));  // none came in time
     if (!fetched.ok()) return done_(fetched.status());
     answer_.high_watermark = fetched->high_watermark;
+    answer_.ends = place_.partition->ends();
     if (!request_.find_time) answer_.found = fetched->deletions_before;
     answer_.entries = std::move(fetched->entries);
     uint64_t records = 0;
     uint64_t bytes = 0;
     for (const log::Entry& entry : answer_.entries) {
-      records += entry.header.records_left();
+      if (!entry.header.is_marker()) records += entry.header.records_left();
       bytes += entry.header.body_bytes;
     }
     if (records > 0) place_.partition->CountConsumed(records, bytes);

@@ -46,6 +46,11 @@ Offset RemoteLog::high_watermark() const {
   return high_watermark_;
 }
 
+broker::LogEnds RemoteLog::ends() const {
+  const base::MutexLock lock(mutex_);
+  return ends_;
+}
+
 bool RemoteLog::KnowsEnds() {
   {
     const base::MutexLock lock(mutex_);
@@ -78,7 +83,8 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
     }
     size_t bytes = 0;
     for (const log::Entry& entry : *held.entries) {
-      if (entry.header.end_offset() <= from || !log::HoldsRecordFrom(entry, from)) continue;
+      if (entry.header.end_offset() <= from) continue;
+      if (!entry.header.is_transaction_gap() && !log::HoldsRecordFrom(entry, from)) continue;
       const bool first = result.entries.empty();
       if (!first && bytes + entry.size_bytes() > max_bytes) break;
       bytes += entry.size_bytes();
@@ -122,6 +128,7 @@ void RemoteLog::Cancel(WaitId wait) {
 void RemoteLog::Ask(ReadRequest request, Answered answered) {
   request.group = group_;
   request.of_leader = of_leader_ || request.barrier;
+  if (isolation_ == broker::Isolation::kCommitted) request.committed.emplace(true);
   dependencies_.ask(request, [weak = weak_from_this(), answered = std::move(answered)](
                                  absl::StatusOr<ReadAnswer> answer) mutable {
     if (!answer.ok()) {
@@ -141,6 +148,7 @@ void RemoteLog::AskRecords(WaitId id, Offset from) {
                       .from = static_cast<int64_t>(from.value()),
                       .max_bytes = kAskedBytes,
                       .wait_ms = kWaitMs};
+  if (isolation_ == broker::Isolation::kCommitted) request.committed.emplace(true);
   dependencies_.ask(request, [weak = weak_from_this(), id, from,
                               asked_ms = NowMs()](absl::StatusOr<ReadAnswer> answer) {
     if (const auto self = weak.lock()) self->OnRecords(id, from, asked_ms, std::move(answer));
@@ -198,6 +206,11 @@ void RemoteLog::Note(const ReadAnswer& answer) {
   told_ms_ = NowMs();
   log_start_ = answer.log_start;
   high_watermark_ = std::max(high_watermark_, answer.high_watermark);
+  const Offset end = answer.high_watermark;
+  const broker::LogEnds ends = answer.ends.value_or(broker::LogEnds{end, end, end});
+  ends_ = {.high_watermark = std::max(ends_.high_watermark, ends.high_watermark),
+           .last_stable = std::max(ends_.last_stable, ends.last_stable),
+           .readable = std::max(ends_.readable, ends.readable)};
 }
 
 void RemoteLog::Hold(Offset from, absl::StatusOr<std::vector<log::Entry>> entries) {
@@ -213,9 +226,10 @@ void RemoteLog::DropWaiting() {
 }
 
 std::shared_ptr<RemoteLog> RemoteLogs::Find(
-    GroupId group, bool of_leader, const std::function<std::shared_ptr<RemoteLog>()>& make) {
+    GroupId group, bool of_leader, broker::Isolation isolation,
+    const std::function<std::shared_ptr<RemoteLog>()>& make) {
   const base::MutexLock lock(mutex_);
-  std::weak_ptr<RemoteLog>& known = logs_[{group, of_leader}];
+  std::weak_ptr<RemoteLog>& known = logs_[{group, of_leader, isolation}];
   std::shared_ptr<RemoteLog> log = known.lock();
   if (log != nullptr) return log;
   log = make();
@@ -225,7 +239,7 @@ std::shared_ptr<RemoteLog> RemoteLogs::Find(
 }
 
 void RemoteLogs::DropWaiting() {
-  std::map<std::pair<GroupId, bool>, std::weak_ptr<RemoteLog>> logs;
+  std::map<Key, std::weak_ptr<RemoteLog>> logs;
   {
     const base::MutexLock lock(mutex_);
     logs.swap(logs_);

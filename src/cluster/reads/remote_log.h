@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -41,12 +42,17 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
     std::function<void(const ReadRequest& request, Answered answered)> ask;
   };
   // `of_leader`: see ReadRequest.
-  RemoteLog(Dependencies dependencies, GroupId group, bool of_leader)
-      : dependencies_(std::move(dependencies)), group_(group), of_leader_(of_leader) {}
+  RemoteLog(Dependencies dependencies, GroupId group, bool of_leader,
+            broker::Isolation isolation = broker::Isolation::kUncommitted)
+      : dependencies_(std::move(dependencies)),
+        group_(group),
+        of_leader_(of_leader),
+        isolation_(isolation) {}
 
   // The start and the end of the log in the last answer; 0 before the first.
   Offset log_start() const;
   Offset high_watermark() const;
+  broker::LogEnds ends() const;
 
   // True if the start and the end are fresh. Otherwise it asks for them.
   bool KnowsEnds();
@@ -99,9 +105,11 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   const Dependencies dependencies_;
   const GroupId group_;
   const bool of_leader_;
+  const broker::Isolation isolation_;
   mutable base::Mutex mutex_;
   Offset log_start_ CAIRN_GUARDED_BY(mutex_);
   Offset high_watermark_ CAIRN_GUARDED_BY(mutex_);
+  broker::LogEnds ends_ CAIRN_GUARDED_BY(mutex_);
   Offset deletions_before_ CAIRN_GUARDED_BY(mutex_);
   int64_t told_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // of the last answer; -1: none
   bool asks_for_ends_ CAIRN_GUARDED_BY(mutex_) = false;
@@ -115,13 +123,15 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
 class RemoteLogs {
  public:
   // Calls `make` if the log does not exist yet.
-  std::shared_ptr<RemoteLog> Find(GroupId group, bool of_leader,
+  std::shared_ptr<RemoteLog> Find(GroupId group, bool of_leader, broker::Isolation isolation,
                                   const std::function<std::shared_ptr<RemoteLog>()>& make);
   void DropWaiting();
 
  private:
+  using Key = std::tuple<GroupId, bool, broker::Isolation>;
+
   base::Mutex mutex_;
-  std::map<std::pair<GroupId, bool>, std::weak_ptr<RemoteLog>> logs_ CAIRN_GUARDED_BY(mutex_);
+  std::map<Key, std::weak_ptr<RemoteLog>> logs_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::cluster

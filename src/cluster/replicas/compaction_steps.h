@@ -14,6 +14,8 @@ class CompactionSteps {
  public:
   virtual ~CompactionSteps() = default;
 
+  // Returns the plan that a pass follows.
+  virtual log::CleaningPlan Plan(log::CleaningPlan plan) const { return plan; }
   // Replaces segments of the log with the file that `cleaning` has finished. Errors: those of
   // Log::AdoptCleaned.
   virtual absl::Status Adopt(log::Log& log, const log::LogCleaning& cleaning) const {

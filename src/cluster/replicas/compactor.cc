@@ -44,27 +44,39 @@ const CompactionSteps& StepsOf(const CompactionLimits& limits) {
 // beside the log, and the log's writer, which adopts them.
 class Compactor::Pass : public std::enable_shared_from_this<Pass> {
  public:
-  Pass(std::shared_ptr<Compactor> owner, Hosted hosted, const log::CleaningPlan& plan,
+  Pass(std::shared_ptr<Compactor> owner, Hosted hosted, log::CleaningPlan plan,
        CompactionState state, uint64_t floor_bytes)
       : owner_(std::move(owner)),
         hosted_(std::move(hosted)),
         reader_(owner_->ReaderOf(hosted_->spec.group)),
         log_(hosted_->replica->log()),
-        plan_(plan),
+        plan_(std::move(plan)),
         floor_bytes_(floor_bytes),
         state_(std::move(state)) {}
 
   void Start() {
+    if (!hosted_->partition->has_transactions()) return Begin();
+    plan_.aborted = hosted_->partition->aborted();
+    plan_.markers_before = plan_.deletions_before;
+    hosted_->partition->DescribeProducers(
+        [self = shared_from_this()](broker::ShardPartition::Producers producers) {
+          self->plan_.last_markers = std::move(producers.last_markers);
+          self->Begin();
+        });
+  }
+
+ private:
+  void Begin() {
     OnReader(0, [self = shared_from_this()] {
+      const Compactor::Dependencies& with = self->owner_->dependencies_;
       auto cleaning =
-          log::LogCleaning::Begin(*self->owner_->dependencies_.fs, self->log_, self->plan_);
+          log::LogCleaning::Begin(*with.fs, self->log_, StepsOf(with.limits).Plan(self->plan_));
       if (!cleaning.ok()) return self->Finish(cleaning.status());
       self->cleaning_ = *std::move(cleaning);
       self->Step();
     });
   }
 
- private:
   // ---- on the reader ----
 
   void Step() {
@@ -121,7 +133,13 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
           return StoreCompactionState(*self->owner_->dependencies_.fs, log.options().directory,
                                       self->state_);
         },
-        [self = shared_from_this()](const absl::Status& status) { self->Finish(status); });
+        [self = shared_from_this()](const absl::Status& status) {
+          if (status.ok() && self->plan_.aborted != nullptr) {
+            self->hosted_->partition->ForgetAbortedBefore(
+                std::min(self->plan_.markers_before, self->state_.clean));
+          }
+          self->Finish(status);
+        });
   }
 
   // A failed pass removes its unfinished file, which may be what fills the disk.
@@ -167,7 +185,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   const Hosted hosted_;
   env::Executor& reader_;
   const std::shared_ptr<const log::Log> log_;
-  const log::CleaningPlan plan_;
+  log::CleaningPlan plan_;
   const uint64_t floor_bytes_;  // of free disk space
   CompactionState state_;
   uint64_t adopted_bytes_ = 0;  // written to finished files
@@ -378,7 +396,8 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   const broker::CompactionSettings settings = broker::CompactionOf(topic);
   const CompactionState& state = *place.state;
   const Offset high_watermark = hosted->partition->high_watermark();
-  const Offset committed = std::min(high_watermark, place.archived);
+  const Offset decided = hosted->partition->decided_end();
+  const Offset committed = std::min(decided, place.archived);
   const int64_t now_ms = dependencies_.clock->WallMs();
   log::CleaningPlan plan{.clean = state.clean,
                          .last_record = state.last_record,
@@ -408,7 +427,7 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   const auto last = std::ranges::find_if(
       sealed, [&](const auto& segment) { return segment->end_offset() >= place.wanted; });
   if (place.wanted > state.clean && last != sealed.end() &&
-      (*last)->end_offset() <= high_watermark) {
+      (*last)->end_offset() <= high_watermark && place.wanted <= decided) {
     plan.limit = place.wanted;
     return plan;
   }

@@ -9,7 +9,8 @@ void Shortages::Take(NodeId node, std::string what, int64_t now_ms) {
   if (what.size() > kMaxShortageBytes) what.resize(kMaxShortageBytes);
   // It may be printed to a terminal.
   std::replace_if(
-      what.begin(), what.end(), [](unsigned char byte) { return byte < ' ' || byte > '~'; }, '?');
+      what.begin(), what.end(),
+      [](unsigned char byte) { return (byte < ' ' && byte != '\n') || byte > '~'; }, '?');
   base::MutexLock lock(mutex_);
   if (what.empty()) {
     said_.erase(node);

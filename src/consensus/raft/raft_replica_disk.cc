@@ -21,8 +21,9 @@ constexpr int64_t kFullDiskPauseMs = 200;
 // Of a log that is opened again, at a time.
 constexpr size_t kReadBytes = 4 << 20;
 
-// The batches of `log` from `from` on, without their records. Blocking. Where the log is damaged
-// they end: its replica neither votes nor leads, and is opened again when it is repaired.
+// The batches of `log` from `from` on; only transaction markers keep their records. Blocking. Where
+// the log is damaged they end: its replica neither votes nor leads, and is opened again when it is
+// repaired.
 absl::StatusOr<std::vector<log::Entry>> BatchesFrom(const log::Log& log, Offset from) {
   std::vector<log::Entry> batches;
   from = std::max(from, log.start_offset());
@@ -33,7 +34,9 @@ absl::StatusOr<std::vector<log::Entry>> BatchesFrom(const log::Log& log, Offset 
     if (read->empty()) break;
     for (log::Entry& entry : *read) {
       from = entry.header.end_offset();
-      entry.buffer = nullptr;
+      entry.buffer =
+          entry.header.is_marker() ? std::make_shared<std::string>(entry.body()) : nullptr;
+      entry.body_position = 0;
       batches.push_back(std::move(entry));
     }
   }

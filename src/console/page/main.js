@@ -12,6 +12,7 @@ import { loadSession, may, session } from "./session.js";
 import { setUpSummary, showSummary } from "./summary.js";
 import { loadTopic, setUpTopicPage, showTopicPage } from "./topic_page.js";
 import { setUpTopics, showTopics, topicQuery } from "./topics.js";
+import { loadTransactions, setUpTransactions } from "./transactions.js";
 import { loadUsers, setUpUsers } from "./users.js";
 import { currentView, goTo, setUpViews, viewArgument } from "./views.js";
 
@@ -196,6 +197,11 @@ async function pollGroups() {
   return kEveryMs;
 }
 
+async function pollTransactions() {
+  if (currentView() === "groups") await loadTransactions();
+  return kEveryMs;
+}
+
 // ---- balance ----
 
 // Without a controller, the alerts say why.
@@ -220,6 +226,7 @@ async function onViewChange() {
   await pollStatus();
   if (currentView() === "users") loadUsers();
   pollBalance();
+  pollTransactions();
 }
 
 setUpTopics(pollStatus);
@@ -233,6 +240,7 @@ setUpGroups({
 });
 setUpUsers();
 setUpBalance();
+setUpTransactions();
 setUpViews(onViewChange);
 setUpRecords();
 setUpSummary();
@@ -243,4 +251,4 @@ for (const choice of document.querySelectorAll('input[name="span"]')) {
   });
 }
 await onViewChange();
-await Promise.all([keep(pollStatus), keep(pollMetrics), keep(pollGroups), keep(pollHistory), keep(pollBalance)]);
+await Promise.all([keep(pollStatus), keep(pollMetrics), keep(pollGroups), keep(pollHistory), keep(pollBalance), keep(pollTransactions)]);

@@ -151,7 +151,7 @@ function startSearch() {
   byId("records-warning").hidden = byId("produce").hidden = true;
   byId("records-tools").hidden = false;
   actionsOn(place.topic).then((actions) => {
-    if (search.place === place) byId("produce").hidden = !actions.includes("produce") || place.topic === "__groups";
+    if (search.place === place) byId("produce").hidden = !actions.includes("produce") || ["__groups", "__transactions"].includes(place.topic);
   });
 }
 

@@ -96,6 +96,7 @@ class Describing : public std::enable_shared_from_this<Describing> {
       row.set_partition(place.second);
       row.set_log_start(static_cast<uint64_t>(next->log_start));
       row.set_end(static_cast<uint64_t>(next->end));
+      if (next->readable_end) row.set_readable_end(static_cast<uint64_t>(*next->readable_end));
       *response_.add_partitions() = std::move(row);
       ++next;
     }

@@ -29,11 +29,15 @@ public class Conformance {
     }
   }
 
-  static void write(Properties settings, String topic, Path file, String codec, String batchBytes) throws Exception {
+  static void write(Properties settings, String topic, Path file, String codec, String batchBytes, String id) throws Exception {
+    boolean transacts = !id.equals("-");
+    if (transacts) settings.put("transactional.id", id);
     settings.put("compression.type", codec);
     settings.put("batch.size", batchBytes);
     settings.put("linger.ms", "1000");
     try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+      if (transacts) producer.initTransactions();
+      if (transacts) producer.beginTransaction();
       List<Future<RecordMetadata>> sent = new ArrayList<>();
       for (String line : Files.readAllLines(file)) {
         String[] parts = line.split("\t");
@@ -41,11 +45,24 @@ public class Conformance {
       }
       producer.flush();
       for (var one : sent) one.get();
+      if (transacts) producer.commitTransaction();
+    }
+  }
+
+  static void abort(Properties settings, String topic, Path file) throws Exception {
+    settings.put("transactional.id", "aborts-" + topic);
+    try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+      producer.initTransactions();
+      producer.beginTransaction();
+      for (String line : Files.readAllLines(file)) producer.send(new ProducerRecord<>(topic, line.split("\t")[0], "aborted"));
+      producer.flush();
+      producer.abortTransaction();
     }
   }
 
   static void read(Properties settings, String topic, Path file, long end) throws Exception {
     settings.put("auto.offset.reset", "earliest");
+    settings.put("isolation.level", "read_committed");
     var lines = new StringBuilder();
     try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
       var partition = new TopicPartition(topic, 0);
@@ -71,7 +88,9 @@ public class Conformance {
       if (job[0].equals("create")) {
         create(settings, job);
       } else if (job[0].equals("write")) {
-        write(settings, job[2], Path.of(job[3]), job[4], job[5]);
+        write(settings, job[2], Path.of(job[3]), job[4], job[5], job[6]);
+      } else if (job[0].equals("abort")) {
+        abort(settings, job[2], Path.of(job[3]));
       } else {
         read(settings, job[2], Path.of(job[3]), Long.parseLong(job[4]));
       }

@@ -1,9 +1,10 @@
 """The writers and readers of the conformance test.
 
 The Java and Go programs read jobs from their input, one on each line, with tabs between the fields:
-    create ADDRESS TOPIC REPLICAS NAME=VALUE...   Java only
-    write ADDRESS TOPIC FILE CODEC BATCH_BYTES    FILE has a key and a value on each line
-    read ADDRESS TOPIC FILE END                   FILE gets offset, timestamp, key and value on each line
+    create ADDRESS TOPIC REPLICAS NAME=VALUE...     Java only
+    abort ADDRESS TOPIC FILE                        Java only: writes the keys of FILE in a transaction that it aborts
+    write ADDRESS TOPIC FILE CODEC BATCH_BYTES ID   FILE has a key and a value on each line; ID is a transactional id or "-"
+    read ADDRESS TOPIC FILE END                     FILE gets offset, timestamp, key and value of each committed record
 """
 import json
 import subprocess
@@ -40,14 +41,16 @@ class Clients:
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda job: getattr(self, f"{job[0]}_with_{client}")(*job[1:]), jobs))
 
-    def write_with_librdkafka(self, address, topic, file, codec, batch_bytes):
+    def write_with_librdkafka(self, address, topic, file, codec, batch_bytes, transaction):
+        transacts = ["-X", f"transactional.id={transaction}", "-m", 60] if transaction != "-" else []
         run("kcat", "-P", "-b", address, "-t", topic, "-K", "\t", "-z", codec, "-X", f"batch.size={batch_bytes}",
-            "-X", "linger.ms=200", "-X", "enable.idempotence=true", "-l", file)
+            "-X", "linger.ms=200", "-X", "enable.idempotence=true", *transacts, "-l", file)
 
     def read_with_librdkafka(self, address, topic, file, _end):
         file.write_text(run("kcat", "-C", "-q", "-e", "-b", address, "-t", topic, "-X", "check.crcs=true", "-f", "%o\t%T\t%k\t%s\n"))
 
-    def write_with_cairn(self, address, topic, file, codec, batch_bytes):
+    def write_with_cairn(self, address, topic, file, codec, batch_bytes, _transaction):
+        """Writes plain records, between the aborted transactions."""
         run(self.cairn, "produce", topic, "--addr", address, "--file", file, "--key-separator", "\t", "--linger-ms", 200,
             "--batch-bytes", batch_bytes, "--codec", codec if codec in CAIRN_CODECS else "none")
 

@@ -5,7 +5,6 @@ a value to a column, or a column.
 """
 import json
 import re
-import socket
 import sys
 import tarfile
 import tempfile
@@ -13,7 +12,7 @@ import time
 from pathlib import Path
 
 from clients import CAIRN_CODECS, Clients, run
-from local_nodes import Node, wait_until
+from local_nodes import Node, free_base_port, wait_until
 from pairs import covering_rows
 
 COLUMNS = {
@@ -24,6 +23,7 @@ COLUMNS = {
     "event": ["nothing", "compaction", "delete_records", "archive_only", "restore_from_archive", "restore_from_backup",
               "repair", "new_replica"],
     "route": ["direct", "gateway", "no_replica"],
+    "transactions": [False, True],
 }
 READERS = ["java", "librdkafka", "franz-go", "cairn"]
 RECORDS = 2000
@@ -31,18 +31,6 @@ DELETED = 777  # within a batch
 # The last 100 records replace the first 100, so compaction rewrites a large batch.
 WRITTEN = [(f"key-{i % (RECORDS - 100)}", f"value {i} " + " ".join(str(i * n * 7919) for n in range(1, 15)))
            for i in range(RECORDS)]
-
-
-def free_base_port():
-    """The first of 40 free ports below the range that the kernel hands out."""
-    for base in range(24_000, 29_000, 50):
-        try:
-            for port in range(base, base + 40):
-                socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            continue
-        return base
-    sys.exit("FAILED: no free ports")
 
 
 class Run:
@@ -101,16 +89,26 @@ class Run:
                          *(f"{name}={value}" for name, value in settings.items())])
         self.clients.work("java", jobs)
         self.await_settled()
+        # The aborted records have the keys of the committed ones.
+        aborts = [["abort", self.address(row, "java"), row["topic"], self.work / "input"] for row in rows if row["transactions"]]
+        self.clients.work("java", aborts)
         for writer in COLUMNS["writer"]:
             self.clients.work(writer, [["write", self.address(row, writer), row["topic"], self.work / "input", row["codec"],
-                                        row["batch_bytes"]] for row in rows if row["writer"] == writer])
+                                        row["batch_bytes"], row["topic"] if row["transactions"] else "-"] for row in rows if row["writer"] == writer])
+        self.clients.work("java", aborts)
+        for row in rows:
+            row["end"] = row["log_end"] = self.end_of(row["topic"])
+
+    def end_of(self, topic):
+        """As its leader has it."""
+        return int(run("kcat", "-Q", "-b", self.nodes[0].address, "-t", f"{topic}:0:-1").split()[-1])
 
     def read(self, reader, rows):
-        self.clients.work(reader, [["read", self.address(row, reader), row["topic"], self.work / f"{row['topic']}.read", RECORDS]
+        self.clients.work(reader, [["read", self.address(row, reader), row["topic"], self.work / f"{row['topic']}.read", row["end"]]
                                    for row in rows])
         return [[line.split("\t") for line in (self.work / f"{row['topic']}.read").read_text().splitlines()] for row in rows]
 
-    # ---- events: each gets its rows, and sets which offsets are left if some are removed ----
+    # ---- events: each gets its rows, and sets which records are left if some are removed ----
 
     def nothing(self, rows):
         pass
@@ -123,13 +121,13 @@ class Run:
     def delete_records(self, rows):
         for row in rows:
             row["left"] = range(DELETED, RECORDS)
-            self.cairn("topic", "delete-records", row["topic"], "--before", DELETED)
+            self.cairn("topic", "delete-records", row["topic"], "--before", row["deleted_before"])
 
     def archive_only(self, rows):
         for row in rows:
             self.cairn("topic", "alter", row["topic"], "--local-retention-ms", 1)
         for row in rows:
-            wait_until(lambda row=row: all(int(file.stem) == RECORDS for file in self.files(row["topic"])), f"{row} is still on disk")
+            wait_until(lambda row=row: all(int(file.stem) == row["log_end"] for file in self.files(row["topic"])), f"{row} is still on disk")
 
     def restore(self, rows, source, *flags):
         for row in rows:
@@ -171,7 +169,12 @@ class Run:
 
     def cross(self, rows):
         self.write(rows)
-        first_reads = self.read("java", rows)
+        # By the number of the record. Compaction may have removed the first ones already.
+        first_reads = [{int(record[3].split()[1]): record for record in read} for read in self.read("java", rows)]
+        for row, first in zip(rows, first_reads):
+            row["end"], row["deleted_before"] = int(first[RECORDS - 1][0]) + 1, int(first[DELETED][0])
+            if not row["transactions"] and any(int(record[0]) != i for i, record in first.items()):
+                return [f"java read other offsets from {row}"]
         for event in COLUMNS["event"]:
             getattr(self, event)([row for row in rows if row["event"] == event])
         self.await_settled()
@@ -181,10 +184,8 @@ class Run:
                 if "leader" in row:
                     self.cairn("cluster", "transfer", row["topic"], 0, "--to", row["leader"])
             for row, first, found in zip(rows, first_reads, self.read(reader, rows)):
-                times = {int(record[0]): record[1] for record in first}
-                expected = [[str(i), times.get(i), *WRITTEN[i], *[row["timestamps"]] * (reader == "java")]
-                            for i in row.get("left", range(RECORDS))]
-                if found != expected or min(map(int, times.values())) < self.began_ms:
+                expected = [[*first[i][:2], *WRITTEN[i], *[row["timestamps"]] * (reader == "java")] for i in row.get("left", range(RECORDS))]
+                if found != expected or min(int(record[1]) for record in first.values()) < self.began_ms:
                     wrong = next((pair for pair in zip(found, expected) if pair[0] != pair[1]), None)
                     failures.append(f"{reader} read {len(found)} of {len(expected)} records of {row}; found and expected: {wrong}")
         return failures

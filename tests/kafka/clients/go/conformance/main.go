@@ -24,14 +24,22 @@ func check(err error) {
 	}
 }
 
-func write(address, topic, file, codec string, batchBytes int) {
+func write(address, topic, file, codec string, batchBytes int, id string) {
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	}
-	client := must(kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic(topic),
-		kgo.ProducerBatchCompression(codecs[codec]), kgo.ProducerBatchMaxBytes(int32(batchBytes))))
+	options := []kgo.Opt{kgo.SeedBrokers(address), kgo.DefaultProduceTopic(topic),
+		kgo.ProducerBatchCompression(codecs[codec]), kgo.ProducerBatchMaxBytes(int32(batchBytes))}
+	if id != "-" {
+		options = append(options, kgo.TransactionalID(id))
+	}
+	client := must(kgo.NewClient(options...))
 	defer client.Close()
+	if id != "-" {
+		check(client.BeginTransaction())
+		defer func() { check(client.EndTransaction(context.Background(), kgo.TryCommit)) }()
+	}
 	var records []*kgo.Record
 	for line := range strings.Lines(string(must(os.ReadFile(file)))) {
 		key, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
@@ -41,7 +49,7 @@ func write(address, topic, file, codec string, batchBytes int) {
 }
 
 func read(address, topic, file string, end int) {
-	client := must(kgo.NewClient(kgo.SeedBrokers(address), kgo.ConsumeTopics(topic)))
+	client := must(kgo.NewClient(kgo.SeedBrokers(address), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())))
 	defer client.Close()
 	var lines strings.Builder
 	for next := int64(0); next < int64(end); {
@@ -60,7 +68,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, jobs.Text())
 		job := strings.Split(jobs.Text(), "\t")
 		if job[0] == "write" {
-			write(job[1], job[2], job[3], job[4], must(strconv.Atoi(job[5])))
+			write(job[1], job[2], job[3], job[4], must(strconv.Atoi(job[5])), job[6])
 		} else {
 			read(job[1], job[2], job[3], must(strconv.Atoi(job[4])))
 		}

@@ -1,0 +1,95 @@
+// ShardPartition: transaction markers, and what other threads see of the partition's transactions.
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "broker/shard_partition.h"
+#include "log/transaction_marker.h"
+
+namespace cairn::broker {
+
+std::optional<Offset> ShardPartition::PrepareMarker(log::Batch& request, Offset next) const {
+  const TransactionStates::Producer producer = transactions_.Appended(request.producer_id);
+  log::TransactionMarker marker{.commit = request.transaction.role == log::TransactionRole::kCommit,
+                                .coordinator_epoch = request.transaction.coordinator_epoch,
+                                .number = request.transaction.number};
+  int16_t epoch = request.producer_epoch;
+  if (request.transaction.role == log::TransactionRole::kAbortHanging) {
+    if (!producer.open || producer.open->first != Offset(static_cast<uint64_t>(marker.number))) {
+      return next;
+    }
+    marker.number = producer.last ? producer.last->number : 0;
+    epoch = producer.open->epoch;
+    if (epoch < std::numeric_limits<int16_t>::max()) ++epoch;
+  } else if (producer.last && producer.last->number >= marker.number) {
+    return producer.last->offset + 1;
+  } else if (!producer.open && batch_rules().is_mirror) {
+    return next;  // its offsets belong to its source
+  }
+  if (producer.open) marker.first_offset = producer.open->first;
+  // The marker looks like the producer's last batch: it fences older epochs, and its sequence is
+  // the one before the producer's next.
+  int32_t sequence = std::numeric_limits<int32_t>::max();
+  if (const auto last = states_.PositionOf(request.producer_id); last && last->epoch >= epoch) {
+    epoch = last->epoch;
+    sequence = last->last_sequence;
+  }
+  const int64_t id = request.producer_id;
+  request = log::MakeMarkerBatch(marker, dependencies_.clock->WallMs());
+  request.producer_id = id;
+  request.producer_epoch = epoch;
+  request.base_sequence = sequence;
+  return std::nullopt;
+}
+
+// The aborted transactions come first: a reader takes them after the end that it reads to.
+void ShardPartition::PublishTransactions() {
+  if (publish_at_) return;
+  {
+    const base::MutexLock lock(mutex_);
+    aborted_ = transactions_.aborted();
+    oldest_transaction_ = transactions_.oldest();
+  }
+  has_transactions_.store(transactions_.used());
+  unstable_from_.store(transactions_.unstable_from().value_or(Offset(UINT64_MAX)).value());
+}
+
+Offset ShardPartition::decided_end() const {
+  const Offset committed = high_watermark();  // first, because it changes last
+  return std::min(committed, Offset(unstable_from_.load()));
+}
+
+LogEnds ShardPartition::ends() const {
+  const Offset start = log_start();
+  const Offset stable = std::max(decided_end(), start);
+  return {.high_watermark = std::max(high_watermark(), stable),
+          .last_stable = stable,
+          .readable = std::clamp(Offset(readable_end_.load()), start, stable)};
+}
+
+log::SharedAborted ShardPartition::aborted() const {
+  if (!has_transactions_.load()) return nullptr;
+  const base::MutexLock lock(mutex_);
+  return aborted_;
+}
+
+std::optional<OpenTransaction> ShardPartition::oldest_transaction() const {
+  const base::MutexLock lock(mutex_);
+  return oldest_transaction_;
+}
+
+void ShardPartition::DescribeProducers(absl::AnyInvocable<void(Producers)> done) {
+  dependencies_.loop->Post([self = shared_from_this(), then = std::move(done)]() mutable {
+    then({.positions = self->states_.Positions(),
+          .open = self->transactions_.open(),
+          .last_markers = self->transactions_.last_markers()});
+  });
+}
+
+void ShardPartition::ForgetAbortedBefore(Offset offset) {
+  dependencies_.loop->Post([self = shared_from_this(), offset] {
+    if (self->transactions_.DropAbortedBefore(offset)) self->PublishTransactions();
+  });
+}
+
+}  // namespace cairn::broker

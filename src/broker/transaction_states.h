@@ -1,0 +1,117 @@
+// TransactionStates: what a partition knows of the transactions in its log: the open ones, the
+// aborted ones, and the number in each producer's last marker. See docs/adr/0040.
+//
+// All of it follows from the log, so every replica has it. The leader admits batches by the state
+// after all appended entries; readers and snapshots get the state after the committed ones.
+//
+// Thread-compatible.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
+#include "log/aborted_transactions.h"
+#include "log/entry.h"
+
+namespace cairn::broker {
+
+// Beyond these, no transaction begins in the partition. An aborted one takes 72 bytes of memory and
+// 24 in a snapshot, until retention or compaction removes its records.
+inline constexpr size_t kMaxOpenTransactions = 10'000;
+inline constexpr size_t kMaxAbortedTransactions = 1'000'000;
+// The last markers of this many producers are remembered.
+inline constexpr size_t kMaxLastMarkers = 65'536;
+
+struct OpenTransaction {
+  int64_t producer = 0;
+  int16_t epoch = 0;
+  Offset first;
+  Offset end;              // of its last batch
+  int64_t started_ms = 0;  // when this replica saw it first
+
+  friend bool operator==(const OpenTransaction&, const OpenTransaction&) = default;
+};
+
+class TransactionStates {
+ public:
+  struct LastMarker {
+    int64_t number = 0;
+    Offset offset;
+  };
+  struct Producer {
+    std::optional<OpenTransaction> open;
+    std::optional<LastMarker> last;
+  };
+
+  // ---- appended entries ----
+
+  Producer Appended(int64_t producer) const;
+  // Whether a new batch of a producer may be appended. Errors: FAILED_PRECONDITION with reason
+  // TRANSACTION_OVER or INVALID_TRANSACTION_STATE; RESOURCE_EXHAUSTED.
+  absl::Status Check(const log::Batch& batch) const;
+  // Takes the next batch of the log. An unreadable marker counts as damage.
+  void Note(const log::Entry& batch, int64_t now_ms);
+  // The entries from `from` on were removed before they were committed.
+  void Truncate(Offset from);
+  // The log cannot be read at `offset`. Transactions that are open there may have ended in any way.
+  void NoteDamage(Offset offset);
+
+  // ---- committed entries ----
+
+  // Takes each batch when it is committed, in order. True if the functions below may have changed,
+  // apart from readable_end.
+  bool Commit(const log::EntryHeader& batch);
+  // Forgets the aborted transactions that ended before `offset`. False if there were none.
+  bool DropAbortedBefore(Offset offset);
+
+  // True once the log has had a transaction.
+  bool used() const { return used_; }
+  // False if damage may hide the outcome of a transaction. Such a state must not be saved.
+  bool complete() const { return !damage_ || (!used_ && pending_.empty()); }
+  // Readers of committed records stop here; nullopt: at the high watermark.
+  std::optional<Offset> unstable_from() const;
+  std::optional<OpenTransaction> oldest() const;
+  std::vector<OpenTransaction> open() const;
+  log::SharedAborted aborted() const { return aborted_; }
+  std::vector<Offset> last_markers() const;  // sorted
+  // The offset after the last record that is neither a marker nor in an open or aborted
+  // transaction.
+  Offset readable_end() const { return readable_end_; }
+  void SetReadableEnd(Offset end) { readable_end_ = end; }
+
+  // Errors of Decode: DATA_LOSS.
+  std::string Encode() const;
+  static absl::StatusOr<TransactionStates> Decode(std::string_view bytes);
+
+ private:
+  // A transactional batch or a marker that is not committed.
+  struct Pending {
+    int64_t producer = 0;
+    Producer after;
+    bool commits = false;
+    std::optional<Offset> aborts_from = {};
+  };
+
+  void Store(int64_t id, const Producer& producer);
+
+  // Committed.
+  bool used_ = false;
+  absl::flat_hash_map<int64_t, Producer> producers_;
+  std::map<Offset, int64_t> open_;                     // producers, by their first offsets
+  std::map<Offset, int64_t> markers_;                  // producers, by their last markers
+  std::shared_ptr<log::AbortedTransactions> aborted_;  // shared with readers; null: none
+  Offset readable_end_;
+  std::optional<Offset> damage_;  // or the start of a transaction that was open there
+
+  std::map<Offset, Pending> pending_;
+  absl::flat_hash_map<int64_t, Offset> newest_pending_;  // by producer
+};
+
+}  // namespace cairn::broker

@@ -1,0 +1,54 @@
+// ConnectionOrder: tells a late copy of a request from the next request, by its connection.
+//
+// In Kafka's older transaction protocol, a late EndTxn looks like that of the next transaction
+// (KAFKA-17754). But a client retries on the same connection, where order holds, or on a newer one.
+// So a request is accepted from the connection of the last one, or from a connection that was
+// opened after the first request of that connection was accepted. See docs/adr/0041.
+#pragma once
+
+#include <cstdint>
+
+#include "base/uuid.h"
+
+namespace cairn::transactions {
+
+// The client connection of a request.
+struct Origin {
+  base::Uuid process = {};  // that has the connection
+  int64_t connection = 0;   // unique within the process; 0: the request needs no check
+  int64_t opened_ns = 0;    // a lower bound, on the monotonic clock of...
+  base::Uuid clock = {};    // ...this process
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("process", self.process);
+    v("connection", self.connection);
+    v("opened_ns", self.opened_ns);
+    v("clock", self.clock);
+  }
+};
+
+// A lower bound of the time at which a connection was opened, on another process's clock. That
+// clock showed `reading_ns` before `age_ns` after the opening. Clocks may differ by 0.1 % in rate.
+int64_t OpenedOnOtherClock(int64_t reading_ns, int64_t age_ns);
+
+// Thread-compatible.
+class ConnectionOrder {
+ public:
+  ConnectionOrder() = default;
+  // Accepts only connections that were opened after `since_ns`.
+  explicit ConnectionOrder(int64_t since_ns) : since_ns_(since_ns) {}
+
+  bool Accepts(const Origin& origin) const;
+  // Takes a request that was accepted.
+  void Note(const Origin& origin, int64_t now_ns);
+
+ private:
+  bool IsLast(const Origin& origin) const;
+
+  base::Uuid process_;
+  int64_t connection_ = 0;
+  int64_t since_ns_ = INT64_MIN;
+};
+
+}  // namespace cairn::transactions

@@ -1,0 +1,44 @@
+#include "transactions/connection_order.h"
+
+#include "gtest/gtest.h"
+
+namespace cairn::transactions {
+namespace {
+
+Origin Opened(int64_t connection, int64_t at_ns) {
+  return {.connection = connection, .opened_ns = at_ns};
+}
+
+TEST(ConnectionOrderTest, RejectsTheConnectionThatARetryHasReplaced) {
+  ConnectionOrder order;
+  order.Note(Opened(1, 10), 20);
+  EXPECT_TRUE(order.Accepts(Opened(1, 10)));
+  ASSERT_TRUE(order.Accepts(Opened(2, 30)));
+  order.Note(Opened(2, 30), 40);
+  EXPECT_FALSE(order.Accepts(Opened(1, 10)));
+  EXPECT_FALSE(order.Accepts(Opened(3, 35))) << "its request may be older than the retry";
+  order.Note(Opened(2, 30), 100);
+  EXPECT_TRUE(order.Accepts(Opened(4, 41))) << "only the first request of a connection counts";
+}
+
+TEST(ConnectionOrderTest, ANewCoordinatorRejectsOlderConnections) {
+  const ConnectionOrder order(50);
+  EXPECT_FALSE(order.Accepts(Opened(1, 50)));
+  EXPECT_TRUE(order.Accepts(Opened(1, 51)));
+  EXPECT_TRUE(order.Accepts(Origin())) << "requests with their own epoch need no check";
+}
+
+TEST(ConnectionOrderTest, TellsConnectionsOfTwoProcessesApart) {
+  ConnectionOrder order;
+  order.Note(Opened(1, 10), 20);
+  Origin other = Opened(1, 10);
+  other.process = base::Uuid::FromRandom(1, 2);
+  EXPECT_FALSE(order.Accepts(other));
+}
+
+TEST(ConnectionOrderTest, AConnectionOnAnotherNodeLooksOlderRatherThanYounger) {
+  EXPECT_EQ(OpenedOnOtherClock(5'000'000, 1'000'000), 3'999'000);
+}
+
+}  // namespace
+}  // namespace cairn::transactions

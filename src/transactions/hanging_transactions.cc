@@ -1,0 +1,87 @@
+#include "transactions/hanging_transactions.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/strings.h"
+
+namespace cairn::transactions {
+namespace {
+
+constexpr int64_t kHangingCheckNs = 60'000'000'000;
+constexpr int kChecksUntilSuspect = 5;
+
+}  // namespace
+
+HangingTransactions::HangingTransactions(cluster::Node& node, env::Executor& executor,
+                                         ListUnfinished list, cluster::EventSink events)
+    : node_(node), list_(std::move(list)), events_(std::move(events)), scope_(executor) {
+  scope_.Every(kHangingCheckNs, [this] {
+    Check();
+    return true;
+  });
+}
+
+void HangingTransactions::Check() {
+  std::map<GroupId, std::pair<Offset, int>> seen;
+  std::vector<Suspect> suspects;
+  for (const auto& hosted : node_.host().All()) {
+    if (hosted->replica == nullptr || !hosted->replica->serves()) continue;
+    const auto open = hosted->partition->oldest_transaction();
+    if (!open) continue;
+    const GroupId group = hosted->spec.group;
+    const auto [first, checks] = seen_[group];
+    seen[group] = {open->first, first == open->first ? checks + 1 : 1};
+    if (seen[group].second > kChecksUntilSuspect) suspects.push_back({group, *open});
+  }
+  seen_ = std::move(seen);
+  if (suspects.empty()) return;
+  list_(scope_.Bind([this, suspects](const ListAnswer& list) {
+    // The next check repeats a failed attempt.
+    for (const Suspect& suspect : suspects) AbortIfUnknown(suspect, list, [](ErrorCode) {});
+  }));
+}
+
+void HangingTransactions::Abort(GroupId partition, int64_t producer, Done done) {
+  const auto hosted = node_.host().Find(partition);
+  if (hosted == nullptr || hosted->partition == nullptr) return done(ErrorCode::kNotLeader);
+  hosted->partition->DescribeProducers(
+      scope_.Bind([this, partition, producer,
+                   then = std::move(done)](const broker::ShardPartition::Producers& all) mutable {
+        const auto open = std::ranges::find(all.open, producer, &broker::OpenTransaction::producer);
+        if (open == all.open.end()) return then(ErrorCode::kInvalidTransactionState);
+        list_(scope_.Bind([this, suspect = Suspect{partition, *open},
+                           then = std::move(then)](const ListAnswer& list) mutable {
+          AbortIfUnknown(suspect, list, std::move(then));
+        }));
+      }));
+}
+
+void HangingTransactions::AbortIfUnknown(const Suspect& suspect, const ListAnswer& list,
+                                         Done done) {
+  if (list.error != ErrorCode::kNone) return done(ErrorCode::kRequestTimedOut);
+  const int64_t producer = suspect.open.producer;
+  const bool known = std::ranges::any_of(list.transactions, [&](const Transaction& one) {
+    return (one.phase == Phase::kEnding ? one.marked : one.producer).id == producer &&
+           std::ranges::binary_search(one.partitions, suspect.partition);
+  });
+  if (known) return done(ErrorCode::kInvalidTransactionState);
+  if (events_) {
+    events_(cluster::EventLevel::kWarn, "aborting a transaction that no coordinator knows",
+            {{"group", node_.metadata()->metadata.GroupText(suspect.partition)},
+             {"producer_id", base::StrCat(producer)},
+             {"first_offset", base::StrCat(suspect.open.first.value())}});
+  }
+  // The partition ignores this if the transaction has ended meanwhile.
+  node_.OpenPartition(suspect.partition)
+      ->Produce(
+          {.producer_id = producer,
+           .transaction = {log::TransactionRole::kAbortHanging,
+                           static_cast<int64_t>(suspect.open.first.value())}},
+          std::nullopt,
+          [then = std::move(done)](const absl::StatusOr<broker::ProduceResult>& result) mutable {
+            then(kafka::CodeOf(result.status()));
+          });
+}
+
+}  // namespace cairn::transactions

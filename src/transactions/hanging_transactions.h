@@ -1,0 +1,50 @@
+// HangingTransactions: aborts transactions that are open in a partition, but that no coordinator
+// knows. They would stop committed reads forever.
+//
+// One can arise when `__transactions` is recovered with data loss. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <utility>
+
+#include "cluster/node/node.h"
+#include "env/scope.h"
+#include "transactions/transaction_calls.h"
+
+namespace cairn::transactions {
+
+class HangingTransactions {
+ public:
+  using Done = absl::AnyInvocable<void(ErrorCode)>;
+  // Lists the open and ending transactions of all coordinators.
+  using ListUnfinished = std::function<void(absl::AnyInvocable<void(ListAnswer)>)>;
+
+  // Checks the partitions that the node leads every minute. The referents outlive this object.
+  HangingTransactions(cluster::Node& node, env::Executor& executor, ListUnfinished list,
+                      cluster::EventSink events);
+  void Stop() { scope_.Stop(); }
+
+  // As TransactionService::AbortHanging, on the partition's leader.
+  void Abort(GroupId partition, int64_t producer, Done done);
+
+ private:
+  struct Suspect {
+    GroupId partition;
+    broker::OpenTransaction open;
+  };
+
+  void Check();
+  // `list` must be younger than the suspect.
+  void AbortIfUnknown(const Suspect& suspect, const ListAnswer& list, Done done);
+
+  cluster::Node& node_;
+  const ListUnfinished list_;
+  const cluster::EventSink events_;
+  // For how many checks a partition's oldest transaction has had this first offset.
+  std::map<GroupId, std::pair<Offset, int>> seen_;
+  env::Scope scope_;
+};
+
+}  // namespace cairn::transactions

@@ -1,0 +1,361 @@
+#include "transactions/transaction_coordinator.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cairn::transactions {
+namespace {
+
+constexpr int64_t kSecondNs = 1'000'000'000;
+constexpr int64_t kTickNs = kSecondNs / 4;
+constexpr int64_t kLoadingNs = 5 * kSecondNs;
+constexpr int64_t kExpireEveryNs = 600 * kSecondNs;
+// How long a request waits for the markers of the transaction before it.
+constexpr int64_t kWaitNs = kSecondNs;
+constexpr int64_t kInitWaitNs = 5 * kSecondNs;
+constexpr base::Backoff kMarkerBackoffNs(kSecondNs / 10, 2 * kSecondNs);
+// The topic's retention relies on this limit (groups/groups_topic.h).
+constexpr size_t kMaxTableBytes = 32 << 20;
+constexpr size_t kMaxQueuedRequests = 1'000;
+
+template <typename Item>
+void SortDistinct(std::vector<Item>& items) {
+  std::ranges::sort(items);
+  items.erase(std::unique(items.begin(), items.end()), items.end());
+}
+
+}  // namespace
+
+TransactionCoordinator::TransactionCoordinator(const Dependencies& dependencies,
+                                               const TransactionOptions& options,
+                                               std::shared_ptr<broker::Partition> partition,
+                                               NewCoordinator self)
+    : dependencies_(dependencies),
+      options_(options),
+      self_(self),
+      log_({.executor = dependencies.executor,
+            .reader = dependencies.reader,
+            .clock = dependencies.clock},
+           std::move(partition), table_, [this](const absl::Status& why) {
+             if (absl::IsDataLoss(why) || absl::IsUnimplemented(why)) dependencies_.on_failure(why);
+             End();
+           }) {}
+
+// ---- start and end ----
+
+void TransactionCoordinator::Start() {
+  scope_.Every(kLoadingNs, [this] {
+    for (Task& task : std::exchange(waiting_, {})) task(nullptr, ErrorCode::kCoordinatorLoading);
+    return !ready_;
+  });
+  log_.Start(weak_from_this(), EncodeRecord(self_), [this] { BecomeReady(); });
+}
+
+void TransactionCoordinator::BecomeReady() {
+  ready_ = true;
+  ready_ns_ = now_ns();
+  for (const auto& [id, state] : table_.entries()) {
+    if (state.phase != Phase::kIdle) Follow(SlotOf(id), state);
+  }
+  scope_.Every(kTickNs, [this] {
+    Tick();
+    return true;
+  });
+  scope_.Every(kExpireEveryNs, [this] {
+    Expire();
+    return true;
+  });
+  for (Task& task : std::exchange(waiting_, {})) task(this, ErrorCode::kNone);
+}
+
+void TransactionCoordinator::WhenReady(Task task) {
+  if (ended()) return task(nullptr, ErrorCode::kNotCoordinator);
+  if (ready_) return task(this, ErrorCode::kNone);
+  waiting_.push_back(std::move(task));
+}
+
+void TransactionCoordinator::End() {
+  if (ended()) return;
+  scope_.Stop();
+  log_.End();
+  for (auto& [id, slot] : slots_) {
+    SetUnfinished(slot, false);
+    for (Waiting& one : std::exchange(slot.queue, {}))
+      one.done({.error = ErrorCode::kNotCoordinator});
+    for (Waiting& one : std::exchange(slot.until_idle, {})) {
+      one.done(one.retries ? Answer{.error = ErrorCode::kNotCoordinator} : one.answer);
+    }
+  }
+  for (Task& task : std::exchange(waiting_, {})) task(nullptr, ErrorCode::kNotCoordinator);
+}
+
+// ---- requests ----
+
+TransactionCoordinator::Slot& TransactionCoordinator::SlotOf(const std::string& id) {
+  // An earlier coordinator may have accepted requests from any older connection.
+  const ConnectionOrder first =
+      table_.Find(id) != nullptr ? ConnectionOrder(ready_ns_) : ConnectionOrder();
+  return slots_.try_emplace(id, first).first->second;
+}
+
+void TransactionCoordinator::Handle(Request request, Done done) {
+  if (request.id.empty() || request.id.size() > kMaxIdBytes ||
+      request.operation < Operation::kInit || request.operation > Operation::kFence) {
+    return done({.error = ErrorCode::kInvalidRequest});
+  }
+  if (request.operation == Operation::kInit &&
+      (request.timeout_ms <= 0 || request.timeout_ms > options_.max_timeout_ms)) {
+    return done({.error = ErrorCode::kInvalidTransactionTimeout});
+  }
+  const auto slot = slots_.find(request.id);
+  if (log_.read_only() ||
+      (slot != slots_.end() && slot->second.queue.size() >= kMaxQueuedRequests)) {
+    return done({.error = ErrorCode::kCoordinatorLoading});
+  }
+  SortDistinct(request.partitions);
+  SortDistinct(request.groups);
+  Enqueue(std::move(request), std::move(done));
+}
+
+void TransactionCoordinator::Enqueue(Request request, Done done) {
+  const std::string id = request.id;
+  const int64_t wait_ns = request.operation == Operation::kInit ? kInitWaitNs : kWaitNs;
+  SlotOf(id).queue.push_back(
+      {.request = std::move(request), .done = std::move(done), .deadline_ns = now_ns() + wait_ns});
+  Advance(id);
+}
+
+void TransactionCoordinator::Advance(const std::string& id) {
+  const auto found = slots_.find(id);
+  if (found == slots_.end()) return;
+  Slot& slot = found->second;
+  while (!ended() && !slot.busy && !slot.queue.empty()) Begin(slot);
+  if (!ended() && slot.queue.empty() && table_.Find(id) == nullptr) slots_.erase(found);
+}
+
+void TransactionCoordinator::Begin(Slot& slot) {
+  const Request& request = slot.queue.front().request;
+  const std::string id = request.id;
+  const Transaction* const state = table_.Find(id);
+  if (!IsDue(slot, state, request.operation)) return Finish(slot, {});
+  if (NeedsProducerId(state, request) && slot.spare_producer_id < 0)
+    return AllocateProducerId(slot);
+  Step step = Decide(state, request, slot.spare_producer_id, dependencies_.clock.WallMs());
+  const bool accepted =
+      step.answer.error == ErrorCode::kNone || step.then == Step::Then::kRetryWhenIdle;
+  if (accepted && !AdmitConnection(slot, request)) {
+    ++dependencies_.counters.late_requests;
+    dependencies_.peers.Report("closed a stale connection of a transactional producer", id,
+                               request.producer);
+    return Finish(slot, {.answer = {.error = ErrorCode::kNetworkException}});
+  }
+  const bool grows = state == nullptr || request.operation == Operation::kAdd;
+  if (step.record && grows && table_.size_bytes() + log_.queued_bytes() > kMaxTableBytes) {
+    return Finish(slot, {.answer = {.error = ErrorCode::kCoordinatorNotAvailable}});
+  }
+  // A deposed coordinator may hand out an old number: partitions reject it. Every other answer has
+  // to come from the leader.
+  const bool adds = request.operation == Operation::kAdd || request.operation == Operation::kVerify;
+  if (!step.record && (step.then == Step::Then::kRetryWhenIdle || (adds && accepted))) {
+    return Finish(slot, step);
+  }
+  slot.busy = true;
+  std::vector<std::string> records;
+  if (step.record) records.push_back(EncodeRecord(*step.record));
+  // If the log ends first, End answers the request.
+  auto then = [this, id, &slot, step = std::move(step)](bool done) {
+    if (!done || ended()) return;
+    slot.busy = false;
+    Finish(slot, step);
+    Advance(id);
+  };
+  if (records.empty()) return log_.Confirm(std::move(then));
+  log_.Write(std::move(records), std::move(then));
+}
+
+// The coordinator's own requests may be overtaken in the queue.
+bool TransactionCoordinator::IsDue(const Slot& slot, const Transaction* state,
+                                   Operation operation) const {
+  if (operation <= Operation::kFence) return true;
+  if (state == nullptr) return false;
+  if (operation == Operation::kTimeOut) {
+    return state->phase == Phase::kOpen && now_ns() >= slot.timeout_at_ns;
+  }
+  if (operation == Operation::kStore) return slot.completed_ns.has_value();
+  const std::optional<int64_t> now_ms = dependencies_.clock.ExpiryMs();
+  return state->phase == Phase::kIdle && now_ms &&
+         *now_ms - state->changed_ms > options_.id_retention_ms;
+}
+
+void TransactionCoordinator::AllocateProducerId(Slot& slot) {
+  slot.busy = true;
+  dependencies_.peers.AllocateProducerId(scope_.Bind(
+      [this, &slot, id = slot.queue.front().request.id](const absl::StatusOr<int64_t>& allocated) {
+        slot.busy = false;
+        if (allocated.ok()) {
+          slot.spare_producer_id = *allocated;
+        } else {
+          Finish(slot, {.answer = {.error = ErrorCode::kCoordinatorLoading}});
+        }
+        Advance(id);
+      }));
+}
+
+// Flink commits on another connection than it writes on, and offsets go to the node of their group.
+bool TransactionCoordinator::AdmitConnection(Slot& slot, const Request& request) const {
+  ConnectionOrder& order = request.operation == Operation::kInit  ? slot.inits
+                           : request.operation == Operation::kEnd ? slot.ends
+                           : request.operation == Operation::kAdd ? slot.additions
+                                                                  : slot.offsets;
+  if (!order.Accepts(request.origin)) return false;
+  if (request.operation == Operation::kAdd && !slot.ends.Accepts(request.origin)) return false;
+  order.Note(request.origin, now_ns());
+  return true;
+}
+
+void TransactionCoordinator::Finish(Slot& slot, const Step& step) {
+  Waiting waiting = std::move(slot.queue.front());
+  slot.queue.pop_front();
+  const Request& request = waiting.request;
+  const Transaction* const state = table_.Find(request.id);
+  if (const auto* stored = step.record ? std::get_if<Transaction>(&*step.record) : nullptr) {
+    slot.completed_ns.reset();
+    if (stored->producer.id == slot.spare_producer_id) slot.spare_producer_id = -1;
+    // No request of a new epoch can be late.
+    if (request.operation == Operation::kInit) slot.ends = slot.additions = slot.offsets = {};
+    if (stored->phase == Phase::kEnding) {
+      TransactionCounters& counters = dependencies_.counters;
+      ++(stored->ending == Ending::kCommitted  ? counters.committed
+         : stored->ending == Ending::kTimedOut ? counters.timed_out
+                                               : counters.aborted);
+      if (request.operation != Operation::kEnd) {
+        dependencies_.peers.Report(stored->ending == Ending::kTimedOut
+                                       ? "aborted a transaction after its timeout"
+                                       : "aborted a transaction and fenced its producer",
+                                   request.id, stored->marked);
+      }
+    }
+    Follow(slot, *stored);
+    waiting.deadline_ns = std::max(waiting.deadline_ns, now_ns() + kWaitNs);
+  }
+  waiting.answer = step.answer;
+  waiting.answer.ticket = (int64_t{self_.term} << 32) + ++tickets_;
+  waiting.retries = step.then == Step::Then::kRetryWhenIdle;
+  if (step.then == Step::Then::kAnswer || state->phase != Phase::kEnding) {
+    return waiting.done(waiting.answer);
+  }
+  slot.until_idle.push_back(std::move(waiting));
+}
+
+void TransactionCoordinator::List(ListRequest request, absl::AnyInvocable<void(ListAnswer)> done) {
+  log_.Confirm([this, request = std::move(request), done = std::move(done)](bool leads) mutable {
+    if (!leads) return done({.error = ErrorCode::kNotCoordinator});
+    ListAnswer answer;
+    const auto add = [&](const Transaction* state) {
+      if (state == nullptr || (request.unfinished_only && state->phase == Phase::kIdle)) return;
+      answer.transactions.push_back(*state);
+    };
+    for (const std::string& id : request.ids) add(table_.Find(id));
+    if (request.ids.empty()) {
+      for (const auto& [id, state] : table_.entries()) add(&state);
+    }
+    done(std::move(answer));
+  });
+}
+
+// ---- timeouts and markers ----
+
+void TransactionCoordinator::SetUnfinished(Slot& slot, bool unfinished) {
+  if (std::exchange(slot.unfinished, unfinished) == unfinished) return;
+  dependencies_.counters.unfinished += unfinished ? 1 : -1;
+}
+
+void TransactionCoordinator::Follow(Slot& slot, const Transaction& state) {
+  if (state.phase == Phase::kIdle) return;
+  watched_.insert(state.id);
+  SetUnfinished(slot, true);
+  if (state.phase == Phase::kOpen) {
+    slot.timeout_at_ns = now_ns() + state.timeout_ms * int64_t{1'000'000};
+    return;
+  }
+  const Marker marker{state.marked, state.number, state.ending == Ending::kCommitted, self_.term};
+  slot.missing_markers = state.partitions.size() + state.groups.size();
+  for (const GroupId partition : state.partitions) {
+    WriteMarker(state.id, partition, marker, kMarkerBackoffNs);
+  }
+  for (const std::string& group : state.groups)
+    WriteMarker(state.id, group, marker, kMarkerBackoffNs);
+}
+
+template <typename Target>
+void TransactionCoordinator::WriteMarker(const std::string& id, const Target& target,
+                                         const Marker& marker, base::Backoff backoff) {
+  dependencies_.peers.WriteMarker(
+      target, marker, scope_.Bind([this, id, target, marker, backoff](bool written) mutable {
+        if (written) {
+          if (--slots_.at(id).missing_markers == 0) Complete(id);
+          return;
+        }
+        const int64_t pause_ns = backoff.Next();
+        scope_.After(pause_ns, [this, id, target, marker, backoff] {
+          WriteMarker(id, target, marker, backoff);
+        });
+      }));
+}
+
+void TransactionCoordinator::Complete(const std::string& id) {
+  table_.Complete(id);
+  Slot& slot = slots_.at(id);
+  slot.completed_ns = now_ns();
+  SetUnfinished(slot, false);
+  // The requests that have waited came before those in the queue.
+  auto place = slot.queue.begin() + (slot.busy ? 1 : 0);
+  for (Waiting& one : std::exchange(slot.until_idle, {})) {
+    if (one.retries) {
+      place = std::next(slot.queue.insert(place, std::move(one)));
+    } else {
+      one.done(one.answer);
+    }
+  }
+  Advance(id);
+}
+
+void TransactionCoordinator::Tick() {
+  const int64_t now = now_ns();
+  std::vector<Request> due;
+  for (auto id = watched_.begin(); id != watched_.end();) {
+    const auto found = slots_.find(*id);
+    if (found == slots_.end() || (!found->second.unfinished && !found->second.completed_ns)) {
+      id = watched_.erase(id);
+      continue;
+    }
+    Slot& slot = found->second;
+    std::erase_if(slot.until_idle, [now](Waiting& one) {
+      if (now < one.deadline_ns) return false;
+      one.done(one.answer);
+      return true;
+    });
+    if (slot.queue.size() < 2 && IsDue(slot, table_.Find(*id), Operation::kTimeOut)) {
+      due.push_back({.operation = Operation::kTimeOut, .id = *id});
+    } else if (slot.queue.empty() && slot.completed_ns && now - *slot.completed_ns > kSecondNs) {
+      // Otherwise each new coordinator would send the last markers of every id again.
+      due.push_back({.operation = Operation::kStore, .id = *id});
+    }
+    ++id;
+  }
+  for (Request& request : due) Enqueue(std::move(request), [](const Answer& /*answer*/) {});
+}
+
+void TransactionCoordinator::Expire() {
+  const Slot none{ConnectionOrder()};
+  std::vector<std::string> due;
+  for (const auto& [id, state] : table_.entries()) {
+    if (IsDue(none, &state, Operation::kExpire)) due.push_back(id);
+  }
+  for (std::string& id : due) {
+    Enqueue({.operation = Operation::kExpire, .id = std::move(id)},
+            [](const Answer& /*answer*/) {});
+  }
+}
+
+}  // namespace cairn::transactions

@@ -1,0 +1,157 @@
+// TransactionCoordinator: serves the transactional ids of one partition of `__transactions`, while
+// this node leads that partition.
+//
+// It stores each step of the state machine before it answers, writes the markers of the
+// transactions that end, and aborts those that time out. The requests of one id run one at a time.
+//
+// Lives in a shared_ptr. Belongs to the executor.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "base/backoff.h"
+#include "broker/state_log.h"
+#include "env/scope.h"
+#include "transactions/state_machine.h"
+#include "transactions/transaction_table.h"
+
+namespace cairn::transactions {
+
+struct TransactionOptions {
+  int64_t max_timeout_ms = 3'600'000;  // Flink's default timeout
+  int64_t id_retention_ms = 7LL * 24 * 3600 * 1000;
+};
+
+// Of all coordinators of a node. Thread-safe.
+struct TransactionCounters {
+  std::atomic<int64_t> unfinished{0};  // open or ending
+  std::atomic<uint64_t> committed{0};
+  std::atomic<uint64_t> aborted{0};
+  std::atomic<uint64_t> timed_out{0};
+  std::atomic<uint64_t> late_requests{0};
+};
+
+struct Marker {
+  ProducerEpoch producer;
+  int64_t number = 0;
+  bool commit = false;
+  int32_t coordinator_epoch = 0;
+};
+
+// What a coordinator needs from the cluster. Callbacks run on any thread.
+class CoordinatorPeers {
+ public:
+  using Written = absl::AnyInvocable<void(bool written)>;
+
+  virtual ~CoordinatorPeers() = default;
+  virtual void WriteMarker(GroupId partition, const Marker& marker, Written done) = 0;
+  virtual void WriteMarker(const std::string& group, const Marker& marker, Written done) = 0;
+  virtual void AllocateProducerId(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) = 0;
+  // For the log: a timeout, a fenced producer or a late request.
+  virtual void Report(std::string_view event, const std::string& id, ProducerEpoch producer) = 0;
+};
+
+class TransactionCoordinator final : public std::enable_shared_from_this<TransactionCoordinator> {
+ public:
+  // All dependencies outlive the coordinator.
+  struct Dependencies {
+    env::Executor& executor;
+    env::Executor& reader;  // for blocking reads
+    env::Clock& clock;
+    CoordinatorPeers& peers;
+    TransactionCounters& counters;
+    std::function<void(const absl::Status& why)> on_failure;
+  };
+  using Task = absl::AnyInvocable<void(TransactionCoordinator* coordinator, ErrorCode error)>;
+  using Done = absl::AnyInvocable<void(const Answer&)>;
+
+  // `partition` is shared with its other users.
+  TransactionCoordinator(const Dependencies& dependencies, const TransactionOptions& options,
+                         std::shared_ptr<broker::Partition> partition, NewCoordinator self);
+
+  // ---- as groups::CoordinatedTopic requires ----
+  void Start();
+  void End();
+  bool ended() const { return scope_.stopped(); }
+  Term term() const { return Term(self_.term); }
+  void WhenReady(Task task);
+
+  // ---- requests that need a loaded log ----
+  // The request's origin has a time of this process's clock.
+  void Handle(Request request, Done done);
+  // Includes every change that was committed before the call.
+  void List(ListRequest request, absl::AnyInvocable<void(ListAnswer)> done);
+
+ private:
+  struct Waiting {
+    Request request;
+    Done done;
+    int64_t deadline_ns = 0;
+    Answer answer = {};  // after the deadline
+    bool retries = false;
+  };
+  // What is not stored of an id.
+  struct Slot {
+    explicit Slot(ConnectionOrder first) : ends(first), additions(first), offsets(first) {}
+
+    std::deque<Waiting> queue;
+    std::vector<Waiting> until_idle;
+    bool busy = false;  // the first request of the queue is being carried out
+    bool unfinished = false;
+    int64_t spare_producer_id = -1;
+    int64_t timeout_at_ns = 0;
+    size_t missing_markers = 0;
+    std::optional<int64_t> completed_ns;  // while the log does not have the completion
+    ConnectionOrder inits;
+    ConnectionOrder ends;
+    ConnectionOrder additions;
+    ConnectionOrder offsets;
+  };
+
+  int64_t now_ns() const { return dependencies_.clock.MonotonicNs(); }
+  void BecomeReady();
+  Slot& SlotOf(const std::string& id);
+  void Enqueue(Request request, Done done);
+  void Advance(const std::string& id);
+  // These take the first request of the slot's queue.
+  void Begin(Slot& slot);
+  void AllocateProducerId(Slot& slot);
+  void Finish(Slot& slot, const Step& step);
+  bool IsDue(const Slot& slot, const Transaction* state, Operation operation) const;
+  // False for a late copy of a request.
+  bool AdmitConnection(Slot& slot, const Request& request) const;
+  // Starts the timeout or the markers that the stored state needs.
+  void Follow(Slot& slot, const Transaction& state);
+  void SetUnfinished(Slot& slot, bool unfinished);
+  template <typename Target>
+  void WriteMarker(const std::string& id, const Target& target, const Marker& marker,
+                   base::Backoff backoff);
+  void Complete(const std::string& id);
+  void Tick();
+  void Expire();
+
+  const Dependencies dependencies_;
+  const TransactionOptions options_;
+  const NewCoordinator self_;
+  bool ready_ = false;
+  std::vector<Task> waiting_;  // until the log is read
+  int64_t ready_ns_ = 0;
+  int64_t tickets_ = 0;
+  TransactionTable table_;
+  broker::StateLog log_;
+  std::map<std::string, Slot> slots_;
+  std::set<std::string> watched_;  // the ids that Tick looks at
+  env::Scope scope_{dependencies_.executor};
+};
+
+}  // namespace cairn::transactions

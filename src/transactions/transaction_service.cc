@@ -1,0 +1,326 @@
+#include "transactions/transaction_service.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/escaped_name.h"
+#include "base/gather.h"
+#include "base/strings.h"
+#include "cluster/plan/features.h"
+#include "groups/group_errors.h"
+#include "groups/groups_topic.h"
+#include "transactions/hanging_transactions.h"
+
+namespace cairn::transactions {
+namespace {
+
+using broker::kTransactionsTopic;
+
+// How soon a new leader of a partition finishes its markers without a request.
+constexpr int64_t kStartEveryNs = 500'000'000;
+constexpr int64_t kGroupCallNs = 10'000'000'000;
+constexpr int64_t kLogEveryNs = 1'000'000'000;
+
+void MergeLists(ListAnswer& all, ListAnswer one) {
+  if (one.error != ErrorCode::kNone) all.error = one.error;
+  std::ranges::move(one.transactions, std::back_inserter(all.transactions));
+  all.partitions.insert(all.partitions.end(), one.partitions.begin(), one.partitions.end());
+}
+
+}  // namespace
+
+TransactionService::TransactionService(Dependencies dependencies, const TransactionOptions& options)
+    : dependencies_(std::move(dependencies)),
+      options_(options),
+      topic_(Define()),
+      hanging_(std::make_unique<HangingTransactions>(
+          dependencies_.node, dependencies_.executor,
+          [this](ListDone done) { List({.unfinished_only = true}, std::move(done)); },
+          dependencies_.events)) {
+  ServePeers();
+  scope_.Every(kStartEveryNs, [this] {
+    if (!enabled()) return true;
+    for (const int32_t partition : topic_.LedPartitions()) {
+      topic_.WithPartition(partition, [](TransactionCoordinator* /*started*/, ErrorCode) {});
+    }
+    return true;
+  });
+}
+
+TransactionService::~TransactionService() = default;
+
+void TransactionService::Stop() {
+  scope_.Stop();
+  hanging_->Stop();
+  topic_.Stop();
+}
+
+groups::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService::Define() {
+  cluster::Node& node = dependencies_.node;
+  const auto create = [this, &node](std::shared_ptr<broker::Partition> log, Term term,
+                                    auto on_failure) {
+    return std::make_shared<TransactionCoordinator>(
+        TransactionCoordinator::Dependencies{.executor = dependencies_.executor,
+                                             .reader = dependencies_.reader,
+                                             .clock = node.clock(),
+                                             .peers = *this,
+                                             .counters = counters_,
+                                             .on_failure = std::move(on_failure)},
+        options_, std::move(log), NewCoordinator{node.id().value(), term.value()});
+  };
+  return {.topic = kTransactionsTopic,
+          .settings = groups::GroupsTopicSettings(),
+          .node = node,
+          .executor = dependencies_.executor,
+          .clock = node.clock(),
+          .create = create,
+          .on_failure = [this](int32_t partition, const absl::Status& why) {
+            if (!dependencies_.events) return;
+            dependencies_.events(cluster::EventLevel::kError, "transactions cannot be read",
+                                 {{"topic", std::string(kTransactionsTopic.name)},
+                                  {"partition", base::StrCat(partition)},
+                                  {"error", std::string(why.message())}});
+          }};
+}
+
+void TransactionService::ServePeers() {
+  cluster::Node& node = dependencies_.node;
+  node.peers().Serve<RequestCall>(scope_, [this, &node](NodeId, Request request, auto respond) {
+    if (!enabled()) return respond(Answer{.error = ErrorCode::kNotCoordinator});
+    // This process has replaced the one whose clock was read.
+    if (request.origin.clock != node.run()) request.origin.opened_ns = INT64_MIN;
+    const std::string id = request.id;
+    topic_.With(id, [asked = std::move(request), then = std::move(respond)](
+                        TransactionCoordinator* coordinator, ErrorCode error) mutable {
+      if (coordinator == nullptr) return then(Answer{.error = error});
+      coordinator->Handle(std::move(asked), std::move(then));
+    });
+  });
+  node.peers().Serve<ListCall>(scope_, [this](NodeId, const ListRequest& request, auto respond) {
+    ListHere(request, std::move(respond));
+  });
+  node.peers().Serve<ClockCall>([&node](NodeId, cluster::NoPayload, auto respond) {
+    respond(ClockReading{node.run(), node.clock().MonotonicNs()});
+  });
+}
+
+// ---- finding the coordinator ----
+
+bool TransactionService::enabled() const {
+  const auto view = dependencies_.node.metadata();
+  return cluster::UsesTransactions(view->metadata);
+}
+
+bool TransactionService::Coordinates(std::string_view id) const {
+  return topic_.LeaderOf(id) == dependencies_.node.id();
+}
+
+void TransactionService::Locate(std::string_view id,
+                                absl::AnyInvocable<void(groups::CoordinatorAddress)> done) {
+  if (enabled()) return topic_.Locate(id, std::move(done));
+  const auto view = dependencies_.node.metadata();
+  const cluster::Topic* const existing = view->metadata.FindTopic(kTransactionsTopic.name);
+  absl::Status possible = Require(view->metadata, cluster::feature::kTransactions);
+  if (existing != nullptr &&
+      !std::cmp_equal(existing->partitions.size(), kTransactionsTopic.partitions)) {
+    possible = absl::AlreadyExistsError(
+        base::StrCat("a user's topic has the name ", kTransactionsTopic.name, "; delete it"));
+  }
+  auto locate = [this, stopped = scope_.stop_flag(), key = std::string(id),
+                 then = std::move(done)](const absl::Status& status) mutable {
+    if (status.ok() && !*stopped) return topic_.Locate(key, std::move(then));
+    if (!*stopped) {
+      Log(cluster::EventLevel::kWarn, "cannot enable transactions",
+          {{"error", std::string(status.message())}});
+    }
+    then({.error = ErrorCode::kCoordinatorNotAvailable});
+  };
+  if (!possible.ok()) return locate(possible);
+  // From then on, no node of an earlier version can join or return.
+  dependencies_.node.commands().Run(
+      cluster::SetFeatureLevel{cluster::feature::kTransactions.level},
+      [then = std::move(locate)](const absl::StatusOr<cluster::CommandResult>& result) mutable {
+        then(result.status());
+      });
+}
+
+// ---- requests ----
+
+Origin TransactionService::NewOrigin(int64_t opened_ns) {
+  const base::Uuid& run = dependencies_.node.run();
+  return {.process = run, .connection = ++connections_, .opened_ns = opened_ns, .clock = run};
+}
+
+void TransactionService::Ask(Request request, Done done) {
+  // An operator's typo must not raise the data format.
+  if (request.operation == Operation::kFence && !enabled())
+    return done({.error = ErrorCode::kUnknownTransaction});
+  if (!dependencies_.orders_connections) request.origin = {};
+  const std::string id = request.id;
+  Locate(id, [this, asked = std::move(request),
+              then = std::move(done)](const groups::CoordinatorAddress& found) mutable {
+    if (found.error != ErrorCode::kNone) return then({.error = found.error});
+    cluster::Node& node = dependencies_.node;
+    if (asked.origin.connection == 0 || found.node == node.id()) {
+      return Send(found.node, std::move(asked), std::move(then));
+    }
+    node.CallPeer<ClockCall>(
+        found.node, {},
+        [this, &node, to = found.node, asked = std::move(asked),
+         then = std::move(then)](const absl::StatusOr<ClockReading>& reading) mutable {
+          if (!reading.ok()) return then({.error = ErrorCode::kCoordinatorNotAvailable});
+          Origin& origin = asked.origin;
+          origin.clock = reading->process;
+          origin.opened_ns = OpenedOnOtherClock(reading->monotonic_ns,
+                                                node.clock().MonotonicNs() - origin.opened_ns);
+          Send(to, std::move(asked), std::move(then));
+        },
+        ClockCall::kTimeoutNs);
+  });
+}
+
+void TransactionService::Send(NodeId node, Request request, Done done) {
+  // A request without an answer may still arrive, so its retry must not use the same connection.
+  const ErrorCode unanswered = request.origin.connection != 0 ? ErrorCode::kNetworkException
+                                                              : ErrorCode::kCoordinatorNotAvailable;
+  dependencies_.node.CallPeer<RequestCall>(
+      node, std::move(request),
+      [unanswered, then = std::move(done)](const absl::StatusOr<Answer>& answer) mutable {
+        then(answer.value_or(Answer{.error = unanswered}));
+      },
+      RequestCall::kTimeoutNs);
+}
+
+void TransactionService::CommitOffsets(Request request, groups::MemberRef who,
+                                       std::vector<groups::CommittedOffset> offsets,
+                                       absl::AnyInvocable<void(ErrorCode)> done) {
+  const std::string& group = request.groups.front();
+  groups::CommitPendingCall call{
+      .group = group,
+      .who = std::move(who),
+      .record = {.group = group, .producer = request.producer.id, .offsets = std::move(offsets)}};
+  Ask(std::move(request), [&route = dependencies_.groups, call = std::move(call),
+                           then = std::move(done)](const Answer& added) mutable {
+    // The client would look for the group's coordinator after any other temporary error.
+    if (groups::IsPassing(added.error)) return then(ErrorCode::kCoordinatorLoading);
+    if (added.error != ErrorCode::kNone) return then(added.error);
+    call.record.number = added.number;
+    call.record.ticket = added.ticket;
+    groups::Ask(route, call, kGroupCallNs,
+                [then = std::move(then)](const absl::StatusOr<groups::Outcome>& stored) mutable {
+                  then(stored.ok() ? stored->error : ErrorCode::kCoordinatorNotAvailable);
+                });
+  });
+}
+
+// ---- lists ----
+
+void TransactionService::ListHere(const ListRequest& request, ListDone done) {
+  const base::Gather<ListAnswer> all([then = std::move(done)](ListAnswer&& answer) mutable {
+    std::ranges::sort(answer.transactions, {}, &Transaction::id);
+    then(std::move(answer));
+  });
+  if (!enabled()) return;
+  for (const int32_t partition : topic_.LedPartitions()) {
+    ListRequest own = request;
+    std::erase_if(own.ids,
+                  [&](const auto& id) { return kTransactionsTopic.PartitionOf(id) != partition; });
+    if (own.ids.empty() && !request.ids.empty()) continue;
+    const auto add = all.Part([partition](ListAnswer& answer, ListAnswer one) {
+      one.partitions = {partition};
+      MergeLists(answer, std::move(one));
+    });
+    topic_.WithPartition(partition,
+                         [own, add](TransactionCoordinator* coordinator, ErrorCode error) {
+                           if (coordinator == nullptr) return add(ListAnswer{.error = error});
+                           coordinator->List(own, add);
+                         });
+  }
+}
+
+void TransactionService::List(const ListRequest& request, ListDone done) {
+  if (!enabled()) return done({});
+  std::set<NodeId> nodes = request.ids.empty() ? topic_.Leaders() : std::set<NodeId>();
+  std::set<int32_t> needed;
+  for (const std::string& id : request.ids) {
+    nodes.insert(topic_.LeaderOf(id));
+    needed.insert(kTransactionsTopic.PartitionOf(id));
+  }
+  if (nodes.contains(NodeId())) return done({.error = ErrorCode::kCoordinatorNotAvailable});
+  const size_t count = needed.empty() ? size_t{kTransactionsTopic.partitions} : needed.size();
+  const base::Gather<ListAnswer> all([count, then = std::move(done)](ListAnswer&& answer) mutable {
+    // A partition whose leader has just changed is missing, or is there twice.
+    const std::set<int32_t> answered(answer.partitions.begin(), answer.partitions.end());
+    if (answered.size() != count || answer.partitions.size() != count) {
+      answer.error = ErrorCode::kCoordinatorLoading;
+    }
+    std::ranges::sort(answer.transactions, {}, &Transaction::id);
+    then(std::move(answer));
+  });
+  for (const NodeId node : nodes) {
+    dependencies_.node.CallPeer<ListCall>(
+        node, request, all.Part([](ListAnswer& answer, absl::StatusOr<ListAnswer> one) {
+          MergeLists(answer, std::move(one).value_or(
+                                 ListAnswer{.error = ErrorCode::kCoordinatorNotAvailable}));
+        }),
+        ListCall::kTimeoutNs);
+  }
+}
+
+void TransactionService::AbortHanging(GroupId partition, int64_t producer,
+                                      absl::AnyInvocable<void(ErrorCode)> done) {
+  hanging_->Abort(partition, producer, std::move(done));
+}
+
+// ---- for the coordinators ----
+
+void TransactionService::WriteMarker(GroupId partition, const Marker& marker, Written done) {
+  const auto view = dependencies_.node.metadata();
+  if (view->metadata.FindPartition(partition) == nullptr) {
+    // A deleted topic needs no marker. But this node's metadata may only be behind.
+    const cluster::TopicNumber topic = cluster::TopicOf(partition);
+    return done(topic < view->metadata.next_topic && view->metadata.FindTopic(topic) == nullptr);
+  }
+  const auto role = marker.commit ? log::TransactionRole::kCommit : log::TransactionRole::kAbort;
+  dependencies_.node.OpenPartition(partition)->Produce(
+      {.producer_id = marker.producer.id,
+       .producer_epoch = marker.producer.epoch,
+       .transaction = {role, marker.number, marker.coordinator_epoch}},
+      std::nullopt,
+      [then = std::move(done)](const absl::StatusOr<broker::ProduceResult>& result) mutable {
+        then(result.ok());
+      });
+}
+
+void TransactionService::WriteMarker(const std::string& group, const Marker& marker, Written done) {
+  const groups::EndTransactionCall call{group,
+                                        {group, marker.producer.id, marker.number, marker.commit}};
+  groups::Ask(dependencies_.groups, call, kGroupCallNs,
+              [then = std::move(done)](const absl::StatusOr<groups::Outcome>& stored) mutable {
+                then(stored.ok() && stored->error == ErrorCode::kNone);
+              });
+}
+
+void TransactionService::AllocateProducerId(
+    absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) {
+  dependencies_.node.AllocateProducerId(std::move(done));
+}
+
+void TransactionService::Report(std::string_view event, const std::string& id,
+                                ProducerEpoch producer) {
+  Log(cluster::EventLevel::kInfo, event,
+      {{"transactional_id", base::EscapeName(id)},
+       {"producer_id", base::StrCat(producer.id)},
+       {"epoch", base::StrCat(producer.epoch)}});
+}
+
+void TransactionService::Log(cluster::EventLevel level, std::string_view event,
+                             const cluster::EventFields& fields) {
+  const int64_t now_ns = dependencies_.node.clock().MonotonicNs();
+  if (!dependencies_.events || now_ns < next_line_ns_) return;
+  next_line_ns_ = now_ns + kLogEveryNs;
+  dependencies_.events(level, std::string(event), fields);
+}
+
+}  // namespace cairn::transactions

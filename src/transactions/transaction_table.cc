@@ -1,0 +1,83 @@
+#include "transactions/transaction_table.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/status_macros.h"
+
+namespace cairn::transactions {
+namespace {
+
+size_t RecordBytesOf(const Transaction& transaction) {
+  constexpr size_t kFixedBytes = 80;
+  size_t bytes =
+      kFixedBytes + transaction.id.size() + sizeof(GroupId) * transaction.partitions.size();
+  for (const std::string& group : transaction.groups) bytes += group.size() + 1;
+  return bytes;
+}
+
+template <typename Item>
+void UniteSorted(std::vector<Item>& items, const std::vector<Item>& more) {
+  std::vector<Item> all;
+  std::ranges::set_union(items, more, std::back_inserter(all));
+  items = std::move(all);
+}
+
+}  // namespace
+
+absl::Status TransactionTable::Apply(std::string_view record) {
+  CAIRN_ASSIGN_OR_RETURN(StateRecord decoded, DecodeRecord(record));
+  if (auto* const whole = std::get_if<Transaction>(&decoded)) {
+    // A rewrite of the state may have copied the transaction just before it was completed.
+    const Transaction* const known = Find(whole->id);
+    const bool is_complete = known != nullptr && known->phase == Phase::kIdle &&
+                             whole->phase == Phase::kEnding && known->number == whole->number;
+    if (!is_complete) Put(std::move(*whole));
+  } else if (const auto* const added = std::get_if<Additions>(&decoded)) {
+    // If retention has removed the record before, a rewrite follows.
+    const Transaction* const known = Find(added->id);
+    if (known == nullptr || known->number != added->number) return absl::OkStatus();
+    Transaction grown = *known;
+    UniteSorted(grown.partitions, added->partitions);
+    UniteSorted(grown.groups, added->groups);
+    Put(std::move(grown));
+  } else if (const auto* const expiry = std::get_if<Expiry>(&decoded)) {
+    const auto gone = entries_.extract(expiry->id);
+    if (!gone.empty()) size_bytes_ -= RecordBytesOf(gone.mapped());
+  }
+  return absl::OkStatus();
+}
+
+void TransactionTable::Put(Transaction transaction) {
+  const auto [entry, is_new] = entries_.try_emplace(transaction.id);
+  size_bytes_ += RecordBytesOf(transaction) - (is_new ? 0 : RecordBytesOf(entry->second));
+  entry->second = std::move(transaction);
+}
+
+const Transaction* TransactionTable::Find(const std::string& id) const {
+  const auto entry = entries_.find(id);
+  return entry == entries_.end() ? nullptr : &entry->second;
+}
+
+void TransactionTable::Complete(const std::string& id) {
+  Transaction idle = entries_.at(id);
+  idle.phase = Phase::kIdle;
+  idle.partitions.clear();
+  idle.groups.clear();
+  Put(std::move(idle));
+}
+
+std::vector<std::string> TransactionTable::RecordsBehind(std::string& after,
+                                                         size_t max_bytes) const {
+  std::vector<std::string> records;
+  auto next = entries_.upper_bound(after);
+  for (size_t bytes = 0; next != entries_.end() && bytes < max_bytes; ++next) {
+    bytes += records.emplace_back(EncodeRecord(next->second)).size();
+    after = next->first;
+  }
+  if (next == entries_.end()) after.clear();
+  return records;
+}
+
+}  // namespace cairn::transactions
