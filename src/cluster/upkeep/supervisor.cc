@@ -367,25 +367,26 @@ void Supervisor::OnMove(const ReplicaMove& move) {
   dependencies_.on_move(move);
 }
 
-void Supervisor::SendReport() {
-  const int64_t now_ms = NowMs();
-  const NodeId controller = dependencies_.controller->replica().leader();
-  if (views_.empty()) return;
-  const bool known = controller.value() != 0;
-  // A new controller knows nothing yet.
-  if (known && controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
-  if (!known && now_ms - reported_ms_ < kSilentMs) return;
-  reported_to_ = controller;
-  reported_ms_ = now_ms;
-  if (known) return SendReportTo(controller);
-  // A node whose disk has closed its controller replica does not learn who leads. Without its
-  // reports, the controller would trust the last one for kReportFreshMs.
-  for (const auto& [node, since_ms] : reachability_->since_ms) {
-    if (node != dependencies_.self) SendReportTo(node);
+// A node that does not hear the controller, or whose full disk has closed its controller replica,
+// may still reach it. Without reports, the controller would trust the last ones.
+NodeId Supervisor::LastController() {
+  const NodeId leader = dependencies_.controller->replica().leader();
+  if (leader.value() != 0) {
+    last_controller_ = leader;
+  } else if (last_controller_ == dependencies_.self) {
+    last_controller_ = NodeId();
   }
+  return last_controller_;
 }
 
-void Supervisor::SendReportTo(NodeId controller) {
+void Supervisor::SendReport() {
+  const int64_t now_ms = NowMs();
+  const NodeId controller = LastController();
+  if (views_.empty() || controller.value() == 0) return;
+  // A new controller knows nothing yet.
+  if (controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
+  reported_to_ = controller;
+  reported_ms_ = now_ms;
   if (!Supports(dependencies_.controller->view()->metadata, controller, feature::kLagReports)) {
     for (auto& [group, view] : views_) {
       for (auto& [node, member] : view.members) member.lag_bytes.reset();
@@ -411,7 +412,7 @@ void Supervisor::TakeReport(NodeId from, GroupReport report) {
 }
 
 void Supervisor::SendRoom(int64_t now_ms) {
-  const NodeId controller = dependencies_.controller->replica().leader();
+  const NodeId controller = LastController();
   const DiskState disk = dependencies_.disk();
   if (controller.value() == 0 || !disk.free_bytes) return;
   // A new controller knows nothing yet.
@@ -442,10 +443,7 @@ void Supervisor::TakeRoom(NodeId from, const RoomReport& report) {
 }
 
 void Supervisor::SendReach(const Metadata& metadata) {
-  // A node that does not hear the controller any more may still reach it.
-  const NodeId leader = dependencies_.controller->replica().leader();
-  if (leader.value() != 0) last_controller_ = leader;
-  const NodeId controller = last_controller_;
+  const NodeId controller = LastController();
   ReachReport report =
       reach_watch_.Look(metadata, dependencies_.gossip ? dependencies_.gossip()
                                                        : std::map<NodeId, GossipObservation>());

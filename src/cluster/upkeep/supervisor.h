@@ -130,8 +130,8 @@ class Supervisor {
   // Notes that a node is about to stop. It gets no lead until it has answered for long enough
   // again.
   void TakeFarewell(NodeId from);
+  NodeId LastController();
   void SendReport();
-  void SendReportTo(NodeId controller);
   void SendRoom(int64_t now_ms);
   void SendReach(const Metadata& metadata);
   void Reconcile(const Metadata& metadata, int64_t now_ms);
