@@ -73,7 +73,7 @@ class SegmentRepair {
   // Takes committed entries of another replica, from next_index() on. `term_before` is the term of
   // that replica's entry before them. The entries are checked. Errors: FAILED_PRECONDITION when
   // they do not follow the local entries, DATA_LOSS when a body does not fit its checksum; nothing
-  // is taken then. Blocking.
+  // is taken then. An error of the file system ends the repair, and leaves made() empty. Blocking.
   absl::Status Take(std::span<const Entry> entries, Term term_before);
 
   // Restarts the repair at `first`, which is in the segment. Use it when the other replicas have
