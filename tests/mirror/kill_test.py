@@ -23,7 +23,7 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     target = Cairn(lab, "target", 3)
     settings = {"bootstrap.servers": source.address}
     create_topics(settings, 3)
-    writers = [Writer(PLAIN, "gzip"), Writer(COMPACTED, "lz4"), Writer(TRANSACTIONAL, "zstd", transactions=bool(options.kafka))]
+    writers = [Writer(PLAIN, "gzip"), Writer(COMPACTED, "lz4"), Writer(TRANSACTIONAL, "zstd", transactions=True)]
     topics = [writer.topic for writer in writers]
     for writer in writers:
         writer.start(settings)
