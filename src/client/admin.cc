@@ -11,7 +11,6 @@
 
 #include "base/status_macros.h"
 #include "cairn/v1/admin.grpc.pb.h"
-#include "client/admin_call.h"
 #include "client/any_node_call.h"
 #include "client/client_impl.h"
 
@@ -26,9 +25,28 @@ constexpr int kQuickTries = 2;
 using client::BackOff;
 using client::Broker;
 using client::IsTransient;
-using client::admin::Call;
-using client::admin::CallOf;
-using client::admin::Stub;
+using Stub = v1::Admin::Stub;
+
+template <typename Request, typename Response>
+using AdminMethod = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);
+
+// The call, which fills `response`.
+template <typename Request, typename Response>
+client::BrokerCall CallOf(AdminMethod<Request, Response> method, const Request& request,
+                          Response& response) {
+  return [method, &request, &response](const std::shared_ptr<grpc::Channel>& channel,
+                                       grpc::ClientContext& context) {
+    return (Stub(channel).*method)(&context, request, &response);
+  };
+}
+
+template <typename Request, typename Response>
+absl::StatusOr<Response> Call(const Client::Impl& client, AdminMethod<Request, Response> method,
+                              const Request& request) {
+  Response response;
+  CAIRN_RETURN_IF_ERROR(client::CallAnyNode(client, CallOf(method, request, response)));
+  return response;
+}
 
 void ToProto(const TopicSettings& from, v1::TopicSettings& to) {
   if (from.retention_bytes) to.set_retention_bytes(*from.retention_bytes);
@@ -376,6 +394,76 @@ absl::StatusOr<ClusterSettings> Admin::AlterCluster(const ClusterSettingsChange&
                          .copy_rate_mib = response.copy_rate_mib(),
                          .disk_high_percent = response.disk_high_percent(),
                          .balance_paused = response.balance_paused()};
+}
+
+// ---- balancing ----
+
+namespace {
+
+NodeLoadInfo FromProto(const v1::NodeLoad& from) {
+  NodeLoadInfo load{.replicas = from.replicas(), .leaders = from.leaders(), .bytes = from.bytes()};
+  if (from.has_disk_percent()) load.disk_percent = from.disk_percent();
+  return load;
+}
+
+MoveInfo FromProto(const v1::ReplicaMove& move) {
+  return {.topic = move.topic(),
+          .partition = move.partition(),
+          .from = {move.from_nodes().begin(), move.from_nodes().end()},
+          .to = {move.to_nodes().begin(), move.to_nodes().end()},
+          .reason = move.reason(),
+          .bytes = move.bytes(),
+          .bytes_left = move.bytes_left(),
+          .bytes_per_second = move.bytes_per_second(),
+          .leader = move.leader(),
+          .from_archive = move.from_archive()};
+}
+
+}  // namespace
+
+absl::StatusOr<BalanceInfo> Admin::DescribeBalance(bool preview) {
+  v1::DescribeBalanceRequest request;
+  request.set_preview(preview);
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         Call(client_->impl(), &Stub::DescribeBalance, request));
+  BalanceInfo info{.paused = response.paused(),
+                   .waits_for = response.waits_for(),
+                   .hold_left_ms = response.hold_left_ms(),
+                   .truncated = response.truncated()};
+  for (const v1::NodeBalance& node : response.nodes()) {
+    info.nodes.push_back({.id = node.id(),
+                          .name = node.name(),
+                          .rack = node.rack(),
+                          .not_leading = node.not_leading(),
+                          .now = FromProto(node.now()),
+                          .after = FromProto(node.after())});
+  }
+  for (const v1::ReplicaMove& move : response.moving()) info.moving.push_back(FromProto(move));
+  for (const v1::ReplicaMove& move : response.planned()) info.planned.push_back(FromProto(move));
+  return info;
+}
+
+absl::Status Admin::MoveReplica(const std::string& topic, int32_t partition, int32_t from,
+                                int32_t to) {
+  v1::MoveReplicaRequest request;
+  request.set_topic(topic);
+  request.set_partition(partition);
+  request.set_from_node(from);
+  request.set_to_node(to);
+  return Call(client_->impl(), &Stub::MoveReplica, request).status();
+}
+
+absl::Status Admin::CancelMove(const std::string& topic, int32_t partition) {
+  v1::CancelMoveRequest request;
+  request.set_topic(topic);
+  request.set_partition(partition);
+  return Call(client_->impl(), &Stub::CancelMove, request).status();
+}
+
+absl::Status Admin::DemoteNode(int32_t node) {
+  v1::DemoteNodeRequest request;
+  request.set_node(node);
+  return Call(client_->impl(), &Stub::DemoteNode, request).status();
 }
 
 // ---- gossip ----
