@@ -116,7 +116,7 @@ void Handle(const Services& services, const CallPtr& call,
   }
   if (visible.ids.empty()) return;
   services.transactions.List(
-      std::move(visible),
+      visible,
       reply.Part([&services](auto& draft, const transactions::ListAnswer& list) {
         const auto view = services.node.metadata();
         for (auto& row : draft.response.transactions) {
