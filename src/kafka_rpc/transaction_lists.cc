@@ -116,8 +116,7 @@ void Handle(const Services& services, const CallPtr& call,
   }
   if (visible.ids.empty()) return;
   services.transactions.List(
-      visible,
-      reply.Part([&services](auto& draft, const transactions::ListAnswer& list) {
+      visible, reply.Part([&services](auto& draft, const transactions::ListAnswer& list) {
         const auto view = services.node.metadata();
         for (auto& row : draft.response.transactions) {
           if (row.error != 0) continue;
