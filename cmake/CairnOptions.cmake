@@ -45,7 +45,7 @@ if(CAIRN_CCACHE)
 endif()
 
 find_program(CAIRN_MOLD mold)
-if(CAIRN_MOLD)
+if(CAIRN_MOLD AND NOT CMAKE_CROSSCOMPILING) # packaging/portable/arm64.cmake chooses its own linker
   add_link_options(-fuse-ld=mold)
 endif()
 
