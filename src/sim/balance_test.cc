@@ -116,6 +116,12 @@ TEST(RackSimTest, ClustersComeToRest) {
   EXPECT_GT(redirected, 0U);
 }
 
+// In this run the controller is elected again while its repairs are still uncommitted.
+TEST(RackSimTest, ANewControllerDoesNotOverwriteTheMovesOfTheLastTerm) {
+  const SimOptions options{.seed = 815, .duration_ms = 60'000, .faults = {}, .racks = true};
+  EXPECT_EQ(RunSim(options).finding, "") << ReplayCommand(options);
+}
+
 TEST(RackSimTest, FindsMarksWithoutAGap) {
   std::string finding;
   for (uint64_t seed = 1; seed <= 30 && finding.empty(); ++seed) {

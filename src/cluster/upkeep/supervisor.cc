@@ -129,7 +129,7 @@ void Supervisor::Tick() {
     JudgeSlowDisks(observed_, now_ms);
     KeepController(view->metadata, now_ms);
     LookWhoIsUnwanted(view->metadata, now_ms);
-    Reconcile(view->metadata, now_ms);
+    Reconcile(*view, now_ms);
   } else {
     SendReport();
   }
@@ -337,11 +337,15 @@ absl::Status Supervisor::CheckLetGo(NodeId node) {
                          base::reason::kNodeInUse, {{"node_id", base::StrCat(node.value())}});
 }
 
-void Supervisor::Reconcile(const Metadata& metadata, int64_t now_ms) {
+void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
+  const Metadata& metadata = view.metadata;
   if (metadata.cluster_id.is_nil() || commands_under_way_ > 0 ||
       now_ms - reconciled_ms_ < kReconcileEveryMs) {
     return;
   }
+  // A plan that ignores the commands of an earlier term would overwrite them.
+  const consensus::ReplicaStatus raft = dependencies_.controller->replica().Status();
+  if (!raft.own_term_committed || view.applied < raft.high_watermark) return;
   reconciled_ms_ = now_ms;
   observed_.wall_ms = dependencies_.clock->WallMs();
   std::optional<DiskMarks> balance;

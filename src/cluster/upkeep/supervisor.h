@@ -134,7 +134,7 @@ class Supervisor {
   void SendReport();
   void SendRoom(int64_t now_ms);
   void SendReach(const Metadata& metadata);
-  void Reconcile(const Metadata& metadata, int64_t now_ms);
+  void Reconcile(const MetadataView& view, int64_t now_ms);
   void AnnounceLeads(const Metadata& metadata, int64_t now_ms);
   void AnnounceLags(const GroupReport& views);
 
