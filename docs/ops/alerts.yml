@@ -267,3 +267,11 @@ groups:
         annotations:
           summary: "a transaction in {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}"
           runbook: docs/ops/runbook.md#cairntransactionopenlong
+
+      - alert: CairnQuotaAlmostReached
+        expr: max without (instance) (cairn_quota_used_ratio) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }} quota"
+          runbook: docs/ops/runbook.md#cairnquotaalmostreached

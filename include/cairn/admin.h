@@ -13,6 +13,7 @@
 #include "cairn/balance.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
+#include "cairn/tenants.h"
 
 namespace cairn {
 
@@ -322,6 +323,18 @@ class CAIRN_EXPORT Admin {
   absl::StatusOr<UsersInfo> ListUsers();
   // Errors: NOT_FOUND (UNKNOWN_USER).
   absl::Status DeleteUser(const std::string& name);
+
+  // ---- ACL rules and quotas ----
+
+  absl::StatusOr<AclsInfo> ListAcls();
+  // Adding a rule that exists, and removing one that does not, are no errors. Returns whether the
+  // node that answered uses ACL rules. Errors: INVALID_ARGUMENT; FAILED_PRECONDITION at a limit, or
+  // with MIXED_VERSIONS; also of SetQuota.
+  absl::StatusOr<bool> ChangeAcls(const std::vector<Acl>& add, const std::vector<Acl>& remove = {});
+  absl::StatusOr<std::vector<QuotaInfo>> ListQuotas();
+  // Sets limits by their keys, or removes them (nullopt). The entity keeps its other limits.
+  absl::Status SetQuota(const QuotaEntity& entity,
+                        const std::map<std::string, std::optional<double>>& limits);
 
   // ---- gossip, as the node that answers sees it ----
 

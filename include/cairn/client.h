@@ -38,13 +38,17 @@ struct ClientOptions {
   std::string password = {};
   // The rack or zone of this application. Consumers read from a replica there, if there is one.
   std::string rack = {};
+  // Returns a bearer token, instead of a user and a password. It is called for every request and
+  // stream, from any thread, so it should cache its token and renew it before it expires. After an
+  // error, the previous token is used.
+  std::function<absl::StatusOr<std::string>()> token = {};
 };
 
 // Thread-safe. Producers and consumers keep the connections alive that they use.
 class CAIRN_EXPORT Client {
  public:
   // Does not connect yet. Errors: INVALID_ARGUMENT for an address that is not HOST:PORT; NOT_FOUND
-  // or PERMISSION_DENIED for TLS files that cannot be read.
+  // or PERMISSION_DENIED for TLS files that cannot be read; those of the first call of `token`.
   static absl::StatusOr<std::shared_ptr<Client>> Create(ClientOptions options = {});
 
   ~Client();

@@ -17,6 +17,7 @@ cairn_layer(apps EXCEPTIONS
        commands/sim.cc commands/top.cc commands/topic.cc commands/transaction.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
        interactive.cc man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc profiles.cc program.cc
        commands/mirror.cc mirror/metrics_server.cc mirror/mirror_output.cc mirror/source_flags.cc
+       acl_rules.cc commands/acl_rule_commands.cc commands/quota.cc token_source.cc
        separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc why_text.cc
   DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::mirror cairn::archive cairn::security cairn::json absl::time absl::strings
           CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
@@ -24,7 +25,7 @@ cairn_layer(apps EXCEPTIONS
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)
 
-cairn_test(apps SOURCES tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
+cairn_test(apps SOURCES acl_rules_test.cc tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
           top_screen_test.cc usage_test.cc why_text_test.cc records/produce_source_test.cc records/record_json_test.cc
           records/record_printer_test.cc records/record_reader_test.cc records/start_position_test.cc
   DEPENDS cairn::env_testing)

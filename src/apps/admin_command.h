@@ -15,10 +15,11 @@ namespace cairn::apps {
 template <typename Flags, typename Api = Admin, typename Work>
 std::pair<CLI::App*, std::shared_ptr<Flags>> AddAdminSubcommand(CLI::App& parent, Chosen& chosen,
                                                                 const char* name, const char* what,
-                                                                Work work) {
+                                                                Work work,
+                                                                const char* user_flag = "--user") {
   auto flags = std::make_shared<Flags>();
   CLI::App* command = parent.add_subcommand(name, what);
-  AddClientFlags(*command, flags->client);
+  AddClientFlags(*command, flags->client, user_flag);
   OnChosen(*command, chosen, flags->client.output, [&chosen, flags, work] {
     auto client = Connect(flags->client);
     if (!client.ok()) return Fail(chosen, client.status());

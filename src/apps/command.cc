@@ -10,6 +10,7 @@
 
 #include "apps/new_password.h"
 #include "apps/report.h"
+#include "apps/token_source.h"
 #include "apps/usage.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -34,6 +35,7 @@ std::string HintFor(const absl::Status& status, const std::string& reason) {
   if (ErrorMetadata(status).contains("unreachable_nodes")) return "";
   if (reason == "NOT_LEADER")
     return "`cairn cluster status` shows the leaders; an election takes about a second";
+  if (reason == "QUOTA_EXCEEDED") return "`cairn quota list` shows the quotas and their usage";
   if (reason == "TOPIC_EXISTS") return "inspect it with `cairn topic describe NAME`";
   if (reason.empty() && status.code() == absl::StatusCode::kUnavailable) {
     return "is the server running? Start one with `cairn server`, or specify its address with "
@@ -57,7 +59,7 @@ void AddOutputFlag(CLI::App& command, OutputFormat& output) {
       ->default_str("text");
 }
 
-void AddClientFlags(CLI::App& command, ClientFlags& flags) {
+void AddClientFlags(CLI::App& command, ClientFlags& flags, const char* user_flag) {
   // RunProgram applies the profile before the other flags are parsed.
   command
       .add_option("--profile", "Take the connection options from this profile; see `cairn profile`")
@@ -83,7 +85,7 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags) {
       ->type_name("FILE");
   CLI::Option* user =
       command
-          .add_option("--user", flags.user,
+          .add_option(user_flag, flags.user,
                       "Authenticate as this user instead of with a client certificate")
           ->envname("CAIRN_USER")
           ->type_name("NAME");
@@ -93,6 +95,20 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags) {
       ->envname("CAIRN_PASSWORD_FILE")
       ->type_name("FILE")
       ->needs(user);
+  CLI::Option* token_file =
+      command
+          .add_option("--token-file", flags.token_file,
+                      "Authenticate with the bearer token in this file, which may change")
+          ->envname("CAIRN_TOKEN_FILE")
+          ->type_name("FILE");
+  command
+      .add_option(
+          "--token-command", flags.token_command,
+          "Authenticate with the bearer token that this shell command prints. It runs again "
+          "before the token expires")
+      ->envname("CAIRN_TOKEN_COMMAND")
+      ->type_name("COMMAND")
+      ->excludes(token_file);
   command.add_option("--timeout", flags.timeout_s, "Request timeout")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.001, 86'400.0))
@@ -147,7 +163,8 @@ absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags) {
                                          .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
                                          .user = flags.user,
                                          .password = std::move(password),
-                                         .rack = flags.rack}));
+                                         .rack = flags.rack,
+                                         .token = TokenSourceOf(flags)}));
   if (isatty(STDERR_FILENO) == 1) {
     client->OnWaiting([timeout_s = flags.timeout_s](const absl::Status& why) {
       std::cerr << OneLine(base::StdView(why.message()))

@@ -28,6 +28,8 @@ struct ClientFlags {
   TlsFiles tls;
   std::string user;
   std::string password_file;
+  std::string token_file;
+  std::string token_command;
   std::string rack;
   double timeout_s = 30;
   OutputFormat output = OutputFormat::kText;
@@ -42,8 +44,9 @@ struct Chosen {
 
 // Adds --output to `command`.
 void AddOutputFlag(CLI::App& command, OutputFormat& output);
-// Adds --addr, --tls-*, --user, --password-file, --timeout and --output to `command`.
-void AddClientFlags(CLI::App& command, ClientFlags& flags);
+// Adds --addr, --tls-*, --user, --password-file, --token-*, --timeout and --output to `command`. A
+// command with a --user of its own passes another name for the user who logs in.
+void AddClientFlags(CLI::App& command, ClientFlags& flags, const char* user_flag = "--user");
 
 // Adds --traceparent to `command`. Its environment variable is TRACEPARENT.
 void AddTraceparentFlag(CLI::App& command, std::string& traceparent);

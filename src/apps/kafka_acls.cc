@@ -186,4 +186,30 @@ TranslatedAcls TranslateKafkaAcls(std::string_view list) {
   return translated;
 }
 
+absl::StatusOr<std::vector<security::AclRule>> ReadKafkaAcls(std::string_view list) {
+  std::vector<security::AclRule> rules;
+  std::optional<Resource> resource;
+  for (const std::string_view line : base::ItemsOf(list, "\r\n")) {
+    const bool is_heading = line.starts_with("Current ACLs for resource");
+    if (is_heading) resource = ParseResource(line);
+    if (is_heading && resource) continue;
+    const auto principal = MemberOf(line, "principal", "host");
+    const auto host = MemberOf(line, "host", "operation");
+    const auto operation = MemberOf(line, "operation", "permissionType");
+    const auto permission = MemberOf(line, "permissionType", "");
+    absl::StatusOr<security::AclRule> rule =
+        absl::InvalidArgumentError("not the output of kafka-acls --list");
+    if (resource && principal && host && operation &&
+        (permission == "ALLOW" || permission == "DENY")) {
+      rule = security::ReadAclRule({resource->kind, resource->name, resource->prefixed, *principal,
+                                    *host, *operation, permission == "DENY"});
+    }
+    if (!rule.ok()) {
+      return absl::InvalidArgumentError(base::StrCat(line, ": ", rule.status().message()));
+    }
+    rules.push_back(*std::move(rule));
+  }
+  return rules;
+}
+
 }  // namespace cairn::apps

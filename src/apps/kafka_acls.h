@@ -5,6 +5,9 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/statusor.h"
+#include "security/acl/acl_rule.h"
+
 namespace cairn::apps {
 
 struct TranslatedAcls {
@@ -18,5 +21,9 @@ struct TranslatedAcls {
 // `list` is the output of `kafka-acls --list`. Lines that are neither a resource nor a rule of it
 // are problems, too.
 TranslatedAcls TranslateKafkaAcls(std::string_view list);
+
+// The same list as ACL rules, unchanged. Errors: INVALID_ARGUMENT naming the first line that is no
+// valid rule: without a denial, the others would allow too much.
+absl::StatusOr<std::vector<security::AclRule>> ReadKafkaAcls(std::string_view list);
 
 }  // namespace cairn::apps

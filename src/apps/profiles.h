@@ -16,13 +16,15 @@ struct ProfileOption {
   const char* name;  // of the flag, and of the member in the file
   const char* variable;
 };
-inline constexpr std::array<ProfileOption, 6> kProfileOptions = {
+inline constexpr std::array<ProfileOption, 8> kProfileOptions = {
     {{"addr", "CAIRN_ADDR"},
      {"tls-ca-file", "CAIRN_TLS_CA_FILE"},
      {"tls-cert-file", "CAIRN_TLS_CERT_FILE"},
      {"tls-key-file", "CAIRN_TLS_KEY_FILE"},
      {"user", "CAIRN_USER"},
-     {"password-file", "CAIRN_PASSWORD_FILE"}}};
+     {"password-file", "CAIRN_PASSWORD_FILE"},
+     {"token-file", "CAIRN_TOKEN_FILE"},
+     {"token-command", "CAIRN_TOKEN_COMMAND"}}};
 
 // The content of $XDG_CONFIG_HOME/cairn/profiles.json, which holds paths but no secrets.
 struct Profiles {

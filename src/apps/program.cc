@@ -34,8 +34,8 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
         AddGroupCommand,   AddTransactionCommand, AddClusterCommand, AddBackupCommand,
         AddRestoreCommand, AddMirrorCommand,      AddTopCommand,     AddDebugCommand,
         AddLogCommand,     AddCertsCommand,       AddArchiveCommand, AddAclCommand,
-        AddUserCommand,    AddBenchCommand,       AddSimCommand,     AddProfileCommand,
-        AddDocsCommand,    AddVersionCommand,     AddHelpCommand}) {
+        AddUserCommand,    AddQuotaCommand,       AddBenchCommand,   AddSimCommand,
+        AddProfileCommand, AddDocsCommand,        AddVersionCommand, AddHelpCommand}) {
     add(*app, chosen);
   }
   AddExamples(*app);

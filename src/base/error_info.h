@@ -72,7 +72,9 @@ inline constexpr std::string_view kTransactionOver = "TRANSACTION_OVER";
 inline constexpr std::string_view kInvalidTransactionState = "INVALID_TRANSACTION_STATE";
 inline constexpr std::string_view kProducerFenced = "PRODUCER_FENCED";
 inline constexpr std::string_view kUnknownTransaction = "UNKNOWN_TRANSACTION";
-inline constexpr std::string_view kNotSent = "NOT_SENT";  // the client library's own
+inline constexpr std::string_view kTokenExpired = "TOKEN_EXPIRED";    // subject
+inline constexpr std::string_view kQuotaExceeded = "QUOTA_EXCEEDED";  // quota, limit
+inline constexpr std::string_view kNotSent = "NOT_SENT";              // the client library's own
 }  // namespace reason
 
 // `status` with `info` attached (replacing what it carried). `status` must not be OK.
@@ -84,5 +86,10 @@ absl::Status MakeError(absl::StatusCode code, std::string_view message, std::str
 
 // What WithErrorInfo attached, or nullopt.
 std::optional<ErrorInfo> GetErrorInfo(const absl::Status& status);
+
+inline bool HasReason(const absl::Status& status, std::string_view wanted) {
+  const auto info = GetErrorInfo(status);
+  return info && info->reason == wanted;
+}
 
 }  // namespace cairn::base

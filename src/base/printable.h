@@ -15,6 +15,11 @@ std::string Printable(std::string_view text);
 // and backslashes stay. JSON stays the same JSON.
 std::string WithoutSteering(std::string_view text);
 
+// True for UTF-8 without control characters and marks of direction.
+inline bool IsPlainLine(std::string_view text) {
+  return text.find_first_of("\n\t") == std::string_view::npos && WithoutSteering(text) == text;
+}
+
 // The size of the character at the beginning of `text`, which is not empty, when it is one of C1 or
 // a mark of direction: two or three bytes. Else 0.
 size_t SteeringSize(std::string_view text);

@@ -106,6 +106,9 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   partition.max_inflight_bytes = options_.max_inflight_bytes;
   partition.tracer = dependencies_.tracer;
   partition.deleted_before = spec.deleted_before;
+  if (dependencies_.admit_append && !IsInternal(spec.topic)) {
+    partition.admit_append = std::bind_front(dependencies_.admit_append, spec.topic.name);
+  }
   partition.on_leader = [on_leader = dependencies_.on_leader, group = spec.group](NodeId leader) {
     if (on_leader) on_leader(group, leader);
   };

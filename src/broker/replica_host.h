@@ -80,6 +80,8 @@ class ReplicaHost {
     // Told on a shard's loop that a replica closed after a fault, and why.
     std::function<void(GroupId group, const absl::Status& why)> on_closed;
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
+    // Asked on a shard's loop before a leader appends a batch to a topic that is not internal.
+    std::function<absl::Status(std::string_view topic, uint64_t bytes)> admit_append = {};
   };
 
   ReplicaHost(Dependencies dependencies, const BrokerOptions& options,

@@ -46,6 +46,8 @@ class ShardPartition final : public Partition,
     std::function<void(NodeId leader)> on_leader = {};
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
     Offset deleted_before = {};           // see DeleteBefore
+    // May reject a new batch of this size, on the loop. May be empty.
+    std::function<absl::Status(uint64_t bytes)> admit_append = {};
   };
 
   // `producers` holds the states from the replica's log. Its batches count as committed only when

@@ -138,7 +138,8 @@ void ShardPartition::Settle(Request& request, Wave& wave) {
     return;
   }
   waiter.result = until.status();
-  if (!absl::IsUnavailable(until.status()) && !absl::IsResourceExhausted(until.status())) {
+  if (base::HasReason(until.status(), base::reason::kQuotaExceeded) ||
+      (!absl::IsUnavailable(until.status()) && !absl::IsResourceExhausted(until.status()))) {
     waiter.proof = std::make_shared<std::optional<absl::Status>>();
   }
 }
@@ -171,6 +172,10 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
                            base::reason::kUnexpectedOffset,
                            {{"actual_offset", base::StrCat(wave.next.value())},
                             {"expected_offset", base::StrCat(expected_offset->value())}});
+  }
+  // A retry of a stored batch has its answer by now, and no quota may keep a transaction open.
+  if (dependencies_.admit_append && !batch.transaction.is_marker()) {
+    CAIRN_RETURN_IF_ERROR(dependencies_.admit_append(batch.records.size()));
   }
   if (needs_append_time) {
     // The clock is read here, so that timestamps have the order of the offsets.

@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "api/tenant_codec.h"
 #include "base/status_macros.h"
 #include "cairn/v1/admin.grpc.pb.h"
 #include "client/any_node_call.h"
@@ -545,6 +546,68 @@ absl::Status Admin::DeleteUser(const std::string& name) {
   v1::DeleteUserRequest request;
   request.set_name(name);
   return Call(client_->impl(), &Stub::DeleteUser, request).status();
+}
+
+absl::StatusOr<AclsInfo> Admin::ListAcls() {
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         Call(client_->impl(), &Stub::ListAcls, v1::ListAclsRequest()));
+  AclsInfo info{.in_use = response.in_use(),
+                .super_users = {response.super_users().begin(), response.super_users().end()}};
+  for (const v1::Acl& acl : response.acls()) {
+    info.acls.push_back({.resource = acl.resource(),
+                         .name = acl.name(),
+                         .prefixed = acl.prefixed(),
+                         .principal = acl.principal(),
+                         .host = acl.host(),
+                         .operation = acl.operation(),
+                         .deny = acl.deny()});
+  }
+  return info;
+}
+
+absl::StatusOr<bool> Admin::ChangeAcls(const std::vector<Acl>& add,
+                                       const std::vector<Acl>& remove) {
+  const auto write = [](const Acl& from, v1::Acl& to) {
+    to.set_resource(from.resource);
+    to.set_name(from.name);
+    to.set_prefixed(from.prefixed);
+    to.set_principal(from.principal);
+    to.set_host(from.host);
+    to.set_operation(from.operation);
+    to.set_deny(from.deny);
+  };
+  v1::ChangeAclsRequest request;
+  for (const Acl& acl : add) write(acl, *request.add_add());
+  for (const Acl& acl : remove) write(acl, *request.add_remove());
+  CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::ChangeAcls, request));
+  return response.in_use();
+}
+
+absl::StatusOr<std::vector<QuotaInfo>> Admin::ListQuotas() {
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         Call(client_->impl(), &Stub::ListQuotas, v1::ListQuotasRequest()));
+  std::vector<QuotaInfo> quotas;
+  for (const auto& quota : response.quotas()) {
+    quotas.push_back({.entity = api::ReadQuotaEntity<QuotaEntity>(quota.entity()),
+                      .key = quota.key(),
+                      .limit = quota.limit(),
+                      .used = quota.has_used() ? std::optional(quota.used()) : std::nullopt});
+  }
+  return quotas;
+}
+
+absl::Status Admin::SetQuota(const QuotaEntity& entity,
+                             const std::map<std::string, std::optional<double>>& limits) {
+  v1::SetQuotaRequest request;
+  api::WriteQuotaEntity(entity, *request.mutable_entity());
+  for (const auto& [key, limit] : limits) {
+    if (limit) {
+      (*request.mutable_limits())[key] = *limit;
+    } else {
+      request.add_remove(key);
+    }
+  }
+  return Call(client_->impl(), &Stub::SetQuota, request).status();
 }
 
 absl::StatusOr<KeysInfo> Admin::ChangeKeys(KeyOperation operation, const std::string& key) {

@@ -5,12 +5,14 @@
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/client_interceptor.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "base/text_encoding.h"
@@ -73,11 +75,13 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> MakeCredentials(const 
 }
 
 using Interceptors = grpc::experimental::ClientInterceptorFactoryInterface;
+// Returns the header for the next call. Thread-safe.
+using Authorization = std::function<std::string()>;
 
 // Adds the header `authorization` to each call. gRPC's own credentials of calls need TLS.
 class PasswordShower final : public grpc::experimental::Interceptor {
  public:
-  explicit PasswordShower(const std::string& authorization) : authorization_(authorization) {}
+  explicit PasswordShower(std::string authorization) : authorization_(std::move(authorization)) {}
 
   void Intercept(grpc::experimental::InterceptorBatchMethods* methods) override {
     using grpc::experimental::InterceptionHookPoints;
@@ -88,33 +92,71 @@ class PasswordShower final : public grpc::experimental::Interceptor {
   }
 
  private:
-  const std::string& authorization_;  // of the channel, which outlives its calls
+  const std::string authorization_;
 };
 
 class PasswordShowers final : public Interceptors {
  public:
-  explicit PasswordShowers(std::string authorization) : authorization_(std::move(authorization)) {}
+  explicit PasswordShowers(Authorization authorization)
+      : authorization_(std::move(authorization)) {}
 
   grpc::experimental::Interceptor* CreateClientInterceptor(
       grpc::experimental::ClientRpcInfo* /*info*/) override {
-    return new PasswordShower(authorization_);
+    return new PasswordShower(authorization_());
   }
 
  private:
-  const std::string authorization_;
+  const Authorization authorization_;
 };
 
-// "" without a user. Errors: INVALID_ARGUMENT.
-absl::StatusOr<std::string> AuthorizationOf(const ClientOptions& options) {
+// The bearer header for the application's current token. Thread-safe.
+class BearerHeader {
+ public:
+  explicit BearerHeader(std::function<absl::StatusOr<std::string>()> token)
+      : token_(std::move(token)) {}
+
+  absl::Status Update() {
+    CAIRN_ASSIGN_OR_RETURN(const std::string text, token_());
+    const std::string_view token = base::Trim(text);
+    if (token.empty() ||
+        std::ranges::any_of(token, [](char one) { return one <= ' ' || one > '~'; })) {
+      return absl::InvalidArgumentError("the token must be one word of ASCII characters");
+    }
+    const base::MutexLock lock(mutex_);
+    header_ = base::StrCat("Bearer ", token);
+    return absl::OkStatus();
+  }
+
+  std::string Get() {
+    Update().IgnoreError();  // the previous token may still be valid; otherwise the node says so
+    const base::MutexLock lock(mutex_);
+    return header_;
+  }
+
+ private:
+  const std::function<absl::StatusOr<std::string>()> token_;
+  base::Mutex mutex_;
+  std::string header_ CAIRN_GUARDED_BY(mutex_);
+};
+
+// Empty without a user and a token. Errors: INVALID_ARGUMENT; those of ClientOptions::token.
+absl::StatusOr<Authorization> AuthorizationOf(const ClientOptions& options) {
+  if (options.token) {
+    if (!options.user.empty())
+      return absl::InvalidArgumentError("specify either a user or a token");
+    const auto bearer = std::make_shared<BearerHeader>(options.token);
+    CAIRN_RETURN_IF_ERROR(bearer->Update());
+    return Authorization([bearer] { return bearer->Get(); });
+  }
   if (options.user.empty() != options.password.empty()) {
     return absl::InvalidArgumentError("a user and a password must be specified together");
   }
-  if (options.user.empty()) return std::string();
+  if (options.user.empty()) return Authorization();
   if (options.user.find(':') != std::string::npos) {
     return absl::InvalidArgumentError("a user name must not contain a colon");
   }
-  return base::StrCat("Basic ",
-                      absl::Base64Escape(base::StrCat(options.user, ":", options.password)));
+  const std::string encoded = absl::Base64Escape(base::StrCat(options.user, ":", options.password));
+  return Authorization([encoded] { return "Basic " + encoded; });
 }
 
 // gRPC's way to ask for a resolver by name.
@@ -173,7 +215,7 @@ std::string_view TlsAdvice(const TlsFiles& tls, std::string_view why) {
 
 absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) {
   CAIRN_ASSIGN_OR_RETURN(const auto credentials, MakeCredentials(options.tls));
-  CAIRN_ASSIGN_OR_RETURN(const std::string authorization, AuthorizationOf(options));
+  CAIRN_ASSIGN_OR_RETURN(const Authorization authorization, AuthorizationOf(options));
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
@@ -190,7 +232,7 @@ absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) 
   return [credentials, arguments, authorization](const std::string& address) {
     grpc::ChannelArguments own = arguments;
     if (!UsesProxy(address)) own.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-    if (authorization.empty()) return grpc::CreateCustomChannel(address, credentials, own);
+    if (!authorization) return grpc::CreateCustomChannel(address, credentials, own);
     std::vector<std::unique_ptr<Interceptors>> interceptors;
     interceptors.push_back(std::make_unique<PasswordShowers>(authorization));
     return grpc::experimental::CreateCustomChannelWithInterceptors(address, credentials, own,

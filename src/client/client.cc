@@ -49,9 +49,10 @@ namespace client {
 bool IsTransient(const absl::Status& status) {
   switch (status.code()) {
     case absl::StatusCode::kUnavailable:
-    case absl::StatusCode::kResourceExhausted:
     case absl::StatusCode::kAborted:
       return true;
+    case absl::StatusCode::kResourceExhausted:
+      return !base::HasReason(status, base::reason::kQuotaExceeded);
     default: {
       const auto info = base::GetErrorInfo(status);
       return info && info->reason == base::reason::kNotLeader;
@@ -68,7 +69,8 @@ bool IsTransientForStream(const absl::Status& status) {
     case absl::StatusCode::kDeadlineExceeded:
       return true;
     default:
-      return IsTransient(status);
+      // The next stream gets a new token.
+      return IsTransient(status) || base::HasReason(status, base::reason::kTokenExpired);
   }
 }
 

@@ -3,7 +3,7 @@ cairn_layer(cluster
           node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
           peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
-          replicas/entries_codec.cc replicas/repairer.cc
+          replicas/entries_codec.cc replicas/repairer.cc quota/client_quotas.cc quota/storage_quotas.cc
   COLD archive/archive_loader.cc node/archive_references.cc plan/drain_warnings.cc plan/lost_majority.cc replicas/lag_table.cc
        archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
        membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
@@ -13,7 +13,7 @@ cairn_layer(cluster
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
        plan/features.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
        node/reassignments.cc plan/balance.cc plan/balance_commands.cc plan/balance_model.cc plan/balance_report.cc plan/leader_balance.cc
-       plan/move.cc plan/node_fitness.cc
+       plan/move.cc plan/node_fitness.cc node/tenants.cc plan/quota.cc plan/tenant_commands.cc
        plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
@@ -26,5 +26,6 @@ cairn_test(cluster
           plan/balance_test.cc plan/balance_commands_test.cc plan/node_fitness_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/user_commands_test.cc
           archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc
+          plan/tenant_commands_test.cc quota/quotas_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
 cairn_benchmark(balance_bench plan/balance_bench.cc cairn::cluster GTest::gtest)

@@ -1,8 +1,10 @@
 #include "console/console.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/check.h"
+#include "base/json.h"
 #include "base/strings.h"
 #include "console/json_answer.h"
 #include "console/page_files.h"
@@ -23,18 +25,31 @@ std::string TypeOf(std::string_view name) {
 }
 
 // Browsers must revalidate, because a newer program serves other files under the same names.
-http::Response Answer(const PageFile& file) {
+http::Response Answer(const PageFile& file, const std::optional<SingleSignOn>& sign_on) {
   http::Response response{.content_type = TypeOf(file.name),
                           .body = std::string(file.content),
-                          .headers = ConsoleHeaders()};
+                          .headers = ConsoleHeaders(sign_on ? sign_on->token_origin : "")};
   response.headers.emplace_back("Cache-Control", "no-cache");
   return response;
+}
+
+http::Response AnswerLogin(const std::optional<SingleSignOn>& sign_on) {
+  if (!sign_on) return JsonAnswer("{}\n");
+  const nlohmann::json json = {{"client_id", sign_on->client_id},
+                               {"scope", sign_on->scope},
+                               {"authorization_endpoint", sign_on->authorization_endpoint},
+                               {"token_endpoint", sign_on->token_endpoint},
+                               {"passwords", sign_on->has_passwords},
+                               {"identified", sign_on->identified}};
+  return JsonAnswer(base::DumpJson(json) + "\n");
 }
 
 }  // namespace
 
 Console::Console(Options options)
-    : guard_(options.guard), own_hosts_(std::move(options.own_hosts)) {
+    : single_sign_on_(std::move(options.single_sign_on)),
+      guard_(options.guard),
+      own_hosts_(std::move(options.own_hosts)) {
   const monitoring::OwnHosts* own_hosts = own_hosts_ ? &*own_hosts_ : nullptr;
   status_ = std::make_shared<StatusEndpoint>(
       StatusEndpoint::Dependencies{.node = options.node,
@@ -46,6 +61,7 @@ Console::Console(Options options)
                                    .node_name = std::move(options.node_name)});
   records_ = std::make_shared<RecordsEndpoint>(
       RecordsEndpoint::Dependencies{.broker = options.node,
+                                    .quotas = &options.node->tenants().client_quotas(),
                                     .executor = options.executor,
                                     .clock = options.clock,
                                     .observer = options.observer,
@@ -54,6 +70,7 @@ Console::Console(Options options)
                                     .record_schemas = options.record_schemas});
   search_ = std::make_shared<SearchEndpoint>(
       SearchEndpoint::Dependencies{.broker = options.node,
+                                   .quotas = &options.node->tenants().client_quotas(),
                                    .executor = options.searcher,
                                    .clock = options.clock,
                                    .observer = options.observer,
@@ -73,15 +90,23 @@ void Console::AddTo(http::RouteTable& routes) {
   groups_->AddTo(routes);
   AddPermissionsRoute(routes, guard_, own_hosts_ ? &*own_hosts_ : nullptr);
   for (const PageFile& file : PageFiles()) {
-    routes.Add("GET", file.name == kIndex ? "/" : base::StrCat("/console/", file.name),
-               [this, &file](const http::Request& request) {
-                 const absl::Status known = guard_.CheckIdentity(request);
-                 if (known.ok()) return Answer(file);
-                 return http::Response{.status = 401,
-                                       .body = base::StrCat(base::StdView(known.message()), "\n"),
-                                       .headers = ConsoleHeaders()};
-               });
+    AddPageRoute(routes, file.name == kIndex ? "/" : base::StrCat("/console/", file.name),
+                 [&file](const auto& sign_on) { return Answer(file, sign_on); });
   }
+  AddPageRoute(routes, "/console/login.json", AnswerLogin);
+}
+
+void Console::AddPageRoute(http::RouteTable& routes, const std::string& path,
+                           PagePart answer) const {
+  routes.Add("GET", path, [this, part = std::move(answer)](const http::Request& request) {
+    auto sign_on = single_sign_on_ ? single_sign_on_() : std::nullopt;
+    if (sign_on) sign_on->identified = !request.subject.empty();
+    const absl::Status known = sign_on ? absl::OkStatus() : guard_.CheckIdentity(request);
+    if (known.ok()) return part(sign_on);
+    return http::Response{.status = 401,
+                          .body = base::StrCat(base::StdView(known.message()), "\n"),
+                          .headers = ConsoleHeaders()};
+  });
 }
 
 void Console::Stop(absl::AnyInvocable<void()> done) {

@@ -29,6 +29,17 @@
 
 namespace cairn::console {
 
+// How the page obtains a token: the authorization code flow with PKCE, as a public client.
+struct SingleSignOn {
+  std::string client_id;
+  std::string scope;
+  std::string authorization_endpoint;  // "" while the provider has not been reached
+  std::string token_endpoint;
+  std::string token_origin;    // the page may connect to it
+  bool has_passwords = false;  // the viewer may log in with a password instead
+  bool identified = false;     // the request has a certificate or a password already
+};
+
 class Console {
  public:
   struct Options {
@@ -44,6 +55,8 @@ class Console {
     // The host names that browsers may use for this node; nullopt when TLS proves its identity.
     std::optional<monitoring::OwnHosts> own_hosts;
     decoding::SchemaSources record_schemas = {};
+    // Returns nullopt while no issuer has a console client. May be empty. Does not block.
+    std::function<std::optional<SingleSignOn>()> single_sign_on = {};
   };
   // All options outlive Stop. The executor and the clock outlive the console.
   explicit Console(Options options);
@@ -56,6 +69,11 @@ class Console {
   void Stop(absl::AnyInvocable<void()> done);
 
  private:
+  // Serves a part of the page. With single sign-on, that requires no login.
+  using PagePart = std::function<http::Response(const std::optional<SingleSignOn>& sign_on)>;
+  void AddPageRoute(http::RouteTable& routes, const std::string& path, PagePart answer) const;
+
+  const std::function<std::optional<SingleSignOn>()> single_sign_on_;
   const monitoring::HttpGuard guard_;
   const std::optional<monitoring::OwnHosts> own_hosts_;
   // Shared with pending requests.

@@ -36,10 +36,12 @@ int HttpStatusOf(absl::StatusCode code) {
 
 }  // namespace
 
-http::Headers ConsoleHeaders() {
+http::Headers ConsoleHeaders(std::string_view other_origin) {
   return {{"Content-Security-Policy",
-           "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
-           "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
+           base::StrCat("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+                        "connect-src 'self'",
+                        other_origin.empty() ? "" : " ", other_origin,
+                        "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")},
           {"X-Content-Type-Options", "nosniff"},
           {"Referrer-Policy", "no-referrer"},
           {"Cross-Origin-Resource-Policy", "same-origin"},

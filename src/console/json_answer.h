@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "http/http_message.h"
@@ -11,7 +12,7 @@ namespace cairn::console {
 
 // The headers of every answer. They forbid foreign resources, scripts and connections, framing,
 // type sniffing, and embedding by other origins.
-http::Headers ConsoleHeaders();
+http::Headers ConsoleHeaders(std::string_view other_origin = {});
 
 // 200 with `body`, which is JSON.
 http::Response JsonAnswer(std::string body);

@@ -33,7 +33,11 @@ absl::StatusOr<nlohmann::json> PermissionsJson(const http::Request& request,
   const security::Object object{.topic = name != nullptr ? *name : security::kNoTopic};
   nlohmann::json actions = nlohmann::json::array();
   for (const std::string_view action : security::ActionNames()) {
-    if (guard.WouldAllow(user, *security::ParseAction(action), object)) actions.push_back(action);
+    const security::Action asked = *security::ParseAction(action);
+    if (other != nullptr ? guard.WouldAllow(user, asked, object)
+                         : guard.May(request, asked, object)) {
+      actions.push_back(action);
+    }
   }
   nlohmann::json json = {{"user", user.empty() ? nlohmann::json() : nlohmann::json(user)},
                          {"enforced", guard.enforced()},

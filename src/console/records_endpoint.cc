@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "console/json_answer.h"
+#include "console/read_quota.h"
 
 namespace cairn::console {
 namespace {
@@ -66,7 +67,8 @@ http::RouteTable::Abandon RecordsEndpoint::Ask(const http::Request& request,
     return [] {};
   }
   env::Executor& executor = *dependencies_.executor;
-  executor.Post([self = shared_from_this(), poll] { self->Begin(poll); });
+  executor.PostAfter(ChargeRead(*dependencies_.quotas, request, 0),
+                     [self = shared_from_this(), poll] { self->Begin(poll); });
   return [self = shared_from_this(), poll] {
     self->dependencies_.executor->Post(
         [self, poll] { self->Release(poll, absl::CancelledError("the client disconnected")); });
@@ -156,6 +158,7 @@ absl::Status RecordsEndpoint::CheckAgain(Poll& poll) const {
 }
 
 void RecordsEndpoint::Answer(const PollPtr& poll) {
+  ChargeRead(*dependencies_.quotas, poll->request, poll->writer->bytes());
   poll->partition->CountConsumed(poll->writer->records(), poll->writer->bytes());
   Finish(poll, absl::OkStatus(), poll->writer->Json());
 }

@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "broker/broker.h"
+#include "cluster/quota/client_quotas.h"
 #include "console/records_json.h"
 #include "console/records_query.h"
 #include "decoding/record_decoder.h"
@@ -35,6 +36,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
  public:
   struct Dependencies {
     const broker::Broker* broker;
+    cluster::ClientQuotas* quotas;
     env::Executor* executor;  // may block
     env::Clock* clock;
     rpc::RpcObserver* observer;  // gets each request like an RPC

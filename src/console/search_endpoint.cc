@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "console/json_answer.h"
+#include "console/read_quota.h"
 #include "console/record_search.h"
 
 namespace cairn::console {
@@ -49,7 +50,8 @@ http::RouteTable::Abandon SearchEndpoint::Ask(const http::Request& request,
     return [] {};
   }
   ++admitted_;
-  dependencies_.executor->Post(
+  dependencies_.executor->PostAfter(
+      ChargeRead(*dependencies_.quotas, request, 0),
       [self = shared_from_this(), search, respond = std::move(respond)]() mutable {
         if (!search->abandoned) respond(self->Run(*search));
         --self->admitted_;
@@ -100,7 +102,9 @@ http::Response SearchEndpoint::Run(const Search& search) const {
   }
   found.Run();
   Report(search, absl::OkStatus());
-  return JsonAnswer(found.Json());
+  std::string json = found.Json();
+  ChargeRead(*dependencies_.quotas, search.request, json.size());
+  return JsonAnswer(std::move(json));
 }
 
 void SearchEndpoint::Report(const Search& search, const absl::Status& status) const {

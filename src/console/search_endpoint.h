@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "broker/broker.h"
+#include "cluster/quota/client_quotas.h"
 #include "console/search_query.h"
 #include "decoding/record_decoder.h"
 #include "env/clock.h"
@@ -31,6 +32,7 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
  public:
   struct Dependencies {
     const broker::Broker* broker;
+    cluster::ClientQuotas* quotas;
     env::Executor* executor;  // may block; used for nothing else
     env::Clock* clock;
     rpc::RpcObserver* observer;

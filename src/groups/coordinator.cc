@@ -92,7 +92,7 @@ bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t rec
   const bool grows_too_far =
       growth > 0 &&
       (!HasRoomFor(growth) || before + log_.queued_bytes() + growth > kMaxOffsetBytes);
-  return record_bytes <= kMaxCommitBytes && !grows_too_far;
+  return record_bytes <= kMaxCommitBytes && !grows_too_far && IsWithinQuota(group);
 }
 
 void Coordinator::Commit(const std::string& group, const MemberRef& who,
@@ -227,7 +227,14 @@ void Coordinator::Expire() {
 // ---- the log ----
 
 bool Coordinator::HasRoomFor(size_t bytes) const {
-  return table_.size_bytes() + log_.queued_bytes() + bytes <= kMaxStateBytes;
+  if (table_.size_bytes() + log_.queued_bytes() + bytes <= kMaxStateBytes) return true;
+  if (dependencies_.on_full) dependencies_.on_full();
+  return false;
+}
+
+bool Coordinator::IsWithinQuota(const std::string& group) const {
+  return table_.Find(group) != nullptr || !dependencies_.admit_group ||
+         dependencies_.admit_group(group, table_);
 }
 
 void Coordinator::Write(std::vector<std::string> records, Done done) {

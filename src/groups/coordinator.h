@@ -49,6 +49,10 @@ class Coordinator final : public GroupStore,
     // True if every node can coordinate a group that has members of both protocols.
     std::function<bool()> may_mix_protocols;
     std::function<void(const absl::Status& why)> on_failure;
+    // True if the quotas allow a group that the table does not have. May be empty.
+    std::function<bool(const std::string& group, const GroupTable& table)> admit_group = {};
+    // Called when a request is rejected because the coordinator is full. May be empty.
+    std::function<void()> on_full = {};
   };
   using Task = absl::AnyInvocable<void(Coordinator* coordinator, ErrorCode error)>;
   using Done = absl::AnyInvocable<void(ErrorCode error)>;
@@ -96,6 +100,7 @@ class Coordinator final : public GroupStore,
   // Returns null unless this is a KIP-848 group.
   const ConsumerGroup* FindConsumers(const std::string& group) const;
   std::vector<Description> List() const;
+  const GroupTable& table() const { return table_; }
   // Deletes the given offsets, or the whole group if the list is empty.
   void Forget(const std::string& group, std::vector<GoneRecord::Offset> offsets, Done done);
 
@@ -149,6 +154,8 @@ class Coordinator final : public GroupStore,
   bool HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const;
   // True if the partition has room for this many more bytes.
   bool HasRoomFor(size_t bytes) const;
+  // True if the group is stored already, or its quotas have room.
+  bool IsWithinQuota(const std::string& group) const;
   // Calls `done` when the records are applied.
   void Write(std::vector<std::string> records, Done done);
   void Expire();

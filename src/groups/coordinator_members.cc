@@ -45,6 +45,7 @@ std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, E
   if (known != nullptr && known->has_members()) return nullptr;
   error = ErrorCode::kGroupFull;
   if (known == nullptr && live_.size() >= table_.entries().size() + kMaxNewGroups) return nullptr;
+  if (known == nullptr && !IsWithinQuota(group)) return nullptr;
   error = ErrorCode::kNone;
   int32_t generation = 0;
   if (known != nullptr) {

@@ -27,6 +27,10 @@ class NodeTopics final : public TopicCatalog {
   const cluster::Node& node_;
 };
 
+cluster::StorageQuotas::GroupMeter MeterOf(const GroupTable& table) {
+  return [&table](std::string_view prefix) { return table.BytesWithPrefix(prefix); };
+}
+
 CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::Dependencies& from,
                                                             const CoordinatorOptions& options) {
   auto create = [from, options, topics = NodeTopics(from.node)](
@@ -35,6 +39,10 @@ CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::
       const auto view = node.metadata();
       return Has(view->metadata, cluster::feature::kMixedGroups);
     };
+    cluster::Tenants& tenants = from.node.tenants();
+    const auto admit_group = [&tenants](const std::string& group, const GroupTable& table) {
+      return tenants.storage_quotas().AdmitGroup(group, MeterOf(table)).ok();
+    };
     return std::make_shared<Coordinator>(
         Coordinator::Dependencies{.executor = from.executor,
                                   .reader = from.reader,
@@ -42,7 +50,9 @@ CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::
                                   .random = from.random,
                                   .topics = topics,
                                   .may_mix_protocols = may_mix,
-                                  .on_failure = std::move(on_failure)},
+                                  .on_failure = std::move(on_failure),
+                                  .admit_group = admit_group,
+                                  .on_full = [&tenants] { tenants.NoteFullCoordinator(); }},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});
   };
   return {.topic = kGroupsTopic,
@@ -57,6 +67,16 @@ CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::
 }  // namespace
 
 Coordinators::Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options)
-    : CoordinatedTopic(DefineGroupsTopic(dependencies, options)), options_(options) {}
+    : CoordinatedTopic(DefineGroupsTopic(dependencies, options)), options_(options) {
+  cluster::StorageQuotas& quotas = dependencies.node.tenants().storage_quotas();
+  measure_groups_ = std::make_shared<const std::function<void()>>([this, &quotas] {
+    for (const int32_t partition : LedPartitions()) {
+      WithPartition(partition, [&quotas](const Coordinator* coordinator, ErrorCode /*error*/) {
+        if (coordinator != nullptr) quotas.MeasureGroups(MeterOf(coordinator->table()));
+      });
+    }
+  });
+  dependencies.node.tenants().SetGroupMeasurer(measure_groups_);
+}
 
 }  // namespace cairn::groups

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 #include "groups/coordinated_topic.h"
 #include "groups/coordinator.h"
@@ -30,6 +31,7 @@ class Coordinators : public CoordinatedTopic<Coordinator> {
 
  private:
   const CoordinatorOptions options_;
+  std::shared_ptr<const std::function<void()>> measure_groups_;  // the node holds it weakly
 };
 
 }  // namespace cairn::groups

@@ -64,10 +64,12 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
                        "'range' or 'roundrobin'"));
     case ErrorCode::kGroupFull:
       return absl::ResourceExhaustedError(base::StrCat(
-          name, " has reached the limit on members or subscriptions; use another group"));
+          name,
+          " has reached the limit on members or subscriptions, or its quota; use another group"));
     case ErrorCode::kTooManyOffsets:
       return absl::ResourceExhaustedError(
-          base::StrCat("there is no space for more offsets of ", name, "; delete unused groups"));
+          base::StrCat("there is no space for more offsets of ", name,
+                       "; delete unused groups, or see `cairn quota list`"));
     default:
       return absl::InternalError(base::StrCat("the coordinator of ", name, " returned error code ",
                                               static_cast<int>(error)));

@@ -32,6 +32,17 @@ GroupTable::Entry& GroupTable::Open(const std::string& group) {
   return entry->second;
 }
 
+size_t GroupTable::BytesWithPrefix(std::string_view prefix) const {
+  size_t bytes = 0;
+  for (auto next = entries_.lower_bound(std::string(prefix));
+       next != entries_.end() && next->first.starts_with(prefix); ++next) {
+    const Entry& entry = next->second;
+    bytes += next->first.size() + entry.stored.size() + entry.consumer_bytes + entry.offset_bytes +
+             entry.pending_bytes() + kProducerBytes * entry.producers.size();
+  }
+  return bytes;
+}
+
 size_t GroupTable::GrowthBy(const std::string& group,
                             const std::vector<CommittedOffset>& offsets) const {
   const Entry* entry = Find(group);

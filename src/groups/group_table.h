@@ -55,6 +55,8 @@ class GroupTable final : public broker::StateLog::State {
 
   // The approximate size of the whole table as records.
   size_t size_bytes() const override { return size_bytes_; }
+  // The part of that size which belongs to the groups with this prefix.
+  size_t BytesWithPrefix(std::string_view prefix) const;
   // How many bytes these offsets would add, or 0.
   size_t GrowthBy(const std::string& group, const std::vector<CommittedOffset>& offsets) const;
 

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "security/principals.h"
+
 namespace cairn::http {
 
 // By name; the values are ours, without line ends.
@@ -25,6 +27,7 @@ struct Request {
   uint64_t password_changed = 0;  // of the subject, as of security::Login; 0: it has shown none
   std::string host = {};          // whom the client means to ask, as it says: the header Host
   Headers headers = {};           // names in lower case
+  security::Principals principals = nullptr;  // of the certificate or the token
 
   // The first header of that name, in lower case; "" when there is none.
   std::string_view Header(std::string_view name) const {

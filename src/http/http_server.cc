@@ -81,12 +81,13 @@ constexpr std::string_view kGrpcNeedsHttp2 =
 class HttpServer::Shared {
  public:
   Shared(env::Executor& executor_in, RouteTable routes_in, HttpLimits limits_in,
-         RefusedCallback on_refused_in, LogIn log_in_in)
+         RefusedCallback on_refused_in, LogIn log_in_in, Users users_in)
       : executor(executor_in),
         routes(std::move(routes_in)),
         limits(limits_in),
         on_refused(std::move(on_refused_in)),
-        log_in(std::move(log_in_in)) {}
+        log_in(std::move(log_in_in)),
+        users(std::move(users_in)) {}
 
   bool ShowsPassword(const Request& request) const {
     return log_in != nullptr && !request.Header("authorization").empty();
@@ -96,7 +97,8 @@ class HttpServer::Shared {
   Response Complete(Response response) const {
     response.headers.emplace_back("Date", HttpDate(env::SystemClock().WallMs()));
     if (response.status == 401 && log_in != nullptr) {
-      response.headers.emplace_back("WWW-Authenticate", kChallenge);
+      response.headers.emplace_back("WWW-Authenticate",
+                                    users.challenge.empty() ? kChallenge : users.challenge);
     }
     return response;
   }
@@ -125,6 +127,7 @@ class HttpServer::Shared {
   const HttpLimits limits;
   const RefusedCallback on_refused;
   const LogIn log_in;
+  const Users users;
   uint64_t body_bytes = 0;  // taken by the large bodies that are read or answered now
   bool stopped = false;
   std::unordered_map<Session*, std::shared_ptr<Session>> sessions;
@@ -134,10 +137,11 @@ class HttpServer::Shared {
 class HttpServer::Session : public std::enable_shared_from_this<Session> {
  public:
   Session(std::shared_ptr<Shared> shared, std::unique_ptr<env::Connection> connection,
-          std::string bytes, std::string subject)
+          std::string bytes, std::string subject, security::Principals principals)
       : shared_(std::move(shared)),
         connection_(std::move(connection)),
         subject_(std::move(subject)),
+        principals_(std::move(principals)),
         unparsed_(std::move(bytes)) {}
 
   void Start() {
@@ -153,6 +157,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     shared_->executor.Cancel(timer_);
     GiveBodyBack();
     connection_.reset();  // completes what is pending with CANCELLED
+    users_.Release();
     shared_->sessions.erase(this);
     if (auto abandon = std::exchange(abandon_, nullptr)) abandon();
   }
@@ -289,6 +294,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   void Dispatch() {
     Request request = ToRequest(parser_->get());
     request.subject = subject_;
+    request.principals = principals_;
     request.address = connection_->peer_address();
     if (!shared_->ShowsPassword(request)) return Carry(request);
     state_ = State::kAnswering;  // the request's timer goes on: it bounds the wait
@@ -307,6 +313,12 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   }
 
   void Carry(const Request& request) {
+    // Probes have no identity, and are always served.
+    if (!request.subject.empty()) {
+      const absl::Status admitted =
+          users_.Admit(shared_->users.admit, request.subject, request.principals);
+      if (!admitted.ok()) return Refuse(429, std::string(admitted.message()));
+    }
     const auto& message = parser_->get();
     const bool head_only = request.method == "HEAD";
     RouteTable::Outcome outcome = shared_->routes.Dispatch(request);
@@ -366,6 +378,8 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   const std::shared_ptr<Shared> shared_;
   std::unique_ptr<env::Connection> connection_;
   const std::string subject_;
+  const security::Principals principals_;
+  port::UserPlaces users_;
   std::string unparsed_;
   std::array<char, kReadBytes> buffer_;
   std::optional<beast_http::request_parser<beast_http::string_body>> parser_;
@@ -378,17 +392,17 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
 };
 
 HttpServer::HttpServer(env::Executor& executor, RouteTable routes, HttpLimits limits,
-                       RefusedCallback on_refused, LogIn log_in)
+                       RefusedCallback on_refused, LogIn log_in, Users users)
     : shared_(std::make_shared<Shared>(executor, std::move(routes), limits, std::move(on_refused),
-                                       std::move(log_in))) {}
+                                       std::move(log_in), std::move(users))) {}
 
 HttpServer::~HttpServer() = default;
 
 void HttpServer::Serve(std::unique_ptr<env::Connection> connection, std::string first_bytes,
-                       std::string subject) {
+                       std::string subject, security::Principals principals) {
   if (shared_->stopped) return;
   auto session = std::make_shared<Session>(shared_, std::move(connection), std::move(first_bytes),
-                                           std::move(subject));
+                                           std::move(subject), std::move(principals));
   shared_->sessions.emplace(session.get(), session);
   session->Start();
 }

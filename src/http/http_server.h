@@ -20,6 +20,7 @@
 #include "env/executor.h"
 #include "env/network.h"
 #include "http/route_table.h"
+#include "port/user_places.h"
 
 namespace cairn::http {
 
@@ -53,16 +54,21 @@ class HttpServer {
   using LogIn = std::function<void(Request request,
                                    absl::AnyInvocable<void(absl::StatusOr<Request> known)> done)>;
 
+  struct Users {
+    std::string challenge;  // of a 401 answer; "": browsers ask for a name and a password
+    port::AdmitUser admit;  // a connection over its quota gets 429, and is closed
+  };
+
   // `executor` is the one the connections work on; it outlives the server.
   HttpServer(env::Executor& executor, RouteTable routes, HttpLimits limits = {},
-             RefusedCallback on_refused = nullptr, LogIn log_in = nullptr);
+             RefusedCallback on_refused = nullptr, LogIn log_in = nullptr, Users users = {});
   // Stop must have been called, or no connection been served.
   ~HttpServer();
 
   // Serves a connection of which `first_bytes` have been read; `subject` is who has shown a
   // certificate on it. Over the limit: answers 503 and closes.
   void Serve(std::unique_ptr<env::Connection> connection, std::string first_bytes,
-             std::string subject = "");
+             std::string subject = "", security::Principals principals = nullptr);
 
   // Carries out a request that came another way. `respond` is called once, on any thread, or never
   // when the server stops. What this returns is called when nobody waits for the answer any more.

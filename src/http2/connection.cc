@@ -432,6 +432,7 @@ void Connection::Close() {
   context_.loop.Post([socket = std::move(socket_), self] {
     while (!self->streams_.empty()) self->ForgetStream(*self->streams_.back());
     self->place_.reset();
+    self->users_.Release();
     self->context_.on_closed(*self);
   });
 }

@@ -19,6 +19,7 @@
 #include "http2/mailbox.h"
 #include "http2/server_call.h"
 #include "http2/stream.h"
+#include "port/user_places.h"
 
 struct nghttp2_session;
 
@@ -84,6 +85,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // ---- For its streams ----
   const std::shared_ptr<const Client>& client() const { return client_; }
   int64_t now_ns() const { return context_.clock.MonotonicNs(); }
+  port::UserPlaces& users() { return users_; }
   // The answer's headers; with `body`, what stands in the stream's output follows.
   void Respond(Stream& stream, const Headers& headers, bool body);
   // The client may send so much more on the stream.
@@ -116,6 +118,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<env::Connection> socket_;  // null once closed
   const std::shared_ptr<const Client> client_;
   std::shared_ptr<void> place_;
+  port::UserPlaces users_;
   nghttp2_session* session_ = nullptr;
   std::vector<Stream*> streams_;  // that are open
   RequestHead head_;              // of the request that is being read

@@ -41,6 +41,9 @@ struct Application {
   // are refused by their services.
   std::function<void(const std::string& peer, const absl::Status& why)> on_unbelieved =
       [](const std::string&, const absl::Status&) {};
+  // The quotas of gRPC clients. Null: there are none.
+  Throttle throttle = nullptr;
+  port::AdmitUser admit_user = nullptr;
 };
 
 // Belongs to the loop.

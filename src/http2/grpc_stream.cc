@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "absl/strings/escaping.h"
+#include "base/outcome.h"
 #include "base/strings.h"
 #include "http2/limits.h"
 
@@ -21,7 +22,8 @@ GrpcStream::GrpcStream(const GrpcContext& context, Connection& connection, int32
       client_(connection.client()),
       method_(context.methods.Find(head.path)),
       encoding_(ParseEncoding(head.encoding)),
-      headers_(head.others) {
+      headers_(head.others),
+      opened_ns_(connection.now_ns()) {
   Open(head);
 }
 
@@ -46,15 +48,20 @@ void GrpcStream::Open(const RequestHead& head) {
   CheckPassword(*shown);
 }
 
-struct GrpcStream::Login {
+struct GrpcStream::Link {
   GrpcStream* stream;  // null when it is gone
   const std::thread::id loop = std::this_thread::get_id();
   bool asking = true;  // the loop's
 };
 
+const std::shared_ptr<GrpcStream::Link>& GrpcStream::link() {
+  if (link_ == nullptr) link_ = std::make_shared<Link>(Link{.stream = this});
+  return link_;
+}
+
 void GrpcStream::CheckPassword(std::string_view authorization) {
   // The stream may be gone when the answer has come.
-  const auto login = login_ = std::make_shared<Login>(Login{.stream = this});
+  const std::shared_ptr<Link> login = link();
   context_.log_in(authorization, client_->address,
                   [login, &loop = context_.loop](std::shared_ptr<const Caller> caller) {
                     // Most passwords are known: then the answer comes at once.
@@ -71,6 +78,10 @@ void GrpcStream::CheckPassword(std::string_view authorization) {
 void GrpcStream::OnLoggedIn(std::shared_ptr<const Caller> caller) {
   if (answered_) return;  // its time is over
   caller_ = std::move(caller);
+  StartLate();
+}
+
+void GrpcStream::StartLate() {
   Start();
   if (!starting_) return;
   Deliver();
@@ -78,7 +89,57 @@ void GrpcStream::OnLoggedIn(std::shared_ptr<const Caller> caller) {
   ConsumeAll();
 }
 
+bool GrpcStream::AdmitUser() {
+  if (!context_.admit_user) return true;
+  const std::shared_ptr<const Caller> who = caller();
+  const absl::StatusOr<std::string> user = who == nullptr ? std::string() : who->Subject();
+  if (!user.ok()) return true;  // the service rejects it, and audits that
+  Connection& own = *connection();
+  const absl::Status admitted =
+      own.users().Admit(context_.admit_user, *user, who == nullptr ? nullptr : who->principals());
+  if (admitted.ok()) return true;
+  own.TellRefused(base::StdView(admitted.message()));
+  Abort(admitted);
+  context_.loop.Post([weak = own.weak_from_this()] {
+    if (const auto open = weak.lock()) open->Drain();
+  });
+  return false;
+}
+
+void GrpcStream::Charge(const Traffic& traffic) const {
+  if (context_.throttle) context_.throttle(*this, traffic);
+}
+
+bool GrpcStream::Pause(const Traffic& traffic, void (GrpcStream::*resume)()) {
+  if (!context_.throttle || connection() == nullptr || answered_) return false;
+  const int64_t pause_ns = context_.throttle(*this, traffic);
+  if (pause_ns == 0) return false;
+  context_.loop.PostAfter(pause_ns, [link = link(), resume] {
+    GrpcStream* const stream = link->stream;
+    if (stream != nullptr && stream->connection() != nullptr && !stream->answered_) {
+      (stream->*resume)();
+    }
+  });
+  return true;
+}
+
+void GrpcStream::ResumeReading() {
+  read_paused_ = false;
+  reading_ = true;
+  Deliver();
+  if (reading_) ConsumeAll();
+}
+
+void GrpcStream::ResumeWriting() {
+  write_paused_ = false;
+  if (output().size_bytes() < kStreamOutputBytes) OnRoom();
+}
+
 void GrpcStream::Start() {
+  if (!AdmitUser()) return;
+  if (connection()->now_ns() - opened_ns_ < kMaxStartPauseNs && Pause({}, &GrpcStream::StartLate)) {
+    return;
+  }
   starting_ = !method_->second.many_requests;
   if (starting_) return;
   ++context_.calls;
@@ -86,7 +147,7 @@ void GrpcStream::Start() {
 }
 
 GrpcStream::~GrpcStream() {
-  if (login_ != nullptr) login_->stream = nullptr;
+  if (link_ != nullptr) link_->stream = nullptr;
 }
 
 std::optional<std::string_view> GrpcStream::header(std::string_view name) const {
@@ -166,6 +227,10 @@ void GrpcStream::OnMemory(base::RequestBudget::Share share) {
 
 // Whoever waits for the memory of a message that does not come would wait for ever.
 void GrpcStream::Look(int64_t now_ns) {
+  if (caller_ != nullptr && !answered_) {
+    const absl::Status valid = caller_->CheckExpiry();
+    if (!valid.ok()) return Abort(base::WithUnknownOutcome(valid));
+  }
   if (memory_.size_bytes() == 0 || now_ns - memory_ns_ < kMessageNs) return;
   memory_.Release();
   Abort(absl::DeadlineExceededError("timed out waiting for the rest of a request"));
@@ -199,6 +264,7 @@ void GrpcStream::Take(std::string_view message) {
     plain = *std::move(decompressed);
     message = plain;
   }
+  Charge({.requests = 1, .received_bytes = message.size()});
   if (std::exchange(starting_, false)) {
     ++context_.calls;
     return method_->second.start(*this, message);
@@ -233,9 +299,8 @@ void GrpcStream::ConsumeAll() {
 void GrpcStream::Apply(Operation operation) {
   switch (operation.kind) {
     case Kind::kRead:
-      reading_ = true;
-      Deliver();
-      if (reading_) ConsumeAll();
+      read_paused_ = Pause({}, &GrpcStream::ResumeReading);
+      if (!read_paused_) ResumeReading();
       return;
     case Kind::kSendHeaders:
       if (connection() != nullptr && !answered_) Respond(true);
@@ -246,7 +311,9 @@ void GrpcStream::Apply(Operation operation) {
       Respond(true);
       Send();
       write_owed_ = true;
-      if (output().size_bytes() < kStreamOutputBytes) OnRoom();
+      // A stream of requests is paused by not reading it, so its responses are not delayed.
+      write_paused_ = !method_->second.many_requests && Pause({}, &GrpcStream::ResumeWriting);
+      if (!write_paused_) ResumeWriting();
       return;
     case Kind::kAnswer:
       if (connection() != nullptr && !answered_) Append(std::move(operation.message));
@@ -261,12 +328,13 @@ void GrpcStream::Apply(Operation operation) {
 }
 
 void GrpcStream::OnRoom() {
-  if (std::exchange(write_owed_, false)) events_->OnWritten(true);
+  if (!write_paused_ && std::exchange(write_owed_, false)) events_->OnWritten(true);
 }
 
 void GrpcStream::Append(Message message) {
   size_t size = 0;
   for (const env::Slice& slice : message) size += slice.size();
+  Charge({.sent_bytes = size});
   output().Append(MessagePrefix(size));
   for (env::Slice& slice : message) output().Append(std::move(slice));
 }
@@ -316,6 +384,7 @@ void GrpcStream::OnClosed() {
 void GrpcStream::TellCancelled() {
   if (finished_ || std::exchange(cancelled_, true)) return;
   events_->OnCancel();
+  reading_ |= std::exchange(read_paused_, false);
   if (std::exchange(reading_, false)) events_->OnNoMessage();
   if (std::exchange(write_owed_, false)) events_->OnWritten(false);
 }

@@ -33,6 +33,8 @@ struct GrpcContext {
   size_t max_message_bytes;
   std::function<WireStatus(const absl::Status&)> encode_status;
   LogIn log_in;
+  Throttle throttle;
+  port::AdmitUser admit_user;
   env::Executor& loop;
   size_t& calls;  // calls that services have not ended; belongs to the loop
 };
@@ -82,8 +84,18 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   // Identifies the caller by the header `authorization`, then starts.
   void CheckPassword(std::string_view authorization);
   void OnLoggedIn(std::shared_ptr<const Caller> caller);
-  // Begins the service's part, or waits for the one request.
+  // Counts the connection for the caller, or ends the call and the connection.
+  bool AdmitUser();
+  // Begins the service's part, or waits for the one request; later, if a quota says so.
   void Start();
+  // Starts a call whose first bytes may have arrived meanwhile.
+  void StartLate();
+  // Charges the traffic. If the client must pause, returns true and calls `resume` after the pause,
+  // unless the call has ended by then.
+  bool Pause(const Traffic& traffic, void (GrpcStream::*resume)());
+  void Charge(const Traffic& traffic) const;
+  void ResumeReading();
+  void ResumeWriting();
   // Hands the service the complete messages that it waits for.
   void Deliver();
   // The length of the next message in `bytes`, with its prefix; 0 while the message is incomplete.
@@ -107,8 +119,12 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   const std::vector<std::pair<std::string, std::string>> headers_;
   CallEvents* events_ = nullptr;
   std::shared_ptr<const Caller> caller_;  // the user that logged in with this call
-  struct Login;
-  std::shared_ptr<Login> login_;  // shared with the password check
+  struct Link;
+  const std::shared_ptr<Link>& link();
+  std::shared_ptr<Link> link_;  // shared with the password check and with timers
+  int64_t opened_ns_;
+  bool read_paused_ = false;   // the service awaits a message, but a quota holds it back
+  bool write_paused_ = false;  // the same for an OnWritten
 
   std::string input_;  // received bytes; those before input_taken_ are consumed
   size_t input_taken_ = 0;

@@ -33,6 +33,7 @@ HttpStream::HttpStream(env::Executor& loop, const HttpHandler& handler, Connecti
       return;
     }
     request_.subject = *std::move(subject);
+    request_.principals = caller->principals();
   }
   if (head.size_bytes > kMaxHeaderBytes) {
     Refuse(431, base::StrCat("the request's header is longer than the limit of ", kMaxHeaderBytes,

@@ -5,6 +5,9 @@
 // inline. Finish or Answer is the last operation; OnDone, the last event, always follows it.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "env/slice.h"
+#include "security/principals.h"
 
 namespace cairn::http2 {
 
@@ -31,6 +35,9 @@ class Caller {
   virtual absl::StatusOr<std::string> Subject() const = 0;
   // Whether it has shown a certificate at all.
   virtual bool has_certificate() const = 0;
+  virtual security::Principals principals() const { return nullptr; }
+  // Asked every second while a call is open. Errors: UNAUTHENTICATED, which ends the call.
+  virtual absl::Status CheckExpiry() const { return absl::OkStatus(); }
 };
 
 class CallEvents {
@@ -78,5 +85,16 @@ class ServerCall {
  protected:
   ~ServerCall() = default;
 };
+
+// Charges a call's traffic to its client's quotas, and returns how long the call must pause before
+// its next message, in nanoseconds. Without traffic, it only returns the pause. Thread-safe.
+struct Traffic {
+  size_t requests = 0;
+  size_t received_bytes = 0;
+  size_t sent_bytes = 0;
+};
+using Throttle = std::function<int64_t(const ServerCall& call, const Traffic& traffic)>;
+// The longest that a call waits for its start. Other calls of its client may keep it in debt.
+inline constexpr int64_t kMaxStartPauseNs = 20'000'000'000;
 
 }  // namespace cairn::http2

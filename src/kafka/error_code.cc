@@ -36,6 +36,7 @@ constexpr std::array kReasons = {
     ReasonRow{base::reason::kInvalidTransactionState, ErrorCode::kInvalidTransactionState},
     ReasonRow{base::reason::kInvalidTopicName, ErrorCode::kInvalidTopic},
     ReasonRow{base::reason::kTopicIsMirror, ErrorCode::kPolicyViolation},
+    ReasonRow{base::reason::kQuotaExceeded, ErrorCode::kPolicyViolation},
     ReasonRow{base::reason::kTopicExists, ErrorCode::kTopicExists},
     // Passes when the last node is upgraded. Java's clients, kafkajs and Sarama ask again.
     ReasonRow{base::reason::kMixedVersions, ErrorCode::kNotController},

@@ -83,6 +83,7 @@ enum class ErrorCode : int16_t {
   kSubscribedTo = 86,
   kInvalidRecord = 87,
   kUnstableOffsets = 88,
+  kThrottlingQuotaExceeded = 89,
   kProducerFenced = 90,
   kUnknownUser = 91,
   kDuplicateResource = 92,

@@ -51,6 +51,7 @@ using Exchanges = std::tuple<
     Exchange<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>,
     Exchange<OffsetDeleteRequest, OffsetDeleteResponse>,
     Exchange<DescribeClientQuotasRequest, DescribeClientQuotasResponse>,
+    Exchange<AlterClientQuotasRequest, AlterClientQuotasResponse>,
     Exchange<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>,
     Exchange<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
     Exchange<DescribeQuorumRequest, DescribeQuorumResponse>,

@@ -32,6 +32,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
 #define CAIRN_KAFKA_APIS(PLAIN, MERGED) \
   PLAIN(AddOffsetsToTxn) \
   PLAIN(AddPartitionsToTxn) \
+  PLAIN(AlterClientQuotas) \
   PLAIN(AlterConfigs) \
   PLAIN(AlterPartitionReassignments) \
   PLAIN(AlterUserScramCredentials) \

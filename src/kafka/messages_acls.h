@@ -1,5 +1,4 @@
-// Messages about Kafka's own access rules, which cairn does not have: they are read, so that
-// clients can be told. As messages_produce.h.
+// Messages about ACL rules. As messages_produce.h.
 #pragma once
 
 #include <cstdint>

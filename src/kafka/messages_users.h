@@ -1,4 +1,4 @@
-// Messages of logins (SASL), of users and of their quotas, which cairn does not have. As
+// Messages of logins (SASL), of users and of their quotas. As
 // messages_produce.h.
 #pragma once
 
@@ -134,6 +134,68 @@ struct DescribeClientQuotasResponse {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
+    v("entries", self.entries);
+  }
+};
+
+struct AlterClientQuotasRequest {
+  static constexpr ApiKey kApi = ApiKey::kAlterClientQuotas;
+
+  struct Operation {
+    std::string_view key;
+    int64_t value = 0;  // the bits of a double
+    bool remove = false;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("key", self.key);
+      v("value", self.value);
+      v("remove", self.remove);
+    }
+  };
+  struct Entry {
+    std::vector<DescribeClientQuotasResponse::Entity> entity;
+    std::vector<Operation> ops;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("entity", self.entity);
+      v("ops", self.ops);
+    }
+  };
+
+  std::vector<Entry> entries;
+  bool validate_only = false;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("entries", self.entries);
+    v("validate_only", self.validate_only);
+  }
+};
+
+struct AlterClientQuotasResponse {
+  static constexpr ApiKey kApi = ApiKey::kAlterClientQuotas;
+
+  struct Entry {
+    int16_t error = 0;
+    std::optional<std::string_view> error_text;
+    std::vector<DescribeClientQuotasResponse::Entity> entity;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("error", self.error);
+      v("error_text", self.error_text);
+      v("entity", self.entity);
+    }
+  };
+
+  int32_t throttle_ms = 0;
+  std::vector<Entry> entries;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("throttle_ms", self.throttle_ms);
     v("entries", self.entries);
   }
 };

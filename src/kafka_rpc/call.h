@@ -4,6 +4,8 @@
 // as long as they work on it: what a decoded message borrows lives in it.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -89,6 +91,14 @@ class Call : public std::enable_shared_from_this<Call> {
   // that pass by themselves, or that the client expects, are left out.
   void NoteRefused(std::string_view about, const kafka::Refusal& refusal) const;
 
+  // The client must pause. The longest pause counts. One thread at a time, before the answer.
+  void Throttle(int64_t pause_ns, int64_t now_ns) {
+    if (pause_ns == 0) return;
+    throttle_ms_ = std::max(throttle_ms_.load(), static_cast<int32_t>(pause_ns / 1'000'000));
+    paused_until_ns_ = std::max(paused_until_ns_.load(), now_ns + pause_ns);
+  }
+  int64_t paused_until_ns() const { return paused_until_ns_; }
+
   // One of these, once. The answer is sent when all requests before it have theirs.
   template <typename Response>
   void Answer(const Response& response) {
@@ -97,6 +107,13 @@ class Call : public std::enable_shared_from_this<Call> {
   template <typename Response>
   void AnswerInVersion(int16_t version, const Response& response) {
     env::SliceBuffer body;
+    if constexpr (requires { response.throttle_ms; }) {
+      if (const int32_t pause_ms = throttle_ms_; pause_ms > response.throttle_ms) {
+        Response throttled = response;
+        throttled.throttle_ms = pause_ms;
+        return AnswerInVersion(version, throttled);
+      }
+    }
     kafka::Encode(response, version, body);
     Finish(kafka::FrameAnswer(header_, std::move(body)));
   }
@@ -170,6 +187,8 @@ class Call : public std::enable_shared_from_this<Call> {
   absl::AnyInvocable<void()> hurry_;
   absl::AnyInvocable<void()> expire_;
   int64_t deadline_ns_ = 0;
+  std::atomic<int32_t> throttle_ms_{0};
+  std::atomic<int64_t> paused_until_ns_{0};
   std::vector<env::Slice> answer_;
 };
 

@@ -5,10 +5,13 @@ namespace cairn::kafka_rpc {
 ClientIdentity::ClientIdentity(Guards guards, const security::TlsConnection& connection)
     : guards_(std::move(guards)),
       caller_{.subject = connection.peer() ? connection.peer()->common_name : "",
-              .address = connection.peer_address()} {}
+              .address = connection.peer_address(),
+              .principals = connection.peer() ? connection.peer()->principals() : nullptr} {}
 
-bool ClientIdentity::Check(security::Action action, std::string_view topic) const {
-  return guards_.access == nullptr || guards_.access->Check(caller_, action, {.topic = topic}).ok();
+bool ClientIdentity::Check(security::Action action, std::string_view topic,
+                           security::AclOperation acl) const {
+  return guards_.access == nullptr ||
+         guards_.access->Check(caller_, action, {.topic = topic, .acl = acl}).ok();
 }
 
 bool ClientIdentity::CheckCluster(std::string_view operation, std::string_view user) const {
@@ -18,8 +21,10 @@ bool ClientIdentity::CheckCluster(std::string_view operation, std::string_view u
              .ok();
 }
 
-bool ClientIdentity::May(security::Action action, std::string_view topic) const {
-  return guards_.access == nullptr || guards_.access->May(caller_, action, {.topic = topic});
+bool ClientIdentity::May(security::Action action, std::string_view topic,
+                         security::AclOperation acl) const {
+  return guards_.access == nullptr ||
+         guards_.access->May(caller_, action, {.topic = topic, .acl = acl});
 }
 
 bool ClientIdentity::MayProduceSomewhere() const {

@@ -72,7 +72,8 @@ class ConfigsAnswer {
 
   std::optional<Refusal> DescribeTopic(const DescribeConfigsRequest::Resource& resource,
                                        DescribeConfigsResponse::Result& told) {
-    if (!call_.client().Check(security::Action::kDescribe, resource.name)) {
+    if (!call_.client().Check(security::Action::kDescribe, resource.name,
+                              security::AclOperation::kDescribeConfigs)) {
       return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to describe this topic"};
     }
     const auto topic = services_.node.DescribeTopic(resource.name);
@@ -101,7 +102,8 @@ class ConfigsAnswer {
 
   std::optional<Refusal> DescribeNode(const DescribeConfigsRequest::Resource& resource,
                                       DescribeConfigsResponse::Result& told) {
-    if (!call_.client().Check(security::Action::kDescribe, security::kNoTopic)) {
+    if (!call_.client().Check(security::Action::kDescribe, security::kNoTopic,
+                              security::AclOperation::kDescribeConfigs)) {
       return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to describe the cluster"};
     }
     if (resource.name.empty()) return std::nullopt;  // what is set for all nodes: nothing
@@ -233,8 +235,10 @@ std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change)
 std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call, const Wanted& one,
                                      std::optional<cluster::ConfigureNode>& planned) {
   Refusal not_permitted{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
-  const bool may_throttle = call.client().May(security::Action::kCluster, security::kNoTopic);
-  if (!may_throttle && !call.client().Check(security::Action::kAlter, security::kNoTopic)) {
+  const bool may_throttle = call.client().May(security::Action::kCluster, security::kNoTopic,
+                                              security::AclOperation::kAlterConfigs);
+  if (!may_throttle && !call.client().Check(security::Action::kAlter, security::kNoTopic,
+                                            security::AclOperation::kAlterConfigs)) {
     return not_permitted;
   }
   const auto view = services.node.metadata();
@@ -248,7 +252,8 @@ std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call,
     if (auto refusal = change.Set(edit.name, sets ? *edit.value : "")) return refusal;
   }
   planned = change.command();
-  if (planned && !call.client().Check(security::Action::kCluster, security::kNoTopic)) {
+  if (planned && !call.client().Check(security::Action::kCluster, security::kNoTopic,
+                                      security::AclOperation::kAlterConfigs)) {
     return not_permitted;
   }
   return std::nullopt;
@@ -266,7 +271,8 @@ std::optional<Refusal> PlanEdits(const Services& services, const Call& call, con
   const auto kind = static_cast<ResourceKind>(one.kind);
   if (kind == ResourceKind::kNode) return PlanNodeEdits(services, call, one, throttles);
   if (kind != ResourceKind::kTopic) return UnknownKind(one.kind);
-  if (!call.client().Check(security::Action::kAlter, one.name)) {
+  if (!call.client().Check(security::Action::kAlter, one.name,
+                           security::AclOperation::kAlterConfigs)) {
     return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
   }
   const auto topic = services.node.DescribeTopic(one.name);

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "kafka/big_endian.h"
 #include "kafka_rpc/limits.h"
+#include "kafka_rpc/throttling.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -20,13 +21,17 @@ bool IsOfLogin(int16_t api) {
          key == kafka::ApiKey::kSaslAuthenticate;
 }
 
+bool AwaitsAcls(const Services& services) {
+  return services.guards.access != nullptr && services.guards.access->awaits_acls();
+}
+
 // True once the node can answer Metadata and check logins.
 bool KnowsItsCluster(const Services& services) {
   const auto view = services.node.metadata();
   const bool has_first_topic = view->metadata.next_topic != cluster::TopicNumber(1);
   const auto& logins = services.guards.logins;
   return has_first_topic && view->metadata.FindNode(services.node.id()) != nullptr &&
-         (logins == nullptr || logins->users().complete());
+         (logins == nullptr || logins->users().complete()) && !AwaitsAcls(services);
 }
 
 // How long so many bytes may take.
@@ -65,7 +70,7 @@ void Connection::Advance() {
 }
 
 Connection::Step Connection::TakeRequest() {
-  if (draining_ || checks_token_) return Step::kWaits;
+  if (draining_ || checks_token_ || IsPaused()) return Step::kWaits;
   if (login_.takes_bare_tokens()) return TakeToken();
   constexpr size_t kBeginning = kafka::kLengthBytes + kafka::kFixedHeaderBytes;
   const std::string_view bytes = unread();
@@ -111,6 +116,25 @@ bool Connection::WaitsForNode(int16_t api) {
       const auto self = weak.lock();
       if (self == nullptr) return;
       self->polls_node_ = false;
+      self->Advance();
+    });
+  }
+  return true;
+}
+
+bool Connection::IsPaused() {
+  if (paused_until_ns_ == 0) return false;
+  const int64_t left_ns = paused_until_ns_ - now_ns();
+  if (left_ns <= 0) {
+    paused_until_ns_ = 0;
+    return false;
+  }
+  if (!std::exchange(awaits_pause_, true)) {
+    context_.loop.PostAfter(left_ns, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->awaits_pause_ = false;
+      self->read_ns_ = self->now_ns();
       self->Advance();
     });
   }
@@ -166,14 +190,39 @@ void Connection::Begin(std::string frame) {
   if (const absl::Status read = call->ReadHeader(); !read.ok()) {
     return Refuse(base::StrCat("invalid request header: ", base::StdView(read.message())));
   }
-  if (client_->has_to_log_in() && !IsOfLogin(call->header().key)) {
-    return Refuse(
-        "the client sent a request before it authenticated; it needs a user name and "
-        "password (SASL), or a certificate");
+  if (!IsOfLogin(call->header().key)) {
+    if (!AdmitsRequest()) return;
+    Charge(context_.services, *call, cluster::QuotaKey::kRequestPercentage, 1);
+    if (call->header().key == kProduce) {
+      Charge(context_.services, *call, cluster::QuotaKey::kProducerByteRate, frame_bytes);
+    }
+    paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
   }
   unanswered_.push_back(call);
   unanswered_bytes_ += frame_bytes;
   Dispatch(context_.services, call);
+}
+
+bool Connection::AdmitsRequest() {
+  const Services& services = context_.services;
+  if (client_->has_to_log_in()) {
+    Refuse(
+        "the client sent a request before it authenticated; it needs a user name and "
+        "password (SASL), or a certificate");
+  } else if (token_ && !services.guards.logins->Check(*token_).ok()) {
+    Refuse("the client's token has expired, and it has not authenticated again");
+  } else if (AwaitsAcls(services)) {
+    // Clients take an authorization error as final, but they reconnect.
+    Refuse("the node has not loaded the cluster's ACLs yet");
+  }
+  return socket_ != nullptr && AdmitsUser();
+}
+
+bool Connection::AdmitsUser() {
+  const absl::Status admitted =
+      users_.Admit(context_.services.guards.admit_user, client_->subject(), client_->principals());
+  if (!admitted.ok()) Refuse(base::StdView(admitted.message()));
+  return admitted.ok();
 }
 
 Connection::Step Connection::TakeToken() {
@@ -213,8 +262,17 @@ void Connection::OnTokenChecked(const absl::StatusOr<security::SaslExchange::Ste
 }
 
 void Connection::LogIn(const security::Login& login) {
-  login_.End();
-  client_ = std::make_shared<const ClientIdentity>(client_->WithUser(login.user));
+  const bool by_token = login.expires_ms != 0;
+  if (token_ && (!by_token || login.user != token_->user)) {
+    return Refuse("the client authenticated again as another user, or with another mechanism");
+  }
+  login_.End(by_token ? SaslLogin::Again::kAllowed : SaslLogin::Again::kNever);
+  client_ = std::make_shared<const ClientIdentity>(client_->WithUser(login.user, login.principals));
+  if (!AdmitsUser()) return;
+  if (by_token) {
+    token_ = login;
+    return;
+  }
   logged_in_ = login_.users().Watch(
       login, client_->address(),
       [weak = weak_from_this(), &loop = context_.loop](const absl::Status& why) {
@@ -254,6 +312,7 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
 
 void Connection::OnAnswered(const std::shared_ptr<Call>& call) {
   if (socket_ == nullptr) return;
+  paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
   const kafka::RequestHeader& header = call->header();
   context_.services.observer.OnRequest({.api = header.key,
                                         .version = header.version,
@@ -346,7 +405,8 @@ void Connection::HandOverToHttp() {
   // This may be a callback of the socket's.
   context_.loop.Post(
       [this, self, socket = std::move(socket_), received = std::string(unread())]() mutable {
-        context_.on_http(std::move(socket), std::move(received), client_->subject());
+        context_.on_http(std::move(socket), std::move(received), client_->subject(),
+                         client_->principals());
       });
   place_.reset();
   context_.on_closed(*self);
@@ -364,6 +424,7 @@ void Connection::Close() {
   share_.Release();
   place_.reset();
   logged_in_.reset();
+  users_.Release();
   context_.on_closed(*self);
 }
 

@@ -12,6 +12,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,14 +25,16 @@
 #include "kafka_rpc/fetched_topics.h"
 #include "kafka_rpc/sasl_login.h"
 #include "kafka_rpc/services.h"
+#include "port/user_places.h"
 
 namespace cairn::kafka_rpc {
 
 class Connection final : public CallOwner, public std::enable_shared_from_this<Connection> {
  public:
   // Takes over a client that turns out to use HTTP, on the loop. `received` was read already.
-  using HttpHandler = std::function<void(std::unique_ptr<env::Connection> socket,
-                                         std::string received, std::string subject)>;
+  using HttpHandler =
+      std::function<void(std::unique_ptr<env::Connection> socket, std::string received,
+                         std::string subject, security::Principals principals)>;
 
   struct Context {
     env::Executor& loop;
@@ -94,6 +97,11 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   void OnTokenChecked(const absl::StatusOr<security::SaslExchange::Step>& step);
   // True while a request has to wait for this node to start. Then Advance is called again.
   bool WaitsForNode(int16_t api);
+  // True while a quota pauses the client. Then Advance is called again.
+  bool IsPaused();
+  // These close the connection unless its client may send requests beyond those of a login.
+  bool AdmitsRequest();
+  bool AdmitsUser();
   bool MayBegin(int16_t api, size_t frame_bytes) const;
   bool TakeMemory(size_t frame_bytes);
   std::string TakeFrame(size_t frame_bytes);
@@ -111,8 +119,12 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   std::shared_ptr<const ClientIdentity> client_;  // shared with the calls
   std::shared_ptr<void> place_;                   // null once closed
   SaslLogin login_;
-  bool checks_token_ = false;        // of TakeToken
-  std::shared_ptr<void> logged_in_;  // ends the connection with the user's password
+  bool checks_token_ = false;             // of TakeToken
+  std::shared_ptr<void> logged_in_;       // ends the connection with the user's password
+  std::optional<security::Login> token_;  // of the last login, if it used a token
+  port::UserPlaces users_;
+  int64_t paused_until_ns_ = 0;  // 0: not paused
+  bool awaits_pause_ = false;
   RefusedPartitions refused_;
   const std::shared_ptr<FetchWaits> fetch_waits_;  // shared with callbacks on their way
   FetchedTopics fetched_topics_;

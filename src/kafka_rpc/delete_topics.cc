@@ -2,12 +2,15 @@
 #include <string>
 
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/throttling.h"
 
 namespace cairn::kafka_rpc {
 namespace {
 
 using kafka::DeleteTopicsResponse;
 using kafka::ErrorCode;
+
+constexpr int16_t kDeleteTopicsRejectsSince = 5;
 
 void StartDeletion(const Services& services, const Reply<DeleteTopicsResponse>& reply,
                    DeleteTopicsResponse::Topic& row) {
@@ -22,6 +25,12 @@ void StartDeletion(const Services& services, const Reply<DeleteTopicsResponse>& 
     return;
   }
   row.name = reply->Keep(name);
+  if (const auto refusal = ChargeMutations(services, *reply->call, kDeleteTopicsRejectsSince,
+                                           services.node.PartitionCountOf(name))) {
+    row.error = Code(refusal->code);
+    row.error_text = reply->Keep(refusal->why);
+    return;
+  }
   services.node.DeleteTopic(name, reply.Part([&row](auto& draft, const absl::Status& deleted) {
     row.error = Code(CodeOf(deleted));
     if (!deleted.ok()) row.error_text = draft.Keep(std::string(deleted.message()));

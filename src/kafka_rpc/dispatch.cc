@@ -91,6 +91,7 @@ constexpr std::array kRows = {
     Serve<kafka::ListPartitionReassignmentsRequest>(0, 0, 0),
     Serve<kafka::OffsetDeleteRequest>(0, 0, 0),
     Serve<kafka::DescribeClientQuotasRequest>(0, 1, 0),
+    Serve<kafka::AlterClientQuotasRequest>(0, 1, 0),
     Serve<kafka::DescribeUserScramCredentialsRequest>(0, 0, 0),
     Serve<kafka::AlterUserScramCredentialsRequest>(0, 0, 0),
     Serve<kafka::DescribeQuorumRequest>(0, 1, 0),

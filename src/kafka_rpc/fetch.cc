@@ -17,6 +17,7 @@
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/rack_reads.h"
 #include "kafka_rpc/target.h"
+#include "kafka_rpc/throttling.h"
 #include "log/portable_frames.h"
 
 namespace cairn::kafka_rpc {
@@ -214,9 +215,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       return true;
     }
     broker::Partition& partition = *part.target.partition;
-    const size_t limit =
-        std::min(static_cast<size_t>(std::max(request_.max_bytes, 0)), kMaxFetchBytes);
-    const size_t room = std::min(limit - std::min(limit, bytes_),
+    const size_t room = std::min(max_bytes_ - std::min(max_bytes_, bytes_),
                                  static_cast<size_t>(std::max(asked.max_bytes, 0)));
     part.seen = partition.high_watermark();
     SetEnds(partition, partition.log_start(), part.seen, out);
@@ -349,6 +348,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (done_) return;
     End();
     size_t place = 0;
+    size_t sent_bytes = 0;
     for (FetchResponse::Topic& topic : response_.topics) {
       for (FetchResponse::Partition& partition : topic.partitions) {
         const Part& part = parts_[place++];
@@ -362,14 +362,26 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
           bytes += entry.header.body_bytes;
         }
         if (records > 0) part.target.partition->CountConsumed(records, bytes);
+        sent_bytes += bytes;
       }
     }
+    Charge(services_, *call_, cluster::QuotaKey::kConsumerByteRate, sent_bytes);
     call_->Answer(response_);
+  }
+
+  // A response has one burst of the client's quota at most.
+  size_t MaxBytes() const {
+    const auto burst = services_.node.tenants().client_quotas().BurstOf(
+        cluster::QuotaKey::kConsumerByteRate, QuotaClientOf(*call_));
+    const size_t asked =
+        std::min(static_cast<size_t>(std::max(request_.max_bytes, 0)), kMaxFetchBytes);
+    return burst && *burst < static_cast<double>(asked) ? static_cast<size_t>(*burst) : asked;
   }
 
   const Services& services_;
   const CallPtr call_;
   const FetchRequest request_;
+  const size_t max_bytes_ = MaxBytes();
   const RackReads rack_reads_{services_, request_.rack_id, IsolationOf(request_)};
   std::shared_ptr<const TopicNames> names_;  // of topics that the request names by id; shared
   std::vector<Part> parts_;                  // in the order of the request

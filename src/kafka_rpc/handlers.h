@@ -23,6 +23,11 @@ void Handle(const Services& services, const CallPtr& call, const kafka::DeleteAc
 void Handle(const Services& services, const CallPtr& call, kafka::ApiVersionsRequest request);
 // Of an ApiVersions request whose version nobody knows: the list, in the form of version 0.
 void AnswerUnknownVersion(const CallPtr& call);
+// client_quotas.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeClientQuotasRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::AlterClientQuotasRequest& request);
 // configs.cc
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeConfigsRequest& request);
@@ -109,8 +114,6 @@ void Handle(const Services& services, const CallPtr& call,
 void Handle(const Services& services, const CallPtr& call,
             const kafka::WriteTxnMarkersRequest& request);
 // users.cc
-void Handle(const Services& services, const CallPtr& call,
-            const kafka::DescribeClientQuotasRequest& request);
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeUserScramCredentialsRequest& request);
 void Handle(const Services& services, const CallPtr& call,

@@ -46,8 +46,9 @@ KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups,
     Connection::HttpHandler on_http;
     if (options_.on_http) {
       on_http = [this, &loop](std::unique_ptr<env::Connection> socket, std::string received,
-                              std::string subject) {
-        options_.on_http(std::move(socket), loop, std::move(received), std::move(subject));
+                              std::string subject, security::Principals principals) {
+        options_.on_http(std::move(socket), loop, std::move(received), std::move(subject),
+                         std::move(principals));
       };
     }
     connections_.push_back(

@@ -41,7 +41,7 @@ struct KafkaServerOptions {
   // Takes over a client that begins as one of HTTP does, on the loop that its socket belongs to:
   // behind TLS nobody has looked before. `received` was read. Without it such a client is refused.
   std::function<void(std::unique_ptr<env::Connection> socket, env::EventLoop& loop,
-                     std::string received, std::string subject)>
+                     std::string received, std::string subject, security::Principals principals)>
       on_http = nullptr;
   // Hears of handshakes that failed, on the loops.
   std::function<void(const std::string& peer, const absl::Status& why)> on_tls_refused =

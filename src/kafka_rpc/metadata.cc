@@ -14,6 +14,7 @@
 #include "groups/groups_topic.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/replica_list.h"
+#include "kafka_rpc/throttling.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -27,23 +28,26 @@ constexpr int64_t kCreateWaitNs = 500'000'000;
 // Topics that one request makes; who asked for more asks again.
 constexpr size_t kMaxCreated = 100;
 
-// The operations of Kafka's ACLs, as bits, by the right that allows them here.
-constexpr std::pair<security::Action, int> kOperations[] = {
-    {security::Action::kConsume, 1 << 3},                 // read
-    {security::Action::kProduce, 1 << 4},                 // write
-    {security::Action::kCreate, 1 << 5},                  // create
-    {security::Action::kDelete, 1 << 6},                  // delete
-    {security::Action::kAlter, (1 << 7) | (1 << 11)},     // alter, and its configs
-    {security::Action::kDescribe, (1 << 8) | (1 << 10)},  // describe, and its configs
-    {security::Action::kCluster, 1 << 9},                 // act on the cluster
+// The operations of Kafka's ACLs, by the action that a policy allows them with.
+constexpr std::pair<security::Action, security::AclOperation> kOperations[] = {
+    {security::Action::kConsume, security::AclOperation::kRead},
+    {security::Action::kProduce, security::AclOperation::kWrite},
+    {security::Action::kCreate, security::AclOperation::kCreate},
+    {security::Action::kDelete, security::AclOperation::kDelete},
+    {security::Action::kAlter, security::AclOperation::kAlter},
+    {security::Action::kAlter, security::AclOperation::kAlterConfigs},
+    {security::Action::kDescribe, security::AclOperation::kDescribe},
+    {security::Action::kDescribe, security::AclOperation::kDescribeConfigs},
+    {security::Action::kCluster, security::AclOperation::kClusterAction},
 };
 
+// One bit for each operation that the client may use.
 int32_t OperationsOn(std::string_view object, const ClientIdentity& client) {
-  int32_t operations = 0;
-  for (const auto& [action, bits] : kOperations) {
-    if (client.May(action, object)) operations |= bits;
+  uint32_t operations = 0;
+  for (const auto& [action, operation] : kOperations) {
+    if (client.May(action, object, operation)) operations |= 1U << static_cast<unsigned>(operation);
   }
-  return operations;
+  return static_cast<int32_t>(operations);
 }
 
 MetadataResponse::Topic Failed(ErrorCode code, const MetadataRequest::Topic& asked) {
@@ -162,6 +166,13 @@ class MetadataAnswer {
       response_.topics.push_back(Failed(ErrorCode::kUnknownTopicId, asked));
     } else if (!broker::ValidateTopicName(*asked.name).ok()) {
       response_.topics.push_back(Failed(ErrorCode::kInvalidTopic, asked));
+    } else if (const absl::Status room = created.contains(name)
+                                             ? cluster::CheckPartitionQuotas(metadata_, name, 1)
+                                             : absl::OkStatus();
+               !room.ok()) {
+      services_.node.tenants().counters().AddRejection(cluster::QuotaKey::kPartitions);
+      call_.NoteRefused(name, {CodeOf(room), std::string(room.message())});
+      response_.topics.push_back(Failed(CodeOf(room), asked));
     } else {
       response_.topics.push_back(Failed(created.contains(*asked.name)
                                             ? ErrorCode::kLeaderNotAvailable
@@ -280,7 +291,10 @@ void Handle(const Services& services, const CallPtr& call, MetadataRequest reque
   const base::Gather<bool> created(env::On(call->loop(), [&services, creation](bool /*unused*/) {
     FinishAutoCreation(services, creation);
   }));
+  const auto view = services.node.metadata();
   for (const std::string_view name : creation->names) {
+    if (!cluster::CheckPartitionQuotas(view->metadata, name, 1).ok()) continue;
+    Charge(services, *call, cluster::QuotaKey::kControllerMutationRate, 1);
     // The metadata shows whether the topic exists now.
     services.node.CreateTopic(std::string(name), 0, 0, {},
                               created.Part([](bool /*unused*/, const auto& /*topic*/) {}));

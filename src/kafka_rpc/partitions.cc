@@ -9,6 +9,7 @@
 #include "groups/groups_topic.h"
 #include "kafka_rpc/assignment.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/throttling.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -20,6 +21,7 @@ using kafka::Refusal;
 
 // The same limit as for topics that one request creates.
 constexpr size_t kMaxGrownTopics = 1000;
+constexpr int16_t kCreatePartitionsRejectsSince = 3;
 
 // The replicas of the new partitions are `assigned`; empty: the cluster chooses.
 std::optional<Refusal> Check(const Services& services, const Call& call,
@@ -77,6 +79,10 @@ void Handle(const Services& services, const CallPtr& call, const CreatePartition
     auto refusal = i < kMaxGrownTopics
                        ? Check(services, *call, topic, assigned)
                        : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
+    if (!refusal && !request.validate_only) {
+      refusal = ChargeMutations(services, *call, kCreatePartitionsRejectsSince,
+                                topic.count - services.node.PartitionCountOf(topic.name));
+    }
     if (refusal) {
       reply->Refuse(row, *std::move(refusal));
     } else if (!request.validate_only) {

@@ -161,9 +161,11 @@ void PassOn(const Services& services, const std::shared_ptr<Call>& call, const R
         auto here = std::exchange(*fallback, nullptr);
         if (here && !AnswerFromNodes(*call, route, std::move(all))) here();
       }));
-  const std::string payload = kafka::EncodeFields(PassedRequest{.subject = call->client().subject(),
-                                                                .address = call->client().address(),
-                                                                .frame = {call->frame()}});
+  PassedRequest request{.subject = call->client().subject(),
+                        .address = call->client().address(),
+                        .frame = {call->frame()}};
+  if (const auto& principals = call->client().principals()) request.principals = *principals;
+  const std::string payload = kafka::EncodeFields(request);
   for (const NodeId node : route.nodes) {
     auto add = answers.Part(
         [](PassedAnswers& all, absl::StatusOr<std::string> one) { all.push_back(std::move(one)); });

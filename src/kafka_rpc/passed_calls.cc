@@ -67,9 +67,15 @@ void AnswerPassed(const Services& services, env::Executor& loop, std::string pay
     if (request->frame.view.size() < kafka::kLengthBytes) {
       return done(absl::InvalidArgumentError("a request without its length"));
     }
+    if (services.guards.access != nullptr && services.guards.access->awaits_acls()) {
+      return done(absl::UnavailableError("the node has not loaded the cluster's ACLs yet"));
+    }
     const auto client = std::make_shared<const ClientIdentity>(
         ClientIdentity(services.guards, std::string(request->address))
-            .WithUser(std::string(request->subject)));
+            .WithUser(std::string(request->subject),
+                      request->principals
+                          ? std::make_shared<const std::vector<std::string>>(*request->principals)
+                          : nullptr));
     const auto call =
         std::make_shared<Call>(std::string(request->frame.view), base::RequestBudget::Share(),
                                std::make_shared<PassedCall>(

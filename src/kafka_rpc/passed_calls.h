@@ -7,6 +7,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -20,12 +21,14 @@ struct PassedRequest {
   std::string_view subject;  // "" where clients show no certificate and no password
   std::string_view address;  // "host:port" of the client
   kafka::Bytes frame;        // with its length
+  kafka::Tagged<std::vector<std::string>> principals = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("subject", self.subject);
     v("address", self.address);
     v("frame", self.frame);
+    v("principals", self.principals, kafka::FieldRule().Tag(0));
   }
 };
 

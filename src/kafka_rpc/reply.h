@@ -17,6 +17,16 @@ namespace cairn::kafka_rpc {
 
 inline int16_t Code(kafka::ErrorCode code) { return static_cast<int16_t>(code); }
 
+// The error of a change to the metadata that concerns no partition.
+inline kafka::Refusal RefusalOfChange(const absl::Status& why) {
+  kafka::ErrorCode code = kafka::CodeOf(why);
+  if (code == kafka::ErrorCode::kNotLeader) code = kafka::ErrorCode::kRequestTimedOut;
+  if (code == kafka::ErrorCode::kUnknown && absl::IsFailedPrecondition(why)) {
+    code = kafka::ErrorCode::kPolicyViolation;
+  }
+  return {code, std::string(why.message())};
+}
+
 // A response under construction, and the values that it borrows.
 template <typename Response>
 class Draft {
@@ -35,7 +45,11 @@ class Draft {
   // Sets the error of a row that has a name, and logs it.
   template <typename Row>
   void Refuse(Row& row, kafka::Refusal refusal) {
-    call->NoteRefused(row.name, refusal);
+    Refuse(row, row.name, std::move(refusal));
+  }
+  template <typename Row>
+  void Refuse(Row& row, std::string_view about, kafka::Refusal refusal) {
+    call->NoteRefused(about, refusal);
     row.error = Code(refusal.code);
     row.error_text = Keep(std::move(refusal.why));
   }

@@ -1,6 +1,7 @@
 // SaslLogin: how far a connection has come on the way to a known user.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,7 +17,7 @@ class SaslLogin {
   SaslLogin(std::shared_ptr<security::Logins> logins, std::string address)
       : logins_(std::move(logins)), address_(std::move(address)) {}
 
-  // Whether a client may choose a mechanism now: once.
+  // Whether a client may choose a mechanism now: once, or again after a token (KIP-368).
   bool may_begin() const { return logins_ != nullptr && exchange_ == nullptr && !over_; }
   // False for a mechanism that is not there. `bare`: the tokens come without requests around them,
   // as behind a SaslHandshake of version 0.
@@ -28,10 +29,11 @@ class SaslLogin {
   // Null before Begin, and once the login is over.
   const std::shared_ptr<security::SaslExchange>& exchange() const { return exchange_; }
   bool takes_bare_tokens() const { return bare_; }
-  void End() {
+  enum class Again : uint8_t { kNever, kAllowed };
+  void End(Again again) {
     exchange_ = nullptr;
     bare_ = false;
-    over_ = true;
+    over_ = again == Again::kNever;
   }
 
   security::CurrentUsers& users() const { return logins_->users(); }

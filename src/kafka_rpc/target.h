@@ -46,8 +46,9 @@ class TargetFinder {
  public:
   // All outlive it.
   TargetFinder(const Services& services, const ClientIdentity& client, security::Action action,
-               broker::Isolation isolation = broker::Isolation::kUncommitted)
-      : services_(services), client_(client), action_(action), isolation_(isolation) {}
+               broker::Isolation isolation = broker::Isolation::kUncommitted,
+               security::AclOperation acl = {})
+      : services_(services), client_(client), action_(action), isolation_(isolation), acl_(acl) {}
 
   void SetTopic(std::string_view name);
   // `epoch` is the leader's as the client knows it; -1 when it does not say.
@@ -58,6 +59,7 @@ class TargetFinder {
   const ClientIdentity& client_;
   const security::Action action_;
   const broker::Isolation isolation_;
+  const security::AclOperation acl_;
   std::string_view name_;
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kTopicNotPermitted;
 };

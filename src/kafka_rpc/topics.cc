@@ -12,6 +12,7 @@
 #include "groups/groups_topic.h"
 #include "kafka_rpc/assignment.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/throttling.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -23,6 +24,7 @@ using kafka::Refusal;
 
 // The most topics that one request creates. The others get an error that clients retry.
 constexpr size_t kMaxTopics = 1000;
+constexpr int16_t kCreateTopicsRejectsSince = 6;
 
 // The topic to create. A refusal says why it is not created.
 struct Plan {
@@ -124,6 +126,16 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
   return broker::CheckConfigs(broker::NewTopicSettings(defaults, plan.settings));
 }
 
+// The controller checks the quota of a topic that is really created.
+std::optional<Refusal> CheckQuota(const Services& services, std::string_view name,
+                                  const Plan& plan) {
+  const auto view = services.node.metadata();
+  const absl::Status room = cluster::CheckPartitionQuotas(
+      view->metadata, name, static_cast<size_t>(std::max(plan.partitions, 1)));
+  if (room.ok()) return std::nullopt;
+  return Refusal{CodeOf(room), std::string(room.message())};
+}
+
 void DescribeCreated(const Services& services, const broker::TopicInfo& topic,
                      Draft<CreateTopicsResponse>& draft, CreateTopicsResponse::Topic& row) {
   row.topic_id = topic.id;
@@ -172,6 +184,10 @@ void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRe
     auto refusal = i < kMaxTopics
                        ? MakePlan(services, *call, topic, plan)
                        : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
+    if (!refusal && request.validate_only) refusal = CheckQuota(services, topic.name, plan);
+    if (!refusal && !request.validate_only) {
+      refusal = ChargeMutations(services, *call, kCreateTopicsRejectsSince, plan.partitions);
+    }
     if (refusal) {
       reply->Refuse(row, *std::move(refusal));
     } else if (request.validate_only) {

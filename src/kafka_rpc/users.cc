@@ -220,16 +220,4 @@ void Handle(const Services& services, const CallPtr& call,
   call->Answer(response);
 }
 
-// cairn has no quotas. Kafka's tools ask for them before they show a user.
-void Handle(const Services& /*services*/, const CallPtr& call,
-            const kafka::DescribeClientQuotasRequest& /*request*/) {
-  kafka::DescribeClientQuotasResponse response;
-  if (call->client().Check(security::Action::kDescribe, security::kNoTopic)) {
-    response.entries.emplace();
-  } else {
-    response.error = Code(ErrorCode::kClusterNotPermitted);
-  }
-  call->Answer(response);
-}
-
 }  // namespace cairn::kafka_rpc

@@ -79,11 +79,6 @@ absl::Status Diverged(std::string_view why) {
       kStoppedReason, {{"state", "diverged"}});
 }
 
-bool HasReason(const absl::Status& status, std::string_view reason) {
-  const auto info = base::GetErrorInfo(status);
-  return info && info->reason == reason;
-}
-
 bool IsStopped(const absl::Status& status) { return HasReason(status, kStoppedReason); }
 
 std::string StateOf(const absl::Status& error) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "base/error_info.h"
 
 namespace cairn::mirror {
 
@@ -24,7 +25,7 @@ std::string StateOf(const absl::Status& error);
 
 // Whether a retry may succeed without any action of an operator.
 bool IsRetriable(const absl::Status& status);
-bool HasReason(const absl::Status& status, std::string_view reason);
+using base::HasReason;
 
 // `status` with "`subject`: " before its message.
 absl::Status About(std::string_view subject, const absl::Status& status);

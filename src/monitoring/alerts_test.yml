@@ -127,3 +127,21 @@ tests:
             exp_annotations:
               summary: a transaction in orders/1 has been open for 25m 0s
               runbook: docs/ops/runbook.md#cairntransactionopenlong
+
+  # Every node reports the same usage, and there is one alert.
+  - interval: 1m
+    input_series:
+      - series: 'cairn_quota_used_ratio{instance="a", quota="stored_bytes", prefix="bulk-*"}'
+        values: '0.7x10 0.9x10'
+      - series: 'cairn_quota_used_ratio{instance="b", quota="stored_bytes", prefix="bulk-*"}'
+        values: '0.7x10 0.9x10'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: CairnQuotaAlmostReached
+      - eval_time: 20m
+        alertname: CairnQuotaAlmostReached
+        exp_alerts:
+          - exp_labels: { severity: warning, quota: stored_bytes, prefix: bulk-* }
+            exp_annotations:
+              summary: bulk-* uses 90% of its stored_bytes quota
+              runbook: docs/ops/runbook.md#cairnquotaalmostreached

@@ -4,26 +4,30 @@
 #include "security/identity_error.h"
 
 namespace cairn::monitoring {
+namespace {
+
+security::Caller CallerOfRequest(const http::Request& request) {
+  return {.subject = request.subject, .address = request.address, .principals = request.principals};
+}
+
+}  // namespace
 
 absl::Status HttpGuard::Check(const http::Request& request, security::Action action,
                               const security::Object& object) const {
   if (!enforced()) return CheckIdentity(request);
   CAIRN_RETURN_IF_ERROR(CheckPassword(request));
-  return access_->Check({.subject = request.subject, .address = request.address}, action, object);
+  return access_->Check(CallerOfRequest(request), action, object);
 }
 
 bool HttpGuard::May(const http::Request& request, security::Action action,
                     const security::Object& object) const {
   if (!enforced()) return CheckIdentity(request).ok();
-  return CheckPassword(request).ok() &&
-         access_->May({.subject = request.subject, .address = request.address}, action, object);
+  return CheckPassword(request).ok() && access_->May(CallerOfRequest(request), action, object);
 }
 
 bool HttpGuard::MaySomewhere(const http::Request& request, security::Action action) const {
   if (!CheckIdentity(request).ok()) return false;
-  return !enforced() ||
-         access_->FindAllowed({.subject = request.subject, .address = request.address}, action)
-             .has_value();
+  return !enforced() || access_->FindAllowed(CallerOfRequest(request), action).has_value();
 }
 
 absl::Status HttpGuard::CheckPassword(const http::Request& request) const {
@@ -33,7 +37,8 @@ absl::Status HttpGuard::CheckPassword(const http::Request& request) const {
 
 absl::Status HttpGuard::CheckIdentity(const http::Request& request) const {
   CAIRN_RETURN_IF_ERROR(CheckPassword(request));
-  if (!request.subject.empty() || (!shown_a_name_ && !enforced())) return absl::OkStatus();
+  const bool admits_anonymous = enforced() ? access_->admits_anonymous() : !shown_a_name_;
+  if (!request.subject.empty() || admits_anonymous) return absl::OkStatus();
   return security::IdentityError(users_ == nullptr
                                      ? "no identity: present a certificate with a common name"
                                      : "no identity: log in with a name and a password, or present "

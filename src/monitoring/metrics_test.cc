@@ -142,6 +142,10 @@ TEST_F(AllMetricsTest, ShowsEveryMetricOfTheTable) {
       Await([&] { return Now()[monitoring::OfPartition("cairn_partition_consumers")] == 1; }));
   MakeGroup();
   MakeTransaction();
+  server_->node().commands().Run(
+      cluster::SetQuota{{.topics = ""}, {{cluster::QuotaKey::kPartitions, 100}}},
+      [](const auto&) {});
+  EXPECT_TRUE(Await([&] { return Now().Shows(SpecOf(telemetry::Metric::kQuotaUsed)); }));
   // The store is asked first.
   const MetricSpec& archived = telemetry::SpecOf(telemetry::Metric::kArchiveBytes);
   EXPECT_TRUE(Await([&] { return Now().Shows(archived); }));

@@ -1,6 +1,6 @@
 cairn_layer(rpc
   SOURCES admin_service.cc admin_service_access.cc admin_service_cluster.cc admin_service_gossip.cc admin_service_users.cc call_guard.cc
-          admin_service_balance.cc
+          admin_service_balance.cc admin_service_tenants.cc call_throttle.cc
           client_identities.cc cluster_codec.cc connect_calls.cc connect_wire.cc consume_call.cc consume_request.cc
           consume_start.cc consume_stream.cc consumer_positions.cc delete_records.cc describe_archive.cc health_service.cc
           log_ranges.cc log_service.cc partition_places.cc mirror_rules.cc produce_call.cc produce_codec.cc produce_stream.cc reflection_service.cc refusals.cc

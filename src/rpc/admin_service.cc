@@ -83,6 +83,29 @@ void DescribePartitions(const ServiceContext& context, UnaryCall* call,
   });
 }
 
+// ACL rules have one operation for a topic's partitions, and one for its settings.
+bool MayAlter(const ServiceContext& context, UnaryCall& call,
+              const v1::AlterTopicRequest& request) {
+  const bool has_acls = context.security.uses_acls();
+  const bool places = request.has_partition_count() || request.has_replication_factor();
+  if (has_acls && places && !call.MayUse(security::Action::kAlter, request.name())) return false;
+  v1::AlterTopicRequest rest = request;
+  rest.clear_name();
+  rest.clear_partition_count();
+  rest.clear_replication_factor();
+  if (rest.settings().ByteSizeLong() == 0) rest.clear_settings();
+  if (has_acls && places && rest.ByteSizeLong() == 0) return true;
+  return call.MayUse(security::Action::kAlter, request.name(),
+                     security::AclOperation::kAlterConfigs);
+}
+
+// The caller's next change of topics waits until the debt is paid (call_throttle.h).
+void ChargeMutations(const ServiceContext& context, UnaryCall& call, int32_t partitions) {
+  context.node.tenants().client_quotas().Charge(
+      cluster::QuotaKey::kControllerMutationRate, {.user = call.report().guard().Subject()},
+      std::clamp(partitions, 1, broker::kMaxPartitionsPerTopic));
+}
+
 }  // namespace
 
 void AdminService::AddTo(MethodTable& methods) {
@@ -113,6 +136,10 @@ void AdminService::AddTo(MethodTable& methods) {
   add("/cairn.v1.Admin/SetUser", &AdminService::SetUser);
   add("/cairn.v1.Admin/ListUsers", &AdminService::ListUsers);
   add("/cairn.v1.Admin/DeleteUser", &AdminService::DeleteUser);
+  add("/cairn.v1.Admin/ListAcls", &AdminService::ListAcls);
+  add("/cairn.v1.Admin/ChangeAcls", &AdminService::ChangeAcls);
+  add("/cairn.v1.Admin/ListQuotas", &AdminService::ListQuotas);
+  add("/cairn.v1.Admin/SetQuota", &AdminService::SetQuota);
   add("/cairn.v1.Admin/ListMembers", &AdminService::ListMembers);
   add("/cairn.v1.Admin/ChangeKeys", &AdminService::ChangeKeys);
   add("/cairn.v1.Admin/SendEvent", &AdminService::SendEvent);
@@ -129,6 +156,10 @@ void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* re
   if (absl::Status may = groups::CheckIsNotGroupsTopic(request->name()); !may.ok()) {
     call->End(std::move(may));
     return;
+  }
+  if (context_.node.PartitionCountOf(request->name()) == 0) {
+    ChargeMutations(context_, *call,
+                    std::max(request->partition_count(), request->first_offsets_size()));
   }
   if (request->first_offsets_size() > 0 || request->has_past()) {
     // The past may belong to a topic that the caller may not read.
@@ -187,7 +218,7 @@ void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest
 void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* request,
                               v1::AlterTopicResponse* response) {
   call->report().SetPartition(request->name(), 0);
-  if (!call->MayUse(security::Action::kAlter, request->name())) return;
+  if (!MayAlter(context_, *call, *request)) return;
   std::optional<int32_t> replication_factor;
   if (request->has_replication_factor()) replication_factor = request->replication_factor();
   auto settings = ReadTopicSettings(context_.node, *request);
@@ -205,6 +236,9 @@ void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* requ
     call->End(std::move(may));
     return;
   }
+  ChargeMutations(
+      context_, *call,
+      std::max(request->partition_count(), 0) - context_.node.PartitionCountOf(request->name()));
   // The settings come last: an error of the partitions leaves the topic as it was.
   context_.node.topics().AddPartitions(
       request->name(), request->partition_count(), {},
@@ -221,6 +255,7 @@ void AdminService::DeleteTopic(UnaryCall* call, const v1::DeleteTopicRequest* re
                                v1::DeleteTopicResponse* /*response*/) {
   call->report().SetPartition(request->name(), 0);
   if (!call->MayUse(security::Action::kDelete, request->name())) return;
+  ChargeMutations(context_, *call, context_.node.PartitionCountOf(request->name()));
   context_.broker.DeleteTopic(request->name(),
                               [call](absl::Status status) { call->End(std::move(status)); });
 }

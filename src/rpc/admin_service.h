@@ -61,6 +61,14 @@ class AdminService final {
                  v1::ListUsersResponse* response);
   void DeleteUser(UnaryCall* call, const v1::DeleteUserRequest* request,
                   v1::DeleteUserResponse* response);
+  void ListAcls(UnaryCall* call, const v1::ListAclsRequest* request,
+                v1::ListAclsResponse* response);
+  void ChangeAcls(UnaryCall* call, const v1::ChangeAclsRequest* request,
+                  v1::ChangeAclsResponse* response);
+  void ListQuotas(UnaryCall* call, const v1::ListQuotasRequest* request,
+                  v1::ListQuotasResponse* response);
+  void SetQuota(UnaryCall* call, const v1::SetQuotaRequest* request,
+                v1::SetQuotaResponse* response);
   void ListMembers(UnaryCall* call, const v1::ListMembersRequest* request,
                    v1::ListMembersResponse* response);
   void ChangeKeys(UnaryCall* call, const v1::ChangeKeysRequest* request,

@@ -35,6 +35,7 @@ absl::StatusOr<security::Caller> CallGuard::Identify() const {
   security::Caller caller{.subject = {}, .address = address_};
   if (caller_ != nullptr) {
     CAIRN_ASSIGN_OR_RETURN(caller.subject, caller_->Subject());
+    if (security_.uses_acls()) caller.principals = caller_->principals();
   }
   return caller;
 }
@@ -51,7 +52,12 @@ absl::Status CallGuard::Identified(const absl::StatusOr<security::Caller>& calle
 
 // Lists leave out what the caller may not describe.
 absl::Status CallGuard::CheckIdentity() const {
-  return Identified(Identify(), security::Action::kDescribe, {});
+  CAIRN_RETURN_IF_ERROR(Identified(Identify(), security::Action::kDescribe, {}));
+  // The list would be empty.
+  if (security_.access != nullptr && security_.access->awaits_acls()) {
+    return Ask(security::Action::kDescribe, {});
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CallGuard::Ask(security::Action action, const security::Object& object) const {
@@ -61,8 +67,10 @@ absl::Status CallGuard::Ask(security::Action action, const security::Object& obj
   return security_.access->Check(*caller, action, object);
 }
 
-absl::Status CallGuard::Check(security::Action action, std::string_view topic) const {
+absl::Status CallGuard::Check(security::Action action, std::string_view topic,
+                              security::AclOperation acl) const {
   security::Object object = ObjectOf(topic);
+  object.acl = acl;
   // The actions `consume` and `delete` alone would not identify these changes in the audit log.
   if (operation_ == "ResetOffsets" || operation_ == "DeleteRecords") object.operation = operation_;
   return Ask(action, object);

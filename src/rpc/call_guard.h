@@ -23,6 +23,8 @@ struct Security {
   // Who may log in with a password; null: nobody.
   const security::CurrentUsers* users = nullptr;
 
+  bool uses_acls() const { return access != nullptr && access->acl_options() != nullptr; }
+
   // Changes with the policy and with whom we trust: what was allowed has to be asked again.
   uint64_t version() const {
     return (access == nullptr ? 0 : access->version()) + (tls == nullptr ? 0 : tls->version()) +
@@ -37,7 +39,8 @@ class CallGuard {
 
   // `topic` as the request has it: "" means the default one. Errors: UNAUTHENTICATED,
   // PERMISSION_DENIED.
-  absl::Status Check(security::Action action, std::string_view topic) const;
+  absl::Status Check(security::Action action, std::string_view topic,
+                     security::AclOperation acl = {}) const;
   // For requests that are about no topic. `user`: the user that the request changes, if any.
   absl::Status CheckNoTopic(security::Action action, std::string_view user = {}) const;
   // For what every client may that has any right. May take milliseconds. Errors as of Check.

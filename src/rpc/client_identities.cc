@@ -3,9 +3,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/strings.h"
 #include "rpc/limits.h"
 #include "security/identity_error.h"
-#include "security/users/basic.h"
+#include "security/users/authorization.h"
 
 namespace cairn::rpc {
 namespace {
@@ -17,6 +18,7 @@ class CertifiedCaller final : public Caller {
 
   absl::StatusOr<std::string> Subject() const override { return identities_.SubjectOf(pem_); }
   bool has_certificate() const override { return !pem_.empty(); }
+  security::Principals principals() const override { return identities_.PrincipalsOf(pem_); }
 
  private:
   const ClientIdentities& identities_;
@@ -30,6 +32,10 @@ class UserCaller final : public Caller {
 
   absl::StatusOr<std::string> Subject() const override { return identities_.SubjectOf(login_); }
   bool has_certificate() const override { return false; }
+  security::Principals principals() const override { return login_.principals; }
+  absl::Status CheckExpiry() const override {
+    return login_.expires_ms == 0 ? absl::OkStatus() : Subject().status();
+  }
 
  private:
   const ClientIdentities& identities_;
@@ -60,15 +66,16 @@ std::shared_ptr<const Caller> ClientIdentities::CallerOf(security::Login login) 
 
 void ClientIdentities::LogIn(std::string_view authorization, const std::string& address,
                              std::function<void(std::shared_ptr<const Caller>)> done) const {
-  security::CheckBasic(logins_, security::LoginProtocol::kGrpc, address, authorization,
-                       [this, done = std::move(done)](absl::StatusOr<security::Login> login) {
-                         if (login.ok()) return done(CallerOf(*std::move(login)));
-                         done(std::make_shared<RefusedCaller>(login.status()));
-                       });
+  security::CheckAuthorization(
+      logins_, security::LoginProtocol::kGrpc, address, authorization,
+      [this, done = std::move(done)](absl::StatusOr<security::Login> login) {
+        if (login.ok()) return done(CallerOf(*std::move(login)));
+        done(std::make_shared<RefusedCaller>(login.status()));
+      });
 }
 
 absl::StatusOr<std::string> ClientIdentities::SubjectOf(const security::Login& login) const {
-  const absl::Status counts = logins_->users().Check(login);
+  const absl::Status counts = logins_->Check(login);
   if (!counts.ok()) return counts;
   return login.user;
 }
@@ -77,7 +84,7 @@ absl::StatusOr<std::string> ClientIdentities::SubjectOf(std::string_view pem) co
   if (pem.empty()) {
     if (logins_ != nullptr) {
       return security::IdentityError(
-          "log in with a name and a password, or present a client certificate");
+          base::StrCat("log in with ", logins_->accepted(), ", or present a client certificate"));
     }
     if (tls_ == nullptr || !tls_->Get()->demands_clients()) return std::string();
     return security::IdentityError("no certificate was presented");
@@ -88,6 +95,10 @@ absl::StatusOr<std::string> ClientIdentities::SubjectOf(std::string_view pem) co
     return security::ExpiredError(checked->subject);
   }
   return checked->subject;
+}
+
+security::Principals ClientIdentities::PrincipalsOf(std::string_view pem) const {
+  return pem.empty() ? nullptr : Check(pem)->principals;
 }
 
 ClientIdentities::CheckedCertificate ClientIdentities::Check(std::string_view pem) const {
@@ -103,6 +114,7 @@ ClientIdentities::CheckedCertificate ClientIdentities::Check(std::string_view pe
   if (certificate.ok()) {
     checked->subject = std::move(certificate->common_name);
     checked->not_after_s = certificate->not_after_s;
+    checked->principals = certificate->principals();
   } else {
     checked->status = certificate.status();
   }

@@ -42,7 +42,8 @@ class ClientIdentities {
   // The common name of the certificate `pem`, behind which may stand those that were sent with it.
   // Of "", none was shown: "" where none is demanded. Errors: UNAUTHENTICATED.
   absl::StatusOr<std::string> SubjectOf(std::string_view pem) const;
-  // The user, if its password is still the same. Errors: UNAUTHENTICATED.
+  security::Principals PrincipalsOf(std::string_view pem) const;
+  // The user, if its password is still the same, or its token still valid. Errors: UNAUTHENTICATED.
   absl::StatusOr<std::string> SubjectOf(const security::Login& login) const;
 
  private:
@@ -50,6 +51,7 @@ class ClientIdentities {
     absl::Status status;
     std::string subject;
     int64_t not_after_s = 0;
+    security::Principals principals;
   };
   using CheckedCertificate = std::shared_ptr<const Checked>;
 

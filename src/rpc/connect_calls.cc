@@ -26,6 +26,9 @@ using google::protobuf::MethodDescriptor;
 using http2::kPrefixBytes;
 using ProtoMessage = std::unique_ptr<google::protobuf::Message>;
 
+// An HTTP request times out after ten seconds, so a longer pause for a quota becomes an error.
+constexpr int64_t kMaxConnectPauseNs = 5'000'000'000;
+
 const MethodDescriptor* DescribeMethod(std::string_view path) {
   const size_t slash = path.rfind('/');
   const auto* service = google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
@@ -54,18 +57,20 @@ class Reply {
   std::atomic<bool> given_{false};
 };
 
-// A client whose certificate the HTTP server has checked.
+// A client whose certificate or token the HTTP server has checked.
 class NamedCaller final : public Caller {
  public:
-  NamedCaller(std::string subject, const ClientIdentities& identities)
-      : subject_(std::move(subject)), identities_(identities) {}
+  NamedCaller(const http::Request& request, const ClientIdentities& identities)
+      : subject_(request.subject), principals_(request.principals), identities_(identities) {}
   absl::StatusOr<std::string> Subject() const override {
     return subject_.empty() ? identities_.SubjectOf("") : subject_;
   }
   bool has_certificate() const override { return !subject_.empty(); }
+  security::Principals principals() const override { return principals_; }
 
  private:
   const std::string subject_;
+  const security::Principals principals_;
   const ClientIdentities& identities_;
 };
 
@@ -74,11 +79,13 @@ class ConnectCall final : public ServerCall {
  public:
   ConnectCall(const std::pair<const std::string_view, Method>& method,
               const ClientIdentities* identities, env::WorkerPool& workers, env::Executor& timers,
-              http::Request request, std::function<void(http::Response)> respond)
+              const http2::Throttle& throttle, http::Request request,
+              std::function<void(http::Response)> respond)
       : method_(method),
         identities_(identities),
         workers_(workers),
         timers_(timers),
+        throttle_(throttle),
         request_(std::move(request)),
         wire_(ConnectWireOf(request_.Header("content-type"))),
         reply_(std::make_shared<Reply>(std::move(respond))) {}
@@ -89,6 +96,20 @@ class ConnectCall final : public ServerCall {
       if (!timeout_ns.ok()) return Refuse(ConnectFailure(*wire_, timeout_ns.status()));
       if (timeout_ns->has_value()) SetDeadline(**timeout_ns);
     }
+    const int64_t pause_ns = Charge({});
+    if (pause_ns > kMaxConnectPauseNs) {
+      return Finish(absl::ResourceExhaustedError(base::StrCat(
+          "the client has exceeded a rate quota; try again in ", pause_ns / 1'000'000, " ms")));
+    }
+    Charge({.requests = 1, .received_bytes = request_.body.size()});
+    if (pause_ns == 0) return Submit();
+    // The call is discarded if the timer is.
+    timers_.PostAfter(pause_ns, [call = std::unique_ptr<ConnectCall>(this)]() mutable {
+      call.release()->Submit();
+    });
+  }
+
+  void Submit() {
     if (workers_.Submit([this] { Start(); })) return;
     Finish(absl::ResourceExhaustedError("too many pending calls"));
   }
@@ -131,6 +152,7 @@ class ConnectCall final : public ServerCall {
   void Answer(Message message) override {
     std::string bytes;
     for (const env::Slice& slice : message) bytes.append(slice.view());
+    Charge({.sent_bytes = bytes.size()});
     if (IsWeb(*wire_)) return End(WebAnswer(*wire_, bytes));
     if (*wire_ == ConnectWire::kProto) {
       return End({.content_type = "application/proto", .body = std::move(bytes)});
@@ -153,7 +175,7 @@ class ConnectCall final : public ServerCall {
       return identities_->CallerOf(
           security::Login{.user = request_.subject, .changed = request_.password_changed});
     }
-    return std::make_shared<NamedCaller>(request_.subject, *identities_);
+    return std::make_shared<NamedCaller>(request_, *identities_);
   }
   std::optional<std::string_view> header(std::string_view name) const override {
     const std::string_view value = request_.Header(name);
@@ -161,8 +183,12 @@ class ConnectCall final : public ServerCall {
     return value;
   }
 
- private:
   ~ConnectCall() = default;
+
+ private:
+  int64_t Charge(const http2::Traffic& traffic) const {
+    return throttle_ ? throttle_(*this, traffic) : 0;
+  }
 
   // Work that has begun is still completed after the deadline.
   void SetDeadline(int64_t timeout_ns) {
@@ -243,6 +269,7 @@ class ConnectCall final : public ServerCall {
   const ClientIdentities* const identities_;
   env::WorkerPool& workers_;
   env::Executor& timers_;
+  const http2::Throttle& throttle_;
   http::Request request_;
   const std::optional<ConnectWire> wire_;
   const std::shared_ptr<Reply> reply_;  // shared with the timer
@@ -255,8 +282,8 @@ class ConnectCall final : public ServerCall {
 
 void ConnectCalls::Carry(http::Request request, std::function<void(http::Response)> respond) {
   const auto* method = methods_.Find(request.path);
-  auto* call = new ConnectCall(*method, identities_, workers_, timers_, std::move(request),
-                               std::move(respond));
+  auto* call = new ConnectCall(*method, identities_, workers_, timers_, throttle_,
+                               std::move(request), std::move(respond));
   call->Begin();
 }
 

@@ -24,8 +24,12 @@ class ConnectCalls {
   // The referents outlive it and its calls. `identities`: null without TLS and passwords. `workers`
   // parse and answer; `timers` answers when a call's time is over.
   ConnectCalls(const MethodTable& methods, const ClientIdentities* identities,
-               env::WorkerPool& workers, env::Executor& timers)
-      : methods_(methods), identities_(identities), workers_(workers), timers_(timers) {}
+               env::WorkerPool& workers, env::Executor& timers, http2::Throttle throttle = nullptr)
+      : methods_(methods),
+        identities_(identities),
+        workers_(workers),
+        timers_(timers),
+        throttle_(std::move(throttle)) {}
 
   // Whether the request is for a method.
   bool IsCall(const http::Request& request) const { return methods_.Find(request.path) != nullptr; }
@@ -38,6 +42,7 @@ class ConnectCalls {
   const ClientIdentities* const identities_;
   env::WorkerPool& workers_;
   env::Executor& timers_;
+  const http2::Throttle throttle_;
 };
 
 }  // namespace cairn::rpc

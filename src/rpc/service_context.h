@@ -62,8 +62,9 @@ class CallReport {
   absl::Status Check(const RpcSpan& span, security::Action action, std::string_view topic) const {
     return Authorise(span, action, [&] { return guard_.Check(action, topic); });
   }
-  absl::Status Check(security::Action action, std::string_view topic) const {
-    return Check(span_, action, topic);
+  absl::Status Check(security::Action action, std::string_view topic,
+                     security::AclOperation acl = {}) const {
+    return Authorise(span_, action, [&] { return guard_.Check(action, topic, acl); });
   }
   absl::Status CheckNoTopic(security::Action action, std::string_view user = {}) const {
     return Authorise(span_, action, [&] { return guard_.CheckNoTopic(action, user); });

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "rpc/admin_service.h"
+#include "rpc/call_throttle.h"
 #include "rpc/groups/groups_service.h"
 #include "rpc/health_service.h"
 #include "rpc/limits.h"
@@ -41,7 +42,8 @@ class Services::Impl {
         admin_(context_),
         groups_(context_),
         transactions_(context_, transactions),
-        connect(methods, identities.get(), readers_, timers) {
+        connect(methods, identities.get(), readers_, timers,
+                ThrottleBy(node.tenants().client_quotas())) {
     log_.AddTo(methods);
     admin_.AddTo(methods);
     groups_.AddTo(methods);

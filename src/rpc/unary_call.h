@@ -16,8 +16,8 @@ class UnaryCall : public CallEvents {
   CallReport& report() { return report_; }
 
   // Whether the caller may; ends the call when not.
-  bool MayUse(security::Action action, std::string_view topic) {
-    return Passes(report_.Check(action, topic));
+  bool MayUse(security::Action action, std::string_view topic, security::AclOperation acl = {}) {
+    return Passes(report_.Check(action, topic, acl));
   }
   bool May(security::Action action, std::string_view user = {}) {
     return Passes(report_.CheckNoTopic(action, user));

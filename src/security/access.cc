@@ -22,8 +22,8 @@ constexpr std::array kImplyDescribe = {Action::kProduce, Action::kConsume, Actio
                                        Action::kDelete};
 
 // These require the action `cluster`, but change nothing.
-constexpr std::array<std::string_view, 4> kReadOnlyOperations = {
-    "GetAccessPolicy", "ListUsers", "GetDiagnostics", "DescribeArchive"};
+constexpr std::array<std::string_view, 5> kReadOnlyOperations = {
+    "ListAcls", "GetAccessPolicy", "ListUsers", "GetDiagnostics", "DescribeArchive"};
 
 bool IsChange(Action action, const Object& object) {
   if (action == Action::kCreate || action == Action::kDelete || action == Action::kAlter)
@@ -111,6 +111,12 @@ Access::Verdict Access::Decide(const casbin::Enforcer& enforcer, const Caller& c
   return verdict;
 }
 
+Access::Verdict Access::Decide(const Caller& caller, Action action, const Object& object,
+                               bool words) const {
+  return acl_options_ ? DecideByAcls(caller, action, object, words)
+                      : Decide(*Current(), caller, action, object, words);
+}
+
 absl::Status Access::Check(const Caller& caller, Action action, const Object& object) const {
   const bool has_policy = enforced();
   const bool audited_change = auditor_.changes && IsChange(action, object);
@@ -122,14 +128,17 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
   if (!has_policy) {
     verdict.allowed = true;
     verdict.rule = "allowed: there is no policy";
-  } else if (caller.subject.empty()) {
+  } else if (!IsNamed(caller)) {
     verdict.rule = "denied: no certificate with a common name was presented";
   } else {
-    const auto enforcer = Current();
-    verdict = Decide(*enforcer, caller, action, object, false);
+    const bool awaited = awaits_acls();
+    verdict = Decide(caller, action, object, false);
+    if (awaited && !verdict.allowed) {
+      return absl::UnavailableError("the node has not loaded the cluster's ACLs yet");
+    }
     // Words cost ten times what the decision does.
     if (audited(verdict.allowed)) {
-      verdict = Decide(*enforcer, caller, action, object, true);
+      verdict = Decide(caller, action, object, true);
     }
   }
   if (audited(verdict.allowed)) {
@@ -142,14 +151,15 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
                      .user = object.user});
   }
   if (verdict.allowed) return absl::OkStatus();
-  if (caller.subject.empty()) {
+  if (!IsNamed(caller)) {
     return IdentityError("no identity: present a certificate with a common name");
   }
+  const std::string subject = caller.subject.empty() ? kAnonymous : caller.subject;
   return base::MakeError(
       absl::StatusCode::kPermissionDenied,
-      base::StrCat(caller.subject, " not permitted to ", ToString(action), " to ", object.topic),
+      base::StrCat(subject, " not permitted to ", ToString(action), " to ", object.topic),
       base::reason::kNotPermitted,
-      {{"subject", caller.subject},
+      {{"subject", subject},
        {"action", std::string(ToString(action))},
        {"object", std::string(object.topic)}});
 }
@@ -167,12 +177,13 @@ void Access::NoteRefused(const Caller& caller, std::string_view action, const Ob
 
 bool Access::May(const Caller& caller, Action action, const Object& object) const {
   if (!enforced()) return true;
-  return !caller.subject.empty() && Decide(*Current(), caller, action, object, false).allowed;
+  return IsNamed(caller) && Decide(caller, action, object, false).allowed;
 }
 
 std::optional<std::string> Access::FindAllowed(const Caller& caller, Action action) const {
   if (May(caller, action, {})) return std::string(kNoTopic);
-  if (caller.subject.empty()) return std::nullopt;
+  if (!IsNamed(caller)) return std::nullopt;
+  if (acl_options_) return FindAllowedByAcls(caller, action);
   std::shared_ptr<const casbin::Enforcer> enforcer;
   std::shared_ptr<const std::set<std::string, std::less<>>> texts;
   {

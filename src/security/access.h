@@ -1,5 +1,5 @@
 // Access decisions for all protocols: subjects, objects and actions over the current Casbin
-// enforcer.
+// policy, or over the cluster's ACL rules.
 #pragma once
 
 #include <atomic>
@@ -15,7 +15,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
+#include "security/acl/acl_enforcer.h"
 #include "security/casbin/enforcer.h"
+#include "security/principals.h"
+#include "security/super_users.h"
 
 namespace cairn::security {
 
@@ -31,7 +34,8 @@ inline constexpr std::string_view kNoTopic = "*";
 // Who asks.
 struct Caller {
   std::string subject;  // the common name of a certificate; "": none was shown
-  std::string address;  // for the audit log
+  std::string address;  // "host:port"
+  Principals principals = nullptr;
 };
 
 // The object of a request.
@@ -44,6 +48,8 @@ struct Object {
   // For the audit log: an administrative operation, such as "DrainNode", and the user it changes.
   std::string_view operation = {};
   std::string_view user = {};
+  // The operation that ACL rules must allow, where it is not the usual one for the action.
+  AclOperation acl = AclOperation::kUnspecified;
 };
 
 // The audit log's action for a client or node whose certificate is refused at the handshake, or on
@@ -82,6 +88,21 @@ class Access {
   absl::Status Load(std::string_view model, const std::string& model_file, std::string_view policy,
                     const std::string& policy_file, std::string* misspelt = nullptr);
 
+  // Decides by ACL rules instead of a policy. Call it before any other function. With `anonymous`,
+  // a caller without a subject is kAnonymous. Until SetAcls, only super users are served.
+  struct AclOptions {
+    SuperUsers super_users;
+    bool anonymous = false;
+  };
+  void UseAcls(AclOptions options);
+  // Returns whether decisions may have changed.
+  bool SetAcls(const AclTable& table);
+  // Null unless ACL rules decide.
+  const AclOptions* acl_options() const { return acl_options_ ? &*acl_options_ : nullptr; }
+  bool admits_anonymous() const { return acl_options_ && acl_options_->anonymous; }
+  // True while ACL rules decide, but the node does not have them yet.
+  bool awaits_acls() const { return acl_options_ && !has_acls_.load(std::memory_order_acquire); }
+
   // Whether there is a policy.
   bool enforced() const { return version() != 0; }
   // Grows with each policy; 0 while there is none.
@@ -89,8 +110,8 @@ class Access {
 
   // Checks the caller's right, and tells the auditor. A caller with any right on a topic may also
   // describe it, unless a rule forbids that. Errors: UNAUTHENTICATED without a subject;
-  // PERMISSION_DENIED as "alice not permitted to produce to orders". Internal faults cause no other
-  // errors.
+  // PERMISSION_DENIED as "alice not permitted to produce to orders". UNAVAILABLE while
+  // awaits_acls(). Internal faults cause no other errors.
   absl::Status Check(const Caller& caller, Action action, const Object& object) const;
   // The same without a message, for lists that leave out the objects that the caller may not see.
   bool May(const Caller& caller, Action action, const Object& object) const;
@@ -122,8 +143,18 @@ class Access {
                      std::string_view object, Action action, bool words);
   static Verdict Decide(const casbin::Enforcer& enforcer, const Caller& caller, Action action,
                         const Object& object, bool words);
+  // By the policy or the ACL rules, for a caller that has a subject or needs none.
+  Verdict Decide(const Caller& caller, Action action, const Object& object, bool words) const;
+  bool IsNamed(const Caller& caller) const { return !caller.subject.empty() || admits_anonymous(); }
+
+  // ---- in access_acls.cc ----
+  Verdict DecideByAcls(const Caller& caller, Action action, const Object& object, bool words) const;
+  std::optional<std::string> FindAllowedByAcls(const Caller& caller, Action action) const;
 
   const Auditor auditor_;
+  std::optional<AclOptions> acl_options_;
+  AclEnforcer acls_;
+  std::atomic<bool> has_acls_{false};
   mutable base::Mutex mutex_;
   std::shared_ptr<const casbin::Enforcer> current_ CAIRN_GUARDED_BY(mutex_);
   // The texts in the rules of current_. Shared with the callers that search them.

@@ -20,7 +20,10 @@ absl::Status IdentityError(std::string_view why, std::string_view subject) {
 
 std::string RefusedSubject(const absl::Status& error) {
   const auto info = base::GetErrorInfo(error);
-  if (!info || info->reason != base::reason::kNoIdentity) return "";
+  if (!info ||
+      (info->reason != base::reason::kNoIdentity && info->reason != base::reason::kTokenExpired)) {
+    return "";
+  }
   const auto found = info->metadata.find(kSubject);
   return found == info->metadata.end() ? "" : found->second;
 }

@@ -299,6 +299,17 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "File containing the password of the admin user on this node, for the initial login. Requires "
      "--passwords. Reloaded when it changes",
      SetText<&C::admin_password_file>, ShowText<&C::admin_password_file>},
+    {"oidc_file", "FILE",
+     "Accept bearer tokens from the OpenID Connect issuers in this YAML file: SASL OAUTHBEARER for "
+     "Kafka clients, the authorization header for others. Requires TLS, except on loopback",
+     SetText<&C::oidc_file>, ShowText<&C::oidc_file>},
+    {"acl_rules", "",
+     "Authorize by the cluster's Kafka ACLs, and deny what no rule allows. Manage them with `cairn "
+     "acl` or Kafka tools",
+     SetBool<&C::acl_rules>, ShowBool<&C::acl_rules>},
+    {"super_users", "NAME,...",
+     "Users, or Group:NAME, that ACL rules and connection quotas do not apply to",
+     SetList<&C::super_users>, ShowList<&C::super_users>},
     {"acl_model_file", "FILE",
      "Casbin access control model. Requires --acl-policy-file (default: all operations are "
      "allowed)",

@@ -44,6 +44,25 @@ void AddSecurityMetrics(telemetry::Samples& samples, const SecurityFiles& files,
   samples.Add(Metric::kAuditFailures, counters.failures);
 }
 
+void AddQuotaMetrics(telemetry::Samples& samples, cluster::Tenants& tenants) {
+  using telemetry::Metric;
+  for (size_t i = 0; i < cluster::kQuotaKeyNames.size(); ++i) {
+    const auto key = static_cast<cluster::QuotaKey>(i);
+    if (IsRate(key)) {
+      samples.Add(Metric::kQuotaThrottled,
+                  static_cast<double>(tenants.counters().paused_ns(key)) / 1e9, {ToString(key)});
+    }
+    if (key >= cluster::QuotaKey::kControllerMutationRate) {
+      samples.Add(Metric::kQuotaRejections, tenants.counters().rejections(key), {ToString(key)});
+    }
+  }
+  for (const cluster::StorageQuotas::Usage& usage : tenants.Usage()) {
+    const std::string prefix = usage.entity.topics.value_or(usage.entity.groups.value_or("")) + "*";
+    samples.Add(Metric::kQuotaUsed, static_cast<double>(usage.used) / usage.limit,
+                {ToString(usage.key), prefix});
+  }
+}
+
 void AddTransactionMetrics(telemetry::Samples& samples,
                            const transactions::TransactionCounters& counters) {
   using telemetry::Metric;
@@ -71,6 +90,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
                                          sources.tls_refused->value());
         AddSecurityMetrics(samples, *sources.security, sources.audit);
         AddTransactionMetrics(samples, *sources.transactions);
+        AddQuotaMetrics(samples, sources.node->tenants());
         if (sources.logins != nullptr) sources.logins->AddTo(samples);
         monitoring::AddProcessMetrics(samples, start_ms);
         monitoring::AddLogMetrics(samples, *sources.logger);

@@ -48,6 +48,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Transaction", transactions::RequestCall::kMethod},
     {"ListTransactions", transactions::ListCall::kMethod},
     {"MonotonicClock", transactions::ClockCall::kMethod},
+    {"QuotaUsage", cluster::calls::QuotaUsage::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.

@@ -81,7 +81,9 @@ void Port::ServeHttp(Connection connection, std::string first_bytes) {
                      guards_.tls->Watch(*secured, security::PeerKind::kClient, identity);
                      const auto& peer = secured->peer();
                      std::string subject = peer ? peer->common_name : "";
-                     protocols_.http.Serve(std::move(secured), "", std::move(subject));
+                     security::Principals principals = peer ? peer->principals() : nullptr;
+                     protocols_.http.Serve(std::move(secured), "", std::move(subject),
+                                           std::move(principals));
                    });
 }
 

@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/text_file.h"
+#include "oidc/issuers.h"
 #include "security/casbin/limits.h"
 #include "security/identity_error.h"
 #include "security/users/password_file.h"
@@ -33,6 +34,8 @@ absl::StatusOr<std::shared_ptr<SecurityFiles>> SecurityFiles::Open(Dependencies 
   if (!given.admin_password_file.empty()) {
     files->users_.SetAdminPassword(files->taken_.admin_password);
   }
+  if (!given.oidc_file.empty()) CAIRN_RETURN_IF_ERROR(given.take_issuers(files->taken_.issuers));
+  if (given.acls) files->access_.UseAcls(*given.acls);
   std::optional<cluster::AccessPolicy> kept;
   if (!given.cluster_policy_file.empty()) {
     CAIRN_ASSIGN_OR_RETURN(kept, ReadPolicyCopy(*dependencies.fs, given.cluster_policy_file));
@@ -56,7 +59,8 @@ void SecurityFiles::Watch(std::function<void()> on_change) {
   dependencies_.executor->Post([self = shared_from_this(), on_change = std::move(on_change)] {
     self->on_change_ = on_change;
     const bool files = self->options_.tls.any() || !self->options_.model_file.empty() ||
-                       !self->options_.admin_password_file.empty();
+                       !self->options_.admin_password_file.empty() ||
+                       !self->options_.oidc_file.empty();
     if (files && !self->stopped_) self->LookLater();
   });
 }
@@ -103,6 +107,10 @@ absl::StatusOr<SecurityFiles::Texts> SecurityFiles::Read() const {
         texts.admin_password,
         security::ReadPasswordFile(*dependencies_.fs, options_.admin_password_file));
   }
+  if (!options_.oidc_file.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(texts.issuers, env::ReadTextFile(*dependencies_.fs, options_.oidc_file,
+                                                            oidc::kMaxIssuersFileBytes));
+  }
   if (options_.model_file.empty()) return texts;
   CAIRN_ASSIGN_OR_RETURN(texts.model, env::ReadTextFile(*dependencies_.fs, options_.model_file,
                                                         security::casbin::kMaxModelBytes));
@@ -135,6 +143,7 @@ void SecurityFiles::Take(Texts texts) {
   const uint64_t reloads = reloads_;
   if (!(taken_.tls == before.tls)) TakeTls(taken_);
   if (taken_.model != before.model || taken_.policy != before.policy) TakePolicy(taken_);
+  if (taken_.issuers != before.issuers) TakeIssuers(taken_);
   if (taken_.admin_password != before.admin_password) {
     users_.SetAdminPassword(taken_.admin_password);
     ++reloads_;
@@ -155,6 +164,21 @@ void SecurityFiles::TakeUsers(const security::UserTable& table) {
   });
 }
 
+void SecurityFiles::TakeAcls(const security::AclTable& table) {
+  if (!access_.SetAcls(table)) return;
+  dependencies_.executor->Post([self = shared_from_this()] {
+    if (self->on_change_) self->on_change_();
+  });
+}
+
+void SecurityFiles::TakeIssuers(const Texts& texts) {
+  const absl::Status taken = options_.take_issuers(texts.issuers);
+  if (!taken.ok()) return Failed("token issuers refused, the last good ones stay", taken);
+  ++reloads_;
+  dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
+                            "token issuers reloaded");
+}
+
 void SecurityFiles::EndOldPasswords() { NoteEnded(users_.EndChanged(), "password"); }
 
 void SecurityFiles::NoteLogin(const security::LoginAttempt& attempt,
@@ -162,14 +186,14 @@ void SecurityFiles::NoteLogin(const security::LoginAttempt& attempt,
   const security::Access::Auditor& auditor = options_.auditor;
   if (auditor.wants == nullptr || !auditor.wants(outcome.ok())) return;
   const security::Caller caller{.subject = attempt.user, .address = attempt.address};
-  auditor.record({.caller = caller,
-                  .action = security::kConnect,
-                  .object = security::kNoTopic,
-                  .operation = {},
-                  .allowed = outcome.ok(),
-                  .rule = outcome.ok()
-                              ? "allowed by a password"
-                              : base::StrCat("denied: ", base::StdView(outcome.message()))});
+  auditor.record(
+      {.caller = caller,
+       .action = security::kConnect,
+       .object = security::kNoTopic,
+       .operation = {},
+       .allowed = outcome.ok(),
+       .rule = outcome.ok() ? base::StrCat("allowed by a ", attempt.by_token ? "token" : "password")
+                            : base::StrCat("denied: ", base::StdView(outcome.message()))});
 }
 
 void SecurityFiles::EndUnbelieved() {

@@ -1,6 +1,6 @@
 // SecurityFiles: the files for authentication and access: certificates, authorities, revocation
-// lists, model and policy, the password of the user admin. They are read at the start, and again
-// when they change or on request.
+// lists, model and policy, the password of the user admin, the token issuers. They are read at the
+// start, and again when they change or on request.
 //
 // Files that do not fit together, or are broken, change nothing: the last good state stays. A file
 // that is being written looks broken, or short, for a moment. So a change is taken only when two
@@ -47,9 +47,13 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
     // "": only the files above count. Otherwise they hold until the cluster has a policy, which is
     // kept in this file between starts.
     std::string cluster_policy_file;
-    bool passwords = false;           // clients may log in with a password
+    bool passwords = false;           // clients may log in with a password or a token
     std::string admin_password_file;  // "": none
     security::Access::Auditor auditor;
+    std::optional<security::Access::AclOptions> acls;  // set: ACL rules decide, not a policy
+    std::string oidc_file;                             // "": none
+    // Takes the text of that file, or rejects it.
+    std::function<absl::Status(const std::string& text)> take_issuers;
   };
   // All dependencies outlive the files.
   struct Dependencies {
@@ -68,7 +72,8 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   const security::CurrentTls* tls() const { return tls_ ? &*tls_ : nullptr; }
   // nullptr when there is neither a policy to enforce nor a change to audit.
   const security::Access* access() const {
-    return options_.model_file.empty() && !options_.auditor.changes ? nullptr : &access_;
+    return options_.model_file.empty() && !options_.acls && !options_.auditor.changes ? nullptr
+                                                                                      : &access_;
   }
 
   // Null when passwords are off.
@@ -85,6 +90,8 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   // Takes the cluster's users. May be repeated. Ends the connections of users that were deleted, or
   // have another password. One thread at a time; needs Options::passwords.
   void TakeUsers(const security::UserTable& table);
+  // Takes the cluster's ACL rules. May be repeated. One thread at a time; needs Options::acls.
+  void TakeAcls(const security::AclTable& table);
   // Takes changed files at once, without waiting for a second check.
   void Reload();
   // `done` runs on the executor; on_change is not called any more from then on.
@@ -105,6 +112,7 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
     std::string model;
     std::string policy;
     std::string admin_password;
+    std::string issuers;
 
     friend bool operator==(const Texts&, const Texts&) = default;
   };
@@ -117,6 +125,7 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   void Take(Texts texts);
   void TakeTls(const Texts& texts);
   void TakePolicy(const Texts& texts);
+  void TakeIssuers(const Texts& texts);
   void WarnOfMisspelt(const std::string& misspelt);
   absl::Status LoadClusterPolicy(const cluster::AccessPolicy& policy);
   void Failed(std::string_view what, const absl::Status& why);

@@ -57,6 +57,7 @@ absl::Status Server::Impl::Start() {
                   {.node_name = node_name_, .version = CAIRN_VERSION});
   CAIRN_ASSIGN_OR_RETURN(auto membership, StartMembership());
   CAIRN_RETURN_IF_ERROR(OpenNode(std::move(membership)));
+  if (tokens_ != nullptr) tokens_->Start();
   if (!config_.archive.url.empty()) {
     CAIRN_ASSIGN_OR_RETURN(archive_, ServerArchive::Start(config_, *fs_, *node_, logger_));
   }
@@ -79,7 +80,7 @@ absl::Status Server::Impl::Start() {
                {"gossip_address", node_->membership().address()},
                {"node", node_name_},
                {"tls", IsTls()},
-               {"acl", !config_.acl_model_file.empty()},
+               {"acl", !config_.acl_model_file.empty() || config_.acl_rules},
                {"data_dir", config_.data_dir},
                {"shards", static_cast<int64_t>(shards_.size())},
                {"partitions", static_cast<int64_t>(node_->stats().partitions)},
@@ -108,6 +109,7 @@ void Server::Impl::Stop() {
     if (node_ != nullptr) node_->Stop();
     if (archive_ != nullptr) archive_->Drain();
     if (http_ != nullptr) http_->Stop();
+    if (tokens_ != nullptr) tokens_->Stop();
     if (logins_ != nullptr) logins_->Stop();
     exporter_.StopTracing();
     StopAndWait(audit_);
@@ -122,6 +124,7 @@ void Server::Impl::Reload(const ServerConfig& config) {
   if (audit_ != nullptr) audit_->Reopen();
   logger_.SetLevels(config.log_level);
   port_->SetLimits(LimitsOf(config));
+  max_connections_ = LimitsOf(config).total;
 }
 
 void Server::Impl::WaitWhenAlone() {

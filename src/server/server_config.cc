@@ -44,8 +44,16 @@ absl::Status ValidatePair(const security::TlsFiles& files, std::string_view flag
   return absl::OkStatus();
 }
 
-bool NamesClients(const ServerConfig& config) {
-  return config.passwords || !config.server_tls.authorities.empty();
+// Anybody who reads a token can use it.
+absl::Status ValidateTokens(const ServerConfig& config) {
+  if (config.oidc_file.empty() || !config.server_tls.certificate.empty()) return absl::OkStatus();
+  for (const std::string& address : {config.bind_addr, config.kafka_gateway_addr}) {
+    const auto bind = env::ParseHostPort(address);
+    if (!bind.ok() || env::IsLoopback(bind->host)) continue;
+    return absl::InvalidArgumentError(
+        "--oidc-file needs --server-tls-cert-file and -key-file, except on loopback");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ValidateSecurity(const ServerConfig& config) {
@@ -62,11 +70,16 @@ absl::Status ValidateSecurity(const ServerConfig& config) {
   if (!config.admin_password_file.empty() && !config.passwords) {
     return absl::InvalidArgumentError("--admin-password-file needs --passwords");
   }
+  if (config.acl_rules && (!config.acl_model_file.empty() || config.acl_from_cluster)) {
+    return absl::InvalidArgumentError(
+        "--acl-rules cannot be combined with --acl-model-file or --acl-from-cluster");
+  }
+  CAIRN_RETURN_IF_ERROR(ValidateTokens(config));
   if (config.acl_model_file.empty() != config.acl_policy_file.empty()) {
     return absl::InvalidArgumentError(
         "--acl-model-file and --acl-policy-file must be specified together");
   }
-  if (!config.acl_model_file.empty() && !NamesClients(config)) {
+  if (!config.acl_model_file.empty() && !config.names_clients()) {
     return absl::InvalidArgumentError(
         "--acl-policy-file needs --server-tls-ca-file or --passwords: without authentication, "
         "every request would be denied");
@@ -80,18 +93,20 @@ absl::Status ValidateSecurity(const ServerConfig& config) {
         "--acl-from-cluster needs --acl-model-file and --acl-policy-file, which apply until the "
         "cluster has a policy");
   }
-  if (!config.audit.path.empty() && config.acl_model_file.empty() && !config.passwords) {
+  if (!config.audit.path.empty() && config.acl_model_file.empty() && !config.has_logins() &&
+      !config.acl_rules) {
     return absl::InvalidArgumentError(
-        "--audit-log requires --acl-model-file and --acl-policy-file, or --passwords");
+        "--audit-log requires --acl-model-file and --acl-policy-file, or --passwords, --oidc-file "
+        "or --acl-rules");
   }
   return absl::OkStatus();
 }
 
 // What connections from other machines would need.
 std::string_view MissingSecurity(const ServerConfig& config) {
-  if (config.server_tls.certificate.empty() || !NamesClients(config)) {
-    return config.passwords ? "--server-tls-cert-file and -key-file"
-                            : "--server-tls-cert-file, -key-file and -ca-file";
+  if (config.server_tls.certificate.empty() || !config.names_clients()) {
+    return config.has_logins() ? "--server-tls-cert-file and -key-file"
+                               : "--server-tls-cert-file, -key-file and -ca-file";
   }
   if (config.peer_tls.authorities.empty()) return "--peer-tls-cert-file, -key-file and -ca-file";
   return "";

@@ -54,7 +54,10 @@ struct ServerConfig {
   // Casbin's; both or neither.
   std::string acl_model_file;
   std::string acl_policy_file;
-  bool acl_from_cluster = false;    // as soon as the cluster has a policy
+  bool acl_from_cluster = false;  // as soon as the cluster has a policy
+  bool acl_rules = false;         // instead of a model and a policy
+  std::vector<std::string> super_users = {"admin"};
+  std::string oidc_file;            // "": tokens are not accepted
   security::AuditLogOptions audit;  // path "": no audit log
   bool no_reflection = false;
   bool health_without_certificate = false;  // over HTTPS
@@ -96,6 +99,11 @@ struct ServerConfig {
   uint32_t compaction_rate_mib = 100;    // read and written a second; 0: as fast as the disk
   int32_t default_partitions = 1;
   broker::TopicSettings default_settings;
+
+  // Whether clients may log in, instead of presenting a certificate.
+  bool has_logins() const { return passwords || !oidc_file.empty(); }
+  // Whether every client has a name.
+  bool names_clients() const { return has_logins() || !server_tls.authorities.empty(); }
 };
 
 struct ConfigKey {

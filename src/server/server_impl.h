@@ -46,6 +46,7 @@
 #include "server/server_archive.h"
 #include "server/server_groups.h"
 #include "server/server_logins.h"
+#include "server/server_tokens.h"
 #include "telemetry/registry.h"
 
 namespace cairn::server {
@@ -72,7 +73,7 @@ class Server::Impl {
 
   bool IsTls() const { return !config_.server_tls.certificate.empty(); }
   bool IsPeerTls() const { return !config_.peer_tls.certificate.empty(); }
-  // Null without passwords.
+  // Null without passwords and tokens.
   std::shared_ptr<security::Logins> Logins() const {
     return logins_ == nullptr ? nullptr : logins_->logins();
   }
@@ -104,6 +105,8 @@ class Server::Impl {
   void StartPort(std::unique_ptr<env::Listener> listener,
                  std::unique_ptr<env::Listener> gateway_listener);
   port::ConnectionLimits LimitsOf(const ServerConfig& config) const;
+  // Applies the connection quotas, and keeps a few connections free for super users.
+  port::AdmitUser AdmitUser();
   // Hears of clients and nodes whose certificate is refused.
   std::function<void(const std::string& peer, const absl::Status& why)> TlsRefused();
 
@@ -125,6 +128,7 @@ class Server::Impl {
   monitoring::MetricsHistory history_{scrapes_, registry_, env::SystemClock()};
   const std::string node_name_;
   std::atomic<bool> serving_{false};
+  std::atomic<size_t> max_connections_{LimitsOf(config_).total};
   std::once_flag stopped_;
 
   // In the order of dependence: later members use earlier members.
@@ -141,7 +145,8 @@ class Server::Impl {
   env::EventLoop search_loop_{"cairn-search"};
   std::unique_ptr<security::AuditLog> audit_;
   std::shared_ptr<SecurityFiles> security_;  // shared with posted tasks
-  std::unique_ptr<ServerLogins> logins_;     // null: there are no passwords
+  std::unique_ptr<ServerTokens> tokens_;     // null: tokens are not accepted
+  std::unique_ptr<ServerLogins> logins_;     // null: there are neither passwords nor tokens
   std::unique_ptr<cluster::Node> node_;
   std::unique_ptr<ServerArchive> archive_;      // null: there is none
   env::EventLoop groups_loop_{"cairn-groups"};  // and the deadlines of calls by plain HTTP

@@ -6,7 +6,7 @@
 
 #include "base/strings.h"
 #include "env/posix.h"
-#include "security/users/basic.h"
+#include "security/users/authorization.h"
 #include "server/cpu_limit.h"
 
 namespace cairn::server {
@@ -23,7 +23,8 @@ constexpr std::array<std::string_view, 3> kResults = {"ok", "wrong", "refused"};
 
 }  // namespace
 
-ServerLogins::ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger)
+ServerLogins::ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger,
+                           bool passwords, security::TokenVerifier* tokens)
     : files_(std::move(files)),
       log_(logger, monitoring::LogModule::kSecurity, "a login was refused") {
   const size_t checks = std::clamp<size_t>(CpuLimit() / 2, 1, kMostChecks);
@@ -34,7 +35,9 @@ ServerLogins::ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Log
                                      .clock = &env::SystemClock(),
                                      .random = &env::SystemRandom(),
                                      .timers = &*timers_,
-                                     .workers = &*workers_},
+                                     .workers = &*workers_,
+                                     .passwords = passwords,
+                                     .tokens = tokens},
       [this](const security::LoginAttempt& attempt, const absl::Status& outcome) {
         Note(attempt, outcome);
       });
@@ -52,14 +55,15 @@ http::HttpServer::LogIn ServerLogins::ForHttp() const {
                             absl::AnyInvocable<void(absl::StatusOr<http::Request>)> done) {
     const std::string header(request.Header("authorization"));
     const std::string address = request.address;
-    security::CheckBasic(logins, security::LoginProtocol::kHttp, address, header,
-                         [request = std::move(request),
-                          done = std::move(done)](absl::StatusOr<security::Login> login) mutable {
-                           if (!login.ok()) return done(login.status());
-                           request.subject = std::move(login->user);
-                           request.password_changed = login->changed;
-                           done(std::move(request));
-                         });
+    security::CheckAuthorization(logins, security::LoginProtocol::kHttp, address, header,
+                                 [request = std::move(request), done = std::move(done)](
+                                     absl::StatusOr<security::Login> login) mutable {
+                                   if (!login.ok()) return done(login.status());
+                                   request.subject = std::move(login->user);
+                                   request.password_changed = login->changed;
+                                   request.principals = std::move(login->principals);
+                                   done(std::move(request));
+                                 });
   };
 }
 

@@ -24,7 +24,8 @@ namespace cairn::server {
 class ServerLogins {
  public:
   // The referents outlive it. `files` has users.
-  ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger);
+  ServerLogins(std::shared_ptr<SecurityFiles> files, monitoring::Logger& logger, bool passwords,
+               security::TokenVerifier* tokens);
   // As Stop.
   ~ServerLogins() { Stop(); }
 

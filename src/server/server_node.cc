@@ -52,8 +52,17 @@ absl::Status Server::Impl::OpenSecurity() {
                  .peer = config_.peer_tls,
                  .nodes = {.names = config_.peer_names},
                  .http_without_certificate = config_.health_without_certificate,
-                 .passwords = config_.passwords};
-  options.passwords = config_.passwords;
+                 .passwords = config_.has_logins()};
+  options.passwords = config_.has_logins();
+  if (config_.acl_rules) {
+    options.acls = {.super_users = security::SuperUsers(config_.super_users),
+                    .anonymous = !config_.names_clients()};
+  }
+  if (!config_.oidc_file.empty()) {
+    tokens_ = std::make_unique<ServerTokens>(config_, *fs_, logger_);
+    options.oidc_file = config_.oidc_file;
+    options.take_issuers = std::bind_front(&ServerTokens::TakeIssuers, tokens_.get());
+  }
   options.admin_password_file = config_.admin_password_file;
   options.model_file = config_.acl_model_file;
   options.policy_file = config_.acl_policy_file;
@@ -68,7 +77,10 @@ absl::Status Server::Impl::OpenSecurity() {
       SecurityFiles::Open(
           {.fs = fs_.get(), .clock = &env::SystemClock(), .executor = &files_, .logger = &logger_},
           std::move(options)));
-  if (config_.passwords) logins_ = std::make_unique<ServerLogins>(security_, logger_);
+  if (config_.has_logins()) {
+    logins_ = std::make_unique<ServerLogins>(security_, logger_, config_.passwords,
+                                             tokens_ == nullptr ? nullptr : tokens_->verifier());
+  }
   dialer_ = std::make_unique<consensus::PlainDialer>(network_);
   if (IsPeerTls()) {
     dialer_ = std::make_unique<SecureDialer>(network_, network_, *security_->tls(),
@@ -127,7 +139,9 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
       security->TakeClusterPolicy(policy);
     };
   }
-  if (config_.passwords) {
+  if (config_.acl_rules)
+    dependencies.on_acls = std::bind_front(&SecurityFiles::TakeAcls, security_);
+  if (config_.has_logins()) {
     dependencies.on_users = [security = security_](const security::UserTable& users) {
       security->TakeUsers(users);
     };

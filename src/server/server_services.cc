@@ -8,6 +8,7 @@
 #include "decoding/schema_registry.h"
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"
+#include "rpc/call_throttle.h"
 #include "rpc/limits.h"
 #include "server/cpu_limit.h"
 #include "server/membership_options.h"
@@ -21,6 +22,23 @@ std::function<void(const std::string& peer, const absl::Status& why)> Server::Im
   return [this](const std::string& peer, const absl::Status& why) {
     tls_refusals_.Tell(peer, why);
     security_->NoteRefused(peer, why);
+  };
+}
+
+port::AdmitUser Server::Impl::AdmitUser() {
+  return [this, super_users = security::SuperUsers(config_.super_users)](
+             const std::string& subject,
+             const security::Principals& principals) -> absl::StatusOr<std::shared_ptr<void>> {
+    constexpr size_t kMaxReserved = 8;
+    const std::string user = subject.empty() ? security::kAnonymous : subject;
+    if (super_users.Contains(user, principals)) return nullptr;
+    const size_t limit = max_connections_;
+    if (config_.acl_rules &&
+        port_->counters().connections > limit - std::min(kMaxReserved, limit / 10)) {
+      return absl::ResourceExhaustedError(base::StrCat(
+          "no connection is free for user ", user, ": the last ones are reserved for super users"));
+    }
+    return node_->tenants().client_quotas().Connect(user);
   };
 }
 
@@ -57,7 +75,9 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
                            std::string_view why) { rpc_log_.OnConnectionRejected(peer, why); },
       .on_request_refused = [this](std::string_view peer,
                                    std::string_view why) { refusals_.Tell(peer, why); },
-      .on_unbelieved = TlsRefused()};
+      .on_unbelieved = TlsRefused(),
+      .throttle = rpc::ThrottleBy(node_->tenants().client_quotas()),
+      .admit_user = AdmitUser()};
   if (logins_ != nullptr) {
     application.log_in = [this](std::string_view authorization, const std::string& address,
                                 std::function<void(std::shared_ptr<const rpc::Caller>)> done) {
@@ -95,15 +115,17 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
   options.workers = std::max(2u, CpuLimit());
   options.guards = {.access = security_->access(),
                     .tls = IsTls() ? security_->tls() : nullptr,
-                    .logins = Logins()};
+                    .logins = Logins(),
+                    .admit_user = AdmitUser()};
   options.auto_create = !config_.no_kafka_auto_create;
   options.on_tls_refused = TlsRefused();
   options.on_http = [this](std::unique_ptr<env::Connection> socket, env::EventLoop& loop,
-                           std::string received, std::string subject) {
+                           std::string received, std::string subject,
+                           security::Principals principals) {
     auto far = std::make_unique<port::FarConnection>(std::move(socket), loop, network_);
     network_.Post([this, far = std::move(far), received = std::move(received),
-                   subject = std::move(subject)]() mutable {
-      http_->Serve(std::move(far), std::move(received), std::move(subject));
+                   subject = std::move(subject), principals = std::move(principals)]() mutable {
+      http_->Serve(std::move(far), std::move(received), std::move(subject), std::move(principals));
     });
   };
   return std::make_unique<kafka_rpc::KafkaServer>(*node_, groups_->coordinators(),
@@ -140,7 +162,9 @@ void Server::Impl::StartHttp() {
       .node_name = node_name_,
       .own_hosts = own_hosts,
       .record_schemas = {.folder = config_.record_schemas,
-                         .registry = decoding::SchemaRegistry::Open(config_.schema_registry)}});
+                         .registry = decoding::SchemaRegistry::Open(config_.schema_registry)},
+      .single_sign_on =
+          [this] { return tokens_ == nullptr ? std::nullopt : tokens_->SingleSignOn(); }});
   console_->AddTo(routes);
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },
@@ -160,7 +184,9 @@ void Server::Impl::StartHttp() {
   http_ = std::make_unique<http::HttpServer>(
       network_, std::move(routes), http::HttpLimits{},
       [this](std::string_view peer, std::string_view why) { refusals_.Tell(peer, why); },
-      logins_ == nullptr ? nullptr : logins_->ForHttp());
+      logins_ == nullptr ? nullptr : logins_->ForHttp(),
+      http::HttpServer::Users{.challenge = config_.passwords ? "" : "Bearer realm=\"cairn\"",
+                              .admit = AdmitUser()});
 }
 
 MetricSources Server::Impl::Sources() {

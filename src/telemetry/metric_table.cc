@@ -24,6 +24,8 @@ constexpr Names<1> kTransactionOutcome = {"outcome"};
 constexpr Names<1> kProtocol = {"protocol"};
 constexpr Names<2> kProtocolAndResult = {"protocol", "result"};
 constexpr Names<1> kOutcome = {"outcome"};
+constexpr Names<1> kQuota = {"quota"};
+constexpr Names<2> kQuotaAndPrefix = {"quota", "prefix"};
 constexpr Names<1> kDirection = {"direction"};
 constexpr Names<1> kOperation = {"operation"};
 constexpr Names<2> kOperationAndOutcome = {"operation", "outcome"};
@@ -244,9 +246,17 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
     {Metric::kPolicyVersion, "cairn_policy_version", kGauge, "policy",
      "Number of policies loaded since startup; 0 if there is no policy"},
     {Metric::kLogins, "cairn_logins_total", kCounter, "login",
-     "Password logins, by protocol and result: ok, wrong, or refused (rate-limited). Logins with "
+     "Password and token logins, by protocol and result: ok, wrong, or refused (rate-limited). "
+     "Logins with "
      "cached credentials are not counted",
      kProtocolAndResult},
+    {Metric::kQuotaThrottled, "cairn_quota_throttled_seconds_total", kCounter, "second",
+     "Time for which rate quotas have paused clients", kQuota},
+    {Metric::kQuotaRejections, "cairn_quota_rejections_total", kCounter, "rejection",
+     "Batches, topics, groups and connections that a quota has rejected", kQuota},
+    {Metric::kQuotaUsed, "cairn_quota_used_ratio", kGauge, "ratio",
+     "Used part of a quota on a prefix of topics or groups, in the whole cluster; 1 is the limit",
+     kQuotaAndPrefix},
     {Metric::kSecurityReloads, "cairn_security_reloads_total", kCounter, "reload",
      "Successful reloads of certificates and policies"},
     {Metric::kSecurityReloadFailures, "cairn_security_reload_failures_total", kCounter, "failure",

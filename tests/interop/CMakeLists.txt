@@ -35,3 +35,6 @@ cairn_script_test(interop/casbin-decides-as-we-do
   COMMAND tests/interop/run-casbin $<TARGET_FILE:casbin_agent> ${CMAKE_BINARY_DIR}/interop-casbin LABELS interop TIMEOUT 300)
 cairn_script_test(interop/balancing-in-the-console
   COMMAND tests/interop/run console_balance_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
+cairn_script_test(interop/tokens-of-an-oidc-provider
+  COMMAND tests/interop/run oidc_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 600)
+set_tests_properties(interop/tokens-of-an-oidc-provider PROPERTIES PROCESSORS ${all_slots})

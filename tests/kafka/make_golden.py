@@ -65,6 +65,7 @@ VERSIONS = {
     "DescribeClientQuotas": (admin, 0, 1),
     "DescribeUserScramCredentials": (admin, 0, 0),
     "AlterUserScramCredentials": (admin, 0, 0),
+    "AlterClientQuotas": (admin, 0, 1),
 }
 
 # Kafka's names that cairn has others for; the rest differ in spelling only.
@@ -175,6 +176,7 @@ API_NAMES = {
     "IncrementalAlterConfigs": {"Responses": "results"},
     "SaslAuthenticate": {"AuthBytes": "token", "SessionLifetimeMs": "lifetime_ms"},
     "DescribeClientQuotas": {"EntityType": "type", "EntityName": "name"},
+    "AlterClientQuotas": {"EntityType": "type", "EntityName": "name"},
     "DescribeUserScramCredentials": {"CredentialInfos": "credentials"},
 }
 

@@ -38,6 +38,9 @@ void KafkaSettings::Set(const ClientFlags& client) {
   Set("client.id", "cairn");
   const TlsFiles& tls = client.tls;
   const bool is_tls = !tls.ca_file.empty() || !tls.cert_file.empty();
+  if (!client.token_file.empty() || !client.token_command.empty()) {
+    status_.Update(absl::InvalidArgumentError("the Kafka benchmarks do not support tokens"));
+  }
   if (!client.user.empty()) {
     const auto password = PasswordOf(client);
     status_.Update(password.status());

@@ -1,4 +1,5 @@
-// cairn acl: checks a model and a policy, and manages the cluster's policy.
+// cairn acl: checks permissions, and manages the cluster's policy. acl_rule_commands.cc has the
+// commands for ACL rules.
 
 #include <CLI/CLI.hpp>
 #include <iostream>
@@ -9,8 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "apps/acl_rules.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
+#include "apps/commands/acl_rule_commands.h"
 #include "apps/kafka_acls.h"
 #include "apps/number_flag.h"
 #include "apps/policy_check.h"
@@ -18,10 +21,13 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "base/text_encoding.h"
 #include "env/files.h"
+#include "env/host_port.h"
 #include "env/posix.h"
 #include "env/text_file.h"
 #include "security/access.h"
+#include "security/casbin/ip_address.h"
 #include "security/casbin/limits.h"
 
 namespace cairn::apps {
@@ -39,6 +45,9 @@ struct AclFlags {
   std::string model;  // files
   std::string policy;
   std::optional<uint64_t> expected_version;
+  std::string host = "0.0.0.0";
+  std::vector<std::string> principals;
+  bool apply = false;
   ClientFlags client;
 };
 
@@ -54,11 +63,15 @@ absl::StatusOr<PolicyTexts> ReadTexts(const AclFlags& flags) {
   return texts;
 }
 
-// The texts of the named files, or the cluster's texts when no files are named.
-absl::StatusOr<PolicyTexts> FindTexts(const AclFlags& flags) {
-  if (!flags.model.empty()) return ReadTexts(flags);
-  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
-  CAIRN_ASSIGN_OR_RETURN(AccessPolicyInfo info, Admin(std::move(client)).GetAccessPolicy());
+// A node of an earlier release does not know the call, and has no rules.
+absl::StatusOr<AclsInfo> FindAcls(Admin& admin) {
+  auto info = admin.ListAcls();
+  if (absl::IsUnimplemented(info.status())) return AclsInfo();
+  return info;
+}
+
+absl::StatusOr<PolicyTexts> FindTexts(Admin& admin) {
+  CAIRN_ASSIGN_OR_RETURN(AccessPolicyInfo info, admin.GetAccessPolicy());
   if (info.version == 0) {
     return absl::NotFoundError(
         "the cluster has no policy; set one with `cairn acl set`, or specify files with --model "
@@ -71,12 +84,33 @@ absl::StatusOr<PolicyTexts> FindTexts(const AclFlags& flags) {
                      .followed = true};
 }
 
+// By the named files, or else by the cluster's ACL rules or policy.
+absl::StatusOr<PolicyAnswer> Decide(const AclFlags& flags) {
+  const security::Action action = *security::ParseAction(flags.action);
+  if (!flags.model.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, ReadTexts(flags));
+    return AskPolicy(texts, flags.subject, flags.object, action);
+  }
+  if (!security::casbin::ParseIp(flags.host))
+    return absl::InvalidArgumentError("--host must be an IP address");
+  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
+  Admin admin(std::move(client));
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, FindAcls(admin));
+  if (acls.in_use) {
+    return AskAcls(
+        acls,
+        {.subject = flags.subject,
+         .address = env::FormatHostPort(flags.host, 1),
+         .principals = std::make_shared<const std::vector<std::string>>(flags.principals)},
+        flags.object, action);
+  }
+  CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, FindTexts(admin));
+  return AskPolicy(texts, flags.subject, flags.object, action);
+}
+
 // Whether a server with this model and policy would allow it; prints why.
 absl::StatusOr<bool> Check(const AclFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, FindTexts(flags));
-  CAIRN_ASSIGN_OR_RETURN(
-      const PolicyAnswer answer,
-      AskPolicy(texts, flags.subject, flags.object, *security::ParseAction(flags.action)));
+  CAIRN_ASSIGN_OR_RETURN(const PolicyAnswer answer, Decide(flags));
   if (flags.client.output == OutputFormat::kJson) {
     Json json = {{"allowed", answer.allowed}, {"why", answer.why}};
     if (!answer.warning.empty()) json["warning"] = answer.warning;
@@ -88,13 +122,26 @@ absl::StatusOr<bool> Check(const AclFlags& flags) {
   return answer.allowed;
 }
 
+// The built-in model and the rows that the rules become. It has no version.
+absl::StatusOr<AccessPolicyInfo> PolicyOfAcls(const AclsInfo& acls) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<security::AclRule> rules, FromApi(acls.acls));
+  AccessPolicyInfo info{.model = std::string(security::AclModel()), .in_use = true};
+  for (const security::AclRule& rule : rules) {
+    for (const std::string& row : security::PolicyRowsOf(rule)) info.policy += row + "\n";
+  }
+  return info;
+}
+
 absl::Status Get(Admin& admin, const AclFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo info, admin.GetAccessPolicy());
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, FindAcls(admin));
+  CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo info,
+                         acls.in_use ? PolicyOfAcls(acls) : admin.GetAccessPolicy());
+  const bool exists = acls.in_use || info.version != 0;
   const auto fs = env::NewPosixFileSystem();
-  if (info.version != 0 && !flags.model.empty()) {
+  if (exists && !flags.model.empty()) {
     CAIRN_RETURN_IF_ERROR(env::ReplaceFile(*fs, flags.model, info.model));
   }
-  if (info.version != 0 && !flags.policy.empty()) {
+  if (exists && !flags.policy.empty()) {
     CAIRN_RETURN_IF_ERROR(env::ReplaceFile(*fs, flags.policy, info.policy));
   }
   if (flags.client.output == OutputFormat::kJson) {
@@ -105,11 +152,15 @@ absl::Status Get(Admin& admin, const AclFlags& flags) {
            {"in_use", info.in_use}});
     return absl::OkStatus();
   }
-  if (info.version == 0) {
+  if (!exists) {
     std::cout << "the cluster has no policy: each node uses its own policy files\n";
     return absl::OkStatus();
   }
-  std::cout << "version " << info.version << ", set " << Rfc3339(info.set_ms) << '\n';
+  if (acls.in_use) {
+    std::cout << "generated from the ACL rules; see `cairn acl list`\n";
+  } else {
+    std::cout << "version " << info.version << ", set " << Rfc3339(info.set_ms) << '\n';
+  }
   if (!info.in_use) std::cout << kNotInUse << '\n';
   if (flags.model.empty()) std::cout << "\nmodel:\n" << info.model;
   if (flags.policy.empty()) std::cout << "\npolicy:\n" << info.policy;
@@ -130,11 +181,11 @@ absl::Status Set(Admin& admin, const AclFlags& flags) {
 }
 
 void AddCheck(CLI::App& acl, Chosen& chosen) {
-  CLI::App* check =
-      acl.add_subcommand("check",
-                         "Check whether the policy allows an action, and show the deciding rule. "
-                         "With --model and --policy, checks local files instead of the cluster's "
-                         "policy. Exits with status 3 if the action is denied");
+  CLI::App* check = acl.add_subcommand(
+      "check",
+      "Check whether the ACL rules or the policy allow an action, and show the deciding rule. "
+      "With --model and --policy, checks local files instead of the cluster's "
+      "policy. Exits with status 3 if the action is denied");
   auto flags = std::make_shared<AclFlags>();
   const auto names = security::ActionNames();
   check->add_option("SUBJECT", flags->subject, "User name, or common name of a client certificate")
@@ -150,6 +201,14 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
       check->add_option("--model", flags->model, "Casbin model file")->type_name("FILE");
   CLI::Option* policy =
       check->add_option("--policy", flags->policy, "Casbin policy file")->type_name("FILE");
+  check->add_option("--host", flags->host, "The client's IP address, for ACL rules")
+      ->type_name("ADDRESS");
+  check
+      ->add_option(
+          "--principal", flags->principals,
+          "Another principal of the client, such as Group:NAME, for ACL rules. May be repeated")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
   model->needs(policy);
   policy->needs(model);
   AddClientFlags(*check, flags->client);
@@ -160,14 +219,30 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
   });
 }
 
-// Prints Kafka's rules as rows of a policy. Rules that cannot be converted go to stderr.
-absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
+absl::StatusOr<std::string> ReadKafkaList(const AclFlags& flags) {
   std::string list;
   if (flags.policy.empty()) {
     list.assign(std::istreambuf_iterator<char>(std::cin), {});
   } else {
     CAIRN_ASSIGN_OR_RETURN(list, env::ReadFile(*env::NewPosixFileSystem(), flags.policy,
                                                security::casbin::kMaxPolicyBytes));
+  }
+  return base::DecodeText(std::move(list));
+}
+
+absl::Status ApplyKafkaList(const std::string& list, const ClientFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<security::AclRule> rules, ReadKafkaAcls(list));
+  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags));
+  Admin admin(std::move(client));
+  return AddAclRules(admin, rules, flags.output);
+}
+
+// Prints Kafka's rules as rows of a policy. Rules that cannot be converted go to stderr.
+absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string list, ReadKafkaList(flags));
+  if (flags.apply) {
+    CAIRN_RETURN_IF_ERROR(ApplyKafkaList(list, flags.client));
+    return true;
   }
   const TranslatedAcls translated = TranslateKafkaAcls(list);
   if (flags.client.output == OutputFormat::kJson) {
@@ -189,7 +264,10 @@ void AddFromKafka(CLI::App& acl, Chosen& chosen) {
   auto flags = std::make_shared<AclFlags>();
   from_kafka->add_option("FILE", flags->policy,
                          "File containing the output of kafka-acls (default: stdin)");
-  AddOutputFlag(*from_kafka, flags->client.output);
+  from_kafka->add_flag(
+      "--apply", flags->apply,
+      "Add the ACLs to the cluster's ACL rules, unchanged, instead of converting them");
+  AddClientFlags(*from_kafka, flags->client);
   OnChosen(*from_kafka, chosen, flags->client.output, [&chosen, flags] {
     const absl::StatusOr<bool> whole = FromKafka(*flags);
     if (!whole.ok()) return Fail(chosen, whole.status());
@@ -200,8 +278,10 @@ void AddFromKafka(CLI::App& acl, Chosen& chosen) {
 }  // namespace
 
 void AddAclCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* acl = app.add_subcommand("acl", "Show, check and set the access control policy (ACLs)");
+  CLI::App* acl =
+      app.add_subcommand("acl", "Manage and check permissions: ACL rules, or a Casbin policy");
   acl->require_subcommand(1);
+  AddAclRuleCommands(*acl, chosen);
   AddCheck(*acl, chosen);
   AddFromKafka(*acl, chosen);
 

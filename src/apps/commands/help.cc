@@ -39,6 +39,15 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
     {"mirror run",
      "cairn mirror run --from kafka-1:9092 orders 'billing.*'\n"
      "cairn mirror run --from kafka-1:9093 --from-tls --from-user mirror --from-password-file pw"},
+    {"acl allow",
+     "cairn acl allow shop all --topics 'shop-*' --groups 'shop-*'\n"
+     "cairn acl allow Group:analysts read --topics shop-orders"},
+    {"acl deny", "cairn acl deny '*' write --topics shop-ledger --host 10.2.0.0/16"},
+    {"acl remove", "cairn acl remove allow shop all --groups 'shop-*'"},
+    {"quota set",
+     "cairn quota set --user bulk --produce-rate 10MB --connections 100\n"
+     "cairn quota set --topics 'bulk-*' --stored-bytes 500GB --partitions 200\n"
+     "cairn quota set --groups 'bulk-*' --group-bytes 16MB"},
     {"profile set",
      "cairn profile set prod --addr node-1:8400,node-2:8400 --tls-ca-file ca.pem --user alice\n"
      "cairn topic list --profile prod"},

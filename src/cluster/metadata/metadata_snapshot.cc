@@ -10,8 +10,8 @@
 namespace cairn::cluster {
 namespace {
 
-// kMaxPartitionsPerCluster at about 300 bytes each, plus a margin.
-constexpr uint64_t kMaxSnapshotBytes = 64 << 20;
+// kMaxPartitionsPerCluster at about 300 bytes each, the ACL rules and the quotas, plus a margin.
+constexpr uint64_t kMaxSnapshotBytes = 96 << 20;
 
 }  // namespace
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
@@ -57,6 +58,9 @@ void Commands::Run(Command command, Done done) {
   core_.peers.CallLeader<calls::RunCommand>(
       kControllerGroup, std::move(command),
       [this, then = std::move(done)](const absl::StatusOr<CommandResponse>& response) mutable {
+        if (base::HasReason(response.status(), base::reason::kQuotaExceeded)) {
+          core_.quota_counters.AddRejection(QuotaKey::kPartitions);
+        }
         if (!response.ok()) return then(response.status());
         // The next request to this node has to see the change.
         core_.controller->WhenApplied(

@@ -84,7 +84,11 @@ absl::Status Node::Start() {
                               NodeId leader) { leadership_.OnGroupLeader(group, leader); },
           .on_closed = [this](GroupId group,
                               const absl::Status& why) { OnGroupClosed(group, why); },
-          .tracer = core_.dependencies.tracer},
+          .tracer = core_.dependencies.tracer,
+          .admit_append =
+              [this](std::string_view topic, uint64_t bytes) {
+                return tenants_.storage_quotas().AdmitAppend(topic, bytes);
+              }},
       core_.options.broker, core_.options.timeouts);
   core_.disk_watch = std::make_shared<DiskWatch>(DiskWatch::Dependencies{
       .fs = core_.dependencies.fs,
@@ -252,6 +256,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
           [this] {
             shortage_teller_.LookAtDisk();
             core_.clock_watch->Look(core_.metadata()->metadata);
+            tenants_.Look();
             shortage_teller_.TellShortage();
             repair_desk_.Look();
             core_.compactor->Look(core_.metadata()->metadata,
@@ -322,6 +327,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   if (!view->metadata.cluster_id.is_nil() && core_.dependencies.on_users) {
     core_.dependencies.on_users(view->metadata.users);
   }
+  tenants_.Follow(view->metadata);
   standing_.DescribeSelf(view->metadata);
   if (UsesTransactions(view->metadata)) RequireTransactions();
   core_.arranger->Follow(view);

@@ -30,6 +30,7 @@
 #include "cluster/node/reports.h"
 #include "cluster/node/shortage_teller.h"
 #include "cluster/node/standing.h"
+#include "cluster/node/tenants.h"
 #include "cluster/node/topics.h"
 
 namespace cairn::cluster {
@@ -71,6 +72,7 @@ class Node final : public broker::Broker {
   Leadership& leadership() { return leadership_; }
   Reassignments& reassignments() { return reassignments_; }
   Standing& standing() { return standing_; }
+  Tenants& tenants() { return tenants_; }
   ClockDesk& clock_desk() { return clock_desk_; }
   const HealthCheck& health() const { return health_; }
   broker::ReplicaHost& host() { return *core_.host; }
@@ -131,6 +133,13 @@ class Node final : public broker::Broker {
   // Nil until the node is a member. Available before the metadata.
   base::Uuid cluster_id() const { return core_.cluster_id(); }
   bool ended() const { return core_.ended; }
+  bool informed() const { return core_.controller->informed(); }  // see Controller
+  // 0 for an unknown topic.
+  int32_t PartitionCountOf(std::string_view name) const {
+    const auto view = metadata();
+    const Topic* const topic = view->metadata.FindTopic(name);
+    return topic == nullptr ? 0 : static_cast<int32_t>(topic->partitions.size());
+  }
   NodeId LeaderOf(GroupId group) const { return core_.LeaderOf(group); }
   GroupLeadership LeadershipOf(GroupId group) const { return core_.LeadershipOf(group); }
   std::string AddressOf(NodeId node) const { return core_.AddressOf(node); }
@@ -198,7 +207,8 @@ class Node final : public broker::Broker {
   Joining joining_;
   PeerHandler peer_handler_{core_, joining_, standing_};
   HealthCheck health_{core_};
-  ShortageTeller shortage_teller_{core_};
+  Tenants tenants_{core_, commands_};
+  ShortageTeller shortage_teller_{core_, tenants_};
   Reports reports_{core_, standing_};
   ClockDesk clock_desk_{core_};
   RepairDesk repair_desk_;

@@ -18,6 +18,7 @@
 #include "cluster/peers/answering_nodes.h"
 #include "cluster/peers/peer_addresses.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/quota/quota_counters.h"
 #include "cluster/replicas/lag_table.h"
 #include "cluster/replicas/leader_table.h"
 #include "cluster/upkeep/disk_watch.h"
@@ -148,6 +149,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   PeerAddresses addresses;
   AnsweringNodes answering;
   Shortages shortages;
+  QuotaCounters quota_counters;
   std::shared_ptr<DiskWatch> disk_watch;
   std::vector<GroupId> held;  // the replicas that were on the disk at the start
 

@@ -75,6 +75,8 @@ struct NodeDependencies {
   std::function<void(const AccessPolicy&)> on_access_policy = {};
   // Gets the cluster's users in the same way.
   std::function<void(const security::UserTable&)> on_users = {};
+  // Gets the cluster's ACL rules in the same way, and every second, once they are up to date.
+  std::function<void(const security::AclTable&)> on_acls = {};
   telemetry::Tracer* tracer = nullptr;  // thread-safe; null: nothing is traced
   // See broker::ReplicaHost.
   std::vector<env::Executor*> openers = {};

@@ -44,7 +44,8 @@ std::string TransactionTrouble(const NodeCore& core) {
 
 }  // namespace
 
-ShortageTeller::ShortageTeller(NodeCore& core) : core_(core) {
+ShortageTeller::ShortageTeller(NodeCore& core, const Tenants& tenants)
+    : core_(core), tenants_(tenants) {
   core.peers.Serve<calls::Shortage>([this](NodeId from, std::string shortage, auto respond) {
     core_.shortages.Take(from, std::move(shortage), core_.NowMs());
     respond(absl::OkStatus());
@@ -71,7 +72,10 @@ void ShortageTeller::LookAtDisk() {
 
 // Tells every other node, because operators may ask any node about the cluster.
 void ShortageTeller::TellShortage() {
-  const std::string words = Shortage();
+  std::string words = Shortage();
+  if (const std::string quotas = tenants_.Trouble(); !quotas.empty()) {
+    words += base::StrCat(words.empty() ? "" : "\n", quotas);
+  }
   if (words.empty() && !std::exchange(told_shortage_, false)) return;
   told_shortage_ = !words.empty();
   core_.shortages.Take(core_.id(), words, core_.NowMs());

@@ -7,12 +7,13 @@
 #include <string>
 
 #include "cluster/node/node_core.h"
+#include "cluster/node/tenants.h"
 
 namespace cairn::cluster {
 
 class ShortageTeller {
  public:
-  explicit ShortageTeller(NodeCore& core);
+  ShortageTeller(NodeCore& core, const Tenants& tenants);
 
   // Call both functions every second.
   void LookAtDisk();
@@ -22,6 +23,7 @@ class ShortageTeller {
   std::string Shortage() const;
 
   NodeCore& core_;
+  const Tenants& tenants_;
   bool told_shortage_ = false;
 };
 

@@ -130,7 +130,7 @@ void Standing::CheckClusterToJoin() {
 // True if no other node ever joined and no client has stored anything.
 bool Standing::IsUnused(const Metadata& metadata) const {
   if (metadata.nodes.size() != 1 || metadata.access_policy.version != 0 ||
-      metadata.users.changes != 0) {
+      metadata.users.changes != 0 || metadata.acls.rules != 0 || !metadata.quotas.empty()) {
     return false;
   }
   const Topic* topic = metadata.FindTopic(broker::kDefaultTopic);

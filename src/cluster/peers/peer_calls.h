@@ -16,6 +16,7 @@
 #include "cluster/plan/group_report.h"
 #include "cluster/plan/reach_report.h"
 #include "cluster/plan/room_report.h"
+#include "cluster/quota/usage_report.h"
 #include "cluster/reads/read_codec.h"
 #include "cluster/replicas/clean_report.h"
 #include "cluster/replicas/entries_codec.h"
@@ -90,6 +91,8 @@ using ProduceTransactional =
 // As Read, with the ends of a log that has transactions.
 using ReadWithEnds =
     PeerCall<27, ReadRequest, Legacy<ReadAnswer, EncodeWithEnds, DecodeReadAnswerWithEnds>, 10'000>;
+// What the sender stores under the prefixes that have quotas, to all nodes.
+using QuotaUsage = PeerCall<31, UsageReport, NoPayload, 5'000>;
 // Methods 40 to 42 are declared in transactions/transaction_calls.h.
 
 }  // namespace cairn::cluster::calls

@@ -66,7 +66,8 @@ absl::Status CheckTime(int64_t time_ms) {
   return absl::InvalidArgumentError(base::StrCat("time_ms is ", time_ms));
 }
 
-absl::Status CheckRoom(const Metadata& metadata, size_t new_partitions) {
+absl::Status CheckRoom(const Metadata& metadata, std::string_view topic, size_t new_partitions) {
+  CAIRN_RETURN_IF_ERROR(CheckPartitionQuotas(metadata, topic, new_partitions));
   const int64_t count = metadata.partition_count();
   if (count + static_cast<int64_t>(new_partitions) <= kMaxPartitionsPerCluster) {
     return absl::OkStatus();
@@ -254,7 +255,7 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
                            base::StrCat("topic \"", c.name, "\" already exists"),
                            base::reason::kTopicExists, {{"topic", c.name}});
   }
-  CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.partitions.size()));
+  CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.name, c.partitions.size()));
   if (metadata.next_topic >= TopicNumber(kMaxTopicNumber)) {
     return absl::ResourceExhaustedError("topic numbers are exhausted");
   }
@@ -323,7 +324,7 @@ Result ApplyTo(Metadata& metadata, const AddPartitions& c) {
     return absl::AbortedError(base::StrCat("topic \"", c.name, "\" now has ",
                                            old->partitions.size(), " partitions; try again"));
   }
-  CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.partitions.size()));
+  CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.name, c.partitions.size()));
   Topic topic = *old;
   for (const auto& replicas : c.partitions) {
     CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, replicas));
@@ -468,6 +469,16 @@ Result ApplyTo(Metadata& metadata, const SetUser& c) {
 
 Result ApplyTo(Metadata& metadata, const DeleteUser& c) {
   CAIRN_RETURN_IF_ERROR(Change(metadata.users, c));
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const ChangeAcls& c) {
+  CAIRN_RETURN_IF_ERROR(metadata.acls.Change(c.add, c.remove));
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const SetQuota& c) {
+  CAIRN_RETURN_IF_ERROR(Change(metadata.quotas, c));
   return CommandResult{};
 }
 

@@ -55,7 +55,9 @@ std::vector<Command> OneOfEach() {
       DeleteUser{"alice", security::ScramHash::kSha512},
       SetFeatureLevel{4},
       Reassign{TopicNumber(1), {{PartitionId(0), Ids({2, 1})}}, true, 9},
-      ConfigureNode{NodeId(1), true, 10, 20}};
+      ConfigureNode{NodeId(1), true, 10, 20},
+      ChangeAcls{.add = {{.name = "shop-", .prefixed = true, .principal = "User:shop"}}},
+      SetQuota{.entity = {.user = "shop"}, .limits = {{QuotaKey::kConnections, 10}}}};
 }
 
 TEST(CommandCodecTest, EveryCommandSurvives) {

@@ -19,6 +19,7 @@
 #include "broker/topic.h"
 #include "cluster/plan/balance_commands.h"
 #include "cluster/plan/metadata.h"
+#include "cluster/plan/tenant_commands.h"
 #include "cluster/plan/user_commands.h"
 
 namespace cairn::cluster {
@@ -183,7 +184,7 @@ using Command =
     std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode, CreateTopic,
                  AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
-                 SetFeatureLevel, Reassign, ConfigureNode>;
+                 SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota>;
 
 // "register_node": the word that names the kind of a command, in JSON and in logs.
 std::string_view NameOf(const Command& command);

@@ -348,6 +348,20 @@ struct Codec<ConfigureNode> {
   static void Read(FieldReader& reader, ConfigureNode& c) { cluster::Read(reader, c); }
 };
 
+template <>
+struct Codec<ChangeAcls> {
+  static constexpr std::string_view kName = "change_acls";
+  static void Write(const ChangeAcls& c, Json& json) { cluster::Write(c, json); }
+  static void Read(FieldReader& reader, ChangeAcls& c) { cluster::Read(reader, c); }
+};
+
+template <>
+struct Codec<SetQuota> {
+  static constexpr std::string_view kName = "set_quota";
+  static void Write(const SetQuota& c, Json& json) { cluster::Write(c, json); }
+  static void Read(FieldReader& reader, SetQuota& c) { cluster::Read(reader, c); }
+};
+
 // ---- the variant ----
 
 // Sets `command` to the alternative called `name` and reads its fields. Returns false for an

@@ -102,6 +102,9 @@ absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
   if (std::holds_alternative<SetUser>(command) || std::holds_alternative<DeleteUser>(command)) {
     return Require(metadata, feature::kUsers);
   }
+  if (std::holds_alternative<ChangeAcls>(command) || std::holds_alternative<SetQuota>(command)) {
+    return Require(metadata, feature::kTenants);
+  }
   const auto* change = std::get_if<ChangeSettings>(&command);
   if (change != nullptr && change->copy_rate_mib) return Require(metadata, feature::kCopyRate);
   if ((change != nullptr && (change->disk_high_percent || change->balance_paused)) ||

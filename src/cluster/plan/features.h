@@ -43,6 +43,7 @@ inline constexpr Feature kArchiveReferences{4, "loading replicas from the archiv
 inline constexpr Feature kBalancing{4, "balancing and reassignments"};
 inline constexpr Feature kFollowerFetch{4, "fetching from followers"};
 inline constexpr Feature kTransactions{4, "transactions"};
+inline constexpr Feature kTenants{4, "ACL rules and quotas"};
 inline constexpr Feature kFeatureLevels{4, "feature levels"};
 }  // namespace feature
 

@@ -17,6 +17,8 @@
 #include "base/uuid.h"
 #include "broker/topic.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/plan/quota.h"
+#include "security/acl/acl_table.h"
 #include "security/users/user.h"
 
 namespace cairn::cluster {
@@ -163,6 +165,8 @@ struct Metadata {
   ProducerIds foreign_producers;
   AccessPolicy access_policy;
   security::UserTable users;
+  security::AclTable acls;
+  QuotaTable quotas;
   // The store that has what the nodes' disks have no more; nil: all is on disks.
   base::Uuid archive_store;
   // Every member supports the features up to this level (features.h). 0: none was committed.

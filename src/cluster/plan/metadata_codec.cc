@@ -9,6 +9,7 @@
 #include "cluster/plan/codec_parts.h"
 #include "cluster/plan/json_fields.h"
 #include "cluster/plan/metadata.h"
+#include "cluster/plan/tenant_commands.h"
 #include "cluster/plan/user_commands.h"
 #include "cluster/plan/validate.h"
 
@@ -192,6 +193,7 @@ absl::StatusOr<Metadata> Read(std::string_view text) {
     if (status.ok()) status = At("access_policy", ValidateAccessPolicy(metadata.access_policy));
   }
   if (reader.Has("users")) metadata.users = ReadUsers(reader.Object("users"));
+  ReadTenants(reader, metadata);
   if (reader.Has("archive_store")) metadata.archive_store = reader.Id("archive_store");
   if (reader.Has("feature_level")) metadata.feature_level = ReadFeatureLevel(reader);
   metadata.reassigned_ms = ReadUnlessZero(reader, "reassigned_ms", kAnyTimeMs);
@@ -226,6 +228,7 @@ std::string Metadata::Encode() const {
   }
   if (access_policy.version != 0) json["access_policy"] = PolicyJson(access_policy);
   if (users.changes != 0) json["users"] = cluster::ToJson(users);
+  WriteTenants(*this, json);
   if (!archive_store.is_nil()) json["archive_store"] = archive_store.ToString();
   if (feature_level != 0) json["feature_level"] = feature_level;
   if (reassigned_ms != 0) json["reassigned_ms"] = reassigned_ms;

@@ -1,4 +1,6 @@
 // Requests to the node. A new request for records cancels the previous one, so that a late response is never shown.
+import { fetchAsUser } from "./login.js";
+
 const kWhole = 1 << 20;
 
 let question = new AbortController();
@@ -11,7 +13,7 @@ export function askAnew() {
 
 // The answer; an error has `reason` and `details` where the server gave them.
 export async function ask(path, parameters, signal) {
-  const response = await fetch(`${path}?${new URLSearchParams(parameters)}`, { signal, cache: "no-store" });
+  const response = await fetchAsUser(`${path}?${new URLSearchParams(parameters)}`, { signal, cache: "no-store" });
   const answer = await response.json();
   signal?.throwIfAborted(); // another question was asked meanwhile
   if (response.ok) return answer;
@@ -20,7 +22,7 @@ export async function ask(path, parameters, signal) {
 
 /** Calls an RPC, such as "cairn.v1.Admin/ListUsers". No other website can send this content type. @param {string} method */
 export async function call(method, request) {
-  const response = await fetch(`/${method}`, { method: "POST", headers: { "Content-Type": "application/json", "Connect-Protocol-Version": "1" },
+  const response = await fetchAsUser(`/${method}`, { method: "POST", headers: { "Content-Type": "application/json", "Connect-Protocol-Version": "1" },
     body: JSON.stringify(request) });
   const answer = await response.json();
   if (!response.ok) throw new Error(answer.message ?? `the node returned ${response.status}`);

@@ -5,11 +5,13 @@ import { makeCharts } from "./charts.js";
 import { byId, chosenValue, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
 import { listedGroups, loadOpenGroups, loadPermittedGroups, setUpGroups, showGroups, takeGroups } from "./groups.js";
+import { fetchAsUser, logIn } from "./login.js";
 import { ClusterMetrics, readingsOf, secondsUntilFull, summariesOf } from "./metrics.js";
 import { showAlerts, showIdentity, showMembers, showNodes } from "./overview.js";
 import { setUpRecords } from "./records.js";
 import { loadSession, may, session } from "./session.js";
 import { setUpSummary, showSummary } from "./summary.js";
+import { loadTenants, setUpTenants } from "./tenants.js";
 import { loadTopic, setUpTopicPage, showTopicPage } from "./topic_page.js";
 import { setUpTopics, showTopics, topicQuery } from "./topics.js";
 import { loadTransactions, setUpTransactions } from "./transactions.js";
@@ -42,7 +44,7 @@ let status; // the last answer of /status.json
 let answeredMs; // when it came
 
 const inTime = () => AbortSignal.timeout(kTimeoutMs);
-const get = (path) => fetch(path, { cache: "no-store", signal: inTime() });
+const get = (path) => fetchAsUser(path, { cache: "no-store", signal: inTime() });
 
 // The status has no nodes for a user who may not describe the cluster.
 const seesCluster = () => status?.nodes !== undefined && status.node.id !== null;
@@ -224,11 +226,15 @@ async function keep(poll) {
 async function onViewChange() {
   show();
   await pollStatus();
-  if (currentView() === "users") loadUsers();
+  if (currentView() === "users") {
+    loadUsers();
+    loadTenants();
+  }
   pollBalance();
   pollTransactions();
 }
 
+await logIn();
 setUpTopics(pollStatus);
 setUpTopicPage(pollStatus);
 setUpGroups({
@@ -239,6 +245,7 @@ setUpGroups({
   },
 });
 setUpUsers();
+setUpTenants();
 setUpBalance();
 setUpTransactions();
 setUpViews(onViewChange);

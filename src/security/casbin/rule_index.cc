@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace cairn::security::casbin {
 
@@ -28,6 +29,17 @@ bool RuleIndex::AddKey(const Program& matcher, uint32_t index) {
     keys_.push_back({.request = node.a, .policy = node.b});
     return true;
   }
+  if (node.op == Op::kOr) return AddWildcardKey(matcher, node);
+  if (node.op == Op::kKeyMatch) {
+    const Node& text = matcher.nodes[node.a];
+    const Node& pattern = matcher.nodes[node.b];
+    if (node.function != Function::kKeyMatch || text.op != Op::kRequest ||
+        pattern.op != Op::kPolicy) {
+      return false;
+    }
+    keys_.push_back({.request = text.a, .policy = pattern.a, .is_key_match = true});
+    return true;
+  }
   if (node.op != Op::kRole) return false;
   const auto operand = [&](uint32_t i) { return matcher.nodes[matcher.operands[node.b + i]]; };
   for (uint32_t i = 0; i < node.c; ++i) {
@@ -43,6 +55,25 @@ bool RuleIndex::AddKey(const Program& matcher, uint32_t index) {
   return true;
 }
 
+// `KEY || p.x == "text"`, in any order, where KEY compares p.x.
+bool RuleIndex::AddWildcardKey(const Program& matcher, const Node& either) {
+  for (const auto& [key, other] : {std::pair(either.a, either.b), std::pair(either.b, either.a)}) {
+    const Node& equal = matcher.nodes[other];
+    if (equal.op != Op::kEqual || matcher.nodes[key].op == Op::kOr) continue;
+    const bool text_is_left = matcher.nodes[equal.a].op == Op::kText;
+    const Node& text = matcher.nodes[text_is_left ? equal.a : equal.b];
+    const Node& column = matcher.nodes[text_is_left ? equal.b : equal.a];
+    if (text.op != Op::kText || column.op != Op::kPolicy) continue;
+    const size_t before = keys_.size();
+    if (!AddKey(matcher, key)) return false;
+    if (keys_.size() == before) return true;
+    keys_.back().wildcard = policy_.symbols().Find(matcher.texts[text.a]);
+    if (keys_.back().policy != column.a) keys_.pop_back();
+    return true;
+  }
+  return false;
+}
+
 void RuleIndex::Fill(Key& key, const RuleTable& table) const {
   key.first.assign(policy_.symbols().size() + 1, 0);
   for (size_t rule = 0; rule < table.size(); ++rule) ++key.first[table.rule(rule)[key.policy] + 1];
@@ -51,6 +82,14 @@ void RuleIndex::Fill(Key& key, const RuleTable& table) const {
   key.rules.resize(table.size());
   for (size_t rule = 0; rule < table.size(); ++rule) {
     key.rules[next[table.rule(rule)[key.policy]]++] = static_cast<uint32_t>(rule);
+  }
+  if (!key.is_key_match) return;
+  for (Symbol symbol = 0; symbol < policy_.symbols().size(); ++symbol) {
+    const std::string_view pattern = policy_.symbols().Text(symbol);
+    const size_t star = pattern.find('*');
+    if (star == std::string_view::npos || key.With(symbol).empty()) continue;
+    key.prefixes.emplace(pattern.substr(0, star), symbol);
+    key.prefix_lengths.insert(star);
   }
 }
 
@@ -67,6 +106,22 @@ std::span<const Symbol> RuleIndex::RolesFor(const Key& key, Evaluator& evaluator
   return policy_.roles()[key.graph].RolesOf(name, domain);
 }
 
+template <typename Visit>
+void RuleIndex::ForEachMatch(const Key& key, Evaluator& evaluator,
+                             std::span<const RequestValue> request, Visit visit) const {
+  const std::span<const Symbol> roles =
+      key.graph == kNoGraph ? std::span<const Symbol>() : RolesFor(key, evaluator);
+  if (roles.empty()) visit(evaluator.RequestSymbol(key.request));
+  for (const Symbol role : roles) visit(role);
+  visit(key.wildcard);
+  const std::string_view text = request[key.request].text;
+  for (const size_t length : key.prefix_lengths) {
+    if (length > text.size()) break;
+    const auto [first, end] = key.prefixes.equal_range(text.substr(0, length));
+    for (auto one = first; one != end; ++one) visit(one->second);
+  }
+}
+
 bool RuleIndex::Candidates(Evaluator& evaluator, std::span<const RequestValue> request,
                            std::vector<uint32_t>& rules) const {
   if (keys_.empty()) return false;
@@ -76,26 +131,20 @@ bool RuleIndex::Candidates(Evaluator& evaluator, std::span<const RequestValue> r
   const Key* best = nullptr;
   size_t best_size = std::numeric_limits<size_t>::max();
   for (const Key& key : keys_) {
-    const Symbol own = evaluator.RequestSymbol(key.request);
-    const std::span<const Symbol> roles =
-        key.graph == kNoGraph ? std::span<const Symbol>() : RolesFor(key, evaluator);
-    size_t size = roles.empty() ? key.With(own).size() : 0;
-    for (const Symbol role : roles) size += key.With(role).size();
+    size_t size = 0;
+    ForEachMatch(key, evaluator, request, [&](Symbol value) { size += key.With(value).size(); });
     if (size >= best_size) continue;
     best = &key;
     best_size = size;
   }
   rules.clear();
   rules.reserve(best_size);
-  const std::span<const Symbol> roles =
-      best->graph == kNoGraph ? std::span<const Symbol>() : RolesFor(*best, evaluator);
-  const auto take = [&](Symbol symbol) {
-    const auto found = best->With(symbol);
+  ForEachMatch(*best, evaluator, request, [&](Symbol value) {
+    const auto found = best->With(value);
     rules.insert(rules.end(), found.begin(), found.end());
-  };
-  if (roles.empty()) take(evaluator.RequestSymbol(best->request));
-  for (const Symbol role : roles) take(role);
-  if (roles.size() > 1) std::sort(rules.begin(), rules.end());
+  });
+  if (!std::ranges::is_sorted(rules)) std::ranges::sort(rules);
+  rules.erase(std::unique(rules.begin(), rules.end()), rules.end());
   return true;
 }
 

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "security/principals.h"
+
 typedef struct x509_st X509;
 
 namespace cairn::security {
@@ -17,8 +19,14 @@ struct PeerCertificate {
   bool has_usage = false;
   bool may_be_server = true;
   bool may_be_client = true;
-  int64_t not_after_s = 0;  // since 1970
-  std::string serial;       // hexadecimal
+  int64_t not_after_s = 0;              // since 1970
+  std::string serial;                   // hexadecimal
+  std::string distinguished_name = {};  // RFC 2253: "CN=shop,O=Example"
+
+  // The name by which Kafka's ACLs know the certificate.
+  Principals principals() const {
+    return std::make_shared<const std::vector<std::string>>(1, "User:" + distinguished_name);
+  }
 
   friend bool operator==(const PeerCertificate&, const PeerCertificate&) = default;
 };

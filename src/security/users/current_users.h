@@ -18,14 +18,17 @@
 #include "base/mutex.h"
 #include "env/random.h"
 #include "security/open_connections.h"
+#include "security/principals.h"
 #include "security/users/user.h"
 
 namespace cairn::security {
 
-// A user, as of the password that let it in.
+// A user, as of the password or the token that let it in.
 struct Login {
   std::string user;
-  uint64_t changed = 0;  // User::changed
+  uint64_t changed = 0;    // User::changed
+  int64_t expires_ms = 0;  // of the token; 0: the proof was a password
+  Principals principals = nullptr;
 
   friend bool operator==(const Login&, const Login&) = default;
 };

@@ -86,6 +86,34 @@ void Logins::CheckProof(LoginAttempt attempt, absl::AnyInvocable<absl::StatusOr<
   });
 }
 
+void Logins::CheckToken(LoginAttempt attempt, std::string token, Done done) {
+  if (auto login = dependencies_.tokens->Recall(token)) return done(*std::move(login));
+  attempt.by_token = true;
+  dependencies_.tokens->Verify(
+      std::move(token),
+      [self = shared_from_this(),
+       waiter = Waiter{std::move(attempt), std::move(done)}](absl::StatusOr<Login> login) mutable {
+        waiter.attempt.user = login.ok() ? login->user : RefusedSubject(login.status());
+        self->Tell(std::move(waiter), std::move(login));
+      });
+}
+
+absl::Status Logins::Check(const Login& login) const {
+  return login.expires_ms == 0 ? users().Check(login)
+                               : CheckNotExpired(login, dependencies_.clock->WallMs());
+}
+
+int64_t Logins::LifetimeMs(const Login& login) const {
+  constexpr int64_t kLeastMs = 1'000;
+  if (login.expires_ms == 0) return 0;
+  return std::max(login.expires_ms - dependencies_.clock->WallMs(), kLeastMs);
+}
+
+std::string_view Logins::accepted() const {
+  if (!takes_tokens()) return "a name and a password";
+  return takes_passwords() ? "a name and a password or a bearer token" : "a bearer token";
+}
+
 bool Logins::HasFailedOften(const LoginAttempt& attempt) const {
   const auto found = wrong_.find(NetworkOf(attempt.address));
   if (found == wrong_.end()) return false;
@@ -150,7 +178,7 @@ void Logins::Settle(const UserAndHash& about, const absl::StatusOr<Login>& outco
 void Logins::Tell(Waiter waiter, absl::StatusOr<Login> outcome) {
   observer_(waiter.attempt, outcome.status());
   if (!absl::IsUnauthenticated(outcome.status())) return waiter.done(std::move(outcome));
-  NoteWrong(waiter.attempt);
+  if (!waiter.attempt.by_token) NoteWrong(waiter.attempt);  // tokens cannot be guessed
   dependencies_.timers->PostAfter(
       kWrongPasswordNs, [done = std::move(waiter.done), outcome = std::move(outcome)]() mutable {
         done(std::move(outcome));

@@ -26,6 +26,7 @@
 #include "env/random.h"
 #include "env/worker_pool.h"
 #include "security/users/current_users.h"
+#include "security/users/token_verifier.h"
 
 namespace cairn::security {
 
@@ -54,6 +55,7 @@ struct LoginAttempt {
   LoginProtocol protocol = LoginProtocol::kKafka;
   std::string user;
   std::string address;  // "host:port"
+  bool by_token = false;
 };
 
 // Thread-safe. Lives in a shared_ptr, which what is under way shares.
@@ -66,6 +68,8 @@ class Logins : public std::enable_shared_from_this<Logins> {
     env::Random* random;
     env::Executor* timers;
     env::Workers* workers;
+    bool passwords = true;
+    TokenVerifier* tokens = nullptr;  // null: tokens are not accepted
   };
   // Hears how each login ends, on any thread; not of passwords that are remembered.
   using Observer = std::function<void(const LoginAttempt& attempt, const absl::Status& outcome)>;
@@ -84,6 +88,18 @@ class Logins : public std::enable_shared_from_this<Logins> {
   void CheckProof(LoginAttempt attempt, absl::AnyInvocable<absl::StatusOr<Login>()> check,
                   Done done);
 
+  // Verifies a bearer token. `done` and the errors as of CheckPassword. Requires takes_tokens().
+  void CheckToken(LoginAttempt attempt, std::string token, Done done);
+
+  // Whether the password or the token of a login is still valid. Errors: UNAUTHENTICATED.
+  absl::Status Check(const Login& login) const;
+  // How long the token of a login remains valid, but at least a second; 0 for a password.
+  int64_t LifetimeMs(const Login& login) const;
+
+  bool takes_passwords() const { return dependencies_.passwords; }
+  bool takes_tokens() const { return dependencies_.tokens != nullptr; }
+  // "a name and a password", "a bearer token", or both.
+  std::string_view accepted() const;
   CurrentUsers& users() const { return *dependencies_.users; }
   env::Random& random() const { return *dependencies_.random; }
 

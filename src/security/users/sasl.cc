@@ -5,13 +5,15 @@
 
 #include "absl/strings/escaping.h"
 #include "base/strings.h"
+#include "security/users/oauth_bearer.h"
 #include "security/users/scram.h"
 
 namespace cairn::security {
 namespace {
 
 constexpr std::string_view kPlain = "PLAIN";
-constexpr std::array<std::string_view, 3> kMechanisms = {"SCRAM-SHA-256", "SCRAM-SHA-512", kPlain};
+constexpr std::array<std::string_view, 4> kMechanisms = {"SCRAM-SHA-256", "SCRAM-SHA-512", kPlain,
+                                                         kOAuthBearer};
 constexpr size_t kNonceBytes = 18;
 
 // RFC 4616: for whom the user acts, the user, the password, with zeros between them.
@@ -102,10 +104,18 @@ class ScramExchange final : public SaslExchange {
 
 }  // namespace
 
-std::span<const std::string_view> SaslMechanisms() { return kMechanisms; }
+std::span<const std::string_view> SaslMechanisms(const Logins* logins) {
+  const std::span<const std::string_view> all = kMechanisms;
+  if (logins == nullptr || !logins->takes_tokens()) return all.first(all.size() - 1);
+  return logins->takes_passwords() ? all : all.last(1);
+}
 
 std::unique_ptr<SaslExchange> BeginSasl(std::string_view mechanism, std::shared_ptr<Logins> logins,
                                         LoginProtocol protocol, std::string address) {
+  if (mechanism == kOAuthBearer && logins->takes_tokens()) {
+    return BeginOAuthBearer(std::move(logins), protocol, std::move(address));
+  }
+  if (!logins->takes_passwords()) return nullptr;
   if (mechanism == kPlain) {
     return std::make_unique<PlainExchange>(std::move(logins), protocol, std::move(address));
   }

@@ -16,7 +16,7 @@ namespace cairn::security {
 
 // Larger than every token of a login, and smaller than what could fill the memory: a client's first
 // bytes.
-inline constexpr size_t kMaxSaslTokenBytes = 8 << 10;
+inline constexpr size_t kMaxSaslTokenBytes = 16 << 10;
 
 class SaslExchange {
  public:
@@ -34,8 +34,9 @@ class SaslExchange {
   virtual void Take(std::string_view token, Done done) = 0;
 };
 
-// By name, in the order of preference.
-std::span<const std::string_view> SaslMechanisms();
+// By name, in the order of preference: those that `logins` accepts, or without it those for
+// passwords.
+std::span<const std::string_view> SaslMechanisms(const Logins* logins = nullptr);
 
 // `address` is the client's. Null for a mechanism that is not there.
 std::unique_ptr<SaslExchange> BeginSasl(std::string_view mechanism, std::shared_ptr<Logins> logins,

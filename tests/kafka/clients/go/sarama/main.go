@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bufio"
 	"fmt"
 	"os"
 	"strconv"
@@ -139,6 +140,23 @@ func consume(address, topic string) {
 	}
 }
 
+func send(address, topic string) {
+	config := newConfig()
+	config.Producer.Idempotent = true
+	config.Producer.RequiredAcks = sarama.WaitForAll
+	config.Net.MaxOpenRequests = 1
+	producer, err := sarama.NewAsyncProducer(strings.Split(address, ","), config)
+	check(err)
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		select {
+		case producer.Input() <- &sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder(lines.Text())}:
+		case failure := <-producer.Errors():
+			check(failure)
+		}
+	}
+	check(producer.Close())
+}
+
 func nodes(address, _ string) {
 	client, err := sarama.NewClient(strings.Split(address, ","), newConfig())
 	check(err)
@@ -147,6 +165,7 @@ func nodes(address, _ string) {
 }
 
 func main() {
-	programs := map[string]func(address, topic string){"produce": produce, "ways": ways, "consume": consume, "nodes": nodes}
+	programs := map[string]func(address, topic string){"produce": produce, "ways": ways, "consume": consume, "nodes": nodes,
+		"send": send}
 	programs[os.Args[1]](os.Args[2], os.Args[3])
 }

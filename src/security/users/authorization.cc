@@ -1,4 +1,4 @@
-#include "security/users/basic.h"
+#include "security/users/authorization.h"
 
 #include <utility>
 
@@ -9,8 +9,16 @@
 
 namespace cairn::security {
 
-void CheckBasic(const std::shared_ptr<Logins>& logins, LoginProtocol protocol, std::string address,
-                std::string_view header, Logins::Done done) {
+void CheckAuthorization(const std::shared_ptr<Logins>& logins, LoginProtocol protocol,
+                        std::string address, std::string_view header, Logins::Done done) {
+  constexpr std::string_view kBearer = "bearer ";
+  if (logins->takes_tokens() &&
+      absl::StartsWithIgnoreCase(base::AbslView(header), base::AbslView(kBearer))) {
+    return logins->CheckToken({.protocol = protocol, .address = std::move(address)},
+                              std::string(base::Trim(header.substr(kBearer.size()))),
+                              std::move(done));
+  }
+  if (!logins->takes_passwords()) return done(IdentityError("log in with a bearer token"));
   constexpr std::string_view kScheme = "basic ";
   std::string shown;
   const bool is_basic =

@@ -1,0 +1,37 @@
+// ACL rules on the command line: from words and flags, and what a node decides by them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "apps/policy_check.h"
+#include "cairn/tenants.h"
+#include "security/acl/acl_rule.h"
+
+namespace cairn::apps {
+
+// A name that ends with * is a prefix.
+struct AclWords {
+  std::string principal;   // "shop", "*", "User:shop" or "Group:billing"
+  std::string operations;  // separated by commas; "produce" and "consume" mean write and read
+  std::vector<std::string> topics = {};
+  std::vector<std::string> groups = {};
+  std::vector<std::string> transactions = {};
+  bool cluster = false;
+  std::vector<std::string> hosts = {};
+  bool deny = false;
+};
+
+// One rule for each operation, resource and host. Errors: INVALID_ARGUMENT.
+absl::StatusOr<std::vector<security::AclRule>> RulesOf(const AclWords& words);
+
+Acl ToApi(const security::AclRule& rule);
+// Errors: INVALID_ARGUMENT for a rule of a later release.
+absl::StatusOr<std::vector<security::AclRule>> FromApi(const std::vector<Acl>& acls);
+
+// What a node with these rules decides. Errors: as FromApi.
+absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Caller& caller,
+                                     const std::string& object, security::Action action);
+
+}  // namespace cairn::apps

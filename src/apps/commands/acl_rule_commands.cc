@@ -1,0 +1,166 @@
+#include "apps/commands/acl_rule_commands.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <iostream>
+#include <iterator>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "apps/acl_rules.h"
+#include "apps/admin_command.h"
+#include "apps/interactive.h"
+#include "base/json.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+
+namespace cairn::apps {
+namespace {
+
+using security::AclRule;
+
+struct AclRuleFlags {
+  AclWords words;
+  std::string permission;  // of the rule to remove
+  std::string topic;       // to list the rules for
+  ClientFlags client;
+};
+
+std::vector<Acl> AllToApi(const std::vector<AclRule>& rules) {
+  std::vector<Acl> acls;
+  std::ranges::transform(rules, std::back_inserter(acls), ToApi);
+  return acls;
+}
+
+// `verb` begins each line of a change; it is "" for a list.
+void PrintAclRules(const std::vector<AclRule>& rules, std::string_view verb, bool in_use,
+                   OutputFormat output) {
+  auto list = nlohmann::ordered_json::array();
+  TextRows rows = {{"PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "HOST"}};
+  for (const Acl& acl : AllToApi(rules)) {
+    list.push_back({{"principal", acl.principal},
+                    {"deny", acl.deny},
+                    {"operation", acl.operation},
+                    {"resource", acl.resource},
+                    {"name", acl.name},
+                    {"prefixed", acl.prefixed},
+                    {"host", acl.host}});
+    rows.push_back({acl.principal, acl.deny ? "deny" : "allow", acl.operation, acl.resource,
+                    acl.name + (acl.prefixed ? "*" : ""), acl.host});
+  }
+  if (output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(nlohmann::ordered_json{{"acls", list}, {"in_use", in_use}}) << '\n';
+    return;
+  }
+  if (verb.empty() && PrintsToTerminal()) {
+    std::cout << AlignedTable(rows);
+  } else {
+    for (const AclRule& rule : rules) std::cout << verb << Describe(rule) << '\n';
+  }
+  if (!in_use) {
+    std::cerr << "the node that responded does not use ACL rules; start it with --acl-rules\n";
+  }
+}
+
+absl::Status AddRules(Admin& admin, const AclRuleFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> rules, RulesOf(flags.words));
+  return AddAclRules(admin, rules, flags.client.output);
+}
+
+// A mistyped rule must not look like a revoked permission, so each rule has to exist.
+absl::Status RemoveRules(Admin& admin, const AclRuleFlags& flags) {
+  AclWords words = flags.words;
+  words.deny = flags.permission == "deny";
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> rules, RulesOf(words));
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo info, admin.ListAcls());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> stored, FromApi(info.acls));
+  for (const AclRule& rule : rules) {
+    if (std::ranges::find(stored, rule) != stored.end()) continue;
+    return absl::NotFoundError(base::StrCat("there is no rule \"", Describe(rule),
+                                            "\", so nothing was removed; see `cairn acl list`"));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const bool in_use, admin.ChangeAcls({}, AllToApi(rules)));
+  PrintAclRules(rules, "removed: ", in_use, flags.client.output);
+  return absl::OkStatus();
+}
+
+absl::Status ListRules(Admin& admin, const AclRuleFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo info, admin.ListAcls());
+  CAIRN_ASSIGN_OR_RETURN(std::vector<AclRule> rules, FromApi(info.acls));
+  const std::string principal = security::PrincipalOf(flags.words.principal);
+  std::erase_if(rules, [&](const AclRule& rule) {
+    return (!flags.words.principal.empty() && rule.principal != principal &&
+            rule.principal != "User:*") ||
+           (!flags.topic.empty() &&
+            (rule.resource != security::AclResource::kTopic || !rule.Covers(flags.topic)));
+  });
+  PrintAclRules(rules, "", info.in_use, flags.client.output);
+  return absl::OkStatus();
+}
+
+void AddRuleWords(CLI::App& command, AclWords& words) {
+  command
+      .add_option("PRINCIPAL", words.principal,
+                  "A user name, * for all users, or Group:NAME for a group of a token")
+      ->required();
+  command
+      .add_option("OPERATIONS", words.operations,
+                  "Comma-separated: all, read, write, create, delete, alter, describe, "
+                  "describe-configs, alter-configs")
+      ->required();
+  const auto add_names = [&command](const char* flag, std::vector<std::string>& names,
+                                    const char* what) {
+    command
+        .add_option(flag, names,
+                    base::StrCat(what, ", or a prefix that ends with *. May be repeated"))
+        ->type_name("NAME")
+        ->allow_extra_args(false);
+  };
+  add_names("--topics", words.topics, "A topic");
+  command.get_option("--topics")->delimiter(',');
+  add_names("--groups", words.groups, "A consumer group");
+  add_names("--transactions", words.transactions, "A transactional id");
+  command.add_flag("--cluster", words.cluster, "The cluster itself");
+  command
+      .add_option("--host", words.hosts,
+                  "Only clients at this IP address or range. May be repeated")
+      ->type_name("ADDRESS")
+      ->allow_extra_args(false);
+}
+
+}  // namespace
+
+absl::Status AddAclRules(Admin& admin, const std::vector<AclRule>& rules, OutputFormat output) {
+  CAIRN_ASSIGN_OR_RETURN(const bool in_use, admin.ChangeAcls(AllToApi(rules)));
+  PrintAclRules(rules, "added: ", in_use, output);
+  return absl::OkStatus();
+}
+
+void AddAclRuleCommands(CLI::App& acl, Chosen& chosen) {
+  const auto allow = AddAdminSubcommand<AclRuleFlags>(
+      acl, chosen, "allow", "Add ACL rules that allow operations", AddRules);
+  AddRuleWords(*allow.first, allow.second->words);
+
+  const auto deny = AddAdminSubcommand<AclRuleFlags>(
+      acl, chosen, "deny", "Add ACL rules that deny operations, whatever other rules allow",
+      AddRules);
+  deny.second->words.deny = true;
+  AddRuleWords(*deny.first, deny.second->words);
+
+  const auto remove = AddAdminSubcommand<AclRuleFlags>(
+      acl, chosen, "remove", "Remove ACL rules, named by the words that added them", RemoveRules);
+  remove.first->add_option("PERMISSION", remove.second->permission, "allow or deny")
+      ->required()
+      ->check(CLI::IsMember({"allow", "deny"}));
+  AddRuleWords(*remove.first, remove.second->words);
+
+  const auto list = AddAdminSubcommand<AclRuleFlags>(acl, chosen, "list", "List the ACL rules",
+                                                     ListRules, "--login-user");
+  list.first
+      ->add_option("--user", list.second->words.principal, "Only the rules that apply to this user")
+      ->type_name("NAME");
+  list.first->add_option("--topic", list.second->topic, "Only the rules that apply to this topic")
+      ->type_name("NAME");
+}
+
+}  // namespace cairn::apps

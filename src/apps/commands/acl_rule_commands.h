@@ -1,0 +1,18 @@
+// cairn acl allow, deny, remove and list.
+#pragma once
+
+#include <vector>
+
+#include "apps/command.h"
+#include "cairn/admin.h"
+#include "security/acl/acl_rule.h"
+
+namespace cairn::apps {
+
+void AddAclRuleCommands(CLI::App& acl, Chosen& chosen);
+
+// Adds the rules to the cluster, and prints them.
+absl::Status AddAclRules(Admin& admin, const std::vector<security::AclRule>& rules,
+                         OutputFormat output);
+
+}  // namespace cairn::apps

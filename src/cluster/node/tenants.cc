@@ -1,0 +1,138 @@
+#include "cluster/node/tenants.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/items.h"
+#include "base/strings.h"
+#include "broker/internal_topic.h"
+#include "cluster/peers/peer_calls.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kFullCoordinatorMs = 60'000;  // how long a rejection is reported
+constexpr size_t kMaxQuotasNamed = 3;
+
+std::vector<security::AclRule> TakeLastRules(std::vector<security::AclRule>& rules) {
+  const auto first =
+      rules.end() - static_cast<std::ptrdiff_t>(std::min(rules.size(), kMaxAclsPerCommand));
+  std::vector<security::AclRule> taken(first, rules.end());
+  rules.erase(first, rules.end());
+  return taken;
+}
+
+}  // namespace
+
+Tenants::Tenants(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {
+  core.peers.Serve<calls::QuotaUsage>([this](NodeId from, UsageReport report, auto respond) {
+    storage_quotas_.TakeReport(from, std::move(report), core_.NowMs());
+    respond(absl::OkStatus());
+  });
+}
+
+void Tenants::ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done) {
+  // Between two commands, nobody may have more permissions than before or after the change. So
+  // denials are added first and removed last.
+  const auto allows = [](const security::AclRule& rule) { return !rule.deny; };
+  std::ranges::stable_partition(change.add, allows);
+  std::ranges::stable_partition(change.remove, std::not_fn(allows));
+  const bool fits = std::max(change.add.size(), change.remove.size()) <= kMaxAclsPerCommand;
+  const bool adds_denials = !change.add.empty() && change.add.back().deny;
+  cluster::ChangeAcls step;
+  if (fits) {
+    std::swap(step, change);
+  } else if (adds_denials || change.remove.empty()) {
+    step.add = TakeLastRules(change.add);
+  } else {
+    step.remove = TakeLastRules(change.remove);
+  }
+  commands_.Run(std::move(step), [this, rest = std::move(change), then = std::move(done)](
+                                     const absl::StatusOr<CommandResult>& result) mutable {
+    if (!result.ok() || (rest.add.empty() && rest.remove.empty())) return then(result.status());
+    ChangeAcls(std::move(rest), std::move(then));
+  });
+}
+
+std::vector<StorageQuotas::Usage> Tenants::Usage() const {
+  std::vector<StorageQuotas::Usage> all = storage_quotas_.usage();
+  const auto view = core_.metadata();
+  for (const auto& [entity, limits] : view->metadata.quotas) {
+    if (!entity.topics || !limits.contains(QuotaKey::kPartitions)) continue;
+    all.push_back({entity, QuotaKey::kPartitions, limits.at(QuotaKey::kPartitions),
+                   static_cast<uint64_t>(PartitionsWithPrefix(view->metadata, *entity.topics))});
+  }
+  return all;
+}
+
+void Tenants::SetGroupMeasurer(std::weak_ptr<const std::function<void()>> measure) {
+  const base::MutexLock lock(mutex_);
+  measure_groups_ = std::move(measure);
+}
+
+void Tenants::NoteFullCoordinator() {
+  const base::MutexLock lock(mutex_);
+  coordinator_full_until_ms_ = core_.NowMs() + kFullCoordinatorMs;
+}
+
+void Tenants::Follow(const Metadata& metadata) {
+  // A snapshot may lack later denials, so it does not decide.
+  if (core_.dependencies.on_acls && core_.controller->informed()) {
+    core_.dependencies.on_acls(metadata.acls);
+  }
+  bool changed = false;
+  QuotaTable::ForEachDifference(quotas_, metadata.quotas,
+                                [&changed](const auto&... /*difference*/) { changed = true; });
+  if (!changed) return;
+  quotas_ = metadata.quotas;
+  client_quotas_.SetTable(quotas_);
+  storage_quotas_.SetTable(quotas_);
+}
+
+void Tenants::Look() {
+  // The node may become informed without a change of the metadata.
+  const auto view = core_.metadata();
+  Follow(view->metadata);
+  if (storage_quotas_.limits_topics() || storage_quotas_.limits_groups()) MeasureUsage();
+}
+
+void Tenants::MeasureUsage() {
+  const auto replicas = core_.host->All();
+  std::vector<std::pair<std::string_view, uint64_t>> logs;
+  for (const auto& hosted : replicas) {
+    if (hosted->replica != nullptr && hosted->replica->is_leader() &&
+        !broker::IsInternal(hosted->spec.topic)) {
+      logs.emplace_back(hosted->spec.topic.name, hosted->replica->log()->size_bytes());
+    }
+  }
+  const UsageReport report = storage_quotas_.Measure(logs, core_.NowMs());
+  for (const NodeId node : core_.OtherMembers())
+    core_.peers.Notify<calls::QuotaUsage>(node, report);
+  std::shared_ptr<const std::function<void()>> measure_groups;
+  {
+    const base::MutexLock lock(mutex_);
+    measure_groups = measure_groups_.lock();
+  }
+  if (measure_groups != nullptr && storage_quotas_.limits_groups()) (*measure_groups)();
+}
+
+std::string Tenants::Trouble() const {
+  std::vector<std::string> lines;
+  // All nodes know the usage, so only the controller reports it.
+  if (core_.controller->replica().is_leader()) {
+    for (const StorageQuotas::Usage& usage : storage_quotas_.usage()) {
+      if (static_cast<double>(usage.used) < usage.limit || lines.size() == kMaxQuotasNamed)
+        continue;
+      const absl::Status reached = QuotaExceeded(usage.entity, usage.key, usage.limit);
+      lines.push_back(base::StrCat(reached.message(), "; see `cairn quota list`"));
+    }
+  }
+  const base::MutexLock lock(mutex_);
+  if (core_.NowMs() < coordinator_full_until_ms_) {
+    lines.emplace_back(
+        "a group coordinator is full, and rejects new groups and offsets; delete unused groups");
+  }
+  return base::JoinItems(lines, "\n");
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,62 @@
+// Tenants: the node's part in ACL rules and quotas. Follows the metadata, exchanges the usage of
+// quotas with the other nodes, and takes changes to the controller.
+//
+// Thread-safe, except the marked functions.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/node/commands.h"
+#include "cluster/node/node_core.h"
+#include "cluster/quota/client_quotas.h"
+#include "cluster/quota/storage_quotas.h"
+
+namespace cairn::cluster {
+
+class Tenants {
+ public:
+  Tenants(NodeCore& core, Commands& commands);
+
+  ClientQuotas& client_quotas() { return client_quotas_; }
+  StorageQuotas& storage_quotas() { return storage_quotas_; }
+  QuotaCounters& counters() { return core_.quota_counters; }
+
+  // Runs a change of any size, as several commands. After an error, the earlier ones stay in
+  // effect. `done` as of Commands::Run.
+  void ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done);
+
+  // The usage of all quotas on prefixes, including those on partitions.
+  std::vector<StorageQuotas::Usage> Usage() const;
+
+  // While it lives and groups have quotas, `measure` is called every second. It must not block, and
+  // should lead to StorageQuotas::MeasureGroups for each coordinator on this node.
+  void SetGroupMeasurer(std::weak_ptr<const std::function<void()>> measure);
+  // A coordinator has rejected a group because it is full.
+  void NoteFullCoordinator();
+
+  // ---- on the controller's loop ----
+  void Follow(const Metadata& metadata);
+  // Call it every second.
+  void Look();
+  // Lines for `cairn cluster why`; "" if no limit is reached.
+  std::string Trouble() const;
+
+ private:
+  void MeasureUsage();
+
+  NodeCore& core_;
+  Commands& commands_;
+  ClientQuotas client_quotas_{core_.clock, core_.quota_counters};
+  StorageQuotas storage_quotas_{core_.quota_counters};
+  QuotaTable quotas_;  // as last followed; belongs to the loop
+  mutable base::Mutex mutex_;
+  std::weak_ptr<const std::function<void()>> measure_groups_ CAIRN_GUARDED_BY(mutex_);
+  int64_t coordinator_full_until_ms_ CAIRN_GUARDED_BY(mutex_) = INT64_MIN;
+};
+
+}  // namespace cairn::cluster

@@ -1,0 +1,125 @@
+#include "cluster/quota/client_quotas.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "security/principals.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr double kNsPerSecond = 1e9;
+// Each request counts as 0.1 ms of a thread's time.
+constexpr double kRequestsPerPercent = 100;
+constexpr double kMutationBurstSeconds = 10;
+
+}  // namespace
+
+struct ClientQuotas::Connections {
+  base::Mutex mutex;
+  std::map<std::string, size_t> by_user CAIRN_GUARDED_BY(mutex);
+};
+
+ClientQuotas::ClientQuotas(const env::Clock& clock, QuotaCounters& counters)
+    : clock_(clock), counters_(counters), connections_(std::make_shared<Connections>()) {}
+
+void ClientQuotas::SetTable(const QuotaTable& table) {
+  const base::MutexLock lock(mutex_);
+  table_ = table;
+  has_rates_ = std::ranges::any_of(
+      table, [](const auto& quota) { return IsRate(quota.second.begin()->first); });
+  if (!has_rates()) buckets_.clear();
+}
+
+// Kafka's order of precedence (KIP-55): the user, the default user, no user; and within each, the
+// client id, the default client id, none.
+std::optional<ClientQuotas::Rate> ClientQuotas::RateOf(QuotaKey key,
+                                                       const QuotaClient& client) const {
+  using Names = std::array<std::optional<std::string>, 3>;
+  const std::string user(client.user.empty() ? security::kAnonymous : client.user);
+  const std::string client_id(client.client_id.substr(0, kMaxQuotaNameBytes + 1));
+  for (const auto& by_user : Names{user, "", std::nullopt}) {
+    for (const auto& by_id : Names{client_id, "", std::nullopt}) {
+      const auto limit = FindLimit(table_, {.user = by_user, .client_id = by_id}, key);
+      if (!limit) continue;
+      const double rate = *limit * (key == QuotaKey::kRequestPercentage ? kRequestsPerPercent : 1);
+      return Rate{
+          .per_second = rate,
+          .burst = rate * (key == QuotaKey::kControllerMutationRate ? kMutationBurstSeconds : 1),
+          .bucket = {key, by_user ? user : "", by_id ? "=" + client_id : ""}};
+    }
+  }
+  return std::nullopt;
+}
+
+ClientQuotas::Bucket& ClientQuotas::BucketOf(Rate& rate, int64_t now_ns) {
+  const auto tokens_now = [now_ns](const Bucket& bucket) {
+    return bucket.tokens +
+           static_cast<double>(now_ns - bucket.filled_ns) / kNsPerSecond * bucket.per_second;
+  };
+  if (buckets_.size() >= kMaxTokenBuckets && !buckets_.contains(rate.bucket)) {
+    if (now_ns >= next_sweep_ns_) {
+      next_sweep_ns_ = now_ns + static_cast<int64_t>(kNsPerSecond);
+      std::erase_if(buckets_, [&](const auto& one) { return tokens_now(one.second) >= 0; });
+    }
+    if (buckets_.size() >= kMaxTokenBuckets) std::get<2>(rate.bucket).clear();
+  }
+  const auto [entry, is_new] = buckets_.try_emplace(rate.bucket);
+  Bucket& bucket = entry->second;
+  bucket = {.tokens = is_new ? rate.burst : std::min(tokens_now(bucket), rate.burst),
+            .filled_ns = now_ns,
+            .per_second = rate.per_second};
+  return bucket;
+}
+
+int64_t ClientQuotas::Charge(QuotaKey key, const QuotaClient& client, double amount) {
+  if (!has_rates()) return 0;
+  const base::MutexLock lock(mutex_);
+  std::optional<Rate> rate = RateOf(key, client);
+  if (!rate) return 0;
+  Bucket& bucket = BucketOf(*rate, clock_.MonotonicNs());
+  bucket.tokens -= amount;
+  if (bucket.tokens >= 0) return 0;
+  const auto as_pause = [&bucket](double tokens) {
+    return static_cast<int64_t>(
+        std::min(tokens / bucket.per_second * kNsPerSecond, static_cast<double>(kMaxPauseNs)));
+  };
+  counters_.AddPause(key, as_pause(std::min(amount, -bucket.tokens)));
+  return as_pause(-bucket.tokens);
+}
+
+std::optional<double> ClientQuotas::BurstOf(QuotaKey key, const QuotaClient& client) const {
+  if (!has_rates()) return std::nullopt;
+  const base::MutexLock lock(mutex_);
+  const std::optional<Rate> rate = RateOf(key, client);
+  return rate ? std::optional(rate->burst) : std::nullopt;
+}
+
+absl::StatusOr<std::shared_ptr<void>> ClientQuotas::Connect(const std::string& user) {
+  std::optional<double> limit;
+  {
+    const base::MutexLock lock(mutex_);
+    limit = FindLimit(table_, {.user = user}, QuotaKey::kConnections);
+    if (!limit) limit = FindLimit(table_, {.user = ""}, QuotaKey::kConnections);
+  }
+  const base::MutexLock lock(connections_->mutex);
+  size_t& count = connections_->by_user[user];
+  if (limit && static_cast<double>(count) >= *limit) {
+    counters_.AddRejection(QuotaKey::kConnections);
+    return QuotaExceeded({.user = user}, QuotaKey::kConnections, *limit);
+  }
+  ++count;
+  return std::shared_ptr<void>(nullptr, [connections = connections_, user](void* /*unused*/) {
+    const base::MutexLock leaving(connections->mutex);
+    if (--connections->by_user[user] == 0) connections->by_user.erase(user);
+  });
+}
+
+size_t ClientQuotas::ConnectionsOf(const std::string& user) const {
+  const base::MutexLock lock(connections_->mutex);
+  const auto count = connections_->by_user.find(user);
+  return count == connections_->by_user.end() ? 0 : count->second;
+}
+
+}  // namespace cairn::cluster

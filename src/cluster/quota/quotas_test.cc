@@ -1,0 +1,104 @@
+#include <gtest/gtest.h>
+
+#include "base/strings.h"
+#include "cluster/plan/tenant_commands.h"
+#include "cluster/quota/client_quotas.h"
+#include "cluster/quota/storage_quotas.h"
+#include "env/sim/sim_clock.h"
+
+namespace cairn::cluster {
+namespace {
+
+class QuotasTest : public testing::Test {
+ protected:
+  static constexpr int64_t kOneSecondNs = 1'000'000'000;
+  static constexpr QuotaKey kRate = QuotaKey::kProducerByteRate;
+
+  void Set(const QuotaEntity& entity, QuotaKey key, double limit) {
+    ASSERT_EQ(Change(table_, {entity, {{key, limit}}}), absl::OkStatus());
+    clients_.SetTable(table_);
+    storage_.SetTable(table_);
+  }
+
+  env::SimClock clock_;
+  QuotaCounters counters_;
+  QuotaTable table_;
+  ClientQuotas clients_{clock_, counters_};
+  StorageQuotas storage_{counters_};
+};
+
+TEST_F(QuotasTest, ALargeBatchPassesAndItsDebtOutlastsThePause) {
+  Set({.user = "bulk"}, kRate, 100);
+  EXPECT_EQ(clients_.Charge(kRate, {"bulk"}, 100), 0);
+  EXPECT_EQ(clients_.Charge(kRate, {"bulk"}, 2'500), kMaxPauseNs);
+  clock_.Advance(kMaxPauseNs);
+  EXPECT_EQ(clients_.PauseNs(kRate, {"bulk"}), 5 * kOneSecondNs);
+  EXPECT_EQ(clients_.Charge(kRate, {"shop"}, 1e9), 0);
+  clock_.Advance(1'000 * kOneSecondNs);
+  EXPECT_EQ(clients_.Charge(kRate, {"bulk"}, 200), kOneSecondNs) << "idle time saves one burst";
+}
+
+TEST_F(QuotasTest, TheMostSpecificRateApplies) {
+  double limit = 0;
+  for (const QuotaEntity& entity : std::vector<QuotaEntity>{{.client_id = ""},
+                                                            {.client_id = "c"},
+                                                            {.user = ""},
+                                                            {.user = "", .client_id = ""},
+                                                            {.user = "", .client_id = "c"},
+                                                            {.user = "u"},
+                                                            {.user = "u", .client_id = ""},
+                                                            {.user = "u", .client_id = "c"}}) {
+    Set(entity, kRate, ++limit);
+    EXPECT_EQ(clients_.BurstOf(kRate, {"u", "c"}), limit) << Describe(entity);
+  }
+}
+
+TEST_F(QuotasTest, AUsersClientsShareABucketAndADefaultGivesEachUserItsOwn) {
+  Set({.user = ""}, kRate, 100);
+  EXPECT_EQ(clients_.Charge(kRate, {"a", "one"}, 100), 0);
+  EXPECT_EQ(clients_.Charge(kRate, {"b", "one"}, 100), 0);
+  EXPECT_EQ(clients_.Charge(kRate, {"a", "two"}, 100), kOneSecondNs);
+}
+
+TEST_F(QuotasTest, NewClientIdsDoNotEscapeAFullTableOfBuckets) {
+  Set({.client_id = ""}, kRate, 1);
+  for (size_t i = 0; i <= kMaxTokenBuckets; ++i) clients_.Charge(kRate, {"a", base::StrCat(i)}, 2);
+  EXPECT_GT(clients_.PauseNs(kRate, {"a", "new"}), 0);
+}
+
+TEST_F(QuotasTest, CountsConnectionsThatAreOlderThanTheQuota) {
+  auto first = clients_.Connect("bulk").value();
+  Set({.user = ""}, QuotaKey::kConnections, 1);
+  EXPECT_TRUE(absl::IsResourceExhausted(clients_.Connect("bulk").status()));
+  EXPECT_TRUE(clients_.Connect("shop").ok());
+  first.reset();
+  EXPECT_TRUE(clients_.Connect("bulk").ok());
+}
+
+TEST_F(QuotasTest, StoredBytesAreTheReportsAndTheAppendsSince) {
+  Set({.topics = "bulk-"}, QuotaKey::kStoredBytes, 100);
+  Set({.topics = "bulk-a"}, QuotaKey::kStoredBytes, 1'000);
+  storage_.TakeReport(NodeId(2), {.topics = {{"bulk-", 50}}}, 0);
+  const std::vector<std::pair<std::string_view, uint64_t>> logs = {{"bulk-a", 30}, {"shop", 900}};
+  EXPECT_EQ(storage_.Measure(logs, 0).topics.size(), 2U);
+  EXPECT_TRUE(storage_.AdmitAppend("bulk-b", 20).ok());
+  EXPECT_FALSE(storage_.AdmitAppend("bulk-a", 1).ok());
+  EXPECT_TRUE(storage_.AdmitAppend("bulk", 1'000).ok());
+  storage_.Measure(logs, StorageQuotas::kFreshMs + 1);
+  EXPECT_TRUE(storage_.AdmitAppend("bulk-a", 1).ok()) << "the silent node's report is dropped";
+}
+
+TEST_F(QuotasTest, EachCoordinatorAllowsItsShareOfTheGroupBytes) {
+  Set({.groups = "bulk-"}, QuotaKey::kGroupBytes, 1'600);
+  const auto holding = [](uint64_t bytes) { return [bytes](std::string_view) { return bytes; }; };
+  EXPECT_TRUE(storage_.AdmitGroup("bulk-1", holding(99)).ok());
+  EXPECT_FALSE(storage_.AdmitGroup("bulk-1", holding(100)).ok());
+  EXPECT_TRUE(storage_.AdmitGroup("shop-1", holding(100)).ok());
+  storage_.MeasureGroups(holding(50));
+  storage_.MeasureGroups(holding(10));
+  storage_.Measure({}, 0);
+  EXPECT_EQ(storage_.usage().at(0).used, 800U);
+}
+
+}  // namespace
+}  // namespace cairn::cluster

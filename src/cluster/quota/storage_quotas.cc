@@ -1,0 +1,124 @@
+#include "cluster/quota/storage_quotas.h"
+
+#include <algorithm>
+
+#include "absl/container/inlined_vector.h"
+#include "broker/internal_topic.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr auto kGroupCoordinators = static_cast<uint64_t>(broker::kGroupsTopic.partitions);
+
+// The entries whose keys are prefixes of `name`.
+template <typename Prefixes>
+auto PrefixesOf(Prefixes& prefixes, std::string_view name) {
+  absl::InlinedVector<typename Prefixes::value_type*, 4> found;
+  for (size_t length = 0; length <= name.size(); ++length) {
+    const std::string_view prefix = name.substr(0, length);
+    const auto next = prefixes.lower_bound(prefix);
+    if (next == prefixes.end() || !next->first.starts_with(prefix)) break;
+    if (next->first.size() == length) found.push_back(&*next);
+  }
+  return found;
+}
+
+}  // namespace
+
+void StorageQuotas::SetTable(const QuotaTable& table) {
+  const base::MutexLock lock(mutex_);
+  Prefixes old_topics = std::exchange(topics_, {});
+  Prefixes old_groups = std::exchange(groups_, {});
+  for (const auto& [entity, limits] : table) {
+    if (entity.topics && limits.contains(QuotaKey::kStoredBytes)) {
+      (topics_[*entity.topics] = old_topics[*entity.topics]).limit =
+          limits.at(QuotaKey::kStoredBytes);
+    } else if (entity.groups) {
+      (groups_[*entity.groups] = old_groups[*entity.groups]).limit =
+          limits.at(QuotaKey::kGroupBytes);
+    }
+  }
+  limits_topics_ = !topics_.empty();
+  limits_groups_ = !groups_.empty();
+}
+
+absl::Status StorageQuotas::AdmitAppend(std::string_view topic, uint64_t bytes) {
+  if (!limits_topics()) return absl::OkStatus();
+  const base::MutexLock lock(mutex_);
+  const auto matching = PrefixesOf(topics_, topic);
+  for (const auto* entry : matching) {
+    if (static_cast<double>(entry->second.used) < entry->second.limit) continue;
+    counters_.AddRejection(QuotaKey::kStoredBytes);
+    return QuotaExceeded({.topics = entry->first}, QuotaKey::kStoredBytes, entry->second.limit);
+  }
+  for (auto* entry : matching) entry->second.used += bytes;
+  return absl::OkStatus();
+}
+
+absl::Status StorageQuotas::AdmitGroup(std::string_view group, const GroupMeter& meter) {
+  if (!limits_groups()) return absl::OkStatus();
+  const base::MutexLock lock(mutex_);
+  for (const auto* entry : PrefixesOf(groups_, group)) {
+    if (static_cast<double>(meter(entry->first) * kGroupCoordinators) < entry->second.limit)
+      continue;
+    counters_.AddRejection(QuotaKey::kGroupBytes);
+    return QuotaExceeded({.groups = entry->first}, QuotaKey::kGroupBytes, entry->second.limit);
+  }
+  return absl::OkStatus();
+}
+
+void StorageQuotas::MeasureGroups(const GroupMeter& meter) {
+  const base::MutexLock lock(mutex_);
+  for (auto& [name, prefix] : groups_) prefix.own = std::max(prefix.own, meter(name));
+}
+
+UsageReport StorageQuotas::Measure(std::span<const std::pair<std::string_view, uint64_t>> logs,
+                                   int64_t now_ms) {
+  const base::MutexLock lock(mutex_);
+  for (const auto& [topic, bytes] : logs) {
+    for (auto* entry : PrefixesOf(topics_, topic)) entry->second.own += bytes;
+  }
+  UsageReport own;
+  for (auto& [name, prefix] : topics_) {
+    prefix.used = std::exchange(prefix.own, 0);
+    if (prefix.used > 0) own.topics.push_back({name, prefix.used});
+  }
+  for (auto& [name, prefix] : groups_) {
+    prefix.used = std::exchange(prefix.own, 0);
+    if (prefix.used > 0) own.groups.push_back({name, prefix.used});
+  }
+  std::erase_if(reports_,
+                [now_ms](const auto& one) { return now_ms - one.second.at_ms > kFreshMs; });
+  for (const auto& [node, report] : reports_) {
+    for (const UsageReport::Usage& usage : report.usage.topics) {
+      const auto entry = topics_.find(usage.prefix);
+      if (entry != topics_.end()) entry->second.used += usage.bytes;
+    }
+    for (const UsageReport::Usage& usage : report.usage.groups) {
+      const auto entry = groups_.find(usage.prefix);
+      if (entry != groups_.end()) entry->second.used = std::max(entry->second.used, usage.bytes);
+    }
+  }
+  return own;
+}
+
+void StorageQuotas::TakeReport(NodeId from, UsageReport report, int64_t now_ms) {
+  const base::MutexLock lock(mutex_);
+  reports_[from] = {.usage = std::move(report), .at_ms = now_ms};
+}
+
+std::vector<StorageQuotas::Usage> StorageQuotas::usage() const {
+  std::vector<Usage> all;
+  const base::MutexLock lock(mutex_);
+  all.reserve(topics_.size() + groups_.size());
+  for (const auto& [name, prefix] : topics_) {
+    all.push_back({{.topics = name}, QuotaKey::kStoredBytes, prefix.limit, prefix.used});
+  }
+  for (const auto& [name, prefix] : groups_) {
+    all.push_back(
+        {{.groups = name}, QuotaKey::kGroupBytes, prefix.limit, prefix.used * kGroupCoordinators});
+  }
+  return all;
+}
+
+}  // namespace cairn::cluster

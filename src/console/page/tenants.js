@@ -1,0 +1,84 @@
+// The cluster's ACL rules and quotas, in the Users view.
+import { call } from "./ask.js";
+import { byId, setText } from "./dom.js";
+import { plural, scaledBytes } from "./format.js";
+import { makeTable, stateCell } from "./tables.js";
+
+const kMaxRows = 200;
+const kWarnAt = 0.8; // of a quota, as the alert has it
+
+let aclTable;
+let quotaTable;
+let acls = { acls: [], inUse: false, superUsers: [] };
+
+const resourceOf = ({ resource, name, prefixed }) => (resource === "cluster" ? resource : `${resource} ${name}${prefixed ? "*" : ""}`);
+
+function showAcls() {
+  const wanted = /** @type {HTMLInputElement} */ (byId("acl-filter")).value.trim().toLowerCase();
+  const found = acls.acls.filter((acl) => `${acl.principal} ${resourceOf(acl)}`.toLowerCase().includes(wanted));
+  aclTable.update(found.slice(0, kMaxRows));
+  byId("policy-section").hidden = acls.inUse;
+  const count = found.length > kMaxRows ? `The first ${kMaxRows} of ${plural(found.length, "rule")}` : plural(found.length, "rule");
+  setText(byId("acls-note"), acls.inUse ? `${count}. Super users: ${acls.superUsers.join(", ") || "none"}. Add a rule with "cairn acl allow".`
+    : `${count}. This node does not use ACL rules (--acl-rules).`);
+}
+
+function entityOf({ entity: { user, clientId, topics, groups } }) {
+  const named = (kind, name) => name !== undefined && (name === "" ? `each ${kind}` : `${kind} ${name}`);
+  const prefixed = (kind, prefix) => prefix !== undefined && `${kind} ${prefix}*`;
+  return [named("user", user), named("client id", clientId), prefixed("topics", topics), prefixed("groups", groups)].filter(Boolean).join(" with ");
+}
+
+/** @param {string} key @param {number} amount */
+const amountOf = (key, amount) => (key.includes("byte") ? scaledBytes(amount, key.endsWith("_rate") ? "/s" : "").join(" ") : String(amount));
+
+function stateOf({ used, limit }) {
+  if (used === undefined) return ["", ""];
+  const share = Number(used) / limit;
+  return share >= 1 ? ["reached", "bad"] : [`${Math.floor(share * 100)} %`, share >= kWarnAt ? "warn" : "ok"];
+}
+
+async function loadAcls() {
+  try {
+    acls = await call("cairn.v1.Admin/ListAcls", {});
+    showAcls();
+  } catch (error) {
+    aclTable.update([]);
+    setText(byId("acls-note"), `The ACLs are unknown: ${error.message}`);
+  }
+}
+
+async function loadQuotas() {
+  try {
+    const { quotas } = await call("cairn.v1.Admin/ListQuotas", {});
+    const shareOf = ({ used = 0, limit }) => Number(used) / limit;
+    quotaTable.update(quotas.sort((a, b) => shareOf(b) - shareOf(a)).slice(0, kMaxRows));
+    const count = quotas.length > kMaxRows ? `The ${kMaxRows} most used of ${plural(quotas.length, "quota")}` : plural(quotas.length, "quota");
+    setText(byId("quotas-note"), `${count}. Rates and connections apply to each node. Set a quota with "cairn quota set".`);
+  } catch (error) {
+    quotaTable.update([]);
+    setText(byId("quotas-note"), `The quotas are unknown: ${error.message}`);
+  }
+}
+
+export const loadTenants = () => Promise.all([loadAcls(), loadQuotas()]);
+
+export function setUpTenants() {
+  aclTable = makeTable("ACL rules", [
+    { label: "Principal", kind: "code foreign", text: ({ principal }) => principal },
+    { label: "Permission", make: stateCell(({ deny }) => (deny ? ["deny", "bad"] : ["allow", "ok"])) },
+    { label: "Operation", text: ({ operation }) => operation },
+    { label: "Resource", kind: "code foreign", text: resourceOf },
+    { label: "Host", text: ({ host }) => host },
+  ], (acl) => JSON.stringify(acl));
+  byId("acls-note").before(aclTable.element);
+  byId("acl-filter").addEventListener("input", showAcls);
+  quotaTable = makeTable("Quotas", [
+    { label: "Applies to", kind: "code foreign", text: entityOf },
+    { label: "Quota", text: ({ key }) => key },
+    { label: "Limit", kind: "number", text: ({ key, limit }) => amountOf(key, limit) },
+    { label: "Used", kind: "number", text: ({ key, used }) => (used === undefined ? "–" : amountOf(key, Number(used))) },
+    { label: "State", make: stateCell(stateOf) },
+  ], ({ entity, key }) => JSON.stringify([entity, key]));
+  byId("quotas-note").before(quotaTable.element);
+}

@@ -1,0 +1,188 @@
+#include "oidc/jwt.h"
+
+#include <cjose/cjose.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_split.h"
+#include "base/json.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "security/identity_error.h"
+#include "security/users/token_verifier.h"
+
+namespace cairn::oidc {
+namespace {
+
+using Json = nlohmann::json;
+using security::IdentityError;
+
+constexpr std::array<std::string_view, 9> kAlgorithms = {
+    "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"};
+constexpr size_t kMaxSubjectBytes = 255;
+constexpr size_t kLeastRsaBits = 2048;  // RFC 7518, section 3.3
+constexpr double kMaxSeconds = 1e12;    // keeps milliseconds within 64 bits
+
+Json DecodePart(absl::string_view part) {
+  std::string bytes;
+  return absl::WebSafeBase64Unescape(part, &bytes) ? base::ParseJson(bytes) : Json();
+}
+
+// A claim by its full name, which may contain dots, or else by a path such as realm_access.roles.
+const Json* FindClaim(const Json& claims, const std::string& name) {
+  if (const auto whole = claims.find(name); whole != claims.end()) return &*whole;
+  const Json* at = &claims;
+  for (const absl::string_view step : absl::StrSplit(name, '.')) {
+    const auto next = at->find(std::string(step));
+    if (next == at->end()) return nullptr;
+    at = &*next;
+  }
+  return at;
+}
+
+// The strings of a claim that is a string or an array.
+std::vector<std::string> TextsOf(const Json* claim) {
+  if (claim == nullptr || claim->is_object()) return {};
+  std::vector<std::string> texts;
+  for (const Json& one : *claim) {
+    if (one.is_string()) texts.push_back(one.get<std::string>());
+  }
+  return texts;
+}
+
+// A NumericDate in milliseconds, at least 1; 0 if the claim is no number.
+int64_t TimeOf(const Json& claims, const char* name) {
+  const auto claim = claims.find(name);
+  if (claim == claims.end() || !claim->is_number()) return 0;
+  return static_cast<int64_t>(std::clamp(claim->get<double>(), 1.0, kMaxSeconds) * 1000);
+}
+
+}  // namespace
+
+std::string TextAt(const Json& object, const char* name) {
+  const auto member = object.find(name);
+  return member != object.end() && member->is_string() ? member->get<std::string>() : "";
+}
+
+absl::StatusOr<Jwt> Jwt::Parse(std::string text) {
+  if (text.size() > security::kMaxTokenBytes) {
+    return IdentityError(base::StrCat("the token exceeds ", security::kMaxTokenBytes, " bytes"));
+  }
+  const std::vector<absl::string_view> parts = absl::StrSplit(text, '.');
+  const Json header = DecodePart(parts.front());
+  Json claims = parts.size() == 3 ? DecodePart(parts[1]) : Json();
+  if (!header.is_object() || !claims.is_object()) {
+    return IdentityError("the token is not a signed JWT");
+  }
+  std::string algorithm = TextAt(header, "alg");
+  if (std::ranges::count(kAlgorithms, algorithm) == 0) {
+    return IdentityError("the token is not signed with an RS, PS or ES algorithm");
+  }
+  if (header.contains("crit")) return IdentityError("the token has an unknown critical header");
+  std::string issuer = TextAt(claims, "iss");
+  return Jwt{.text = std::move(text),
+             .algorithm = std::move(algorithm),
+             .key_id = TextAt(header, "kid"),
+             .issuer = std::move(issuer),
+             .claims = std::move(claims)};
+}
+
+int64_t Jwt::expires_ms() const { return TimeOf(claims, "exp"); }
+
+absl::StatusOr<security::Login> Jwt::LoginFor(const Issuer& trusted, int64_t now_ms) const {
+  const Json* const subject = FindClaim(claims, trusted.subject_claim);
+  const std::string name =
+      subject != nullptr && subject->is_string() ? subject->get<std::string>() : "";
+  if (name.empty() || name.size() > kMaxSubjectBytes || !base::IsPlainLine(name)) {
+    return IdentityError(
+        base::StrCat("the token has no valid user name in its claim ", trusted.subject_claim));
+  }
+  security::Login login{.user = trusted.prefix + name, .expires_ms = expires_ms()};
+  if (std::ranges::count(TextsOf(FindClaim(claims, "aud")), trusted.audience) == 0) {
+    return IdentityError(base::StrCat("the token is not for the audience ", trusted.audience),
+                         login.user);
+  }
+  if (login.expires_ms == 0) return IdentityError("the token has no expiry time", login.user);
+  CAIRN_RETURN_IF_ERROR(security::CheckNotExpired(login, now_ms));
+  if (TimeOf(claims, "nbf") > now_ms + security::kTokenClockSkewMs) {
+    return IdentityError("the token is not valid yet; check the clocks", login.user);
+  }
+  if (trusted.groups_claim.empty()) return login;
+  std::vector<std::string> groups = TextsOf(FindClaim(claims, trusted.groups_claim));
+  if (groups.size() > kMaxTokenGroups) {
+    return IdentityError(base::StrCat("the token has more than ", kMaxTokenGroups, " groups"),
+                         login.user);
+  }
+  for (std::string& group : groups) group = base::StrCat("Group:", trusted.prefix, group);
+  login.principals = std::make_shared<const std::vector<std::string>>(std::move(groups));
+  return login;
+}
+
+struct KeySet::Key {
+  std::string id;
+  std::string algorithm;  // "": any that suits the key
+  std::unique_ptr<cjose_jwk_t, decltype(&cjose_jwk_release)> jwk{nullptr, cjose_jwk_release};
+
+  bool IsNamedBy(const Jwt& token) const { return token.key_id.empty() || token.key_id == id; }
+};
+
+absl::StatusOr<KeySet> KeySet::Parse(std::string_view json) {
+  const Json set = base::ParseJson(json);
+  const auto keys = set.find("keys");
+  if (keys == set.end() || !keys->is_array() || keys->size() > kMaxKeys) {
+    return absl::InvalidArgumentError(
+        base::StrCat("not a JSON Web Key Set with at most ", kMaxKeys, " keys"));
+  }
+  KeySet parsed;
+  for (const Json& one : *keys) {
+    const std::string type = TextAt(one, "kty");
+    if ((type != "RSA" && type != "EC") || TextAt(one, "use") == "enc") continue;
+    // Only the public parameters reach the library.
+    Json parameters;
+    for (const char* const name : {"kty", "n", "e", "crv", "x", "y"}) {
+      if (const std::string value = TextAt(one, name); !value.empty()) parameters[name] = value;
+    }
+    const bool complete = type == "RSA" ? parameters.contains("n") && parameters.contains("e")
+                                        : parameters.contains("x") && parameters.contains("y");
+    if (!complete) continue;
+    const std::string text = base::DumpJson(parameters);
+    auto key = std::make_shared<Key>();
+    key->id = TextAt(one, "kid");
+    key->algorithm = TextAt(one, "alg");
+    cjose_err error{};
+    key->jwk.reset(cjose_jwk_import(text.data(), text.size(), &error));
+    if (key->jwk != nullptr &&
+        (type == "EC" || cjose_jwk_get_keysize(key->jwk.get(), &error) >= kLeastRsaBits)) {
+      parsed.keys_.push_back(std::move(key));
+    }
+  }
+  ERR_clear_error();
+  if (!parsed.keys_.empty()) return parsed;
+  return absl::InvalidArgumentError(base::StrCat(
+      "the key set has no EC signing key, and no RSA one of ", kLeastRsaBits, " bits"));
+}
+
+bool KeySet::HasKeyFor(const Jwt& token) const {
+  return std::ranges::any_of(keys_, [&](const auto& key) { return key->IsNamedBy(token); });
+}
+
+bool KeySet::Verifies(const Jwt& token) const {
+  const bool verified = std::ranges::any_of(keys_, [&](const auto& key) {
+    if (!key->IsNamedBy(token) || (!key->algorithm.empty() && key->algorithm != token.algorithm)) {
+      return false;
+    }
+    cjose_err error{};
+    const std::unique_ptr<cjose_jws_t, decltype(&cjose_jws_release)> jws(
+        cjose_jws_import(token.text.data(), token.text.size(), &error), cjose_jws_release);
+    return jws != nullptr && cjose_jws_verify(jws.get(), key->jwk.get(), &error);
+  });
+  ERR_clear_error();  // TLS connections of this thread read the same queue
+  return verified;
+}
+
+}  // namespace cairn::oidc

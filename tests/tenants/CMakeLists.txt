@@ -1,0 +1,7 @@
+# scripts/test-tenants has the tests with Keycloak and with Kafka's own authorizer.
+cairn_script_test(tenants/acls-and-quotas-on-three-nodes
+  COMMAND env PYTHONPATH=tests/mirror tests/docs/own_network python3 -B tests/tenants/teams_test.py $<TARGET_FILE:cairn>
+  LABELS tenants cluster TIMEOUT 900)
+
+add_executable(acl_agent acl_agent.cc)
+target_link_libraries(acl_agent PRIVATE cairn::security)
