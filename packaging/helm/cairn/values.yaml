@@ -29,6 +29,22 @@ passwords:
 policy:
   secretName: ""
 
+# Authorize by Kafka ACLs instead of a policy (docs/ops/teams.md).
+aclRules:
+  enabled: false
+  superUsers: [admin]  # without passwords, add the name in the nodes' certificate
+
+# A Secret with oidc.yaml, which lists the issuers of tokens (docs/ops/sso.md), and with the files that it names. It is
+# mounted at /etc/cairn/oidc. Requires tls.secretName.
+oidc:
+  secretName: ""
+
+# ACL rules and quotas: commands that a Job runs after every installation and upgrade, as admin or with the nodes'
+# certificate. Removing a line does not undo it; use `acl remove` or `quota remove`.
+#   - [acl, allow, shop, all, --topics, "shop-*", --groups, "shop-*"]
+#   - [quota, set, --topics, "shop-*", --stored-bytes, 500GB]
+setup: []
+
 # A Secret with the key that gossip is encrypted with, as `cairn cluster keygen` makes one.
 gossip:
   secretName: ""

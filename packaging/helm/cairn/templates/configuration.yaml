@@ -34,6 +34,19 @@
 {{- $_ := set $config "acl_model_file" "/etc/cairn/policy/model.conf" }}
 {{- $_ := set $config "acl_policy_file" "/etc/cairn/policy/policy.csv" }}
 {{- end }}
+{{- if .Values.aclRules.enabled }}
+{{- if .Values.policy.secretName }}
+{{- fail "aclRules.enabled and policy.secretName exclude each other: a cluster has ACL rules or a policy." }}
+{{- end }}
+{{- $_ := set $config "acl_rules" true }}
+{{- $_ := set $config "super_users" .Values.aclRules.superUsers }}
+{{- end }}
+{{- if .Values.oidc.secretName }}
+{{- if not .Values.tls.secretName }}
+{{- fail "oidc.secretName requires tls.secretName: anybody who reads a token can use it." }}
+{{- end }}
+{{- $_ := set $config "oidc_file" "/etc/cairn/oidc/oidc.yaml" }}
+{{- end }}
 {{- with .Values.archive }}
 {{- range $key := list "url" "endpoint" "region" }}
 {{- with get $.Values.archive $key }}{{ $_ := set $config (printf "archive_%s" $key) . }}{{ end }}

@@ -126,6 +126,9 @@ spec:
             {{- if .Values.policy.secretName }}
             - { name: policy, mountPath: /etc/cairn/policy, readOnly: true }
             {{- end }}
+            {{- if .Values.oidc.secretName }}
+            - { name: oidc, mountPath: /etc/cairn/oidc, readOnly: true }
+            {{- end }}
             {{- if .Values.archive.secretName }}
             - { name: archive, mountPath: /etc/cairn/archive, readOnly: true }
             {{- end }}
@@ -147,6 +150,10 @@ spec:
         {{- if .Values.policy.secretName }}
         - name: policy
           secret: { secretName: {{ .Values.policy.secretName }}, defaultMode: 0440 }
+        {{- end }}
+        {{- if .Values.oidc.secretName }}
+        - name: oidc
+          secret: { secretName: {{ .Values.oidc.secretName }}, defaultMode: 0440 }
         {{- end }}
         {{- if .Values.archive.secretName }}
         - name: archive
