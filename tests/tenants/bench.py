@@ -1,8 +1,8 @@
 """bench.py CAIRN CLIENTS [PART...] — the figures of ACL rules and quotas. Parts: rates, neighbour, rules."""
 import os
 import re
+import shlex
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
@@ -26,17 +26,16 @@ def rates(lab, installed):
     # Random text, so that compression gains little.
     records = lab.write("records", "".join(os.urandom(5_000).hex()[:9_999] + "\n" for _ in range(count)))
     runs = {}
-    for name in [*programs, "C++"]:
+    for name in [*programs, "cairn"]:
         node = Cairn(lab, name)
         node.run("topic", "create", "paced")
         wait_until(lambda node=node: node.attempt("quota", "set", "--user", "*", "--produce-rate", str(RATE)).returncode == 0, "the quota is set")
         command = [*programs[name], "send", node.address, "paced"] if name in programs else node.command("produce", "paced")
-        with open(records) as lines:
-            runs[name] = (node, subprocess.Popen(command, stdin=lines, stdout=subprocess.DEVNULL), [])
+        runs[name] = (node, lab.start(name, ["sh", "-c", f'exec "$@" <{records}', "sh", *command]).popen, [])
     while any(client.poll() is None for _, client, _ in runs.values()):
         for node, _, sizes in runs.values():
-            size = sum(file.stat().st_size for file in node.data_directory().rglob("*.store"))
-            if sizes and size > sizes[-1][1] + 5_000 or not sizes:
+            size = sum(file.stat().st_size for file in node.data_directory().glob("topics/paced*/0/*.store"))
+            if not sizes or size > sizes[-1][1] + 5_000:
                 sizes.append((time.monotonic(), size))
         time.sleep(0.05)
     for name, (node, client, sizes) in runs.items():
@@ -71,7 +70,7 @@ def neighbour(lab, _):
     shop = producer_of(teams, "shop")
 
     def beside_load():
-        command = subprocess.list2cmdline(teams.kcat_command("bulk", "-P", "-t", "bulk-load"))
+        command = shlex.join(teams.kcat_command("bulk", "-P", "-t", "bulk-load"))
         load = lab.start("load", ["sh", "-c", f"yes {'x' * 999} | {command}"])
         time.sleep(2)
         first, began = sum(teams.admin.ends("bulk-load")), time.monotonic()
