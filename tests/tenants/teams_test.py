@@ -3,13 +3,14 @@
 import base64
 import json
 import shutil
+import signal
 import socket
 import struct
 import sys
 import tempfile
 import unittest
 
-from harness import Lab, wait_until
+from harness import Lab, free_ports, wait_until
 from teams import Teams, password_of
 
 teams: Teams
@@ -176,6 +177,25 @@ class QuotaTest(unittest.TestCase):
         self.assertEqual(pauses("consumer", lambda: teams.kcat("bulk", "-C", "-e", "-q", "-t", topic)).stdout, records * 2)
         self.assertEqual(pauses("consumer", lambda: teams.bulk.run("consume", topic)), records * 2)
         self.assertEqual(pauses("consumer", lambda: teams.http("bulk", f"records.json?topic={topic}&offset=0&limit=160"))[0], 200)
+
+    def test_rules_and_quotas_hold_through_a_gateway(self):
+        node, gateway = teams.admin.nodes[2], f"127.0.0.1:{free_ports(1)}"
+        node.stop(signal.SIGTERM)
+        node.command += ["--kafka-gateway-addr", gateway]
+        node.start()
+        await_decision(True, "bulk", "bulk-far", "produce")
+        self.set("--user", "bulk", produce_rate="50kB")
+        self.set("--topics", "bulk-far*", stored_bytes="100kB")
+        teams.bulk.run("topic", "create", "bulk-far", "--partitions", "3")
+        def write(user, partition, records):
+            return teams.kcat(user, "-b", gateway, "-P", "-t", "bulk-far", "-p", str(partition), stdin=records)
+        sample = 'cairn_quota_throttled_seconds_total{quota="producer_byte_rate"}'
+        before = teams.metric(sample)
+        self.assertEqual(write("bulk", 0, KILOBYTE * 110).returncode, 0)
+        self.assertGreater(teams.metric(sample), before)
+        for partition in range(3):
+            self.assertIn("authorization failed", write("shop", partition, "one\n").stderr)
+            wait_until(lambda partition=partition: "Policy violation" in write("bulk", partition, "one\n").stderr, "the quota is reached")
 
     def test_connections_are_limited_for_each_user(self):
         self.set("--user", "bulk", connections="2")
