@@ -17,9 +17,9 @@ namespace {
 // What one walk over a log knows.
 class Verifier {
  public:
-  Verifier(env::FileSystem& fs, const StoredLog& stored, VerifyResult& result,
-           const std::function<void(uint64_t)>& on_progress)
-      : fs_(fs), stored_(stored), result_(result), on_progress_(on_progress) {}
+  Verifier(env::FileSystem& fs, const StoredLog& stored, const JournalOverlay& journal,
+           VerifyResult& result, const std::function<void(uint64_t)>& on_progress)
+      : fs_(fs), stored_(stored), journal_(journal), result_(result), on_progress_(on_progress) {}
 
   absl::Status Run() {
     if (stored_.whole) CAIRN_RETURN_IF_ERROR(CheckStart());
@@ -64,7 +64,7 @@ class Verifier {
   // `successor` is null for the last segment.
   absl::Status CheckSegment(const StoredSegment& segment, const StoredSegment* successor) {
     ++result_.files;
-    auto store = OpenStoreFile(fs_, segment.path);
+    auto store = OpenStoreFile(fs_, segment.path, journal_);
     if (!store.ok()) {
       if (!absl::IsDataLoss(store.status()) && !absl::IsUnimplemented(store.status())) {
         return store.status();
@@ -115,6 +115,7 @@ class Verifier {
     const bool is_last = successor == nullptr;
     const std::string index_path = path.substr(0, path.rfind('.')) + ".index";
     CAIRN_ASSIGN_OR_RETURN(uint64_t durable, log::ReadSyncedBytes(fs_, index_path, store.header));
+    durable = std::max(durable, store.journaled_bytes);
     // After the mark, because a running node may have appended meanwhile.
     CAIRN_ASSIGN_OR_RETURN(const uint64_t size, store.file->Size());
     log::StoreScanner scanner(*store.file, store.header, log::kStoreHeaderBytes, size,
@@ -208,6 +209,7 @@ class Verifier {
 
   env::FileSystem& fs_;
   const StoredLog& stored_;
+  const JournalOverlay& journal_;
   VerifyResult& result_;
   const std::function<void(uint64_t)>& on_progress_;
   uint64_t bytes_before_ = 0;  // of the files before this one
@@ -218,9 +220,9 @@ class Verifier {
 
 }  // namespace
 
-absl::Status VerifyLog(env::FileSystem& fs, const StoredLog& stored, VerifyResult& result,
-                       const std::function<void(uint64_t)>& on_progress) {
-  return Verifier(fs, stored, result, on_progress).Run();
+absl::Status VerifyLog(env::FileSystem& fs, const StoredLog& stored, const JournalOverlay& journal,
+                       VerifyResult& result, const std::function<void(uint64_t)>& on_progress) {
+  return Verifier(fs, stored, journal, result, on_progress).Run();
 }
 
 }  // namespace cairn::apps

@@ -32,7 +32,7 @@ struct VerifyResult {
 // Adds what it finds in `stored` to `result`. Tells `on_progress` now and then how many bytes of
 // all it has looked at. Errors: only of the file system.
 absl::Status VerifyLog(
-    env::FileSystem& fs, const StoredLog& stored, VerifyResult& result,
-    const std::function<void(uint64_t bytes)>& on_progress = [](uint64_t) {});
+    env::FileSystem& fs, const StoredLog& stored, const JournalOverlay& journal,
+    VerifyResult& result, const std::function<void(uint64_t bytes)>& on_progress = [](uint64_t) {});
 
 }  // namespace cairn::apps

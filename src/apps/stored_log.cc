@@ -75,14 +75,15 @@ absl::StatusOr<std::vector<StoredLog>> FindStoredLogs(env::FileSystem& fs,
   return logs;
 }
 
-absl::StatusOr<OpenStore> OpenStoreFile(env::FileSystem& fs, const std::string& path) {
+absl::StatusOr<OpenStore> OpenStoreFile(env::FileSystem& fs, const std::string& path,
+                                        const JournalOverlay& journal) {
   OpenStore store;
   CAIRN_ASSIGN_OR_RETURN(store.file, fs.Open(path, env::OpenMode::kReadOnly));
-  CAIRN_ASSIGN_OR_RETURN(store.size_bytes, store.file->Size());
-  std::string block(log::kStoreHeaderBytes, '\0');
-  CAIRN_ASSIGN_OR_RETURN(const size_t got, store.file->ReadAt(0, block));
-  block.resize(got);
+  CAIRN_ASSIGN_OR_RETURN(const std::string block,
+                         env::ReadRange(*store.file, 0, log::kStoreHeaderBytes));
   CAIRN_ASSIGN_OR_RETURN(store.header, log::DecodeStoreHeader(block));
+  CAIRN_ASSIGN_OR_RETURN(store.journaled_bytes, journal.Apply(block, store.file));
+  CAIRN_ASSIGN_OR_RETURN(store.size_bytes, store.file->Size());
   return store;
 }
 

@@ -9,6 +9,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "apps/journal_overlay.h"
 #include "env/file_system.h"
 #include "log/log_start.h"
 #include "log/store_header.h"
@@ -37,8 +38,10 @@ struct OpenStore {
   std::unique_ptr<env::File> file;
   uint64_t size_bytes = 0;
   log::StoreHeader header;
+  uint64_t journaled_bytes = 0;  // as JournalOverlay::Apply
 };
-absl::StatusOr<OpenStore> OpenStoreFile(env::FileSystem& fs, const std::string& path);
+absl::StatusOr<OpenStore> OpenStoreFile(env::FileSystem& fs, const std::string& path,
+                                        const JournalOverlay& journal = {});
 
 // The body of the intact entry that `step` describes. Errors: those of the file.
 absl::StatusOr<std::string> ReadBody(const env::File& file, const log::StoreScanner::Step& step);

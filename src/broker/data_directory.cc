@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view kIdentityFile = "cairn.json";
 constexpr uint64_t kMaxSmallFileBytes = 64 << 10;
+constexpr std::string_view kJournalRequirement = "journal";
 
 // Names that an otherwise empty directory may hold: from a file system's root, or from an
 // interrupted Open.
@@ -51,7 +52,15 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(env::FileSyst
     for (const char* const name : {"controller", "topics", "raft"}) {
       CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs, env::JoinPath(path, name)));
     }
+    directory->journal_files_ = 0;
   }
+  directory->journal_ = std::make_unique<log::Journal>(
+      fs, random,
+      log::Journal::Options{
+          .directory = env::JoinPath(path, log::kJournalDirectory),
+          .node = directory->identity_.node_uuid,
+          .files = directory->journal_files_,
+          .save_files = std::bind_front(&DataDirectory::SaveJournalFiles, directory.get())});
   CAIRN_RETURN_IF_ERROR(env::CreateDirs(fs, directory->stable_path()));
   return directory;
 }
@@ -64,8 +73,22 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
     identity_.node_uuid = base::Uuid::FromRandom(random.Next(), random.Next());
     return SaveIdentity();
   }
-  if (!content.ok()) return content.status();
-  const auto identity = base::ParseJson(*content);
+  return content.ok() ? ParseIdentity(*content) : content.status();
+}
+
+absl::StatusOr<uint32_t> DataDirectory::JournalFilesOf(env::FileSystem& fs,
+                                                       const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string content,
+                         env::ReadChecksummedFile(fs, env::JoinPath(path, kIdentityFile),
+                                                  kMaxSmallFileBytes, env::CorruptCopy::kLeave));
+  DataDirectory directory(fs, path);
+  CAIRN_RETURN_IF_ERROR(directory.ParseIdentity(content));
+  return directory.journal_files_;
+}
+
+absl::Status DataDirectory::ParseIdentity(std::string_view content) {
+  const std::string file = env::JoinPath(path_, kIdentityFile);
+  const auto identity = base::ParseJson(content);
   if (!identity.is_object() || !identity.contains("format") ||
       !identity["format"].is_number_integer()) {
     return absl::DataLossError(base::StrCat(file, " has no format version"));
@@ -78,6 +101,13 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
                      ". Use the version of cairn that wrote it, or a newer one"));
   }
   for (const auto& feature : identity.value("requires", nlohmann::json::array())) {
+    if (feature.is_string() && feature.get<std::string>() == kJournalRequirement) {
+      if (!identity.contains("journal_files") || !identity["journal_files"].is_number_unsigned()) {
+        return absl::DataLossError(base::StrCat(file, " has no journal_files"));
+      }
+      journal_files_ = identity["journal_files"].get<uint32_t>();
+      continue;
+    }
     if (!feature.is_string() || feature.get<std::string>() != kTransactionsRequirement) {
       return absl::UnimplementedError(
           base::StrCat(path_, " requires the feature ", base::DumpJson(feature),
@@ -113,9 +143,14 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
 absl::Status DataDirectory::SaveIdentity() const {
   nlohmann::ordered_json identity = {{"format", kDataFormatVersion},
                                      {"node_uuid", identity_.node_uuid.ToString()}};
-  if (!required_.empty()) {
+  std::set<std::string> required = required_;
+  if (journal_files_ > 0) {
+    required.emplace(kJournalRequirement);
+    identity["journal_files"] = journal_files_;
+  }
+  if (!required.empty()) {
     identity["format"] = kDataFormatWithFeatures;
-    identity["requires"] = required_;
+    identity["requires"] = required;
   }
   if (identity_.has_joined()) {
     identity["cluster_id"] = identity_.cluster_id.ToString();
@@ -153,6 +188,13 @@ absl::Status DataDirectory::Require(std::string_view feature) {
   if (!is_new) return absl::OkStatus();
   absl::Status saved = SaveIdentity();
   if (!saved.ok()) required_.erase(added);
+  return saved;
+}
+
+absl::Status DataDirectory::SaveJournalFiles(uint32_t files) {
+  const uint32_t before = std::exchange(journal_files_, files);
+  absl::Status saved = SaveIdentity();
+  if (!saved.ok()) journal_files_ = before;
   return saved;
 }
 

@@ -5,6 +5,7 @@
 //                    the cluster that it waits for; what makes the directory cairn's
 //   DIR/raft         the stable store of the Raft groups (LMDB)
 //   DIR/controller   the log of group 0 (cluster/metadata/controller.h)
+//   DIR/journal      recent small writes, while the node runs and after a crash (log/journal.h)
 //   DIR/topics/…     partition replicas (replica_store.h)
 #pragma once
 
@@ -18,6 +19,7 @@
 #include "base/uuid.h"
 #include "env/file_system.h"
 #include "env/random.h"
+#include "log/journal.h"
 
 namespace cairn::broker {
 
@@ -65,10 +67,16 @@ class DataDirectory {
   // Keeps versions without this feature from opening the directory. Durable on return. Blocking.
   absl::Status Require(std::string_view feature);
 
+  log::Journal& journal() { return *journal_; }
+  // The number of journal files that the directory at `path` depends on. Only reads.
+  static absl::StatusOr<uint32_t> JournalFilesOf(env::FileSystem& fs, const std::string& path);
+
  private:
   DataDirectory(env::FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
   absl::Status LoadIdentity(env::Random& random);
+  absl::Status ParseIdentity(std::string_view content);
   absl::Status SaveIdentity() const;
+  absl::Status SaveJournalFiles(uint32_t files);
   absl::Status ChangeIdentity(const Identity& identity);
 
   env::FileSystem& fs_;
@@ -77,6 +85,8 @@ class DataDirectory {
   std::unique_ptr<env::FileLock> lock_;
   Identity identity_;
   std::set<std::string> required_;
+  uint32_t journal_files_ = 0;
+  std::unique_ptr<log::Journal> journal_;
 };
 
 }  // namespace cairn::broker

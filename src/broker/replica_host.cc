@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
 #include "broker/producer_snapshot.h"
@@ -19,6 +20,8 @@ namespace {
 constexpr env::Polling kHandOverPolling{.interval_ns = 5'000'000, .timeout_ns = 1'000'000'000};
 // Replicas that a loop is asked about in one task: some tens of microseconds.
 constexpr size_t kStatusesAtOnce = 32;
+// The journal takes at most an eighth of the free space.
+constexpr uint64_t kJournalFreeDivisor = 8;
 
 // Returns true when there is nothing left to wait for. On the replica's loop.
 bool TryHandOver(consensus::RaftReplica& replica) {
@@ -50,10 +53,28 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
       timeouts_(timeouts),
       tail_cache_(std::make_shared<log::TailCache>(options_.tail_cache_bytes)),
       store_(*dependencies_.fs, *dependencies_.clock, *dependencies_.stable,
-             env::JoinPath(options_.data_dir, "topics")) {
+             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal) {
   for (const ShardExecutors& e : dependencies_.shards) {
-    shards_.push_back(std::make_unique<Shard>(dependencies_, e, counters_.raft));
+    shards_.push_back(std::make_unique<Shard>(
+        dependencies_, e, counters_.raft,
+        log::LogSyncer::Options{
+            .journal = dependencies_.journal,
+            .file = static_cast<uint32_t>(shards_.size()),
+            .max_unsynced_stores = options_.max_unsynced_stores / dependencies_.shards.size(),
+            .on_journal_error = dependencies_.on_journal_error}));
   }
+}
+
+absl::StatusOr<std::vector<GroupId>> ReplicaHost::Load() {
+  CAIRN_ASSIGN_OR_RETURN(auto groups, store_.Load());
+  const auto shards = static_cast<uint32_t>(shards_.size());
+  const absl::Status started = dependencies_.journal->Start(
+      options_.journal_bytes > 0 ? shards : 0, {.max_bytes = options_.journal_bytes / shards,
+                                                .keep_free_bytes = consensus::kReservedFreeBytes,
+                                                .free_divisor = kJournalFreeDivisor * shards});
+  // A node must start on a full disk, too.
+  if (!started.ok()) dependencies_.on_journal_error(started);
+  return groups;
 }
 
 ReplicaHost::Shard& ReplicaHost::ShardOf(GroupId group) const {
@@ -340,7 +361,7 @@ void ReplicaHost::Stop(const absl::Status& reason) {
   for (auto& shard : shards_) {
     shard->executors.loop->Post([&running, &shard = *shard] {
       shard.executors.loop->Cancel(shard.retention_timer);
-      running.Arrive();
+      shard.group_commit.Stop([&running] { running.Arrive(); });
     });
   }
   running.Wait();

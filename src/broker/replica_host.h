@@ -72,6 +72,9 @@ class ReplicaHost {
     // Where logs are opened, closed and removed; empty: on the first shard's disk.
     std::vector<env::Executor*> openers;
     consensus::StableStore* stable;
+    log::Journal* journal;
+    // Told on any thread that the journal cannot be used.
+    std::function<void(const absl::Status& why)> on_journal_error;
     consensus::PeerLink* peers;
     consensus::CopyBudget* copies;
     consensus::ArchiveLink* archive;  // null: followers get no references to the archive
@@ -87,8 +90,8 @@ class ReplicaHost {
   ReplicaHost(Dependencies dependencies, const BrokerOptions& options,
               consensus::RaftTimeouts timeouts);
 
-  // What is on disk. Blocking; before anything else.
-  absl::StatusOr<std::vector<GroupId>> Load() { return store_.Load(); }
+  // Lists the replicas on disk, and replays and starts the journal. Blocking; before anything else.
+  absl::StatusOr<std::vector<GroupId>> Load();
 
   // Whether the group's replica is on disk. Blocking.
   bool Holds(GroupId group) const { return store_.Holds(group); }
@@ -153,8 +156,10 @@ class ReplicaHost {
     consensus::Message message;
   };
   struct Shard {
-    Shard(const Dependencies& d, ShardExecutors e, consensus::RaftCounters& counters)
-        : executors(e), group_commit(*d.fs, *d.clock, *e.loop, *e.disk, counters) {}
+    Shard(const Dependencies& d, ShardExecutors e, consensus::RaftCounters& counters,
+          log::LogSyncer::Options syncing)
+        : executors(e),
+          group_commit(*d.fs, *d.clock, *e.loop, *e.disk, counters, std::move(syncing)) {}
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
     std::vector<Delivery> deliveries;            // where messages are delivered

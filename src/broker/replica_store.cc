@@ -1,10 +1,10 @@
 #include "broker/replica_store.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -119,15 +119,18 @@ log::LogOptions ReplicaStore::LogOptionsFor(const ReplicaSpec& spec, std::string
   options.segment_bytes = static_cast<uint64_t>(spec.topic.settings.segment_bytes);
   options.segment_ms = RollAfterMs(spec.topic.settings);
   options.tail_cache = std::move(tail_cache);
+  options.journal = journal_;
+  options.group = spec.group;
   return options;
 }
 
-absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load() {
+absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(log::Journal::OnLoss on_loss) {
   CAIRN_ASSIGN_OR_RETURN(const auto topics, ListTopics(fs_, directory_));
   // The process that made what is here may have ended before it was synced: a power cut would take
   // it away, with what is promised and acknowledged from now on.
   if (!topics.empty()) CAIRN_RETURN_IF_ERROR(fs_.SyncDir(directory_));
   std::vector<GroupId> groups;
+  std::map<GroupId, std::string> logs;
   for (const auto& topic : topics) {
     const auto number = TopicNumberOf(topic.name);
     if (!topic.is_directory || !number) continue;
@@ -144,6 +147,7 @@ absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load() {
         CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, env::JoinPath(path, partition.name)));
       } else if (const auto group = GroupOf(*number, name); group && partition.is_directory) {
         here.insert(*group);
+        logs[*group] = env::JoinPath(path, name);
       }
     }
     for (const GroupId group : buried) {
@@ -156,7 +160,14 @@ absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load() {
     base::MutexLock lock(topics_mutex_);
     durable_topics_.insert(path);
   }
-  return groups;
+  if (journal_ == nullptr) return groups;
+  const absl::Status replayed = journal_->Replay(logs, on_loss);
+  if (replayed.ok()) return groups;
+  return absl::Status(replayed.code(),
+                      base::StrCat("cannot replay the journal: ", replayed.message(),
+                                   ". Replace this node by one with an empty data directory. If "
+                                   "its partitions have no other "
+                                   "replicas, see `cairn cluster recover --without-journal`"));
 }
 
 absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
@@ -266,20 +277,17 @@ absl::Status ReplicaStore::Undo(const ReplicaSpec& spec) {
 
 absl::Status ReplicaStore::CreateIn(const ReplicaSpec& spec, const std::string& path) {
   CAIRN_RETURN_IF_ERROR(fs_.CreateDir(path));
-  const log::LogOptions options = LogOptionsFor(spec, path, nullptr);
-  CAIRN_RETURN_IF_ERROR(log::Log::Create(fs_, clock_, options, {.offset = spec.first_offset}));
   if (!spec.producers->empty()) {
     CAIRN_RETURN_IF_ERROR(WriteProducerSnapshot(fs_, path, *spec.producers));
   }
-  if (spec.founders.empty()) return absl::OkStatus();
-  log::RecoveryReport report;
-  CAIRN_ASSIGN_OR_RETURN(const auto log, log::Log::Open(fs_, clock_, options, report));
-  const std::array<log::Entry, 1> first = {
-      log::MakeControlEntry(log::EntryKind::kConfiguration, spec.founders.Encode(), kFirstIndex,
-                            kFirstTerm, spec.first_offset, spec.topic.created_ms)};
-  CAIRN_RETURN_IF_ERROR(log->Write(first));
-  CAIRN_RETURN_IF_ERROR(log->Sync());
-  return log->Close();
+  std::vector<log::Entry> first;
+  if (!spec.founders.empty()) {
+    first.push_back(log::MakeControlEntry(log::EntryKind::kConfiguration, spec.founders.Encode(),
+                                          kFirstIndex, kFirstTerm, spec.first_offset,
+                                          spec.topic.created_ms));
+  }
+  return log::Log::CreateStaged(fs_, clock_, LogOptionsFor(spec, path, nullptr),
+                                {.offset = spec.first_offset}, first);
 }
 
 absl::StatusOr<std::string> ReplicaStore::FindDirectory(GroupId group) const {
@@ -302,6 +310,7 @@ absl::Status ReplicaStore::Remove(GroupId group) {
   if (absl::IsNotFound(topic.status())) return stable_.Remove(group);
   if (!topic.ok()) return topic.status();
   CAIRN_RETURN_IF_ERROR(Bury(fs_, stable_, *topic, group));
+  if (journal_ != nullptr) journal_->Unpin(group);
   return RemoveTopicDirectory(*topic);  // the last one takes it along
 }
 

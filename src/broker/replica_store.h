@@ -26,6 +26,7 @@
 #include "consensus/raft/stable_store.h"
 #include "env/clock.h"
 #include "env/file_system.h"
+#include "log/journal.h"
 #include "log/log.h"
 
 namespace cairn::broker {
@@ -50,13 +51,18 @@ struct ReplicaSpec {
 class ReplicaStore {
  public:
   ReplicaStore(env::FileSystem& fs, env::Clock& clock, consensus::StableStore& stable,
-               std::string directory)
-      : fs_(fs), clock_(clock), stable_(stable), directory_(std::move(directory)) {}
+               std::string directory, log::Journal* journal = nullptr)
+      : fs_(fs),
+        clock_(clock),
+        stable_(stable),
+        directory_(std::move(directory)),
+        journal_(journal) {}
 
   // Finishes what interrupted creations and removals left, makes sure that what is here survives a
-  // power cut, and lists the groups whose replicas are here. Before anything else. Directories that
-  // are not ours are left alone.
-  absl::StatusOr<std::vector<GroupId>> Load();
+  // power cut, replays the journal, and lists the groups whose replicas are here. Before anything
+  // else. Directories that are not ours are left alone.
+  absl::StatusOr<std::vector<GroupId>> Load(
+      log::Journal::OnLoss on_loss = log::Journal::OnLoss::kFail);
 
   // Whether the group has a replica here.
   bool Holds(GroupId group) const;
@@ -94,6 +100,7 @@ class ReplicaStore {
   env::Clock& clock_;
   consensus::StableStore& stable_;
   const std::string directory_;
+  log::Journal* const journal_;  // null: there is none
   mutable base::Mutex mutex_;
   // Their creation failed, so a power cut may take away what is there of them.
   std::set<GroupId> unmade_ CAIRN_GUARDED_BY(mutex_);

@@ -59,6 +59,13 @@ std::string DirName(std::string_view path) {
   return std::string(path.substr(0, slash));
 }
 
+absl::StatusOr<std::string> ReadRange(const File& file, uint64_t position, size_t size) {
+  std::string bytes(size, '\0');
+  CAIRN_ASSIGN_OR_RETURN(const size_t got, file.ReadAt(position, bytes));
+  bytes.resize(got);
+  return bytes;
+}
+
 absl::StatusOr<std::string> ReadFile(FileSystem& fs, const std::string& path,
                                      uint64_t limit_bytes) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadOnly));
@@ -126,7 +133,7 @@ absl::StatusOr<std::string_view> CheckCopy(std::string_view copy) {
 }  // namespace
 
 absl::StatusOr<std::string> ReadChecksummedFile(FileSystem& fs, const std::string& path,
-                                                uint64_t limit_bytes) {
+                                                uint64_t limit_bytes, CorruptCopy corrupt) {
   CAIRN_ASSIGN_OR_RETURN(const std::string both,
                          ReadFile(fs, path, 2 * (limit_bytes + kChecksumLineBytes)));
   const std::string_view first = std::string_view(both).substr(0, both.size() / 2);
@@ -143,7 +150,7 @@ absl::StatusOr<std::string> ReadChecksummedFile(FileSystem& fs, const std::strin
   }
   std::string good(content.ok() ? *content : *again);
   // When that fails the next reading tries again.
-  ReplaceChecksummedFile(fs, path, good).IgnoreError();
+  if (corrupt == CorruptCopy::kRepair) ReplaceChecksummedFile(fs, path, good).IgnoreError();
   return good;
 }
 

@@ -21,12 +21,17 @@ std::string DirName(std::string_view path);
 // `limit_bytes`.
 absl::StatusOr<std::string> ReadFile(FileSystem& fs, const std::string& path, uint64_t limit_bytes);
 
+// `size` bytes from `position` on; fewer at the end of the file.
+absl::StatusOr<std::string> ReadRange(const File& file, uint64_t position, size_t size);
+
 // Replaces `path` by `content`, durably and atomically: write and sync "<path>.new", rename, sync
 // the directory. After a crash the file is the old or the new one, whole.
 absl::Status ReplaceFile(FileSystem& fs, const std::string& path, std::string_view content);
 
 // As ReplaceFile; nobody but the owner may read the file.
 absl::Status ReplacePrivateFile(FileSystem& fs, const std::string& path, std::string_view content);
+
+enum class CorruptCopy : uint8_t { kRepair, kLeave };
 
 // As ReplaceFile and ReadFile, for what a node cannot be without: the file holds the content twice,
 // each copy closed by a line "crc32c <8 hex digits>" over it. Let the content end with a newline,
@@ -37,7 +42,8 @@ absl::Status ReplacePrivateFile(FileSystem& fs, const std::string& path, std::st
 absl::Status ReplaceChecksummedFile(FileSystem& fs, const std::string& path,
                                     std::string_view content);
 absl::StatusOr<std::string> ReadChecksummedFile(FileSystem& fs, const std::string& path,
-                                                uint64_t limit_bytes);
+                                                uint64_t limit_bytes,
+                                                CorruptCopy corrupt = CorruptCopy::kRepair);
 
 // Creates `path` and its missing parents; each new entry is synced into its parent. OK when it
 // exists.

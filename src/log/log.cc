@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/journal.h"
 
 namespace cairn::log {
 
@@ -141,13 +142,7 @@ absl::Status Log::AppendSegment(Offset base_offset, Index base_index, Term base_
 // but the last is therefore never a torn write.
 absl::Status Log::Roll() {
   const std::shared_ptr<Segment> old = active_;
-  if (!old->damaged_tail() && old->durable_bytes() < old->size_bytes()) {
-    if (const absl::Status synced = old->store_file().Sync(); !synced.ok()) {
-      failed_ = true;
-      return synced;
-    }
-    old->MarkDurable();
-  }
+  CAIRN_RETURN_IF_ERROR(Sync());
   CAIRN_RETURN_IF_ERROR(AppendSegment(old->end_offset(), old->end_index(), old->last_term()));
   // The seal comes after its successor: a sealed last segment proves that the log's end is missing.
   return old->Close(/*sealed=*/true);
@@ -157,6 +152,9 @@ absl::Status Log::WriteRuns(std::span<const Entry> entries) {
   while (!entries.empty()) {
     if (NeedsRoll(entries.front().size_bytes())) CAIRN_RETURN_IF_ERROR(Roll());
     CAIRN_RETURN_IF_ERROR(active_->Reopen());
+    if (!active_->has_stamp() && options_.journal != nullptr && options_.journal->enabled()) {
+      CAIRN_RETURN_IF_ERROR(active_->WriteStamp(options_.journal->NewStamp()));
+    }
     size_t count = 1;
     uint64_t bytes = active_->size_bytes() + entries.front().size_bytes();
     while (count < entries.size() &&
@@ -209,36 +207,8 @@ absl::Status Log::Write(std::span<const Entry> entries) {
 }
 
 absl::Status Log::Sync() {
-  Log* const self = this;
-  absl::Status status;
-  SyncLogs(fs_, {&self, 1}, {&status, 1});
-  return status;
-}
-
-void SyncLogs(env::FileSystem& fs, std::span<Log* const> logs, std::span<absl::Status> results) {
-  std::vector<env::File*> files;
-  std::vector<size_t> which;
-  for (size_t i = 0; i < logs.size(); ++i) {
-    results[i] = absl::OkStatus();
-    Segment& active = *logs[i]->active_;
-    if (logs[i]->failed_) {
-      results[i] = absl::FailedPreconditionError("the log failed; open it again");
-    } else if (active.durable_bytes() < active.size_bytes()) {
-      files.push_back(&active.store_file());
-      which.push_back(i);
-    }
-  }
-  std::vector<absl::Status> synced(files.size());
-  fs.SyncAll(files, synced);
-  for (size_t i = 0; i < files.size(); ++i) {
-    Log& log = *logs[which[i]];
-    if (synced[i].ok()) {
-      log.active_->MarkDurable();
-    } else {
-      log.failed_ = true;
-      results[which[i]] = std::move(synced[i]);
-    }
-  }
+  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  return FailUnlessOk(active_->Sync());
 }
 
 // ---- truncate, delete, reset, close ----
@@ -313,7 +283,10 @@ absl::Status Log::DeletePrefix(Offset offset) {
   start.offset = offset;
   // What is durable says so before the start does: an entry before it that a flipped bit has made
   // unreadable would be taken for a torn tail otherwise, and the log for one that lost its end.
-  if (kept + 1 == list.end()) CAIRN_RETURN_IF_ERROR(active_->SyncDurableMark());
+  if (kept + 1 == list.end()) {
+    CAIRN_RETURN_IF_ERROR(Sync());
+    CAIRN_RETURN_IF_ERROR(active_->index().Sync());
+  }
   // The start is durable before a file goes: a crash in between leaves leftovers, which Open
   // removes.
   start_unsure_ = true;
@@ -370,6 +343,7 @@ Offset Log::RetentionStart(const RetentionPolicy& policy, Offset limit) const {
 }
 
 absl::Status Log::Reset(LogStart start) {
+  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
   CAIRN_RETURN_IF_ERROR(FailUnlessOk(BeginGeneration(start)));
   Publish({active_});
   base::MutexLock lock(mutex_);

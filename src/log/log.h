@@ -7,7 +7,7 @@
 // reader functions may run on any thread beside it, and never take a half-done step for a failure
 // or for damage. Reads by offset must ask only for committed entries, which are never truncated.
 //
-// Durability: Write is not durable until Sync (or SyncLogs) has returned OK. Everything else is
+// Durability: Write is not durable until Sync (or a LogSyncer) has returned OK. Everything else is
 // durable on return. After a failed sync the log is failed(): every writer call fails until it is
 // opened again.
 #pragma once
@@ -37,6 +37,8 @@
 
 namespace cairn::log {
 
+class Journal;
+
 struct LogOptions {
   std::string directory;
   base::Uuid topic_id;
@@ -45,6 +47,8 @@ struct LogOptions {
   int64_t segment_ms = INT64_MAX;      // roll when the segment is older, by the wall clock
   // nullptr: no cache. Shared because a reader may keep a log longer than the node keeps its cache.
   std::shared_ptr<TailCache> tail_cache;
+  Journal* journal = nullptr;  // outlives the writer; null: the log is always synced directly
+  GroupId group = {};          // names the log in the journal
 };
 
 // A store file with its header and a few entries.
@@ -82,11 +86,17 @@ class Log {
   // options.
   static absl::Status Create(env::FileSystem& fs, env::Clock& clock, const LogOptions& options,
                              LogStart start = {});
+  // The same with its first entries, and with far fewer syncs. A crash before it returns leaves
+  // files that must not be opened, so the caller renames the directory afterwards.
+  static absl::Status CreateStaged(env::FileSystem& fs, env::Clock& clock,
+                                   const LogOptions& options, LogStart start,
+                                   std::span<const Entry> entries);
 
   // Opens and recovers a log; its entries are durable then. Damage does not keep it from opening:
   // it is listed in `report` and met by the reads that reach it. Errors: NOT_FOUND when the
   // directory holds no log; DATA_LOSS when the log's end is missing (its length is then unknown) or
-  // its start file is damaged; FAILED_PRECONDITION, UNIMPLEMENTED as Segment::Open.
+  // its start file is damaged; FAILED_PRECONDITION, UNIMPLEMENTED as Segment::Open; those of
+  // Journal::Restore.
   static absl::StatusOr<std::unique_ptr<Log>> Open(env::FileSystem& fs, env::Clock& clock,
                                                    const LogOptions& options,
                                                    RecoveryReport& report);
@@ -105,7 +115,7 @@ class Log {
   // others, after which failed() tells whether the log must be opened again.
   absl::Status Write(std::span<const Entry> entries);
 
-  // Makes everything written durable. Also see SyncLogs.
+  // Makes everything written durable. Also see LogSyncer.
   absl::Status Sync();
 
   // Removes the entries with index >= `from` (Raft: a suffix that conflicts with the leader's).
@@ -232,8 +242,7 @@ class Log {
   const LogOptions& options() const { return options_; }
 
  private:
-  friend void SyncLogs(env::FileSystem& fs, std::span<Log* const> logs,
-                       std::span<absl::Status> results);
+  friend class LogSyncer;
 
   using Segments = std::vector<std::shared_ptr<Segment>>;
 
@@ -319,9 +328,5 @@ class Log {
   mutable std::vector<Damage> damages_ CAIRN_GUARDED_BY(mutex_);  // readers add to it
   mutable std::atomic<bool> damaged_{false};                      // whether damages_ is not empty
 };
-
-// Syncs several logs at once: one FileSystem::SyncAll over their files. results[i] is the outcome
-// of logs[i]. The caller is the writer of each log. Blocking.
-void SyncLogs(env::FileSystem& fs, std::span<Log* const> logs, std::span<absl::Status> results);
 
 }  // namespace cairn::log

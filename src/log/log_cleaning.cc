@@ -261,9 +261,7 @@ absl::Status LogCleaning::Append(std::vector<Entry> entries) {
   }
   if (unsynced_bytes_ < kSyncCleanedBytes) return absl::OkStatus();
   unsynced_bytes_ = 0;
-  CAIRN_RETURN_IF_ERROR(made_->store_file().Sync());
-  made_->MarkDurable();
-  return absl::OkStatus();
+  return made_->Sync();
 }
 
 }  // namespace cairn::log

@@ -6,6 +6,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/journal.h"
 #include "log/log.h"
 
 namespace cairn::log {
@@ -68,10 +69,31 @@ absl::Status Log::Create(env::FileSystem& fs, env::Clock& clock, const LogOption
   return log.Close();
 }
 
+// Everything is written before the first sync, so a journaling file system commits it at once.
+absl::Status Log::CreateStaged(env::FileSystem& fs, env::Clock& clock, const LogOptions& options,
+                               LogStart start, std::span<const Entry> entries) {
+  CAIRN_RETURN_IF_ERROR(ValidateOptions(options));
+  Log log(fs, clock, options);
+  log.start_ = start;
+  CAIRN_ASSIGN_OR_RETURN(const auto start_file, CreateLogStart(fs, options.directory, start));
+  CAIRN_ASSIGN_OR_RETURN(
+      log.active_, Segment::CreateUnsynced(fs, options.directory,
+                                           log.HeaderFor(start.offset, start.index, start.term)));
+  log.Publish({log.active_});
+  CAIRN_RETURN_IF_ERROR(log.Write(entries));
+  CAIRN_RETURN_IF_ERROR(log.Close());
+  CAIRN_RETURN_IF_ERROR(start_file->Sync());
+  return fs.SyncDir(options.directory);
+}
+
 absl::StatusOr<std::unique_ptr<Log>> Log::Open(env::FileSystem& fs, env::Clock& clock,
                                                const LogOptions& options, RecoveryReport& report) {
   CAIRN_RETURN_IF_ERROR(ValidateOptions(options));
   std::unique_ptr<Log> log(new Log(fs, clock, options));
+  if (options.journal != nullptr) {
+    CAIRN_RETURN_IF_ERROR(options.journal->Restore(options.group, options.directory,
+                                                   log->HeaderFor(Offset(), Index(), Term())));
+  }
   CAIRN_RETURN_IF_ERROR(log->OpenSegments(report));
   return log;
 }
@@ -80,10 +102,7 @@ absl::StatusOr<std::string> Log::ReadHeaderBlock(Offset base) const {
   CAIRN_ASSIGN_OR_RETURN(
       const auto file,
       fs_.Open(env::JoinPath(options_.directory, StoreFileName(base)), env::OpenMode::kReadOnly));
-  std::string block(kStoreHeaderBytes, '\0');
-  CAIRN_ASSIGN_OR_RETURN(const size_t got, file->ReadAt(0, {block.data(), block.size()}));
-  block.resize(got);
-  return block;
+  return env::ReadRange(*file, 0, kStoreHeaderBytes);
 }
 
 // Removes the segments of `bases` that are not in `kept`, and leaves `kept` in it.

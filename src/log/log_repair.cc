@@ -42,6 +42,8 @@ absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
   if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
   const std::vector<Damage> known = damages();
   if (known.empty()) return std::nullopt;
+  // The journal restores nothing into a repaired file.
+  CAIRN_RETURN_IF_ERROR(Sync());
   // A repaired file no longer says which other files it has replaced.
   CAIRN_RETURN_IF_ERROR(RemoveVictims());
   const auto is_damaged = [&](const std::shared_ptr<Segment>& segment) {

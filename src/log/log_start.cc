@@ -56,6 +56,17 @@ absl::Status WriteLogStart(env::FileSystem& fs, const std::string& directory,
   return env::ReplaceFile(fs, env::JoinPath(directory, kFileName), Line(start) + Line(start));
 }
 
+absl::StatusOr<std::unique_ptr<env::File>> CreateLogStart(env::FileSystem& fs,
+                                                          const std::string& directory,
+                                                          const LogStart& start) {
+  CAIRN_ASSIGN_OR_RETURN(auto file,
+                         fs.Open(env::JoinPath(directory, kFileName), env::OpenMode::kCreate));
+  const std::string line = Line(start);
+  const std::string_view copies[] = {line, line};
+  CAIRN_RETURN_IF_ERROR(file->WriteAt(0, copies));
+  return file;
+}
+
 absl::StatusOr<LogStart> ReadLogStart(env::FileSystem& fs, const std::string& directory) {
   const std::string path = env::JoinPath(directory, kFileName);
   CAIRN_ASSIGN_OR_RETURN(const std::string content, env::ReadFile(fs, path, kMaxFileBytes));

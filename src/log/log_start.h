@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -25,6 +26,11 @@ struct LogStart {
 // Durable and atomic on return. Blocking.
 absl::Status WriteLogStart(env::FileSystem& fs, const std::string& directory,
                            const LogStart& start);
+
+// Writes the file of a new log. The caller syncs it and its directory.
+absl::StatusOr<std::unique_ptr<env::File>> CreateLogStart(env::FileSystem& fs,
+                                                          const std::string& directory,
+                                                          const LogStart& start);
 
 // Errors: NOT_FOUND; DATA_LOSS, naming the file, when both copies in it are damaged.
 absl::StatusOr<LogStart> ReadLogStart(env::FileSystem& fs, const std::string& directory);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_format.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
@@ -21,16 +22,6 @@ constexpr size_t kNameDigits = 20;
 // from where they are. Copying 4 KiB costs less than one more element of the vector passed to the
 // kernel.
 constexpr size_t kGatherBytes = 4096;
-
-// A small write that makes the file longer appends zeros, so that the next writes do not. Their
-// fdatasync then has no new length to store (docs/adr/0029). For larger writes, the gain is less
-// than the cost of writing the bytes twice.
-constexpr uint64_t kSmallWriteBytes = 32 << 10;
-constexpr uint64_t kAheadWrites = 128;  // this many writes of the same size fit into the zeros
-constexpr uint64_t kMaxAheadBytes = 256 << 10;
-constexpr uint64_t kAheadBlockBytes = 4096;  // of the file system
-// The zeros are at most this part of the file: a log that is written to seldom gets few or none.
-constexpr uint64_t kAheadPart = 8;
 
 // Only records count: an election must not make old records younger, and its time comes from one
 // node's clock.
@@ -55,9 +46,7 @@ absl::Status TruncateRun(Segment& segment, const EntryHeader& run, Index from) {
   const Entry shorter = MakeRun(kept);
   CAIRN_RETURN_IF_ERROR(segment.TruncateSuffix(run.index));
   CAIRN_RETURN_IF_ERROR(segment.Write({&shorter, 1}));
-  CAIRN_RETURN_IF_ERROR(segment.store_file().Sync());
-  segment.MarkDurable();
-  return absl::OkStatus();
+  return segment.Sync();
 }
 
 }  // namespace
@@ -83,7 +72,6 @@ std::optional<Offset> ParseStoreFileName(std::string_view name) {
 absl::StatusOr<std::shared_ptr<Segment>> Segment::Create(env::FileSystem& fs,
                                                          const std::string& directory,
                                                          const StoreHeader& header) {
-  const std::string path = env::JoinPath(directory, StoreFileName(header.base_offset));
   const std::string index_path = env::JoinPath(directory, IndexFileName(header.base_offset));
   // An index that outlived its store must be removed durably before a new store exists. Otherwise
   // it could be taken for the new store's index.
@@ -92,17 +80,25 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Create(env::FileSystem& fs,
   } else if (!absl::IsNotFound(removed)) {
     return removed;
   }
+  CAIRN_ASSIGN_OR_RETURN(auto segment, CreateUnsynced(fs, directory, header));
+  CAIRN_RETURN_IF_ERROR(segment->store_->Sync());
+  CAIRN_RETURN_IF_ERROR(fs.SyncDir(directory));
+  segment->durable_ = kStoreHeaderBytes;
+  return segment;
+}
+
+absl::StatusOr<std::shared_ptr<Segment>> Segment::CreateUnsynced(env::FileSystem& fs,
+                                                                 const std::string& directory,
+                                                                 const StoreHeader& header) {
+  const std::string path = env::JoinPath(directory, StoreFileName(header.base_offset));
+  const std::string index_path = env::JoinPath(directory, IndexFileName(header.base_offset));
   CAIRN_ASSIGN_OR_RETURN(auto file, fs.Open(path, env::OpenMode::kCreate));
   std::shared_ptr<Segment> segment(new Segment(path, header, std::move(file)));
   const std::string block = EncodeStoreHeader(header);
   const std::string_view buffers[] = {block};
   CAIRN_RETURN_IF_ERROR(segment->store_->WriteAt(0, buffers));
-  CAIRN_RETURN_IF_ERROR(segment->store_->Sync());
   CAIRN_ASSIGN_OR_RETURN(segment->index_, SparseIndex::Create(fs, index_path, header));
-  CAIRN_RETURN_IF_ERROR(fs.SyncDir(directory));
   segment->size_ = kStoreHeaderBytes;
-  segment->file_bytes_ = kStoreHeaderBytes;
-  segment->durable_ = kStoreHeaderBytes;
   segment->end_offset_ = header.base_offset.value();
   segment->end_index_ = header.base_index.value();
   segment->last_term_ = header.base_term.value();
@@ -150,14 +146,12 @@ absl::Status Segment::Write(std::span<const Entry> entries) {
   }
   end_run();
 
-  if (absl::Status status = WriteAhead(start, position, buffers); !status.ok()) {
+  if (absl::Status status = store_->WriteAt(start, buffers); !status.ok()) {
     // An unknown part was written: cut it off, so that the file ends with a whole entry again.
-    absl::Status cut = store_->Truncate(start);
-    if (cut.ok()) cut = store_->Sync();
-    failed_ = !cut.ok();
-    file_bytes_ = start;
+    failed_ = !store_->Truncate(start).ok() || !SyncStore().ok();
     return status;
   }
+  KeepForJournal(buffers, position);
   position = start;
   for (const Entry& entry : entries) {
     NoteEntry(entry.header, position);
@@ -175,34 +169,66 @@ absl::Status Segment::RaiseFormat() {
   header.format = kCleanedStoreFormat;
   const std::string block = EncodeStoreHeader(header);
   // One copy after the other: a power cut leaves one of them whole.
-  constexpr size_t kHalf = kStoreHeaderBytes / 2;
-  for (const size_t from : {size_t{0}, kHalf}) {
-    const std::string_view half[] = {std::string_view(block).substr(from, kHalf)};
-    CAIRN_RETURN_IF_ERROR(store_->WriteAt(from, half));
-    CAIRN_RETURN_IF_ERROR(store_->Sync());
+  for (const size_t at : kStoreHeaderCopies) {
+    const std::string_view copy[] = {std::string_view(block).substr(at, kStoreHeaderCopyBytes)};
+    CAIRN_RETURN_IF_ERROR(store_->WriteAt(at, copy));
+    CAIRN_RETURN_IF_ERROR(SyncStore());
   }
   raised_ = true;
   return absl::OkStatus();
 }
 
-// Writes `buffers` to [start, end). When the file has to grow for them, zeros may follow.
-absl::Status Segment::WriteAhead(uint64_t start, uint64_t end,
-                                 std::vector<std::string_view>& buffers) {
-  static const std::string zeros(kMaxAheadBytes, '\0');
-  const uint64_t bytes = end - start;
-  const uint64_t ahead = std::min({bytes * kAheadWrites, kMaxAheadBytes, end / kAheadPart});
-  if (end > file_bytes_ && bytes <= kSmallWriteBytes &&
-      ahead >= std::max(kAheadBlockBytes, bytes * kAheadPart)) {
-    file_bytes_ = (end + ahead) / kAheadBlockBytes * kAheadBlockBytes;
-    buffers.emplace_back(zeros.data(), file_bytes_ - end);
-    const absl::Status written = store_->WriteAt(start, buffers);
-    if (!absl::IsResourceExhausted(written)) return written;
-    buffers.pop_back();  // the disk may have room for the entries alone
+// ---- the journal ----
+
+absl::Status Segment::WriteStamp(uint64_t stamp) {
+  stamp_ = 0;
+  written_stamp_ = stamp;
+  const std::string bytes = EncodeStoreStamp(stamp);
+  const std::string_view buffers[] = {bytes};
+  absl::Status status;
+  for (const size_t copy : kStoreHeaderCopies) {
+    if (status.ok()) status = store_->WriteAt(copy + kStoreHeaderCopyBytes, buffers);
   }
-  CAIRN_RETURN_IF_ERROR(store_->WriteAt(start, buffers));
-  file_bytes_ = std::max(file_bytes_, end);
-  return absl::OkStatus();
+  failed_ = failed_ || !status.ok();
+  return status;
 }
+
+void Segment::KeepForJournal(std::span<const std::string_view> buffers, uint64_t end) {
+  if (stamp_ == 0 || end - std::max(durable_, journaled_) > kMaxJournaledBytes) {
+    return unjournaled_.clear();
+  }
+  for (const std::string_view buffer : buffers) unjournaled_.append(buffer);
+}
+
+std::optional<JournalRow> Segment::CopyForJournal(GroupId group, std::string& bytes) const {
+  if (unjournaled_.empty()) return std::nullopt;
+  const size_t before = bytes.size();
+  uint64_t from = journaled_;
+  if (from == 0) {
+    // A power cut may destroy the whole page that is being written, including its synced entries.
+    from = std::max(kStoreHeaderBytes, durable_ / kJournalBlockBytes * kJournalBlockBytes);
+    const auto page = env::ReadRange(*store_, from, durable_ - from);
+    if (!page.ok() || page->size() != durable_ - from) return std::nullopt;
+    bytes.append(*page);
+  }
+  bytes.append(unjournaled_);
+  CAIRN_CHECK(from + bytes.size() - before == size_bytes(), "a row ends where its store does");
+  return JournalRow{.group = group,
+                    .base_offset = base_offset(),
+                    .stamp = stamp_,
+                    .position = static_cast<uint32_t>(from),
+                    .length = static_cast<uint32_t>(size_bytes() - from),
+                    .end_offset = end_offset(),
+                    .end_index = end_index(),
+                    .crc = base::Crc32c(std::string_view(bytes).substr(before))};
+}
+
+void Segment::NoteJournaled() {
+  journaled_ = size_bytes();
+  std::string().swap(unjournaled_);  // a node has thousands of segments
+}
+
+// ---- bounds, syncs and cuts ----
 
 // Takes an entry at `position` into the segment's bounds and the index.
 void Segment::NoteEntry(const EntryHeader& header, uint64_t position) {
@@ -220,25 +246,33 @@ void Segment::NoteEntry(const EntryHeader& header, uint64_t position) {
   end_index_.store(header.end_index().value(), std::memory_order_release);
 }
 
-void Segment::MarkDurable() {
+absl::Status Segment::Sync() {
+  return durable_ < size_bytes() || stamp_ != written_stamp_ ? SyncStore() : absl::OkStatus();
+}
+
+// Every sync of an open store ends here. The kernel reports a lost write only once, so an error
+// that is not kept would let the next sync vouch for bytes that are not on disk.
+absl::Status Segment::FinishSync(absl::Status synced) {
+  if (!synced.ok()) {
+    failed_ = true;
+    return synced;
+  }
   durable_ = size_bytes();
+  stamp_ = written_stamp_;
+  journaled_ = 0;
+  std::string().swap(unjournaled_);
   index_->SetDurableMark({static_cast<uint32_t>(durable_), end_offset(), end_index()});
+  return absl::OkStatus();
 }
 
 absl::Status Segment::Close(bool sealed) {
   if (closed_ && sealed_ == sealed) return absl::OkStatus();
-  if (durable_ < size_bytes()) {
-    if (absl::Status status = store_->Sync(); !status.ok()) {
-      failed_ = true;
-      return status;
-    }
-    MarkDurable();
-  }
+  CAIRN_RETURN_IF_ERROR(Sync());
   if (damaged()) return absl::OkStatus();  // no mark: the next opening scans the segment
-  if (file_bytes_ > size_bytes()) {
+  if (padded_) {
     // If the cut does not reach the disk, the next opening scans the whole segment.
     CAIRN_RETURN_IF_ERROR(store_->Truncate(size_bytes()));
-    file_bytes_ = size_bytes();
+    padded_ = false;
   }
   CloseMark mark;
   mark.store_bytes = static_cast<uint32_t>(size_bytes());
@@ -302,6 +336,12 @@ absl::Status Segment::TruncateSuffix(Index from) {
     index = header.end_index();
   }
 
+  // The journal must not bring back what is cut. Without the stamp it restores nothing, so the
+  // entries that stay are synced first.
+  CAIRN_RETURN_IF_ERROR(Sync());
+  CAIRN_RETURN_IF_ERROR(WriteStamp(0));
+  CAIRN_RETURN_IF_ERROR(SyncStore());
+
   // Lower the marks before the bytes are cut: with a mark above the end, the cut would look like
   // rot.
   durable_ = std::min(durable_, position);
@@ -315,15 +355,9 @@ absl::Status Segment::TruncateSuffix(Index from) {
   last_term_.store(term.value(), std::memory_order_relaxed);
   last_indexed_ = start ? start->position : 0;
   damaged_tail_ = false;  // the file ends behind an entry again
-  file_bytes_ = position;
-  absl::Status status = store_->Truncate(position);
-  if (status.ok()) status = store_->Sync();
-  if (!status.ok()) {
-    failed_ = true;
-    return status;
-  }
-  MarkDurable();
-  return absl::OkStatus();
+  padded_ = false;
+  const absl::Status cut = store_->Truncate(position);
+  return cut.ok() ? SyncStore() : FinishSync(cut);
 }
 
 }  // namespace cairn::log

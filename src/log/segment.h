@@ -4,8 +4,8 @@
 // belong to one thread at a time; the reader functions may run on any thread beside it.
 //
 // Invariant: the file's first size_bytes() bytes are a header block and whole entries, but for
-// damage. Invariant: the first durable_bytes() of them survived an fdatasync. Behind them there may
-// be zeros, written ahead of small entries: an fdatasync is faster when the file does not grow.
+// damage. Invariant: the first durable_bytes() of them survived an fdatasync of this file.
+// Invariant: under one stamp, a position that the journal has a row for never gets other bytes.
 #pragma once
 
 #include <atomic>
@@ -22,6 +22,7 @@
 #include "env/file_system.h"
 #include "log/damage.h"
 #include "log/entry.h"
+#include "log/journal_format.h"
 #include "log/sparse_index.h"
 #include "log/store_header.h"
 
@@ -44,6 +45,10 @@ class Segment {
   static absl::StatusOr<std::shared_ptr<Segment>> Create(env::FileSystem& fs,
                                                          const std::string& directory,
                                                          const StoreHeader& header);
+  // The same without any sync, in a directory that has no files of that name.
+  static absl::StatusOr<std::shared_ptr<Segment>> CreateUnsynced(env::FileSystem& fs,
+                                                                 const std::string& directory,
+                                                                 const StoreHeader& header);
 
   struct OpenOptions {
     std::string directory;
@@ -70,14 +75,26 @@ class Segment {
 
   // ---- writer ----
 
-  // Writes entries behind the last one; not durable until the file is synced and MarkDurable
-  // called. On an error the file is cut back to where it was; failed() tells when that did not work
+  // Writes entries behind the last one; not durable until they are synced or journaled.
+  // On an error the file is cut back to where it was; failed() tells when that did not work
   // either.
   absl::Status Write(std::span<const Entry> entries);
+  // Syncs the store if it has unsynced changes. After an error the segment is failed(). Blocking.
+  absl::Status Sync();
+  // For a caller that syncs store_file() together with other files: takes and returns the result.
+  absl::Status FinishSync(absl::Status synced);
   env::File& store_file() { return *store_; }
-  void MarkDurable();
-  // Makes durable what says how much of the segment is. Blocking.
-  absl::Status SyncDurableMark() { return index_->Sync(); }
+  SparseIndex& index() { return *index_; }
+
+  bool has_stamp() const { return written_stamp_ != 0; }
+  // The journal can take the appends after the next sync. After an error the segment is failed().
+  absl::Status WriteStamp(uint64_t stamp);
+  // Appends to `bytes` what is neither synced nor journaled, and describes it. nullopt: the store
+  // needs a sync instead, if anything.
+  std::optional<JournalRow> CopyForJournal(GroupId group, std::string& bytes) const;
+  // The result of CopyForJournal is durable in the journal.
+  void NoteJournaled();
+
   // Removes the entries with index >= `from`, durably. Blocking.
   absl::Status TruncateSuffix(Index from);
   // Syncs, leaves a close mark and trims the index. `sealed`: a later segment exists. Blocking.
@@ -139,7 +156,8 @@ class Segment {
   void ReachNext(const OpenOptions::End& next, RecoveryReport& report);
   absl::Status RewriteTail(uint64_t from, uint64_t to);
   absl::Status RaiseFormat();
-  absl::Status WriteAhead(uint64_t start, uint64_t end, std::vector<std::string_view>& buffers);
+  absl::Status SyncStore() { return FinishSync(store_->Sync()); }
+  void KeepForJournal(std::span<const std::string_view> buffers, uint64_t end);
   void NoteEntry(const EntryHeader& header, uint64_t position);
 
   const std::string path_;
@@ -153,7 +171,11 @@ class Segment {
   std::atomic<int64_t> max_timestamp_{INT64_MIN};
   std::atomic<int32_t> last_term_{0};
   uint64_t durable_ = 0;
-  uint64_t file_bytes_ = 0;    // size_bytes() and the zeros behind it
+  uint64_t journaled_ = 0;   // the end of the last row since the last sync; 0: there is none
+  std::string unjournaled_;  // all bytes after both, if the journal may take them; or empty
+  uint64_t stamp_ = 0;       // durable
+  uint64_t written_stamp_ = 0;
+  bool padded_ = false;        // zeros follow the entries, as in files of releases before 0.4
   uint64_t last_indexed_ = 0;  // position of the last index entry
   bool raised_ = false;        // to kCleanedStoreFormat, since header_ was read
   bool closed_ = false;

@@ -47,9 +47,7 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Open(env::FileSystem& fs,
       env::JoinPath(options.directory, IndexFileName(expected.base_offset));
   CAIRN_ASSIGN_OR_RETURN(auto file, fs.Open(path, env::OpenMode::kReadWrite));
   CAIRN_ASSIGN_OR_RETURN(const uint64_t file_size, file->Size());
-  std::string block(kStoreHeaderBytes, '\0');
-  CAIRN_ASSIGN_OR_RETURN(const size_t got, file->ReadAt(0, {block.data(), block.size()}));
-  block.resize(got);
+  CAIRN_ASSIGN_OR_RETURN(const std::string block, env::ReadRange(*file, 0, kStoreHeaderBytes));
 
   auto header = DecodeStoreHeader(block);
   if (header.ok()) {
@@ -91,6 +89,9 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Open(env::FileSystem& fs,
   CAIRN_RETURN_IF_ERROR(segment->OpenIndex(fs, index_path, report));
   if (!segment->TrustCloseMark(file_size)) {
     CAIRN_RETURN_IF_ERROR(segment->Recover(file_size, !options.next, report));
+  } else if (const StoreStamps stamps = DecodeStoreStamps(block); stamps[0] == stamps[1]) {
+    // The file was synced and has not changed since, so its stamp remains valid.
+    segment->stamp_ = segment->written_stamp_ = stamps[0].value_or(0);
   }
   if (!options.next) return segment;
   if (segment->damaged_tail_ && FollowsAllEntries(report.damages.back(), *options.next)) {
@@ -101,7 +102,7 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Open(env::FileSystem& fs,
         base::StrCat(path, ": cut ", file_size - end, " bytes of damaged padding at ", end));
     CAIRN_RETURN_IF_ERROR(segment->store_->Truncate(end));
     CAIRN_RETURN_IF_ERROR(segment->store_->Sync());
-    segment->size_ = segment->durable_ = segment->file_bytes_ = end;
+    segment->size_ = segment->durable_ = end;
     segment->damaged_tail_ = false;
     segment->damaged_ = !report.damages.empty() && report.damages.back().file == path;
   }
@@ -142,7 +143,7 @@ bool Segment::TrustCloseMark(uint64_t file_size) {
   if (!mark || mark->store_bytes != file_size || mark->entry_count > index_->entry_count()) {
     return false;
   }
-  size_ = durable_ = file_bytes_ = file_size;
+  size_ = durable_ = file_size;
   end_offset_ = mark->end_offset.value();
   end_index_ = mark->end_index.value();
   last_term_ = mark->last_term.value();
@@ -280,7 +281,7 @@ absl::Status Segment::Recover(uint64_t file_size, bool is_last, RecoveryReport& 
     next_index = header.end_index();
   }
   // Zeros that were written ahead are no part of the log.
-  file_bytes_ = file_size;
+  padded_ = file_size > scanner.position();
   file_size = scanner.position();
 
   // Damage at or beyond the durable limit is a torn tail: never acknowledged. Damage below it is
@@ -330,9 +331,10 @@ absl::Status Segment::Recover(uint64_t file_size, bool is_last, RecoveryReport& 
     // The header block too, unless something proves that a sync covered it.
     CAIRN_RETURN_IF_ERROR(
         RewriteTail(durable_limit > kStoreHeaderBytes ? std::min(durable_limit, end) : 0, end));
-    CAIRN_RETURN_IF_ERROR(store_->Sync());
-    MarkDurable();
-    file_bytes_ = end;
+    // The journal may have a torn row for the positions that were cut.
+    CAIRN_RETURN_IF_ERROR(WriteStamp(0));
+    CAIRN_RETURN_IF_ERROR(SyncStore());
+    padded_ = false;
   }
   durable_ = end;
   // A close mark that does not fit, or that an earlier life failed to take away, must not fit one

@@ -210,9 +210,7 @@ absl::Status SegmentRepair::Append(std::span<const Entry> entries) {
   }
   if (unsynced_bytes_ < kSyncEveryBytes) return absl::OkStatus();
   unsynced_bytes_ = 0;
-  CAIRN_RETURN_IF_ERROR(made_.back()->store_file().Sync());
-  made_.back()->MarkDurable();
-  return absl::OkStatus();
+  return made_.back()->Sync();
 }
 
 absl::Status SegmentRepair::Roll() {

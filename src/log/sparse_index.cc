@@ -326,14 +326,37 @@ void SparseIndex::ClearCloseMark() {
 }
 
 absl::Status SparseIndex::Sync() {
-  if (file_ == nullptr || removed_) return absl::OkStatus();
-  if (std::exchange(write_failed_, false)) {  // it may go well by now
-    TruncateTo(entry_count());
-    Write(0, FirstPage());
+  SparseIndex* const self = this;
+  return SyncAll(fs_, {&self, 1}).front();
+}
+
+std::vector<absl::Status> SparseIndex::SyncAll(env::FileSystem& fs,
+                                               std::span<SparseIndex* const> indexes) {
+  std::vector<absl::Status> results(indexes.size());
+  std::vector<env::File*> files;
+  std::vector<size_t> owners;
+  for (size_t i = 0; i < indexes.size(); ++i) {
+    SparseIndex& index = *indexes[i];
+    if (index.file_ == nullptr || index.removed_) continue;
+    if (std::exchange(index.write_failed_, false)) {  // it may go well by now
+      index.TruncateTo(index.entry_count());
+      index.Write(0, index.FirstPage());
+    }
+    if (index.write_failed_) {
+      results[i] = index.Remove();
+    } else {
+      files.push_back(index.file_.get());
+      owners.push_back(i);
+    }
   }
-  if (!write_failed_ && file_->Sync().ok()) return absl::OkStatus();
-  write_failed_ = true;
-  return Remove();
+  std::vector<absl::Status> synced(files.size());
+  fs.SyncAll(files, synced);
+  for (size_t i = 0; i < owners.size(); ++i) {
+    if (synced[i].ok()) continue;
+    indexes[owners[i]]->write_failed_ = true;
+    results[owners[i]] = indexes[owners[i]]->Remove();
+  }
+  return results;
 }
 
 // What it says may be too old, or too much. Lookups that are under way still have the open file.

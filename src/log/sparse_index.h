@@ -20,9 +20,11 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -95,6 +97,10 @@ class SparseIndex {
   // Makes entries and marks durable; when the disk refuses, removes the index, durably. So what is
   // on disk afterwards is never older than this call. Blocking. Errors: those of the removal.
   absl::Status Sync();
+  // The same for several indexes in parallel; returns the result of each.
+  static std::vector<absl::Status> SyncAll(env::FileSystem& fs,
+                                           std::span<SparseIndex* const> indexes);
+  bool removed() const { return removed_; }
 
   const std::optional<DurableMark>& durable_mark() const { return durable_mark_; }
   const std::optional<CloseMark>& close_mark() const { return close_mark_; }

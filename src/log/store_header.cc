@@ -15,8 +15,8 @@ using base::LoadLittleEndian;
 using base::StoreLittleEndian;
 
 constexpr std::string_view kStoreMagic = "cairnlog";
-constexpr size_t kCopyBytes = 80;
-constexpr size_t kSecondCopyAt = 512;
+constexpr size_t kCopyBytes = kStoreHeaderCopyBytes;
+constexpr size_t kSecondCopyAt = kStoreHeaderCopies[1];
 constexpr size_t kCrcAt = kCopyBytes - 4;
 
 absl::StatusOr<StoreHeader> DecodeCopy(std::string_view copy) {
@@ -91,6 +91,26 @@ absl::StatusOr<StoreHeader> DecodeStoreHeader(std::string_view block) {
   auto second = DecodeCopy(block.substr(kSecondCopyAt, kCopyBytes));
   if (second.ok() || absl::IsUnimplemented(second.status())) return second;
   return first;
+}
+
+std::string EncodeStoreStamp(uint64_t stamp) {
+  std::string bytes;
+  base::AppendLittleEndian(bytes, stamp);
+  base::AppendLittleEndian<uint32_t>(bytes, stamp == 0 ? 0 : base::Crc32c(bytes));
+  return bytes;
+}
+
+StoreStamps DecodeStoreStamps(std::string_view block) {
+  StoreStamps stamps;
+  if (block.size() < kStoreHeaderBytes) return stamps;
+  for (size_t i = 0; i < stamps.size(); ++i) {
+    const std::string_view copy = block.substr(kStoreHeaderCopies[i]);
+    const auto stamp = LoadLittleEndian<uint64_t>(copy.data() + kCopyBytes);
+    // A lost sector reads as zeros, too.
+    if (stamp == 0 && !DecodeCopy(copy).ok()) continue;
+    if (copy.substr(kCopyBytes).starts_with(EncodeStoreStamp(stamp))) stamps[i] = stamp;
+  }
+  return stamps;
 }
 
 }  // namespace cairn::log

@@ -2,7 +2,9 @@
 // docs/formats/store.md, section "File header".
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -20,6 +22,8 @@ inline constexpr uint16_t kCleanedStoreFormat = 2;
 inline constexpr uint16_t kStoreFormatVersion = kCleanedStoreFormat;  // the newest
 // Two copies of the same 80 bytes, in two sectors, so that one bad sector or bit loses neither.
 inline constexpr uint64_t kStoreHeaderBytes = 1024;
+inline constexpr size_t kStoreHeaderCopyBytes = 80;
+inline constexpr std::array<size_t, 2> kStoreHeaderCopies = {0, 512};  // their positions
 
 struct StoreHeader {
   base::Uuid topic_id;
@@ -47,5 +51,12 @@ std::string EncodeStoreHeader(const StoreHeader& header);
 // Reads either copy. Errors: DATA_LOSS when both are damaged or the block is short; UNIMPLEMENTED,
 // naming both versions, when the file was written by a newer format.
 absl::StatusOr<StoreHeader> DecodeStoreHeader(std::string_view block);
+
+// A stamp ties the journal's rows to one store file; 0 is none. It follows each copy of the header,
+// but is no part of StoreHeader, so that no other file inherits it.
+std::string EncodeStoreStamp(uint64_t stamp);
+// Both copies; nullopt for a corrupt one.
+using StoreStamps = std::array<std::optional<uint64_t>, 2>;
+StoreStamps DecodeStoreStamps(std::string_view block);
 
 }  // namespace cairn::log

@@ -125,6 +125,8 @@ void AddCounters(Samples& samples, const broker::NodeCounters& counters) {
   samples.Add(Metric::kAppendedBytes, counters.bytes_appended.load());
   samples.Add(Metric::kFsyncDuration, counters.raft.sync_ns);
   samples.Add(Metric::kCommitGroup, counters.raft.group_entries);
+  samples.Add(Metric::kJournaledWrites, counters.raft.journaled_writes.value());
+  samples.Add(Metric::kDirectWrites, counters.raft.direct_writes.value());
   samples.Add(Metric::kElections, counters.raft.elections.value());
   samples.Add(Metric::kLeaderChanges, counters.raft.leader_changes.value());
   samples.Add(Metric::kSnapshotsSent, counters.raft.snapshots_sent.value());

@@ -429,6 +429,10 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"tail_cache_bytes", "BYTES",
      "Size of the in-memory cache of recent records, shared by all partitions",
      SetInteger<&C::tail_cache_bytes, 0, kMaxBytes>, ShowInteger<&C::tail_cache_bytes>},
+    {"journal_bytes", "BYTES",
+     "Maximum size of the journal, which lets small writes to many partitions share one sync. At "
+     "least 4 MiB per shard are used; 0 syncs each partition separately",
+     SetInteger<&C::journal_bytes, 0, kMaxBytes>, ShowInteger<&C::journal_bytes>},
     {"max_inflight_bytes", "BYTES",
      "Maximum total size of unacknowledged produce requests across all clients, capped at a "
      "quarter of the node's memory",

@@ -93,6 +93,7 @@ struct ServerConfig {
 
   uint32_t shards = 0;  // 0 means one per hardware thread
   uint64_t tail_cache_bytes = 64 << 20;
+  uint64_t journal_bytes = 256 << 20;
   uint64_t max_inflight_bytes = 256 << 20;
   int64_t retention_interval_ms = 30'000;
   uint32_t compaction_memory_mib = 128;  // for keys

@@ -100,6 +100,13 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   }
   cluster::NodeOptions node = NodeOptionsFor(config_, Description());
   node.description.gossip_address = membership->address();
+  constexpr uint64_t kMinRingBytes = 4 << 20;
+  node.broker.journal_bytes =
+      config_.journal_bytes == 0
+          ? 0
+          : std::max<uint64_t>(config_.journal_bytes, kMinRingBytes * executors.size());
+  // To close an unsynced file, the file system syncs it under its mutex.
+  node.broker.max_unsynced_stores = descriptors_.max_files() / 2;
   node.broker.on_recovery = [this](const std::string& topic, PartitionId partition,
                                    const log::RecoveryReport& report) {
     monitoring::LogRecovery(logger_, topic, partition, report);

@@ -27,6 +27,8 @@ enum class Metric : uint8_t {
   kAppendedBytes,
   kFsyncDuration,
   kCommitGroup,
+  kJournaledWrites,
+  kDirectWrites,
   kDiskFull,
   kDiskFree,
   kDiskWritable,

@@ -84,7 +84,11 @@ absl::StatusOr<bool> Verify(const LogFlags& flags) {
       all += info.size_bytes;
     }
   }
+  CAIRN_ASSIGN_OR_RETURN(const auto journal, JournalOverlay::Find(*fs, logs.front().directory));
   VerifyResult result;
+  for (const auto& [file, why] : journal.damage()) {
+    result.findings.push_back({.file = file, .position = 0, .offset = 0, .what = why.ToString()});
+  }
   {
     Progress progress;
     const auto show = [&](uint64_t bytes) {
@@ -94,7 +98,7 @@ absl::StatusOr<bool> Verify(const LogFlags& flags) {
                                              HumanBytes(static_cast<double>(all)))));
     };
     for (const StoredLog& stored : logs) {
-      CAIRN_RETURN_IF_ERROR(VerifyLog(*fs, stored, result, show));
+      CAIRN_RETURN_IF_ERROR(VerifyLog(*fs, stored, journal, result, show));
     }
   }
   Print(result, flags.output);
@@ -131,8 +135,9 @@ class Dumper {
  public:
   explicit Dumper(const LogFlags& flags) : flags_(flags), out_(output_) {}
 
-  absl::Status Dump(env::FileSystem& fs, const StoredSegment& segment) {
-    const auto store = OpenStoreFile(fs, segment.path);
+  absl::Status Dump(env::FileSystem& fs, const StoredSegment& segment,
+                    const JournalOverlay& journal) {
+    const auto store = OpenStoreFile(fs, segment.path, journal);
     if (!store.ok()) {
       damaged_ = true;
       AppendDamage(segment.path, 0, store.status());
@@ -272,13 +277,16 @@ class Dumper {
 absl::StatusOr<bool> Dump(const LogFlags& flags) {
   const auto fs = env::NewPosixFileSystem();
   CAIRN_ASSIGN_OR_RETURN(const auto logs, FindStoredLogs(*fs, flags.path));
+  CAIRN_ASSIGN_OR_RETURN(const auto journal, JournalOverlay::Find(*fs, logs.front().directory));
+  for (const auto& [file, why] : journal.damage())
+    std::cerr << "warning: " << why.message() << '\n';
   Dumper dumper(flags);
   for (const StoredLog& stored : logs) {
     for (const StoredSegment& segment : stored.segments) {
-      CAIRN_RETURN_IF_ERROR(dumper.Dump(*fs, segment));
+      CAIRN_RETURN_IF_ERROR(dumper.Dump(*fs, segment, journal));
     }
   }
-  return !dumper.damaged();
+  return !dumper.damaged() && journal.damage().empty();
 }
 
 template <typename Work>

@@ -37,6 +37,7 @@ struct RecoverFlags {
   std::string data_dir;
   std::vector<std::string> lost;
   bool dry_run = false;
+  bool without_journal = false;
 };
 
 void PrintJson(const cluster::RecoveryPlan& plan, bool dry_run) {
@@ -87,13 +88,18 @@ void PrintText(const cluster::RecoveryPlan& plan, bool dry_run) {
 absl::Status Recover(const RecoverFlags& flags) {
   const auto fs = env::NewPosixFileSystem();
   env::TaskThread disk("disk");
-  CAIRN_ASSIGN_OR_RETURN(const cluster::RecoveryPlan plan,
-                         cluster::Recover({.fs = fs.get(),
-                                           .clock = &env::SystemClock(),
-                                           .random = &env::SystemRandom(),
-                                           .disk = &disk,
-                                           .open_store = env::OpenLmdbStore},
-                                          flags.data_dir, flags.lost, flags.dry_run));
+  CAIRN_ASSIGN_OR_RETURN(
+      const cluster::RecoveryPlan plan,
+      cluster::Recover({.fs = fs.get(),
+                        .clock = &env::SystemClock(),
+                        .random = &env::SystemRandom(),
+                        .disk = &disk,
+                        .open_store = env::OpenLmdbStore},
+                       flags.data_dir, flags.lost, flags.dry_run, flags.without_journal));
+  if (flags.without_journal) {
+    std::cerr << "warning: the journal was discarded; records acknowledged in the last two minutes "
+                 "before the crash may be lost\n";
+  }
   if (flags.output == OutputFormat::kJson) {
     PrintJson(plan, flags.dry_run);
   } else {
@@ -118,6 +124,11 @@ void AddRecoverCommand(CLI::App& cluster, Chosen& chosen) {
       ->delimiter(',')
       ->type_name("NODE,...");
   command->add_flag("--dry-run", flags->dry_run, "Show the changes without applying them");
+  command
+      ->add_flag("--without-journal", flags->without_journal,
+                 "Replay the readable part of a corrupt journal and discard the rest. "
+                 "Acknowledged records may be lost")
+      ->excludes("--dry-run");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {
     const absl::Status status = Recover(*flags);

@@ -77,6 +77,13 @@ absl::Status Node::Start() {
           .shards = core_.dependencies.shards,
           .openers = core_.dependencies.openers,
           .stable = core_.stable.get(),
+          .journal = &core_.directory->journal(),
+          .on_journal_error =
+              [this](const absl::Status& why) {
+                core_.Event(EventLevel::kWarn,
+                            "journal unavailable, syncing each partition separately",
+                            {{"error", std::string(why.message())}});
+              },
           .peers = &core_,
           .copies = &core_.copies,
           .archive = &references_,
@@ -439,6 +446,10 @@ void Node::Stop() {
     running.Wait();
   }
   core_.host->Drain();
+  if (const absl::Status removed = core_.directory->journal().Stop(); !removed.ok()) {
+    core_.Event(EventLevel::kWarn, "journal kept for the next start",
+                {{"error", std::string(removed.message())}});
+  }
 }
 
 bool Node::StandsAlone() const {

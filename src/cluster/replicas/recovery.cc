@@ -47,7 +47,7 @@ Configuration WithoutLost(const Configuration& configuration, const std::set<Nod
 class Recoverer {
  public:
   Recoverer(const RecoveryDependencies& with, consensus::StableStore& stable,
-            const broker::DataDirectory& directory)
+            broker::DataDirectory& directory)
       : with_(with), stable_(stable), directory_(directory), self_(directory.identity().node) {}
 
   absl::StatusOr<RecoveryPlan> Plan(const std::vector<std::string>& lost) {
@@ -150,7 +150,8 @@ class Recoverer {
 
   absl::Status JudgePartitions() {
     broker::ReplicaStore replicas(*with_.fs, *with_.clock, stable_,
-                                  env::JoinPath(directory_.path(), "topics"));
+                                  env::JoinPath(directory_.path(), "topics"),
+                                  &directory_.journal());
     CAIRN_ASSIGN_OR_RETURN(const auto here, replicas.Load());
     const std::set<GroupId> held(here.begin(), here.end());
     for (const auto& [number, topic] : metadata_.topics) {
@@ -188,7 +189,7 @@ class Recoverer {
 
   const RecoveryDependencies& with_;
   consensus::StableStore& stable_;
-  const broker::DataDirectory& directory_;
+  broker::DataDirectory& directory_;
   const NodeId self_;
   Metadata metadata_;
   std::set<NodeId> lost_;
@@ -199,7 +200,8 @@ class Recoverer {
 }  // namespace
 
 absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std::string& data_dir,
-                                     const std::vector<std::string>& lost, bool dry_run) {
+                                     const std::vector<std::string>& lost, bool dry_run,
+                                     bool without_journal) {
   // Check first, because Open would create a missing directory.
   if (!with.fs->Stat(env::JoinPath(data_dir, "cairn.json")).ok()) {
     return absl::NotFoundError(base::StrCat(data_dir, " is not a cairn data directory"));
@@ -212,6 +214,12 @@ absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std
   }
   CAIRN_ASSIGN_OR_RETURN(const auto store, with.open_store(directory->stable_path()));
   consensus::StableStore stable(*store, *with.disk);
+  if (without_journal) {
+    broker::ReplicaStore replicas(*with.fs, *with.clock, stable, env::JoinPath(data_dir, "topics"),
+                                  &directory->journal());
+    CAIRN_RETURN_IF_ERROR(replicas.Load(log::Journal::OnLoss::kContinue).status());
+    CAIRN_RETURN_IF_ERROR(directory->journal().Stop());
+  }
   Recoverer recoverer(with, stable, *directory);
   CAIRN_ASSIGN_OR_RETURN(RecoveryPlan plan, recoverer.Plan(lost));
   if (!dry_run) CAIRN_RETURN_IF_ERROR(recoverer.CarryOut());

@@ -10,6 +10,9 @@ namespace cairn::consensus {
 
 namespace {
 
+// The shard's writes wait while these logs are synced.
+constexpr size_t kReleasesAtOnce = 64;
+
 absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes) {
   if (!work.entries.empty() && free_bytes < work.keep_free_bytes) {
     return absl::ResourceExhaustedError(
@@ -47,9 +50,22 @@ struct GroupCommit::Group {
   std::vector<Member> members;
 };
 
+GroupCommit::GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Executor& loop,
+                         env::Executor& disk, RaftCounters& counters,
+                         log::LogSyncer::Options syncing)
+    : fs_(fs),
+      clock_(clock),
+      loop_(loop),
+      disk_(disk),
+      counters_(counters),
+      syncer_(fs, clock, std::move(syncing),
+              [this](std::shared_ptr<log::Log> log, const absl::Status& why) {
+                loop_.Post([this, log = std::move(log), why] { ReportFailure(*log, why); });
+              }) {}
+
 // On the disk executor.
 void GroupCommit::Persist(Group& group) {
-  std::vector<log::Log*> written;
+  std::vector<std::shared_ptr<log::Log>> written;
   std::vector<Group::Member*> owners;
   size_t entries = 0;
   // All logs of a node are on one disk. If the free space is unknown, the write is tried.
@@ -61,17 +77,18 @@ void GroupCommit::Persist(Group& group) {
     for (const log::Entry& entry : member.work.entries) {
       free_bytes -= std::min<uint64_t>(free_bytes, entry.size_bytes());
     }
-    written.push_back(member.log.get());
+    written.push_back(member.log);
     owners.push_back(&member);
     entries += member.work.entries.size();
   }
   if (written.empty()) return;
-  std::vector<absl::Status> synced(written.size());
   const int64_t start_ns = clock_.MonotonicNs();
-  log::SyncLogs(fs_, written, synced);
+  log::LogSyncer::Round round = syncer_.Sync(written);
   counters_.sync_ns.Observe(clock_.MonotonicNs() - start_ns);
   counters_.group_entries.Observe(static_cast<int64_t>(entries));
-  for (size_t i = 0; i < owners.size(); ++i) owners[i]->status = std::move(synced[i]);
+  for (size_t i = 0; i < owners.size(); ++i) owners[i]->status = std::move(round.results[i]);
+  counters_.journaled_writes.Add(round.journaled);
+  counters_.direct_writes.Add(written.size() - round.journaled);
 }
 
 void GroupCommit::Schedule(std::shared_ptr<Source> source) {
@@ -93,6 +110,7 @@ void GroupCommit::StartIfIdle() {
     LogWork work = source->TakePending();
     if (work.empty()) continue;
     auto log = source->writable_log();
+    sources_.try_emplace(log.get(), source);
     group->members.push_back({std::move(source), std::move(log), std::move(work), {}});
   }
   if (group->members.empty()) return;
@@ -117,6 +135,64 @@ void GroupCommit::Finish(std::unique_ptr<Group> group) {
   for (Group::Member& member : group->members) {
     if (member.status.ok()) member.Report();
   }
+  ScheduleTick();
+}
+
+void GroupCommit::ScheduleTick() {
+  if (tick_timer_ != 0 || stopped_) return;
+  tick_timer_ = loop_.PostAfter(log::LogSyncer::kTickMs * 1'000'000, [this] {
+    disk_.Post([this] {
+      loop_.Post([this, again = syncer_.Tick()] {
+        tick_timer_ = 0;
+        if (again) ScheduleTick();
+      });
+    });
+  });
+}
+
+void GroupCommit::ReportFailure(const log::Log& log, const absl::Status& why) {
+  const auto found = sources_.find(&log);
+  if (found == sources_.end()) return;
+  if (const auto source = found->second.lock()) source->OnLogFailed(why);
+}
+
+void GroupCommit::Release(std::shared_ptr<log::Log> log, absl::AnyInvocable<void()> done) {
+  sources_.erase(log.get());
+  releases_.push_back({std::move(log), std::move(done)});
+  if (releases_.size() == 1) ReleaseSome();
+}
+
+void GroupCommit::ReleaseSome() {
+  const size_t count = std::min(releases_.size(), kReleasesAtOnce);
+  std::vector<std::shared_ptr<log::Log>> logs;
+  logs.reserve(count);
+  for (size_t i = 0; i < count; ++i) logs.push_back(std::move(releases_[i].log));
+  Run(
+      [this, logs = std::move(logs)] {
+        syncer_.Release(logs);
+        return absl::OkStatus();
+      },
+      [this, count](const absl::Status&) {
+        for (size_t i = 0; i < count; ++i) {
+          releases_.front().done();
+          releases_.pop_front();
+        }
+        if (!releases_.empty()) ReleaseSome();
+      });
+}
+
+void GroupCommit::Stop(absl::AnyInvocable<void()> done) {
+  stopped_ = true;
+  loop_.Cancel(tick_timer_);
+  // After the releases that are waiting.
+  Release(nullptr, [this, done = std::move(done)]() mutable {
+    Run(
+        [this] {
+          syncer_.Close();
+          return absl::OkStatus();
+        },
+        [done = std::move(done)](const absl::Status&) mutable { done(); });
+  });
 }
 
 void GroupCommit::Run(absl::AnyInvocable<absl::Status()> work,

@@ -1,19 +1,20 @@
 // GroupCommit: one round of write + fdatasync for everything of a shard that waits.
 //
-// While the disk executor works on one group, the next one gathers. All files of a group are synced
-// at once (env::FileSystem::SyncAll): for 64 files that is 40 times faster than one after the other
-// on ext4.
+// While the disk executor works on one group, the next one gathers. A log::LogSyncer makes a
+// group durable, and runs its checkpoints between groups.
 //
 // Belongs to a shard's loop thread; the disk work runs on the shard's disk executor.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "consensus/raft/raft_counters.h"
@@ -23,6 +24,7 @@
 #include "log/entry.h"
 #include "log/log.h"
 #include "log/log_start.h"
+#include "log/log_syncer.h"
 
 namespace cairn::consensus {
 
@@ -56,18 +58,26 @@ class GroupCommit {
     // unknown state, the log having failed. Work comes back in the order in which it was taken;
     // when it is durable, the disk may already be busy with what was taken next.
     virtual void OnPersisted(const LogWork& work, const absl::Status& status) = 0;
+    // `writable_log` has failed between groups, in a checkpoint.
+    virtual void OnLogFailed(const absl::Status& why) = 0;
   };
 
   // All of it outlives the group commit and what it has posted.
   GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Executor& loop,
-              env::Executor& disk, RaftCounters& counters)
-      : fs_(fs), clock_(clock), loop_(loop), disk_(disk), counters_(counters) {}
+              env::Executor& disk, RaftCounters& counters, log::LogSyncer::Options syncing);
 
   // Makes `source` part of the next group. It stays alive until OnPersisted.
   void Schedule(std::shared_ptr<Source> source);
 
   // Runs `work` on the disk executor between groups, then `done` on the loop.
   void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done);
+
+  // Calls `done` on the loop when the disk executor has finished with `log`, so that another thread
+  // may close it or open it again. No work for it may be scheduled afterwards.
+  void Release(std::shared_ptr<log::Log> log, absl::AnyInvocable<void()> done);
+
+  // Stops using the journal and the timer, and then calls `done` on the loop.
+  void Stop(absl::AnyInvocable<void()> done);
 
   // When the disk last finished something, on the monotonic clock. On the loop.
   int64_t progress_ms() const { return progress_ms_; }
@@ -77,6 +87,13 @@ class GroupCommit {
 
  private:
   struct Group;
+  struct PendingRelease {
+    std::shared_ptr<log::Log> log;
+    absl::AnyInvocable<void()> done;
+  };
+  void ReleaseSome();
+  void ScheduleTick();
+  void ReportFailure(const log::Log& log, const absl::Status& why);
   void Persist(Group& group);
   void StartIfIdle();
   void Finish(std::unique_ptr<Group> group);
@@ -87,6 +104,12 @@ class GroupCommit {
   env::Executor& loop_;
   env::Executor& disk_;
   RaftCounters& counters_;
+  log::LogSyncer syncer_;  // on the disk executor
+  // From a log's first write to its release.
+  absl::flat_hash_map<const log::Log*, std::weak_ptr<Source>> sources_;
+  std::deque<PendingRelease> releases_;    // the first ones are at the disk
+  env::Executor::TimerId tick_timer_ = 0;  // until the tick has returned
+  bool stopped_ = false;
   std::vector<std::shared_ptr<Source>> scheduled_;
   bool start_posted_ = false;
   bool busy_ = false;

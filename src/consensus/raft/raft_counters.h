@@ -10,6 +10,8 @@ namespace cairn::consensus {
 struct RaftCounters {
   telemetry::Histogram sync_ns{telemetry::Metric::kFsyncDuration};  // of one commit group
   telemetry::Histogram group_entries{telemetry::Metric::kCommitGroup};
+  telemetry::Counter journaled_writes;  // one for each log of a commit group
+  telemetry::Counter direct_writes;
   telemetry::Counter elections;  // stood for
   telemetry::Counter leader_changes;
   telemetry::Counter snapshots_sent;

@@ -173,6 +173,7 @@ class RaftReplica final : public Replica,
   LogWork TakePending() override;
   std::shared_ptr<log::Log> writable_log() override { return log_; }
   void OnPersisted(const LogWork& work, const absl::Status& status) override;
+  void OnLogFailed(const absl::Status& why) override;
 
   // ---- OutboxSource ----
   std::optional<std::vector<log::Entry>> EntriesInMemory(Index from, Index limit,

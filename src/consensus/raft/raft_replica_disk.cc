@@ -190,6 +190,10 @@ void RaftReplica::OnPersisted(const LogWork& work, const absl::Status& status) {
 
 // ---- failing ----
 
+void RaftReplica::OnLogFailed(const absl::Status& why) {
+  if (Writes()) OnDiskError(why);
+}
+
 void RaftReplica::Enter(ReplicaPhase phase) {
   CAIRN_CHECK(MayFollow(phase_, phase), "a replica's phases follow their table");
   phase_ = phase;
@@ -346,9 +350,8 @@ void RaftReplica::Reopen() {
     });
   };
   // Behind what the disk still does on the failed log.
-  dependencies_.group_commit->Run(
-      [] { return absl::OkStatus(); },
-      [opener = dependencies_.opener, open = std::move(open)](const absl::Status&) mutable {
+  dependencies_.group_commit->Release(
+      log_, [opener = dependencies_.opener, open = std::move(open)]() mutable {
         opener->Post(std::move(open));
       });
 }
@@ -454,9 +457,8 @@ void RaftReplica::FinishStop() {
                done = std::move(done)]() mutable { done(std::move(status)); });
   };
   // Behind what the disk still does on the log.
-  dependencies_.group_commit->Run(
-      [] { return absl::OkStatus(); },
-      [opener = dependencies_.opener, close = std::move(close)](const absl::Status&) mutable {
+  dependencies_.group_commit->Release(
+      log_, [opener = dependencies_.opener, close = std::move(close)]() mutable {
         opener->Post(std::move(close));
       });
 }

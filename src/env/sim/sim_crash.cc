@@ -37,6 +37,7 @@ CrashDice::CrashDice(const CrashChoice& choice, uint64_t end)
 bool CrashDice::Keep(uint64_t sequence, bool is_last) {
   switch (kind_) {
     case CrashChoice::Kind::kDropAll:
+    case CrashChoice::Kind::kDestroy:
       return false;
     case CrashChoice::Kind::kKeepAll:
       return true;
@@ -51,7 +52,7 @@ bool CrashDice::Keep(uint64_t sequence, bool is_last) {
 
 bool CrashDice::KeepPage() {
   if (kind_ == CrashChoice::Kind::kRandom) return Coin(eighths_);
-  return kind_ != CrashChoice::Kind::kDropAll;
+  return kind_ != CrashChoice::Kind::kDropAll && !destroys_pages();
 }
 
 uint64_t CrashDice::Extend(uint64_t from, uint64_t to, uint64_t sequence, bool is_last) {

@@ -15,6 +15,7 @@ struct CrashChoice {
     kKeepAll,   // everything does: the fastest
     kKeepLast,  // of each file and of the directories only the last change: the most reordered
     kRandom,    // see CrashDice
+    kDestroy,   // as kDropAll, and each page under write reads as zeros, with its synced bytes
   };
   Kind kind = Kind::kRandom;
   uint64_t seed = 0;
@@ -22,6 +23,7 @@ struct CrashChoice {
   static CrashChoice DropAll() { return {Kind::kDropAll, 0}; }
   static CrashChoice KeepAll() { return {Kind::kKeepAll, 0}; }
   static CrashChoice KeepLast() { return {Kind::kKeepLast, 0}; }
+  static CrashChoice Destroy() { return {Kind::kDestroy, 0}; }
   static CrashChoice Random(uint64_t seed) { return {Kind::kRandom, seed}; }
 };
 
@@ -48,6 +50,7 @@ class CrashDice {
 
   // The size of the pieces that survive or not as a whole; a power of two.
   uint64_t piece_bytes() const { return piece_bytes_; }
+  bool destroys_pages() const { return kind_ == CrashChoice::Kind::kDestroy; }
 
  private:
   bool Coin(uint64_t eighths) { return (random_.Next() & 7) < eighths; }

@@ -112,6 +112,10 @@ std::shared_ptr<std::string> SimFileData::Survivors(CrashDice& dice) const {
       continue;
     }
     const uint64_t end = change.position + change.data->size();
+    for (uint64_t page = change.position / kPageBytes * kPageBytes;
+         dice.destroys_pages() && page < end; page += kPageBytes) {
+      Apply(content, page, std::string(kPageBytes, '\0'));
+    }
     for (uint64_t at = change.position; at < end;) {
       const uint64_t piece_end = std::min(end, (at / dice.piece_bytes() + 1) * dice.piece_bytes());
       if (dice.Keep(change.sequence, is_last)) {

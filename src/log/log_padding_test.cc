@@ -1,4 +1,4 @@
-// Zeros that are written ahead of small entries, so that an fdatasync has no new length to store.
+// Zeros after the entries of a store file, as releases before 0.4 wrote them.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -9,7 +9,7 @@
 namespace cairn::log {
 namespace {
 
-class LogAheadTest : public LogTest {
+class LogPaddingTest : public LogTest {
  protected:
   void SetUp() override {
     OpenOn(disk_);
@@ -23,73 +23,20 @@ class LogAheadTest : public LogTest {
   env::SimFileSystem disk_{1};
 };
 
-TEST_F(LogAheadTest, SmallEntriesRarelyMakeTheFileLonger) {
-  int longer = 0;
-  uint64_t bytes = FileBytes();
-  for (int i = 0; i < 100; ++i) {
-    ASSERT_TRUE(Append("small").ok());
-    if (FileBytes() != bytes) ++longer;
-    bytes = FileBytes();
-  }
-  EXPECT_GE(longer, 1);
-  EXPECT_LE(longer, 4);
-  EXPECT_EQ(*Get(100), "small");
-}
-
-TEST_F(LogAheadTest, LargeEntriesGetNoZeros) {
-  const uint64_t before = FileBytes();
-  ASSERT_TRUE(Append(std::string(40'000, 'y')).ok());
-  EXPECT_LT(FileBytes() - before, 40'200u);
-}
-
-TEST_F(LogAheadTest, AClosedLogHasNoZerosAndIsNotScanned) {
-  ASSERT_TRUE(Append("small").ok());
-  const uint64_t with_zeros = FileBytes();
-  ASSERT_TRUE(log_->Close().ok());
-  EXPECT_LT(FileBytes(), with_zeros);
+TEST_F(LogPaddingTest, ZerosAfterTheLastEntryAreCutWithoutAReport) {
+  const uint64_t end = FileBytes();
+  const auto store = disk_.Open(env::JoinPath(options_.directory, StoreFileName(Offset(0))),
+                                env::OpenMode::kReadWrite);
+  ASSERT_TRUE(store.ok() && (*store)->Truncate(end + 5'000).ok());
   log_ = *Log::Open(disk_, clock_, options_, report_);
-  EXPECT_EQ(report_.scanned_bytes, 0u);
+  EXPECT_TRUE(report_.damages.empty());
+  EXPECT_EQ(report_.torn_bytes, 0u);
+  EXPECT_EQ(FileBytes(), end);
   ASSERT_TRUE(Append("more").ok());
-  EXPECT_EQ(*Get(2), "more");
+  EXPECT_EQ(*Get(1), "more");
 }
 
-// This includes a segment with a successor: it is cut only when the successor exists.
-TEST_F(LogAheadTest, APowerCutAtAnyWriteLeavesNoDamage) {
-  uint64_t acknowledged = 1;
-  uint64_t choice = 0;
-  uint64_t states = 0;
-  disk_.SetMutationHook([&](const env::SimCall& call) {
-    for (const env::CrashChoice& crash :
-         {env::CrashChoice::DropAll(), env::CrashChoice::KeepAll(), env::CrashChoice::KeepLast(),
-          env::CrashChoice::Random(choice++), env::CrashChoice::Random(choice++)}) {
-      if (HasFailure()) return;
-      const auto image = disk_.CrashImage(crash);
-      RecoveryReport report;
-      const auto log = Log::Open(*image, clock_, options_, report);
-      ASSERT_TRUE(log.ok()) << log.status();
-      ASSERT_TRUE(report.damages.empty()) << call.number << ": " << Describe(report.damages[0]);
-      ASSERT_GE((*log)->end_offset(), Offset(acknowledged));
-      ASSERT_EQ((*log)->Read(Offset(0), (*log)->end_offset(), 1 << 20)->size(),
-                (*log)->end_offset().value());
-      ++states;
-    }
-  });
-  for (int i = 0; i < 150 && !HasFailure(); ++i) {
-    ASSERT_TRUE(Append(std::string(100 + i, 's')).ok());
-    ++acknowledged;
-  }
-  disk_.SetMutationHook(nullptr);
-  EXPECT_GT(log_->segment_count(), 1u);
-  EXPECT_GT(states, 500u);
-}
-
-TEST_F(LogAheadTest, AFullDiskTakesAnEntryThatHasRoomWithoutZeros) {
-  disk_.FailCall(disk_.call_count() + 1, env::SimFault::kNoSpace);
-  ASSERT_TRUE(Append("small").ok());
-  EXPECT_EQ(*Get(1), "small");
-}
-
-TEST_F(LogAheadTest, LostEntriesWithZerosInTheirPlaceAreDamage) {
+TEST_F(LogPaddingTest, LostEntriesWithZerosInTheirPlaceAreDamage) {
   ASSERT_TRUE(Append("first").ok());
   ASSERT_TRUE(Append("second").ok());
   ASSERT_TRUE(Append("third").ok());
@@ -110,11 +57,10 @@ TEST_F(LogAheadTest, LostEntriesWithZerosInTheirPlaceAreDamage) {
 
 // The seal reached the disk, but the cut of the zeros did not. Recovery removes the empty successor
 // and cuts the zeros, after which the seal would fit again and report a missing successor.
-TEST_F(LogAheadTest, APowerCutWhileAFailedRollIsUndoneLeavesALogThatOpens) {
+TEST_F(LogPaddingTest, APowerCutWhileAFailedRollIsUndoneLeavesALogThatOpens) {
   ASSERT_TRUE(Append("small").ok());
-  const uint64_t with_zeros = FileBytes();
+  const uint64_t with_zeros = FileBytes() + 5'000;
   ASSERT_TRUE(log_->SealBefore(log_->end_offset()).ok());
-  ASSERT_LT(FileBytes(), with_zeros);
   const auto disk = disk_.CrashImage(env::CrashChoice::KeepAll());
   {
     const auto store = disk->Open(env::JoinPath(options_.directory, StoreFileName(Offset(0))),

@@ -1,0 +1,159 @@
+#include "log/journal.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "env/files.h"
+#include "log/journal_replay.h"
+
+namespace cairn::log {
+
+std::string Journal::PathOf(uint32_t file) const {
+  return env::JoinPath(options_.directory, base::StrCat(file));
+}
+
+size_t Journal::PinnedCount() const {
+  base::MutexLock lock(mutex_);
+  return pins_.size();
+}
+
+absl::StatusOr<JournalScan> Journal::Scan(uint32_t file) const {
+  CAIRN_ASSIGN_OR_RETURN(JournalScan scan, ScanJournal(fs_, PathOf(file)));
+  if (scan.node == options_.node) return scan;
+  return absl::DataLossError(base::StrCat(PathOf(file), " belongs to the data directory ",
+                                          scan.node.ToString(), ", not to ",
+                                          options_.node.ToString()));
+}
+
+absl::Status Journal::Replay(const std::map<GroupId, std::string>& logs, OnLoss on_loss) {
+  for (uint32_t file = 0; file < files_; ++file) {
+    auto scan = Scan(file);
+    if (on_loss == OnLoss::kFail) {
+      CAIRN_RETURN_IF_ERROR(scan.ok() ? scan->completeness : scan.status());
+    }
+    if (!scan.ok()) continue;
+    std::vector<GroupId> groups;
+    std::vector<LogReplay> replays;
+    for (auto& [group, rows] : scan->rows) {
+      const auto log = logs.find(group);
+      if (log == logs.end()) continue;
+      groups.push_back(group);
+      replays.push_back({.directory = log->second, .rows = std::move(rows)});
+    }
+    ReplayLogs(fs_, replays);
+    // Opening a pinned log tries again, and reports the error.
+    for (size_t i = 0; i < groups.size(); ++i) {
+      if (!replays[i].status.ok() && on_loss == OnLoss::kFail) Pin(groups[i], file);
+    }
+  }
+  replayed_ = true;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<JournalRing>> Journal::CreateRing(uint32_t file) {
+  return JournalRing::Create(fs_, PathOf(file), {options_.node, NewStamp()}, limits_);
+}
+
+absl::Status Journal::Start(uint32_t files, const JournalRing::Limits& limits) {
+  CAIRN_CHECK(replayed_, "the journal is replayed before it is replaced");
+  limits_ = limits;
+  if (PinnedCount() == 0) {
+    CAIRN_RETURN_IF_ERROR(Stop());
+    if (files == 0) return absl::OkStatus();
+    CAIRN_RETURN_IF_ERROR(env::CreateDirs(fs_, options_.directory));
+    for (uint32_t file = 0; file < files; ++file) {
+      CAIRN_ASSIGN_OR_RETURN(auto ring, CreateRing(file));
+      base::MutexLock lock(mutex_);
+      new_rings_[file] = std::move(ring);
+    }
+    files_ = files;
+  }
+  // Also if it is unchanged: an earlier run may have failed while it saved another number.
+  CAIRN_RETURN_IF_ERROR(options_.save_files(files_));
+  enabled_ = files > 0;
+  return absl::OkStatus();
+}
+
+absl::Status Journal::Stop() {
+  enabled_ = false;
+  if (!replayed_) return absl::OkStatus();
+  if (const size_t pinned = PinnedCount(); pinned > 0) {
+    return absl::UnavailableError(
+        base::StrCat("the journal could not be replayed into the logs of ", pinned, " partitions"));
+  }
+  if (files_ == 0 && absl::IsNotFound(fs_.Stat(options_.directory).status())) {
+    return absl::OkStatus();
+  }
+  // Also for leftovers: the 0 that an earlier run saved may not be durable yet.
+  CAIRN_RETURN_IF_ERROR(options_.save_files(0));
+  files_ = 0;
+  CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, options_.directory));
+  return fs_.SyncDir(env::DirName(options_.directory));
+}
+
+absl::StatusOr<std::unique_ptr<JournalRing>> Journal::TakeRing(uint32_t file) {
+  if (!enabled_ || file >= files_) return nullptr;
+  {
+    base::MutexLock lock(mutex_);
+    if (auto ring = new_rings_.extract(file)) return std::move(ring.mapped());
+    const auto needs_file = [file](const auto& pin) { return pin.second.contains(file); };
+    if (std::any_of(pins_.begin(), pins_.end(), needs_file)) return nullptr;
+    scans_.erase(file);
+  }
+  return CreateRing(file);
+}
+
+void Journal::Pin(GroupId group, uint32_t file) {
+  base::MutexLock lock(mutex_);
+  pins_[group].insert(file);
+}
+
+absl::StatusOr<std::vector<ScannedRow>> Journal::RowsOf(GroupId group,
+                                                        const std::set<uint32_t>& files) {
+  std::vector<ScannedRow> rows;
+  for (const uint32_t file : files) {
+    std::shared_ptr<const JournalScan> scan;
+    {
+      base::MutexLock lock(mutex_);
+      scan = scans_[file];
+    }
+    if (scan == nullptr) {
+      CAIRN_ASSIGN_OR_RETURN(JournalScan scanned, Scan(file));
+      CAIRN_RETURN_IF_ERROR(scanned.completeness);
+      scan = std::make_shared<const JournalScan>(std::move(scanned));
+      base::MutexLock lock(mutex_);
+      scans_[file] = scan;
+    }
+    if (const auto found = scan->rows.find(group); found != scan->rows.end()) {
+      rows.insert(rows.end(), found->second.begin(), found->second.end());
+    }
+  }
+  return rows;
+}
+
+absl::Status Journal::Restore(GroupId group, const std::string& directory,
+                              const StoreHeader& identity) {
+  std::set<uint32_t> files;
+  {
+    base::MutexLock lock(mutex_);
+    const auto pin = pins_.find(group);
+    if (pin == pins_.end()) return absl::OkStatus();
+    files = pin->second;
+  }
+  CAIRN_ASSIGN_OR_RETURN(auto rows, RowsOf(group, files));
+  LogReplay replay{.directory = directory, .rows = std::move(rows), .identity = identity};
+  ReplayLogs(fs_, {&replay, 1});
+  CAIRN_RETURN_IF_ERROR(replay.status);
+  Unpin(group);
+  return absl::OkStatus();
+}
+
+void Journal::Unpin(GroupId group) {
+  base::MutexLock lock(mutex_);
+  pins_.erase(group);
+}
+
+}  // namespace cairn::log

@@ -1,0 +1,97 @@
+// Journal: a node's journal files, one for each shard, from their replay to their removal.
+//
+// A log is *pinned* while a file has acknowledged bytes that its store may lack, because a sync or
+// the replay of that store failed. A pinned log opens only after a successful replay. Until then
+// the file is neither written nor replaced, and its shard syncs each log directly.
+//
+// Thread-safe, except that Replay, Start and Stop run alone. Most functions block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/mutex.h"
+#include "env/file_system.h"
+#include "env/random.h"
+#include "log/journal_ring.h"
+#include "log/journal_scan.h"
+#include "log/store_header.h"
+
+namespace cairn::log {
+
+// Its name in a data directory.
+inline constexpr std::string_view kJournalDirectory = "journal";
+
+class Journal {
+ public:
+  struct Options {
+    std::string directory;
+    base::Uuid node;
+    // The number that was last saved. With 0, any files are leftovers, and are never read.
+    uint32_t files = 0;
+    // Durably saves the number of files. While it is not 0, older releases must refuse the logs.
+    std::function<absl::Status(uint32_t files)> save_files;
+  };
+  enum class OnLoss : uint8_t { kFail, kContinue };
+
+  Journal(env::FileSystem& fs, env::Random& random, Options options)
+      : fs_(fs), random_(random), options_(std::move(options)), files_(options_.files) {}
+
+  // Replays the files of the last run into `logs`, which has the directory of every log on disk.
+  // Comes first. A log whose replay fails is pinned. Errors, unless `on_loss` ignores them:
+  // DATA_LOSS when rows of unknown logs are lost; as ScanJournal.
+  absl::Status Replay(const std::map<GroupId, std::string>& logs, OnLoss on_loss = OnLoss::kFail);
+
+  // Replaces the old files by `files` empty ones; 0 switches the journal off. While logs are
+  // pinned, the number of files stays as it is. After an error the journal is off.
+  absl::Status Start(uint32_t files, const JournalRing::Limits& limits);
+
+  // Removes the files, after every LogSyncer was closed. Errors, after which the next start
+  // replays them: UNAVAILABLE while logs are pinned; those of the file system.
+  absl::Status Stop();
+
+  // Replays the log if it is pinned, and unpins it. Log::Open calls it. `identity` is as in
+  // LogReplay.
+  absl::Status Restore(GroupId group, const std::string& directory, const StoreHeader& identity);
+  // For a log that was durably removed.
+  void Unpin(GroupId group);
+
+  bool enabled() const { return enabled_; }
+  uint64_t NewStamp() { return random_.Next() | 1; }  // never 0
+
+  // An empty ring in the place of `file`, whose rows the caller no longer needs. Null while the
+  // journal is off, has no such file, or keeps it for a pinned log.
+  absl::StatusOr<std::unique_ptr<JournalRing>> TakeRing(uint32_t file);
+  // The caller has stopped writing `file`.
+  void Pin(GroupId group, uint32_t file);
+
+ private:
+  std::string PathOf(uint32_t file) const;
+  absl::StatusOr<std::unique_ptr<JournalRing>> CreateRing(uint32_t file);
+  absl::StatusOr<JournalScan> Scan(uint32_t file) const;
+  absl::StatusOr<std::vector<ScannedRow>> RowsOf(GroupId group, const std::set<uint32_t>& files);
+  size_t PinnedCount() const;
+
+  env::FileSystem& fs_;
+  env::Random& random_;
+  const Options options_;
+  uint32_t files_;
+  JournalRing::Limits limits_;
+  bool replayed_ = false;
+  bool enabled_ = false;
+
+  mutable base::Mutex mutex_;
+  std::map<GroupId, std::set<uint32_t>> pins_ CAIRN_GUARDED_BY(mutex_);
+  std::map<uint32_t, std::unique_ptr<JournalRing>> new_rings_ CAIRN_GUARDED_BY(mutex_);
+  // Of files with pinned logs, so that one scan serves all their replays.
+  std::map<uint32_t, std::shared_ptr<const JournalScan>> scans_ CAIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace cairn::log

@@ -1,0 +1,127 @@
+#include "log/journal_format.h"
+
+#include <array>
+#include <cstring>
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/strings.h"
+
+namespace cairn::log {
+namespace {
+
+using base::AppendLittleEndian;
+using base::LoadLittleEndian;
+
+constexpr std::string_view kJournalMagic = "cairnjnl";
+constexpr uint32_t kJournalVersion = 1;
+constexpr size_t kJournalHeaderCrcAt = 36;
+constexpr size_t kJournalRowsAt = 32;
+constexpr size_t kJournalRowBytes = 52;
+
+void AppendJournalRow(const JournalRow& row, std::string& to) {
+  AppendLittleEndian<uint64_t>(to, row.group.value());
+  AppendLittleEndian<uint64_t>(to, row.base_offset.value());
+  AppendLittleEndian(to, row.stamp);
+  AppendLittleEndian(to, row.position);
+  AppendLittleEndian(to, row.length);
+  AppendLittleEndian<uint64_t>(to, row.end_offset.value());
+  AppendLittleEndian<uint64_t>(to, row.end_index.value());
+  AppendLittleEndian(to, row.crc);
+}
+
+JournalRow LoadJournalRow(const char* from) {
+  return {.group = GroupId(LoadLittleEndian<uint64_t>(from)),
+          .base_offset = Offset(LoadLittleEndian<uint64_t>(from + 8)),
+          .stamp = LoadLittleEndian<uint64_t>(from + 16),
+          .position = LoadLittleEndian<uint32_t>(from + 24),
+          .length = LoadLittleEndian<uint32_t>(from + 28),
+          .end_offset = Offset(LoadLittleEndian<uint64_t>(from + 32)),
+          .end_index = Index(LoadLittleEndian<uint64_t>(from + 40)),
+          .crc = LoadLittleEndian<uint32_t>(from + 48)};
+}
+
+uint32_t JournalHeadCrc(std::string_view bytes, uint64_t position) {
+  return base::ExtendCrc32c(static_cast<uint32_t>(position / kJournalBlockBytes), bytes);
+}
+
+}  // namespace
+
+std::string EncodeJournalHeader(const JournalHeader& header) {
+  std::string block(kJournalMagic);
+  AppendLittleEndian(block, kJournalVersion);
+  block.append(header.node.bytes().begin(), header.node.bytes().end());
+  AppendLittleEndian(block, header.salt);
+  AppendLittleEndian(block, base::Crc32c(block));
+  block.resize(kJournalBlockBytes);
+  return block + block;
+}
+
+absl::StatusOr<JournalHeader> DecodeJournalHeader(std::string_view blocks) {
+  if (blocks.size() < kJournalHeaderBytes) return absl::DataLossError("the header is truncated");
+  for (const std::string_view copy : {blocks, blocks.substr(kJournalBlockBytes)}) {
+    const auto crc = LoadLittleEndian<uint32_t>(copy.data() + kJournalHeaderCrcAt);
+    if (!copy.starts_with(kJournalMagic) ||
+        crc != base::Crc32c(copy.substr(0, kJournalHeaderCrcAt))) {
+      continue;
+    }
+    if (const auto version = LoadLittleEndian<uint32_t>(copy.data() + 8);
+        version != kJournalVersion) {
+      return absl::UnimplementedError(
+          base::StrCat("journal format version ", version, " requires a newer cairn"));
+    }
+    std::array<uint8_t, 16> node;
+    std::memcpy(node.data(), copy.data() + 12, node.size());
+    return JournalHeader{base::Uuid(node), LoadLittleEndian<uint64_t>(copy.data() + 28)};
+  }
+  return absl::DataLossError("both copies of the header are corrupt");
+}
+
+uint64_t JournalHeadBytes(uint64_t rows) {
+  return kJournalRowsAt + rows * kJournalRowBytes + sizeof(uint32_t);
+}
+
+std::string EncodeJournalHead(const JournalFrameHead& head, uint64_t salt, uint64_t position) {
+  std::string bytes;
+  bytes.reserve(JournalHeadBytes(head.rows.size() + head.previous_rows.size()));
+  AppendLittleEndian(bytes, salt);
+  AppendLittleEndian(bytes, head.number);
+  AppendLittleEndian(bytes, head.oldest_needed);
+  AppendLittleEndian(bytes, static_cast<uint32_t>(head.rows.size()));
+  AppendLittleEndian(bytes, static_cast<uint32_t>(head.previous_rows.size()));
+  for (const JournalRow& row : head.rows) AppendJournalRow(row, bytes);
+  for (const JournalRow& row : head.previous_rows) AppendJournalRow(row, bytes);
+  AppendLittleEndian(bytes, JournalHeadCrc(bytes, position));
+  return bytes;
+}
+
+std::optional<size_t> PeekJournalHead(std::string_view block, uint64_t salt) {
+  if (block.size() < kJournalRowsAt || LoadLittleEndian<uint64_t>(block.data()) != salt) {
+    return std::nullopt;
+  }
+  const uint64_t size = JournalHeadBytes(uint64_t{LoadLittleEndian<uint32_t>(block.data() + 24)} +
+                                         LoadLittleEndian<uint32_t>(block.data() + 28));
+  return size <= kMaxJournalFrameBytes ? std::optional<size_t>(size) : std::nullopt;
+}
+
+std::optional<JournalFrameHead> DecodeJournalHead(std::string_view bytes, uint64_t salt,
+                                                  uint64_t position) {
+  if (PeekJournalHead(bytes, salt) != bytes.size()) return std::nullopt;
+  const size_t crc_at = bytes.size() - sizeof(uint32_t);
+  if (LoadLittleEndian<uint32_t>(bytes.data() + crc_at) !=
+      JournalHeadCrc(bytes.substr(0, crc_at), position)) {
+    return std::nullopt;
+  }
+  JournalFrameHead head;
+  head.number = LoadLittleEndian<uint64_t>(bytes.data() + 8);
+  head.oldest_needed = LoadLittleEndian<uint64_t>(bytes.data() + 16);
+  const auto own = LoadLittleEndian<uint32_t>(bytes.data() + 24);
+  for (size_t at = kJournalRowsAt; at < crc_at; at += kJournalRowBytes) {
+    const JournalRow row = LoadJournalRow(bytes.data() + at);
+    if (row.length > kMaxJournalFrameBytes) return std::nullopt;
+    (head.rows.size() < own ? head.rows : head.previous_rows).push_back(row);
+  }
+  return head;
+}
+
+}  // namespace cairn::log

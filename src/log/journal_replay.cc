@@ -1,0 +1,163 @@
+#include "log/journal_replay.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "env/files.h"
+#include "log/segment.h"
+#include "log/sparse_index.h"
+
+namespace cairn::log {
+namespace {
+
+constexpr size_t kStoresReplayedAtOnce = 64;  // as many as the file system syncs in parallel
+
+// The replay of one store file: WriteRows, a sync of the store, WriteMark, a sync of the index.
+class StoreReplay {
+ public:
+  StoreReplay(env::FileSystem& fs, LogReplay& log, Offset base)
+      : fs_(fs),
+        log_(log),
+        base_(base),
+        path_(env::JoinPath(log.directory, StoreFileName(base))),
+        index_path_(env::JoinPath(log.directory, IndexFileName(base))) {}
+
+  absl::Status WriteRows(std::span<const ScannedRow* const> rows) {
+    auto opened = fs_.Open(path_, env::OpenMode::kReadWrite);
+    if (absl::IsNotFound(opened.status())) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(store_, std::move(opened));
+    CAIRN_ASSIGN_OR_RETURN(const std::string block,
+                           env::ReadRange(*store_, 0, kStoreHeaderBytes + 1));
+    const StoreStamps stamps = DecodeStoreStamps(block);
+    // A file without entries and without a header is a torn creation, which never had a stamp.
+    const bool stamp_lost = !stamps[0] && !stamps[1] && block.size() > kStoreHeaderBytes;
+    for (const ScannedRow* const scanned : rows) {
+      const uint64_t stamp = scanned->row.stamp;
+      if (stamp == stamps[0] || stamp == stamps[1]) {
+        CAIRN_ASSIGN_OR_RETURN(const auto bytes, scanned->Read());
+        if (bytes) {
+          CAIRN_RETURN_IF_ERROR(Write(scanned->row, *bytes));
+        } else if (!scanned->in_last_frame) {
+          CAIRN_RETURN_IF_ERROR(Lose(scanned->row));
+        }
+      } else if (stamp_lost && stamp == rows.back()->row.stamp) {
+        CAIRN_RETURN_IF_ERROR(Lose(scanned->row));
+      }
+    }
+    return written() ? FindHeader(block) : absl::OkStatus();
+  }
+
+  absl::Status WriteMark() {
+    auto index = SparseIndex::Open(fs_, index_path_, header_);
+    if (!index.ok()) {
+      if (!lost_) return absl::OkStatus();  // the opening scans the store, and finds every row
+      index = SparseIndex::Create(fs_, index_path_, header_);
+      CAIRN_RETURN_IF_ERROR(index.status());
+      CAIRN_RETURN_IF_ERROR(fs_.SyncDir(log_.directory));
+    }
+    const auto& closed = (*index)->close_mark();
+    if (closed && closed->store_bytes >= mark_.store_bytes) return absl::OkStatus();
+    index_ = *std::move(index);
+    // Recovery starts at the last index entry below the mark, and would not see an earlier hole.
+    if (lost_) index_->TruncateTo(0);
+    const DurableMark old = index_->durable_mark().value_or(DurableMark());
+    index_->SetDurableMark(old.store_bytes > mark_.store_bytes ? old : mark_);
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckMark() const {
+    if (!lost_ || !index_->removed()) return absl::OkStatus();
+    return absl::InternalError(base::StrCat("cannot record lost entries in ", index_path_));
+  }
+
+  bool written() const { return mark_.store_bytes > 0; }
+  absl::Status& status() { return log_.status; }
+  env::File& store() { return *store_; }
+  SparseIndex* index() { return index_.get(); }  // null: there is no mark to sync
+
+ private:
+  // Does not compare first: after a failed sync, the cache has bytes that the disk lacks.
+  absl::Status Write(const JournalRow& row, std::string_view bytes) {
+    if (row.end() > mark_.store_bytes) mark_ = {row.end(), row.end_offset, row.end_index};
+    return store_->WriteAt(row.position, {&bytes, 1});
+  }
+
+  // The store may still have the bytes. If so, they must be on disk before the mark covers them.
+  absl::Status Lose(const JournalRow& row) {
+    lost_ = true;
+    CAIRN_ASSIGN_OR_RETURN(const std::string bytes,
+                           env::ReadRange(*store_, row.position, row.length));
+    return Write(row, bytes);
+  }
+
+  absl::Status FindHeader(std::string_view block) {
+    const auto header = DecodeStoreHeader(block);
+    if (header.ok()) {
+      header_ = *header;
+      return absl::OkStatus();
+    }
+    if (log_.identity) {
+      header_ = *log_.identity;
+      header_.base_offset = base_;
+      CAIRN_ASSIGN_OR_RETURN(const bool complete,
+                             SparseIndex::CompleteHeader(fs_, index_path_, header_));
+      if (complete || !lost_) return absl::OkStatus();
+    }
+    return {header.status().code(), base::StrCat(path_, ": ", header.status().message())};
+  }
+
+  env::FileSystem& fs_;
+  LogReplay& log_;
+  Offset base_;
+  std::string path_;
+  std::string index_path_;
+  StoreHeader header_;
+  std::unique_ptr<env::File> store_;
+  std::unique_ptr<SparseIndex> index_;
+  DurableMark mark_;
+  bool lost_ = false;  // the journal cannot restore some acknowledged bytes
+};
+
+void SyncReplayed(env::FileSystem& fs, std::vector<StoreReplay> stores) {
+  std::vector<env::File*> files;
+  files.reserve(stores.size());
+  for (StoreReplay& store : stores) files.push_back(&store.store());
+  std::vector<absl::Status> results(files.size());
+  fs.SyncAll(files, results);
+
+  std::vector<StoreReplay*> marked;
+  std::vector<SparseIndex*> indexes;
+  for (size_t i = 0; i < stores.size(); ++i) {
+    stores[i].status().Update(results[i].ok() ? stores[i].WriteMark() : results[i]);
+    if (stores[i].index() == nullptr) continue;
+    marked.push_back(&stores[i]);
+    indexes.push_back(stores[i].index());
+  }
+  results = SparseIndex::SyncAll(fs, indexes);
+  for (size_t i = 0; i < marked.size(); ++i) {
+    marked[i]->status().Update(results[i].ok() ? marked[i]->CheckMark() : results[i]);
+  }
+}
+
+}  // namespace
+
+void ReplayLogs(env::FileSystem& fs, std::span<LogReplay> logs) {
+  std::vector<StoreReplay> written;
+  for (LogReplay& log : logs) {
+    std::map<Offset, std::vector<const ScannedRow*>> by_store;
+    for (const ScannedRow& one : log.rows) by_store[one.row.base_offset].push_back(&one);
+    for (const auto& [base, rows] : by_store) {
+      StoreReplay store(fs, log, base);
+      log.status.Update(store.WriteRows(rows));
+      if (log.status.ok() && store.written()) written.push_back(std::move(store));
+      if (written.size() == kStoresReplayedAtOnce) SyncReplayed(fs, std::exchange(written, {}));
+    }
+  }
+  SyncReplayed(fs, std::move(written));
+}
+
+}  // namespace cairn::log

@@ -1,0 +1,40 @@
+// Finds the rows of a journal file that replay needs. The file must not be written meanwhile.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "env/file_system.h"
+#include "log/journal_format.h"
+
+namespace cairn::log {
+
+struct ScannedRow {
+  JournalRow row;
+  // Shared by all rows of the file. Null if the row's frame is lost.
+  std::shared_ptr<const env::File> file;
+  uint64_t file_position = 0;
+  // Only the last frame can be torn. Damage in any other is corruption of acknowledged bytes.
+  bool in_last_frame = false;
+
+  // The row's bytes; nullopt if they are lost or corrupt. Errors: those of the file.
+  absl::StatusOr<std::optional<std::string>> Read() const;
+};
+
+struct JournalScan {
+  base::Uuid node;
+  std::map<GroupId, std::vector<ScannedRow>> rows;  // oldest first
+  // DATA_LOSS if neighbouring frames are lost, so that rows of unknown logs are missing.
+  absl::Status completeness;
+};
+
+// Blocking; reads the whole file. Errors, which name it: DATA_LOSS when it is missing or its header
+// is corrupt; UNIMPLEMENTED for a newer format; those of the file system.
+absl::StatusOr<JournalScan> ScanJournal(env::FileSystem& fs, const std::string& path);
+
+}  // namespace cairn::log

@@ -1,0 +1,259 @@
+#include "log/log_syncer.h"
+
+#include <algorithm>
+#include <numeric>
+#include <string>
+#include <utility>
+
+#include "log/journal.h"
+
+namespace cairn::log {
+namespace {
+
+// The ring holds the rows of at most two passes, and some frames more.
+constexpr uint64_t kPassesPerRing = 3;
+constexpr uint64_t kPassMs = 60'000;
+// Keeps the sync of a checkpoint short.
+constexpr uint64_t kMaxUnsyncedStoreBytes = 1 << 20;
+// A log without writes for this long is idle.
+constexpr int64_t kIdleLogMs = 2'000;
+// Checkpoints in one tick. Writes wait for them, so a busy shard takes few idle logs.
+constexpr size_t kCheckpointsPerTick = 64;
+constexpr size_t kIdleCheckpointsPerTick = 16;
+constexpr size_t kIdleCheckpointsPerBusyTick = 1;
+// A round runs the checkpoints itself when the ticks have fallen behind by this part of a pass.
+constexpr size_t kOverduePart = 16;
+
+}  // namespace
+
+LogSyncer::LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options,
+                     FailureCallback on_failure)
+    : fs_(fs), clock_(clock), options_(std::move(options)), on_failure_(std::move(on_failure)) {}
+
+LogSyncer::~LogSyncer() = default;
+
+// ---- rounds ----
+
+LogSyncer::Round LogSyncer::Sync(Logs logs) {
+  synced_since_tick_ = true;
+  if (ring_ == nullptr) RenewRing();
+  const int64_t now_ms = NowMs();
+  for (const auto& log : logs) Track(log, now_ms);
+
+  Round round{.results = std::vector<absl::Status>(logs.size())};
+  std::vector<size_t> direct(logs.size());
+  std::iota(direct.begin(), direct.end(), 0);
+  const std::vector<size_t> journaled = WriteFrame(logs, direct);
+  SyncFiles(logs, direct, round.results, journaled.empty() ? nullptr : ring_.get());
+  if (ring_ == nullptr) {
+    SyncFiles(logs, journaled, round.results, nullptr);
+  } else {
+    for (const size_t i : journaled) logs[i]->active_->NoteJournaled();
+    round.journaled = journaled.size();
+  }
+
+  StartPassIfDone();
+  const size_t overdue = OverdueByBytes();
+  if (overdue > 0 && (overdue == pass_.left || overdue > pass_.total / kOverduePart)) {
+    Checkpoint(Oldest(overdue));
+  }
+  return round;
+}
+
+std::vector<size_t> LogSyncer::WriteFrame(Logs logs, std::vector<size_t>& direct) {
+  std::vector<size_t> journaled;
+  if (ring_ == nullptr) return journaled;
+  std::vector<JournalRow> rows;
+  std::string bytes;
+  std::erase_if(direct, [&](size_t i) {
+    const Log& log = *logs[i];
+    const Segment& store = *log.active_;
+    Tracked& tracked = *places_.at(&log);
+    if (log.failed() || log.options().journal == nullptr ||
+        store.size_bytes() - store.durable_bytes() > kMaxUnsyncedStoreBytes ||
+        (!tracked.first_frame && first_frames_.size() >= options_.max_unsynced_stores)) {
+      return false;
+    }
+    const size_t before = bytes.size();
+    const auto row = store.CopyForJournal(log.options().group, bytes);
+    if (!row || !ring_->Fits(rows.size() + 1, bytes.size())) {
+      bytes.resize(before);
+      return false;
+    }
+    if (!tracked.first_frame) tracked.first_frame = *first_frames_.insert(ring_->next_number());
+    rows.push_back(*row);
+    journaled.push_back(i);
+    return true;
+  });
+  if (rows.empty()) return journaled;
+  const absl::Status written = ring_->Append(std::move(rows), bytes, OldestNeededFrame());
+  if (!written.ok()) RetireRing(written);
+  return journaled;
+}
+
+void LogSyncer::SyncFiles(Logs logs, std::span<const size_t> which, std::span<absl::Status> results,
+                          JournalRing* ring) {
+  std::vector<env::File*> files;
+  std::vector<size_t> owners;
+  for (const size_t i : which) {
+    Segment& store = *logs[i]->active_;
+    if (logs[i]->failed()) {
+      results[i] = absl::FailedPreconditionError("the log failed; open it again");
+    } else if (store.durable_bytes() < store.size_bytes()) {
+      files.push_back(&store.store_file());
+      owners.push_back(i);
+    }
+  }
+  if (ring != nullptr) files.push_back(&ring->file());
+  if (files.empty()) return;
+  std::vector<absl::Status> synced(files.size());
+  fs_.SyncAll(files, synced);
+  for (size_t i = 0; i < owners.size(); ++i) {
+    Log& log = *logs[owners[i]];
+    results[owners[i]] = log.FailUnlessOk(log.active_->FinishSync(synced[i]));
+  }
+  if (ring == nullptr) return;
+  if (!synced.back().ok()) return RetireRing(synced.back());
+  ring->NoteSynced();
+}
+
+// ---- the ring ----
+
+uint64_t LogSyncer::OldestNeededFrame() const {
+  return first_frames_.empty() ? ring_->next_number() : *first_frames_.begin();
+}
+
+void LogSyncer::RenewRing() {
+  if (options_.journal == nullptr || !first_frames_.empty() || NowMs() < renew_ms_) return;
+  auto ring = options_.journal->TakeRing(options_.file);
+  if (!ring.ok()) return RetireRing(ring.status());
+  ring_ = *std::move(ring);
+  pass_.start_bytes = 0;
+}
+
+void LogSyncer::RetireRing(const absl::Status& why) {
+  ring_.reset();
+  const int64_t now_ms = NowMs();
+  if (renew_ms_ < now_ms - static_cast<int64_t>(kPassMs)) renew_pauses_ms_.Reset();
+  renew_ms_ = now_ms + renew_pauses_ms_.Next();
+  if (options_.on_journal_error) options_.on_journal_error(why);
+}
+
+// ---- checkpoints ----
+
+void LogSyncer::Track(const std::shared_ptr<Log>& log, int64_t now_ms) {
+  const auto [place, is_new] = places_.try_emplace(log.get());
+  if (is_new) place->second = queue_.insert(queue_.end(), {.log = log, .pass = pass_.number});
+  place->second->written_ms = now_ms;
+}
+
+void LogSyncer::Untrack(const Log& log) {
+  const auto tracked = places_.extract(&log).mapped();
+  if (tracked->first_frame) {
+    first_frames_.erase(first_frames_.find(*tracked->first_frame));
+    if (log.failed()) {
+      ring_.reset();
+      options_.journal->Pin(log.options().group, options_.file);
+    }
+  }
+  if (tracked->pass < pass_.number) --pass_.left;
+  queue_.erase(tracked);
+}
+
+void LogSyncer::StartPassIfDone() {
+  if (pass_.left > 0) return;
+  pass_ = {.number = pass_.number + 1,
+           .total = queue_.size(),
+           .left = queue_.size(),
+           .start_ms = NowMs(),
+           .start_bytes = ring_ != nullptr ? ring_->written_bytes() : 0};
+}
+
+size_t LogSyncer::Overdue(uint64_t done, uint64_t whole) const {
+  const size_t may_be_left = pass_.total - pass_.total * std::min(done, whole) / whole;
+  return pass_.left - std::min(pass_.left, may_be_left);
+}
+
+size_t LogSyncer::OverdueByBytes() const {
+  if (ring_ == nullptr) return 0;
+  return Overdue(ring_->written_bytes() - pass_.start_bytes,
+                 ring_->capacity_bytes() / kPassesPerRing);
+}
+
+std::vector<std::shared_ptr<Log>> LogSyncer::Oldest(size_t count) const {
+  std::vector<std::shared_ptr<Log>> logs;
+  for (auto one = queue_.begin(); one != queue_.end() && logs.size() < count; ++one) {
+    logs.push_back(one->log);
+  }
+  return logs;
+}
+
+void LogSyncer::Checkpoint(Logs logs) {
+  // The owner of a log that has failed earlier knows about it already.
+  std::vector<size_t> healthy;
+  for (size_t i = 0; i < logs.size(); ++i) {
+    if (!logs[i]->failed()) healthy.push_back(i);
+  }
+  std::vector<absl::Status> results(logs.size());
+  SyncFiles(logs, healthy, results, nullptr);
+
+  // Without a durable mark, recovery would take corruption of these entries for a torn tail.
+  std::erase_if(healthy, [&](size_t i) { return logs[i]->failed(); });
+  std::vector<SparseIndex*> indexes;
+  indexes.reserve(healthy.size());
+  for (const size_t i : healthy) indexes.push_back(&logs[i]->active_->index());
+  const std::vector<absl::Status> marked = SparseIndex::SyncAll(fs_, indexes);
+  for (size_t i = 0; i < marked.size(); ++i) {
+    results[healthy[i]] = logs[healthy[i]]->FailUnlessOk(marked[i]);
+  }
+
+  for (size_t i = 0; i < logs.size(); ++i) {
+    Untrack(*logs[i]);
+    if (!results[i].ok()) on_failure_(logs[i], results[i]);
+  }
+  StartPassIfDone();
+}
+
+bool LogSyncer::Tick() {
+  const int64_t now_ms = NowMs();
+  const bool drains = ring_ == nullptr && !first_frames_.empty();
+  const size_t overdue =
+      std::max(OverdueByBytes(), Overdue(static_cast<uint64_t>(now_ms - pass_.start_ms), kPassMs));
+  const size_t idle_limit = std::exchange(synced_since_tick_, false) ? kIdleCheckpointsPerBusyTick
+                                                                     : kIdleCheckpointsPerTick;
+  std::vector<std::shared_ptr<Log>> due;
+  for (const Tracked& tracked : queue_) {
+    if (due.size() == kCheckpointsPerTick) break;
+    if (due.size() < overdue || (drains && tracked.first_frame) ||
+        (due.size() < idle_limit && now_ms - tracked.written_ms >= kIdleLogMs)) {
+      due.push_back(tracked.log);
+    }
+  }
+  if (!due.empty()) Checkpoint(due);
+
+  if (ring_ != nullptr) ring_->UpdateCapacity();
+  if (ring_ != nullptr && queue_.empty() && !ring_->empty()) {
+    // Tells a replay that it needs no frame.
+    const absl::Status written = ring_->Append({}, "", OldestNeededFrame());
+    if (!written.ok()) RetireRing(written);
+    SyncFiles({}, {}, {}, ring_.get());
+  }
+  return !queue_.empty();
+}
+
+void LogSyncer::Release(Logs logs) {
+  std::vector<std::shared_ptr<Log>> tracked;
+  for (const auto& log : logs) {
+    const bool listed = std::find(tracked.begin(), tracked.end(), log) != tracked.end();
+    if (!listed && places_.contains(log.get())) tracked.push_back(log);
+  }
+  Checkpoint(tracked);
+}
+
+void LogSyncer::Close() {
+  Checkpoint(Oldest(queue_.size()));
+  ring_.reset();
+  options_.journal = nullptr;
+}
+
+}  // namespace cairn::log

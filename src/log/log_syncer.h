@@ -1,0 +1,122 @@
+// LogSyncer: makes the appends of a shard's logs durable, with one sync of the journal for all
+// small ones (docs/adr/0045).
+//
+// A *checkpoint* of a log syncs its store, and then its durable mark. Only then are its rows in the
+// journal unneeded. A *pass* checkpoints all written logs, spread evenly over a third of the ring
+// or one minute. Idle logs are checkpointed sooner, also without a journal.
+//
+// After any fault, the syncer stops writing the ring and syncs each log directly. It replaces the
+// ring when no log needs it any more.
+//
+// Belongs to the shard's disk executor, which is the writer of the logs. All functions block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "base/backoff.h"
+#include "env/clock.h"
+#include "env/file_system.h"
+#include "log/log.h"
+
+namespace cairn::log {
+
+class JournalRing;
+
+class LogSyncer {
+ public:
+  static constexpr int64_t kTickMs = 100;
+
+  struct Options {
+    Journal* journal = nullptr;  // outlives the syncer; null: all syncs are direct
+    uint32_t file = 0;           // of the journal
+    // An unsynced store holds a descriptor. Further logs are synced directly.
+    size_t max_unsynced_stores = SIZE_MAX;
+    // Called when the journal cannot be written. May be empty.
+    std::function<void(const absl::Status& why)> on_journal_error = {};
+  };
+  // Called when a log has failed in a checkpoint, and must be opened again.
+  using FailureCallback = std::function<void(std::shared_ptr<Log> log, const absl::Status& why)>;
+  using Logs = std::span<const std::shared_ptr<Log>>;
+
+  LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options,
+            FailureCallback on_failure);
+  ~LogSyncer();
+
+  struct Round {
+    std::vector<absl::Status> results;  // for each log; after an error, that log is failed()
+    size_t journaled = 0;               // logs that needed no sync of their own
+  };
+  // Makes everything durable that was written to the logs. The syncer keeps a reference to each
+  // log until its checkpoint.
+  Round Sync(Logs logs);
+
+  // Checkpoints the logs, or pins them in the journal. Required before a log that was given to Sync
+  // is closed or opened again.
+  void Release(Logs logs);
+
+  // Runs the checkpoints that are due. Call it every kTickMs after a Sync, until it returns false.
+  bool Tick();
+
+  // Releases all logs. Later syncs are direct.
+  void Close();
+
+ private:
+  struct Tracked {
+    std::shared_ptr<Log> log;
+    uint64_t pass = 0;  // in which it was first written
+    int64_t written_ms = 0;
+    std::optional<uint64_t> first_frame = {};  // of its rows
+  };
+  struct Pass {
+    uint64_t number = 0;
+    size_t total = 0;
+    size_t left = 0;  // the first logs of the queue
+    int64_t start_ms = 0;
+    uint64_t start_bytes = 0;
+  };
+
+  int64_t NowMs() const { return clock_.MonotonicNs() / 1'000'000; }
+  void Track(const std::shared_ptr<Log>& log, int64_t now_ms);
+  void Untrack(const Log& log);
+  // Writes a frame with the appends that qualify, and moves their numbers out of `direct`.
+  std::vector<size_t> WriteFrame(Logs logs, std::vector<size_t>& direct);
+  // Syncs the stores of logs[i] for each i of `which`, and with `ring` the ring.
+  void SyncFiles(Logs logs, std::span<const size_t> which, std::span<absl::Status> results,
+                 JournalRing* ring);
+  uint64_t OldestNeededFrame() const;
+  void RenewRing();
+  void RetireRing(const absl::Status& why);
+
+  void StartPassIfDone();
+  // How many logs of the pass are overdue when `done` of `whole` has passed.
+  size_t Overdue(uint64_t done, uint64_t whole) const;
+  size_t OverdueByBytes() const;
+  std::vector<std::shared_ptr<Log>> Oldest(size_t count) const;
+  void Checkpoint(Logs logs);
+
+  env::FileSystem& fs_;
+  const env::Clock& clock_;
+  Options options_;
+  const FailureCallback on_failure_;
+
+  std::unique_ptr<JournalRing> ring_;  // null: all syncs are direct
+  base::Backoff renew_pauses_ms_{1'000, 60'000};
+  int64_t renew_ms_ = INT64_MIN;
+
+  std::list<Tracked> queue_;  // the logs that await a checkpoint, oldest first
+  absl::flat_hash_map<const Log*, std::list<Tracked>::iterator> places_;
+  std::multiset<uint64_t> first_frames_;  // of the logs in the queue
+  Pass pass_;
+  bool synced_since_tick_ = false;
+};
+
+}  // namespace cairn::log
