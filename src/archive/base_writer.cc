@@ -6,6 +6,7 @@
 #include "archive/batch_objects.h"
 #include "archive/chain_start.h"
 #include "base/status_macros.h"
+#include "env/random_uuid.h"
 
 namespace cairn::archive {
 namespace {
@@ -203,8 +204,7 @@ void BaseWriter::BeginCopy(const Facts& facts) {
   if (copy->segments.empty()) return Finish(absl::OkStatus());  // retention was faster
   copy->next = std::max(
       {facts.log->start_offset(), facts.deleted_before, copy->segments.front()->base_offset()});
-  copy->base = ChainBase::Begin(copy->segments.back()->end_offset(),
-                                base::Uuid::FromRandom(random_.Next(), random_.Next()));
+  copy->base = ChainBase::Begin(copy->segments.back()->end_offset(), env::RandomUuid(random_));
   copy->base.as_of_ms = facts.log->newest_timestamp_ms();
   copy->base.written_ms = dependencies_.clock->WallMs();
   copy->base.chain_bytes = facts.chain.chain_bytes;

@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/random_uuid.h"
 
 namespace cairn::broker {
 namespace {
@@ -70,7 +71,7 @@ absl::Status DataDirectory::LoadIdentity(env::Random& random) {
   const auto content = env::ReadChecksummedFile(fs_, file, kMaxSmallFileBytes);
   if (absl::IsNotFound(content.status())) {
     is_new_ = true;
-    identity_.node_uuid = base::Uuid::FromRandom(random.Next(), random.Next());
+    identity_.node_uuid = env::RandomUuid(random);
     return SaveIdentity();
   }
   return content.ok() ? ParseIdentity(*content) : content.status();

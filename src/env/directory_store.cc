@@ -69,7 +69,8 @@ absl::Status DirectoryStore::Write(const std::string& name, const std::vector<Sl
   const std::string path = PathOf(name);
   CAIRN_RETURN_IF_ERROR(CreateDirs(*fs_, uploads));
   CAIRN_RETURN_IF_ERROR(CreateDirs(*fs_, DirName(path)));
-  const std::string upload = JoinPath(uploads, base::StrCat(random_.Next(), "-", random_.Next()));
+  const uint64_t suffix = random_.Next();
+  const std::string upload = JoinPath(uploads, base::StrCat(random_.Next(), "-", suffix));
   absl::Status status;
   {
     CAIRN_ASSIGN_OR_RETURN(const auto file, fs_->Open(upload, OpenMode::kCreate));

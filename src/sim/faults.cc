@@ -287,8 +287,10 @@ void Faults::HurtStore() {
     case 3:
       if (clocks_stepped_) return;
       writes_late_ = true;
-      return store.DeliverLate(static_cast<int>(world_.Between(1, 4)),
-                               world_.Between(500, 19'000) * kMs);
+      {
+        const int64_t delay_ms = world_.Between(500, 19'000);
+        return store.DeliverLate(static_cast<int>(world_.Between(1, 4)), delay_ms * kMs);
+      }
     case 4:
       return store.FlipNextBit(true);
     default:

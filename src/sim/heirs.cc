@@ -12,6 +12,7 @@
 #include "base/status_macros.h"
 #include "broker/internal_topic.h"
 #include "cluster/plan/group_id.h"
+#include "env/random_uuid.h"
 #include "env/waiting.h"
 #include "log/records.h"
 #include "sim/last_values.h"
@@ -101,12 +102,11 @@ class Restoration {
   absl::Status RestoreTopic(const base::Uuid& old_cluster, const archive::ArchivedTopic& old) {
     // The heirs have a topic of this name already.
     const bool renamed = node().DescribeTopic(old.name).ok();
-    const broker::LinkedTopic topic{
-        .cluster = node().cluster_id(),
-        .name = renamed ? old.name + "-restored" : old.name,
-        .id = base::Uuid::FromRandom(world_.dice.Next(), world_.dice.Next()),
-        .old_cluster = old_cluster,
-        .old = old};
+    const broker::LinkedTopic topic{.cluster = node().cluster_id(),
+                                    .name = renamed ? old.name + "-restored" : old.name,
+                                    .id = env::RandomUuid(world_.dice),
+                                    .old_cluster = old_cluster,
+                                    .old = old};
     CAIRN_ASSIGN_OR_RETURN(RestoredTopic restored, LinkTopic(world_, topic));
     for (int32_t i = 0; i < old.partition_count; ++i) {
       const GroupId group = cluster::GroupOf(cluster::TopicNumber(old.number), PartitionId(i));

@@ -159,8 +159,8 @@ class KafkaConsumer final : public KafkaReader {
     if (!routed()) return Route();
     if (!position_) return ListOffsets(world_.Chance(500) ? kEarliestOffset : kLatestOffset);
     floor_ = cluster_.history().Floor(target().group);
-    Fetch(static_cast<int32_t>(world_.Between(0, 1'000)),
-          static_cast<int32_t>(world_.Between(1, 32 << 10)));
+    const auto max_bytes = static_cast<int32_t>(world_.Between(1, 32 << 10));
+    Fetch(static_cast<int32_t>(world_.Between(0, 1'000)), max_bytes);
   }
 
   std::string Unfinished() const override {

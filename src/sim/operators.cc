@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "cluster/plan/command.h"
+#include "env/random_uuid.h"
 #include "sim/restored_topic.h"
 #include "sim/workload.h"
 
@@ -293,7 +294,7 @@ void Operators::RestoreTopic() {
   const auto restored =
       LinkTopic(world_, {.cluster = cluster,
                          .name = name,
-                         .id = base::Uuid::FromRandom(world_.dice.Next(), world_.dice.Next()),
+                         .id = env::RandomUuid(world_.dice),
                          .old_cluster = cluster,
                          .old = {.number = old->number.value(),
                                  .name = old->name,

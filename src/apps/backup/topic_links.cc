@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "broker/chain_link.h"
 #include "env/posix.h"
+#include "env/random_uuid.h"
 
 namespace cairn::apps {
 namespace {
@@ -48,12 +49,11 @@ class Linking {
 
   // A failure leaves a few small, unused objects.
   absl::Status Link(const TopicWork& topic, const std::vector<PartitionWork*>& partitions) {
-    const broker::LinkedTopic linked{
-        .cluster = target_,
-        .name = topic.name,
-        .id = base::Uuid::FromRandom(env::SystemRandom().Next(), env::SystemRandom().Next()),
-        .old_cluster = work_.cluster,
-        .old = topic.archived};
+    const broker::LinkedTopic linked{.cluster = target_,
+                                     .name = topic.name,
+                                     .id = env::RandomUuid(env::SystemRandom()),
+                                     .old_cluster = work_.cluster,
+                                     .old = topic.archived};
     std::vector<absl::StatusOr<bool>> put(partitions.size(), false);
     const auto write = [&](size_t i) {
       put[i] = broker::LinkPartition(store_, linked, PartitionId(partitions[i]->target.partition),

@@ -11,6 +11,7 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
 #include "env/by_executor.h"
+#include "env/random_uuid.h"
 
 namespace cairn::cluster {
 namespace {
@@ -214,8 +215,7 @@ void ArchiveService::CheckSoon() {
 void ArchiveService::Check() {
   checking_ = true;
   checked_ms_ = NowMs();
-  const std::string id =
-      base::Uuid::FromRandom(dependencies_.random->Next(), dependencies_.random->Next()).ToString();
+  const std::string id = env::RandomUuid(*dependencies_.random).ToString();
   archive::CheckStore(
       *dependencies_.store, id,
       [self = shared_from_this()](const std::vector<archive::CheckedRequest>& requests) {
@@ -251,8 +251,7 @@ void ArchiveService::ReadName(const absl::Status& failure) {
 
 // Notes in the bucket which cluster's archive this is.
 void ArchiveService::Claim() {
-  const base::Uuid fresh =
-      base::Uuid::FromRandom(dependencies_.random->Next(), dependencies_.random->Next());
+  const base::Uuid fresh = env::RandomUuid(*dependencies_.random);
   archive::ClaimTree(*dependencies_.store, dependencies_.node->cluster_id(),
                      archive::TreeOwner::kArchive, fresh,
                      [self = shared_from_this()](const absl::StatusOr<base::Uuid>& store) {

@@ -11,6 +11,7 @@
 #include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
+#include "env/random_uuid.h"
 
 namespace cairn::cluster {
 namespace {
@@ -152,8 +153,7 @@ absl::Status Commands::Complete(Command& command) const {
   if (auto* topic = std::get_if<cluster::CreateTopic>(&command)) {
     topic->time_ms = now;
     if (topic->restored_from.empty()) {
-      topic->id = base::Uuid::FromRandom(core_.dependencies.random->Next(),
-                                         core_.dependencies.random->Next());
+      topic->id = env::RandomUuid(*core_.dependencies.random);
     }
     // The first topic is proposed right after the command that registers the first node.
     if (metadata.cluster_id.is_nil()) {

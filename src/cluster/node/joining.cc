@@ -12,6 +12,7 @@
 #include "cluster/peers/greeter.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/validate.h"
+#include "env/random_uuid.h"
 
 namespace cairn::cluster {
 namespace {
@@ -107,9 +108,7 @@ absl::Status Joining::EnterCluster() {
 }
 
 absl::Status Joining::JoinFreshCluster() {
-  return core_.directory->Join(
-      base::Uuid::FromRandom(core_.dependencies.random->Next(), core_.dependencies.random->Next()),
-      kFirstNode);
+  return core_.directory->Join(env::RandomUuid(*core_.dependencies.random), kFirstNode);
 }
 
 absl::Status Joining::FoundCluster() {

@@ -12,6 +12,7 @@
 #include "cluster/plan/lost_majority.h"
 #include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/supervisor.h"
+#include "env/random_uuid.h"
 
 namespace cairn::cluster {
 namespace {
@@ -44,7 +45,7 @@ NodeCore::NodeCore(NodeDependencies given, NodeOptions node_options)
     : clock(*given.clock),
       dependencies(WithClock(std::move(given), clock)),
       options(std::move(node_options)),
-      run(base::Uuid::FromRandom(dependencies.random->Next(), dependencies.random->Next())),
+      run(env::RandomUuid(*dependencies.random)),
       scope(FirstLoop(dependencies)),
       peers({.self = [this] { return id(); },
              .find_leader = [this](GroupId group) -> absl::StatusOr<NodeId> {
