@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "archive/chain_start.h"
+#include "archive/object_names.h"
 #include "archive/topic_list.h"
 #include "archive/tree_owner.h"
 #include "base/status_macros.h"
@@ -34,6 +35,7 @@ struct RestoredPartition {
   std::string topic;
   PartitionId number;
   GroupId old_group;
+  std::string old_folder;
   broker::ChainCut cut;
   bool knows_producers = false;
 
@@ -111,11 +113,13 @@ class Restoration {
     for (int32_t i = 0; i < old.partition_count; ++i) {
       const GroupId group = cluster::GroupOf(cluster::TopicNumber(old.number), PartitionId(i));
       lost_.history().Know(group, old.name, i);
-      partitions_.push_back({.topic = topic.name,
-                             .number = PartitionId(i),
-                             .old_group = group,
-                             .cut = std::move(restored.cuts[static_cast<size_t>(i)]),
-                             .knows_producers = !renamed});
+      partitions_.push_back(
+          {.topic = topic.name,
+           .number = PartitionId(i),
+           .old_group = group,
+           .old_folder = archive::ChainFolder(old_cluster, old.folder(), PartitionId(i)),
+           .cut = std::move(restored.cuts[static_cast<size_t>(i)]),
+           .knows_producers = !renamed});
     }
     const auto made = Await<absl::StatusOr<broker::TopicInfo>>([&](auto done) {
       node().RestoreTopic(topic.name, restored.past, 0, {.local_retention_bytes = 128 << 10},
@@ -253,7 +257,6 @@ class Restoration {
     }
     world_.Note(base::StrCat("of ", before, " old objects ", left, " are left"));
     if (left != last) return world_.Find("retention does not come to an end");
-    if (left == before) return world_.Find("retention removes nothing of an inherited archive");
     // Restart the heirs, because they cache the records that they have read.
     for (size_t i = 0; i < heirs_.size(); ++i) {
       heirs_.machine(i).Crash(false);
@@ -292,6 +295,23 @@ class Restoration {
         !IsShared(one) && read_bytes_ - bytes_before < kKeptBytes / 2) {
       Find(one, base::StrCat("retention has left nothing but ", read_bytes_ - bytes_before,
                              " bytes from offset ", begin.value()));
+    }
+    if (!world_.failed()) ExamineOldest(one, partition);
+  }
+
+  // Retention removes whole objects, so the oldest one stays only if the rest would be too little.
+  void ExamineOldest(const RestoredPartition& one, broker::Partition& partition) {
+    std::vector<Offset> starts;
+    for (const auto& [name, bytes] : world_.store.Objects()) {
+      if (const auto start = archive::ParseObjectName(one.old_folder, name))
+        starts.push_back(*start);
+    }
+    if (starts.size() < 2) return;
+    const uint64_t bytes_before = read_bytes_;
+    ReadBack(one, partition, std::max(starts[1], partition.log_start()));
+    if (read_bytes_ - bytes_before >= kKeptBytes) {
+      Find(one, base::StrCat("retention keeps the inherited object at offset ", starts[0].value(),
+                             ", although ", read_bytes_ - bytes_before, " bytes follow it"));
     }
   }
 
