@@ -53,7 +53,9 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
       timeouts_(timeouts),
       tail_cache_(std::make_shared<log::TailCache>(options_.tail_cache_bytes)),
       store_(*dependencies_.fs, *dependencies_.clock, *dependencies_.stable,
-             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal) {
+             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal),
+      heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
+                  dependencies_.random->Next()) {
   for (const ShardExecutors& e : dependencies_.shards) {
     shards_.push_back(std::make_unique<Shard>(
         dependencies_, e, counters_.raft,
@@ -62,6 +64,7 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
             .file = static_cast<uint32_t>(shards_.size()),
             .max_unsynced_stores = options_.max_unsynced_stores / dependencies_.shards.size(),
             .on_journal_error = dependencies_.on_journal_error}));
+    shards_.back()->heartbeats = &heartbeats_.AddShard(*e.loop);
   }
 }
 
@@ -149,7 +152,8 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
       .archive = dependencies_.archive,
       .counters = &counters_.raft,
       .on_closed = dependencies_.on_closed,
-      .tracer = dependencies_.tracer};
+      .tracer = dependencies_.tracer,
+      .heartbeats = shard.heartbeats};
   // Consumers must join their groups and commit offsets while records are rejected.
   const bool is_internal = IsInternal(spec.topic);
   hosted->replica = std::make_shared<consensus::RaftReplica>(
@@ -225,11 +229,22 @@ void ReplicaHost::Deliver(NodeId from, GroupId group, consensus::Message message
   ShardOf(group).deliveries.push_back({hosted->replica, from, std::move(message)});
 }
 
+void ReplicaHost::Deliver(NodeId from, consensus::NodeHeartbeat heartbeat) {
+  for (auto& shard : shards_) shard->deliveries.push_back({nullptr, from, heartbeat});
+}
+
 void ReplicaHost::DeliverGathered() {
   for (auto& shard : shards_) {
     if (shard->deliveries.empty()) continue;
-    shard->executors.loop->Relay([deliveries = std::exchange(shard->deliveries, {})]() mutable {
-      for (Delivery& one : deliveries) one.replica->Receive(one.from, std::move(one.message));
+    shard->executors.loop->Relay([heartbeats = shard->heartbeats,
+                                  deliveries = std::exchange(shard->deliveries, {})]() mutable {
+      for (Delivery& one : deliveries) {
+        if (one.replica != nullptr) {
+          one.replica->Receive(one.from, std::move(one.message));
+        } else {
+          heartbeats->Receive(one.from, std::get<consensus::NodeHeartbeat>(one.message));
+        }
+      }
     });
   }
 }
@@ -361,6 +376,7 @@ void ReplicaHost::Stop(const absl::Status& reason) {
   for (auto& shard : shards_) {
     shard->executors.loop->Post([&running, &shard = *shard] {
       shard.executors.loop->Cancel(shard.retention_timer);
+      shard.heartbeats->Stop();
       shard.group_commit.Stop([&running] { running.Arrive(); });
     });
   }

@@ -116,6 +116,9 @@ class ReplicaHost {
   // reaches the group with DeliverGathered: the shards wake up once for many. Both on one thread.
   void Deliver(NodeId from, GroupId group, consensus::Message message);
   void DeliverGathered();
+  // Likewise; it reaches every shard.
+  void Deliver(NodeId from, consensus::NodeHeartbeat heartbeat);
+  consensus::NodeHeartbeats& heartbeats() { return heartbeats_; }
 
   // The shard that runs (or would run) the group.
   const ShardExecutors& executors(GroupId group) const;
@@ -151,7 +154,7 @@ class ReplicaHost {
 
  private:
   struct Delivery {
-    std::shared_ptr<consensus::RaftReplica> replica;
+    std::shared_ptr<consensus::RaftReplica> replica;  // null for a NodeHeartbeat
     NodeId from;
     consensus::Message message;
   };
@@ -162,6 +165,7 @@ class ReplicaHost {
           group_commit(*d.fs, *d.clock, *e.loop, *e.disk, counters, std::move(syncing)) {}
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
+    consensus::ShardHeartbeats* heartbeats = nullptr;
     std::vector<Delivery> deliveries;            // where messages are delivered
     env::Executor::TimerId retention_timer = 0;  // on the loop
   };
@@ -178,6 +182,7 @@ class ReplicaHost {
       tail_cache_;  // shared with the logs, which readers may keep
   NodeCounters counters_;
   ReplicaStore store_;
+  consensus::NodeHeartbeats heartbeats_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> stopping_{false};
 

@@ -281,6 +281,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
     replica->Start();
   });
   core_.supervisor->Start();
+  core_.host->heartbeats().Start([this] { return core_.OtherMembers(); });
   core_.member = true;
 }
 

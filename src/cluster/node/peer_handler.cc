@@ -48,6 +48,9 @@ void PeerHandler::OnMessage(NodeId from, GroupId group, consensus::Message messa
                         {"group", base::StrCat(group.value())},
                         {"error", std::string(sane.message())}});
   }
+  if (const auto* heartbeat = std::get_if<consensus::NodeHeartbeat>(&message)) {
+    return core_.host->Deliver(from, *heartbeat);
+  }
   if (group != kControllerGroup) return core_.host->Deliver(from, group, std::move(message));
   core_.loop().Post([this, from, message = std::move(message)]() mutable {
     core_.controller->replica().Receive(from, std::move(message));
@@ -67,6 +70,7 @@ void PeerHandler::OnPeerUp(const consensus::PeerIdentity& peer) {
 }
 
 void PeerHandler::OnPeerDown(NodeId peer, const absl::Status& why) {
+  core_.host->heartbeats().NoteChange();
   core_.Event(EventLevel::kWarn, "peer down",
               {{"node_id", base::StrCat(peer.value())}, {"error", std::string(why.message())}});
 }

@@ -75,6 +75,13 @@ void LibraftCore::EndElectionRound() {
       EngineTime() - 2 * static_cast<raft_time>(options_.election_timeout_ms);
 }
 
+void LibraftCore::RestartElectionTimer(int64_t at_ms) {
+  Advance(at_ms);
+  const raft_time at = EngineTime() - static_cast<raft_time>(now_ms_ - at_ms);
+  raft_.election_timer_start = std::max(raft_.election_timer_start, at);
+  if (raft_.state == RAFT_FOLLOWER) heard_leader_ms_ = std::max(heard_leader_ms_, at_ms);
+}
+
 int64_t LibraftCore::ElectionDeadline() const {
   const auto away = static_cast<int64_t>(raft_timeout(&raft_) - EngineTime());
   return now_ms_ + away;
@@ -421,6 +428,19 @@ bool LibraftCore::own_term_committed() const { return leads() && terms_.TermAt(c
 bool LibraftCore::may_read() const {
   return own_term_committed() ||
          (leads() && early_reads_term_ == term() && terms_.TermAt(commit_ + 1) == term());
+}
+
+bool LibraftCore::IsIdle() const {
+  if (closed_ || installing_ || aside_since_ms_ || disk_waits_since_ms_ || !reads_.empty() ||
+      commit_ != last_index()) {
+    return false;
+  }
+  if (!leads()) return raft_.state == RAFT_FOLLOWER;
+  const std::span servers(raft_.configuration.servers, raft_.configuration.n);
+  return own_term_committed() && raft_transferee(&raft_) == 0 && lost_since_ms_.empty() &&
+         std::all_of(servers.begin(), servers.end(), [this](const raft_server& server) {
+           return server.id == raft_.id || MatchIndex(FromEngineId(server.id)) == commit_;
+         });
 }
 
 std::optional<Index> LibraftCore::MatchIndex(NodeId node) const {

@@ -41,6 +41,7 @@ class LibraftCore final : public RaftCore {
   void OnLogReset(Index index, int64_t now_ms) override;
   void OnDiskFailed(int64_t now_ms) override;
   void OnDiskProgress(int64_t at_ms) override;
+  void RestartElectionTimer(int64_t at_ms) override;
   void OnCompacted(Index index, int64_t now_ms) override;
 
   absl::Status Propose(std::span<const log::Entry> entries, int64_t now_ms) override;
@@ -70,6 +71,7 @@ class LibraftCore final : public RaftCore {
   bool configuration_committed() const override;
   bool own_term_committed() const override;
   bool may_read() const override;
+  bool IsIdle() const override;
   std::optional<Index> MatchIndex(NodeId node) const override;
 
  private:
@@ -112,6 +114,8 @@ class LibraftCore final : public RaftCore {
   void Take(NodeId from, const TimeoutNow& message);
   void Take(NodeId from, const Probe& message);
   void Take(NodeId from, const ProbeResult& message);
+  void Take(NodeId from, const Quiesce& message) { Take(from, message.AsHeartbeat()); }
+  void Take(NodeId /*from*/, const NodeHeartbeat& /*of no group*/) {}
   void TakeAppendPart(NodeId from, const AppendEntries& message, Index prev_index, Term prev_term,
                       std::span<const log::Entry> entries);
   void ReceiveStep(NodeId from, raft_message& message, StepEntries* entries = nullptr);

@@ -214,6 +214,8 @@ void PutFields(const AppendEntriesResult& m, Writer& w) {
 void PutFields(const TimeoutNow& m, Writer& w) { w.Put(m.term).Put(m.last_index).Put(m.last_term); }
 void PutFields(const Probe& m, Writer& w) { w.Put(m.term).Put(m.sequence); }
 void PutFields(const ProbeResult& m, Writer& w) { w.Put(m.term).Put(m.sequence); }
+void PutFields(const Quiesce& m, Writer& w) { w.Put(m.term).Put(m.last_index); }
+void PutFields(const NodeHeartbeat& m, Writer& w) { w.Put(m.epoch).Put(m.sequence); }
 
 void TakeFields(Reader& r, RequestVote& m) {
   r.Take(m.term).Take(m.last_index).Take(m.last_term).Take(m.disrupt_leader).Take(m.pre_vote);
@@ -227,13 +229,15 @@ void TakeFields(Reader& r, AppendEntriesResult& m) {
 void TakeFields(Reader& r, TimeoutNow& m) { r.Take(m.term).Take(m.last_index).Take(m.last_term); }
 void TakeFields(Reader& r, Probe& m) { r.Take(m.term).Take(m.sequence); }
 void TakeFields(Reader& r, ProbeResult& m) { r.Take(m.term).Take(m.sequence); }
+void TakeFields(Reader& r, Quiesce& m) { r.Take(m.term).Take(m.last_index); }
+void TakeFields(Reader& r, NodeHeartbeat& m) { r.Take(m.epoch).Take(m.sequence); }
 
 FrameType TypeOf(const Message& message) {
   return static_cast<FrameType>(static_cast<size_t>(FrameType::kRequestVote) + message.index());
 }
 static_assert(std::is_same_v<std::variant_alternative_t<2, Message>, AppendEntries> &&
-                  std::is_same_v<std::variant_alternative_t<7, Message>, ProbeResult> &&
-                  std::variant_size_v<Message> == 8,
+                  std::is_same_v<std::variant_alternative_t<9, Message>, NodeHeartbeat> &&
+                  std::variant_size_v<Message> == 10,
               "frame types follow the order of the variant");
 
 // Which entries are traced, behind all headers: nothing when none is.
@@ -382,7 +386,11 @@ absl::StatusOr<Message> Decode(const Frame& frame) {
 }  // namespace
 
 bool IsRaftMessage(FrameType type) {
-  return type >= FrameType::kRequestVote && type <= FrameType::kProbeResult;
+  return type >= FrameType::kRequestVote && type <= FrameType::kNodeHeartbeat;
+}
+
+uint16_t PeerVersionOf(const Message& message) {
+  return TypeOf(message) >= FrameType::kQuiesce ? 3 : 2;
 }
 
 void EncodeHello(const Hello& hello, env::SliceBuffer& to) {
@@ -484,6 +492,10 @@ absl::StatusOr<Message> DecodeMessage(Frame frame) {
       return Decode<Probe>(frame);
     case FrameType::kProbeResult:
       return Decode<ProbeResult>(frame);
+    case FrameType::kQuiesce:
+      return Decode<Quiesce>(frame);
+    case FrameType::kNodeHeartbeat:
+      return Decode<NodeHeartbeat>(frame);
     default:
       return Malformed("not a Raft message");
   }

@@ -19,7 +19,9 @@ namespace cairn::consensus {
 
 // The versions of the protocol that this program speaks; see docs/formats/peer.md.
 inline constexpr uint16_t kPeerVersionMin = 2;
-inline constexpr uint16_t kPeerVersionMax = 2;
+inline constexpr uint16_t kPeerVersionMax = 3;
+// The lowest version that has this message.
+uint16_t PeerVersionOf(const Message& message);
 
 // Whoever sends more at once (8192 headers of 80 bytes) splits the message.
 inline constexpr size_t kMaxEntriesPerMessage = 8192;

@@ -104,7 +104,9 @@ std::vector<Message> SimpleMessages() {
                           std::string(100'000, 's')},
           TimeoutNow{Term(3), Index(4), Term(2)},
           Probe{Term(3), 1ull << 60},
-          ProbeResult{Term(3), 1ull << 60}};
+          ProbeResult{Term(3), 1ull << 60},
+          Quiesce{Term(3), Index(9)},
+          NodeHeartbeat{1ull << 60, 7}};
 }
 
 bool Equal(const Message& a, const Message& b) {

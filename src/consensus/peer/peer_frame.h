@@ -37,6 +37,8 @@ enum class FrameType : uint8_t {
   kTimeoutNow = 21,
   kProbe = 22,
   kProbeResult = 23,
+  kQuiesce = 24,
+  kNodeHeartbeat = 25,
   kRequest = 32,
   kResponse = 33,
 };

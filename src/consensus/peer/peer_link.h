@@ -16,7 +16,8 @@ class PeerLink {
  public:
   virtual ~PeerLink() = default;
 
-  // False: the message was dropped, because there is no connection or its queue is full.
+  // False: the message was dropped, because there is no connection, its queue is full, or the
+  // peer does not know this kind of message.
   virtual bool Send(NodeId to, GroupId group, const Message& message, Urgency urgency) = 0;
 
   // Calls `ready`, on any thread and at most once, when a Send that was refused is worth another

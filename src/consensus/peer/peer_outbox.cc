@@ -54,9 +54,30 @@ void PeerOutbox::AnnounceCommit() {
   if (has_answered_ && SilentMs() < kProbeAfterMs) SendHeartbeat(Urgency::kNow);
 }
 
+bool PeerOutbox::DeferCommitNotice() {
+  notice_deferred_ = cursor_ && match_ < cursor_->sent && match_ <= sent_commit_;
+  return notice_deferred_;
+}
+
+bool PeerOutbox::MayQuiesceAt(Index last) const {
+  return cursor_ && match_ == last && answered_since_wake_ && !asked_ms_ && !probing_ && !blocked_;
+}
+
+void PeerOutbox::Quiesce(Urgency urgency) {
+  if (quiesced_) return;
+  quiesced_ = Send(consensus::Quiesce{options_.term, match_}, urgency);
+  if (quiesced_) asked_ms_.reset();
+}
+
+void PeerOutbox::Wake() {
+  answered_since_wake_ = false;
+  if (std::exchange(quiesced_, false) && cursor_) SendHeartbeat(Urgency::kSoon);
+}
+
 void PeerOutbox::OnResult(const AppendEntriesResult& result, Index match) {
   if (closed_) return;
-  has_answered_ = true;
+  has_answered_ = answered_since_wake_ = true;
+  quiesced_ = false;
   asked_ms_.reset();
   match_ = match;
   size_t acknowledged = 0;
@@ -284,6 +305,8 @@ void PeerOutbox::SendHeartbeat(Urgency urgency) {
 }
 
 bool PeerOutbox::Send(const Message& message, Urgency urgency) {
+  quiesced_ = notice_deferred_ = false;
+  sent_commit_ = dependencies_.source->commit_index();
   sent_ms_ = NowMs();
   if (!asked_ms_) asked_ms_ = sent_ms_;
   blocked_ = !dependencies_.link->Send(options_.to, options_.group, message, urgency);

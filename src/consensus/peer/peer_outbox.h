@@ -67,6 +67,18 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   // The follower has answered in this term. `match` is the core's match index after that answer.
   void OnResult(const AppendEntriesResult& result, Index match);
 
+  // True if the follower has acknowledged `last`, the end of the log, and has answered since Wake.
+  bool MayQuiesceAt(Index last) const;
+  // Sends a Quiesce, unless that was the last message. Requires MayQuiesceAt.
+  void Quiesce(Urgency urgency);
+  bool quiesced() const { return quiesced_; }
+  // The follower may have changed. It gets a heartbeat if it was quiesced.
+  void Wake();
+  // True if the follower cannot use a newer commit index before it has acknowledged more. The
+  // caller then announces the commit after the next answer, if notice_deferred() still holds.
+  bool DeferCommitNotice();
+  bool notice_deferred() const { return notice_deferred_; }
+
   // Returns the budget; nothing is sent or read any more.
   void Close();
 
@@ -127,6 +139,10 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   Index match_;
   bool probing_ = false;  // the follower has not accepted a message since its last rejection
   bool has_answered_ = false;
+  bool answered_since_wake_ = false;
+  bool quiesced_ = false;
+  bool notice_deferred_ = false;
+  Index sent_commit_;
   bool refers_ = false;
   std::optional<int64_t> asked_ms_;  // of the first message since the last answer
   std::optional<int64_t> sent_ms_;   // of the last message at this cursor

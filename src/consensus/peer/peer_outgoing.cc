@@ -100,6 +100,7 @@ absl::Status PeerOutgoing::OnWelcome(const Frame& frame) {
     return reject(PeerRejection::kNotAllowed, base::StdView(valid.message()));
   }
   up_ = true;
+  version_ = welcome.version;
   context_->deps.loop->Cancel(handshake_timer_);
   channel_->set_max_frame_bytes(kMaxFrameBytes);
   context_->connects.fetch_add(1, std::memory_order_relaxed);

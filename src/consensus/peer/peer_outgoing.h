@@ -42,6 +42,7 @@ class PeerOutgoing : public std::enable_shared_from_this<PeerOutgoing> {
   void Close(const absl::Status& why);
 
   bool up() const { return up_; }
+  uint16_t version() const { return version_; }  // of the protocol, once up
   // Not null once up.
   const std::shared_ptr<FrameChannel>& channel() const { return channel_; }
 
@@ -64,6 +65,7 @@ class PeerOutgoing : public std::enable_shared_from_this<PeerOutgoing> {
   Events events_;
   std::shared_ptr<FrameChannel> channel_;  // shared with senders
   env::Executor::TimerId handshake_timer_ = 0;
+  uint16_t version_ = 0;
   bool up_ = false;
   bool closed_ = false;
   // Set when the frame being handled is the reason for the end.

@@ -91,7 +91,10 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     std::shared_ptr<FrameChannel> channel;
     {
       base::MutexLock lock(mutex_);
-      if (const auto at = shared_.find(to); at != shared_.end()) channel = at->second.outgoing;
+      if (const auto at = shared_.find(to); at != shared_.end()) {
+        channel = at->second.outgoing;
+        if (channel && at->second.version < PeerVersionOf(message)) return false;
+      }
     }
     const bool sent = channel && channel->Append(
                                      [&](env::SliceBuffer& buffer) {
@@ -351,6 +354,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   // And as senders see it.
   struct Shared {
     std::shared_ptr<FrameChannel> outgoing;  // when up
+    uint16_t version = 0;                    // of its protocol
     std::shared_ptr<FrameChannel> incoming;
     int64_t heard_ns = -1;  // over channels that are gone
     std::string trouble;    // what the last dial failed with
@@ -428,7 +432,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     peer.identity = identity;
     peer.up_since_ns = context_->deps.clock->MonotonicNs();
     peer.refused = false;
-    SetOutgoing(node, peer.link->channel());
+    SetOutgoing(node, peer.link->channel(), peer.link->version());
     context_->deps.handler->OnPeerUp(identity);
     RunWaiters(node);
   }
@@ -480,12 +484,13 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     call.mapped().done(std::move(result));
   }
 
-  void SetOutgoing(NodeId node, std::shared_ptr<FrameChannel> channel) {
+  void SetOutgoing(NodeId node, std::shared_ptr<FrameChannel> channel, uint16_t version = 0) {
     base::MutexLock lock(mutex_);
     const auto at = shared_.find(node);
     if (at == shared_.end()) return;
     KeepHeard(at->second, at->second.outgoing);
     at->second.outgoing.swap(channel);
+    at->second.version = version;
     at->second.trouble.clear();
   }
   void SetTrouble(NodeId node, const absl::Status& why) {

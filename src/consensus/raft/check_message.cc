@@ -138,13 +138,17 @@ absl::Status Check(const TimeoutNow& message) {
 
 absl::Status Check(const Probe&) { return absl::OkStatus(); }
 absl::Status Check(const ProbeResult&) { return absl::OkStatus(); }
+absl::Status Check(const Quiesce& message) { return Check(message.AsHeartbeat()); }
+absl::Status Check(const NodeHeartbeat&) { return absl::OkStatus(); }
 
 }  // namespace
 
 absl::Status CheckMessage(const Message& message) {
   return std::visit(
       [](const auto& each) {
-        if (each.term.value() <= 0) return Refuse("term ", each.term.value());
+        if constexpr (requires { each.term; }) {
+          if (each.term.value() <= 0) return Refuse("term ", each.term.value());
+        }
         return Check(each);
       },
       message);

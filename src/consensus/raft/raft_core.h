@@ -141,6 +141,9 @@ class RaftCore {
   // The disk finished something for another group at `at_ms`: it works, and what waits for it here
   // waits for its turn. Call before Tick and Receive.
   virtual void OnDiskProgress(int64_t at_ms) = 0;
+  // The leader, or on a leader the followers, were alive at `at_ms` although the group exchanged no
+  // message. The timer never moves back.
+  virtual void RestartElectionTimer(int64_t at_ms) = 0;
   // Retention removed everything up to `index`, which is committed and durable. A log start that is
   // not ahead of snapshot_index() is ignored, and so is any while a reset is under way.
   virtual void OnCompacted(Index index, int64_t now_ms) = 0;
@@ -201,6 +204,9 @@ class RaftCore {
   virtual bool own_term_committed() const = 0;
   // A leader whose commit index covers all commits: own_term_committed, or see AllowEarlyReads.
   virtual bool may_read() const = 0;
+  // The whole log is durable and committed, and nothing but heartbeats needs a Tick. On a leader,
+  // every member also has the whole log.
+  virtual bool IsIdle() const = 0;
   // Of a follower, as far as this leader knows. nullopt: not leader, or no member.
   virtual std::optional<Index> MatchIndex(NodeId node) const = 0;
 };

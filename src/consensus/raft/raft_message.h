@@ -91,7 +91,26 @@ struct ProbeResult {
   friend bool operator==(const ProbeResult&, const ProbeResult&) = default;
 };
 
-using Message = std::variant<RequestVote, RequestVoteResult, AppendEntries, AppendEntriesResult,
-                             InstallSnapshot, TimeoutNow, Probe, ProbeResult>;
+// A heartbeat to a follower that has the whole log, which ends with a committed entry of `term`. It
+// needs no answer, and the node's heartbeats count as the group's until the next AppendEntries.
+struct Quiesce {
+  Term term;
+  Index last_index;
+
+  AppendEntries AsHeartbeat() const { return {term, last_index, term, last_index, 0, {}}; }
+  friend bool operator==(const Quiesce&, const Quiesce&) = default;
+};
+
+// Belongs to no group; see peer/node_heartbeats.h.
+struct NodeHeartbeat {
+  uint64_t epoch = 0;
+  uint64_t sequence = 0;
+
+  friend bool operator==(const NodeHeartbeat&, const NodeHeartbeat&) = default;
+};
+
+using Message =
+    std::variant<RequestVote, RequestVoteResult, AppendEntries, AppendEntriesResult,
+                 InstallSnapshot, TimeoutNow, Probe, ProbeResult, Quiesce, NodeHeartbeat>;
 
 }  // namespace cairn::consensus

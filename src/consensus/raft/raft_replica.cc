@@ -38,7 +38,11 @@ RaftReplica::RaftReplica(Dependencies dependencies, Options options, std::unique
 
 RaftReplica::~RaftReplica() = default;
 
-void RaftReplica::Start() { StartCore(std::exchange(initial_, {})); }
+void RaftReplica::Start() {
+  if (dependencies_.heartbeats != nullptr)
+    dependencies_.heartbeats->Add(options_.group, weak_from_this());
+  StartCore(std::exchange(initial_, {}));
+}
 
 void RaftReplica::DropWaiting() {
   const auto reads = std::exchange(reads_, {});
@@ -171,6 +175,7 @@ void RaftReplica::ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) {
 absl::Status RaftReplica::ChangeConfiguration(const Configuration& to) {
   if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
   CAIRN_RETURN_IF_ERROR(core_->ChangeConfiguration(to, NowMs()));
+  NoteChange();
   // A node that is added again starts with a new outbox.
   std::erase_if(outboxes_, [&to](const auto& outbox) {
     if (to.Contains(outbox.first)) return false;
@@ -204,10 +209,15 @@ void RaftReplica::Receive(NodeId from, Message message) {
   // A replica that steps aside still needs messages to hand over its lead.
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
   core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
+  WakeAsLeader();
+  CreditNodeHeartbeats();
+  if (const auto* quiesce = std::get_if<Quiesce>(&message)) return ReceiveQuiesce(from, *quiesce);
   const auto* append = std::get_if<AppendEntries>(&message);
+  if (from == quiesced_by_ && !std::holds_alternative<Probe>(message)) quiesced_by_ = NodeId();
   // Only heartbeats of the known leader count. A new leader waits for the first answers.
-  answering_heartbeat_ = append != nullptr && append->entries.empty() &&
-                         append->term == core_->term() && from == core_->leader();
+  const bool is_heartbeat = append != nullptr && append->entries.empty() &&
+                            append->term == core_->term() && from == core_->leader();
+  answer_urgency_ = is_heartbeat ? Urgency::kSoon : Urgency::kNow;
   std::optional<AppendEntriesResult> result;
   if (const auto* given = std::get_if<AppendEntriesResult>(&message)) result = *given;
   const auto leader_commit = append != nullptr ? std::optional(append->commit) : std::nullopt;
@@ -215,13 +225,14 @@ void RaftReplica::Receive(NodeId from, Message message) {
   if (result && LeadsIn(result->term)) {
     if (const auto outbox = outboxes_.find(from); outbox != outboxes_.end()) {
       outbox->second->OnResult(*result, core_->MatchIndex(from).value_or(Index()));
+      if (outbox->second->notice_deferred()) AnnounceCommitTo(from, *outbox->second);
     }
   }
   if (!traces_.empty()) {
     if (const auto match = core_->MatchIndex(from)) traces_.OnAcknowledged(from, *match);
   }
   Drain();
-  answering_heartbeat_ = false;
+  answer_urgency_ = Urgency::kNow;
   if (!held_.ok()) OnMessageWhileHeld(leader_commit);
 }
 
@@ -255,6 +266,7 @@ ReplicaStatus RaftReplica::Status() const {
 void RaftReplica::Drain() {
   for (Action& action : core_->TakeActions()) {
     if (auto* store = std::get_if<StoreEntries>(&action)) NoteStored(*store);
+    if (std::holds_alternative<StateChanged>(action)) NoteChange();
     outputs_.push_back(std::move(action));
   }
   Perform();
@@ -513,7 +525,9 @@ int64_t RaftReplica::RoundUpDeadline(int64_t due_ms) const {
 }
 
 void RaftReplica::ArmTimer() {
-  const int64_t due = RoundUpDeadline(core_->deadline_ms());
+  WakeAsLeader();
+  // The core of a woken leader takes its heartbeats for overdue.
+  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), woken_ms_ + 1));
   if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
   dependencies_.loop->Cancel(timer_);
   timer_ms_ = due;
@@ -528,6 +542,8 @@ void RaftReplica::OnTimer() {
   timer_ = 0;
   timer_ms_ = INT64_MAX;
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
+  if (HearsNodeOf(quiesced_by_) || QuiesceAsLeader()) return;
+  CreditNodeHeartbeats();
   core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
   core_->Tick(NowMs());
   Drain();

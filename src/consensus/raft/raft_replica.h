@@ -27,6 +27,7 @@
 #include "base/backoff.h"
 #include "base/lazy_deque.h"
 #include "base/mutex.h"
+#include "consensus/peer/node_heartbeats.h"
 #include "consensus/peer/outbox_source.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/append_times.h"
@@ -85,6 +86,7 @@ struct ReplicaStatus {
 class RaftReplica final : public Replica,
                           public GroupCommit::Source,
                           public OutboxSource,
+                          public ShardHeartbeats::Listener,
                           public std::enable_shared_from_this<RaftReplica> {
  public:
   struct Dependencies {
@@ -102,7 +104,8 @@ class RaftReplica final : public Replica,
     RaftCounters* counters;
     // Called on the loop with the cause when the replica closes and will be reopened. May be empty.
     std::function<void(GroupId group, const absl::Status& why)> on_closed = {};
-    telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
+    telemetry::Tracer* tracer = nullptr;    // null: nothing is traced
+    ShardHeartbeats* heartbeats = nullptr;  // null: the group never quiesces
   };
   struct Options {
     GroupId group;
@@ -186,6 +189,11 @@ class RaftReplica final : public Replica,
   bool IsNeededForMajority(NodeId node) const override;
   uint64_t BytesAfter(Index index) const override;
 
+  // ---- ShardHeartbeats::Listener ----
+  void OnPeerChanged(NodeId peer) override;
+  void OnPeerSilent(NodeId peer) override;
+  void OnEpochAnnounced() override;
+
  private:
   struct EntryEnd {
     Index index;
@@ -235,6 +243,20 @@ class RaftReplica final : public Replica,
   FollowerStatus StatusOf(NodeId node, Index match) const;
   NodeId BestSuccessor() const;
 
+  // ---- raft_replica_quiescence.cc ----
+  // The phase, the role or the members have changed, which quiesced peers must learn.
+  void NoteChange();
+  bool HearsNodeOf(NodeId peer) const;
+  // Quiesces the follower with the same message, if nothing else is pending.
+  void AnnounceCommitTo(NodeId node, PeerOutbox& outbox);
+  // True if the leader needs no timer until its next event.
+  bool QuiesceAsLeader();
+  void WakeAsLeader();
+  void WakeOutbox(NodeId node);
+  void ReceiveQuiesce(NodeId from, const Quiesce& quiesce);
+  // Tells the core of a quiesced follower when the leader's node was last heard.
+  void CreditNodeHeartbeats();
+
   // ---- raft_replica_space.cc ----
   // OK unless full disks keep this leader from committing.
   absl::Status CheckSpace() const;
@@ -277,11 +299,15 @@ class RaftReplica final : public Replica,
   std::unique_ptr<RaftCore> core_;
   bool passive_ = false;             // the core is passive
   base::LazyDeque<Action> outputs_;  // the core's actions, not performed yet
-  bool answering_heartbeat_ = false;
+  // Of the answer to the message that is being received; nullopt: it gets none.
+  std::optional<Urgency> answer_urgency_ = Urgency::kNow;
   bool stable_write_ = false;  // the first of them waits for the stable store
   uint64_t epoch_ = 0;         // counts the cores; results for an earlier core are ignored
   env::Executor::TimerId timer_ = 0;
   int64_t timer_ms_ = INT64_MAX;  // when it fires
+  bool leads_quiesced_ = false;
+  int64_t woken_ms_ = 0;
+  NodeId quiesced_by_;  // the leader, on a quiesced follower
 
   // The next offset after the core's log and the batches of the current proposal.
   Offset next_offset_;

@@ -197,6 +197,7 @@ void RaftReplica::OnLogFailed(const absl::Status& why) {
 void RaftReplica::Enter(ReplicaPhase phase) {
   CAIRN_CHECK(MayFollow(phase_, phase), "a replica's phases follow their table");
   phase_ = phase;
+  NoteChange();
 }
 
 // Ends the replica's part in its group, for a while or for good: there is no core any more, and

@@ -22,10 +22,9 @@ void RaftReplica::Send(SendMessage send) {
   auto* snapshot = std::get_if<InstallSnapshot>(&send.message);
   if (append == nullptr && snapshot == nullptr) {
     // The answers to heartbeats of many groups go together. The sender repeats what is lost.
-    const bool routine =
-        answering_heartbeat_ && std::holds_alternative<AppendEntriesResult>(send.message);
-    (void)dependencies_.peers->Send(send.to, options_.group, send.message,
-                                    routine ? Urgency::kSoon : Urgency::kNow);
+    const auto urgency =
+        std::holds_alternative<AppendEntriesResult>(send.message) ? answer_urgency_ : Urgency::kNow;
+    if (urgency) (void)dependencies_.peers->Send(send.to, options_.group, send.message, *urgency);
     return;
   }
   // The action may have waited for the stable store.
@@ -77,7 +76,7 @@ void RaftReplica::TellFollowersOfCommit() {
   dependencies_.loop->PostAfter(kCommitNoticeNs, [self = shared_from_this()] {
     self->commit_notice_ = false;
     if (self->core_ == nullptr || self->core_->state() != RaftState::kLeader) return;
-    for (const auto& [node, outbox] : self->outboxes_) outbox->AnnounceCommit();
+    for (const auto& [node, outbox] : self->outboxes_) self->AnnounceCommitTo(node, *outbox);
   });
 }
 

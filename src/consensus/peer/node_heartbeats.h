@@ -1,0 +1,108 @@
+// NodeHeartbeats: one heartbeat for each pair of nodes, in the place of those of all quiesced
+// groups (docs/adr/0046).
+//
+// A heartbeat says that every shard of its sender runs. While its epoch stays the same, it also
+// says that no replica there has started, stopped or changed its role. After any change, gap or
+// silence, the groups fall back to their own heartbeats. So quiescence delays no failover, and
+// Raft's safety does not depend on it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "base/mutex.h"
+#include "consensus/peer/peer_link.h"
+#include "consensus/raft/raft_timeouts.h"
+#include "env/clock.h"
+#include "env/scope.h"
+
+namespace cairn::consensus {
+
+class NodeHeartbeats;
+
+// What one shard knows of the other nodes. Belongs to the shard's loop.
+class ShardHeartbeats {
+ public:
+  // A replica. Its callbacks must not add or remove listeners.
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    // The replica on `peer` may have changed. HeardMs is still that of the heartbeat before.
+    virtual void OnPeerChanged(NodeId peer) = 0;
+    virtual void OnPeerSilent(NodeId peer) = 0;
+    // This node has announced a new epoch, so the followers on other nodes expect heartbeats.
+    virtual void OnEpochAnnounced() = 0;
+  };
+
+  ShardHeartbeats(NodeHeartbeats& node, env::Executor& loop) : node_(node), scope_(loop) {}
+
+  void Add(GroupId group, std::weak_ptr<Listener> listener) {
+    listeners_[group] = std::move(listener);
+  }
+  // Call it in order with the groups' messages from that node.
+  void Receive(NodeId from, const NodeHeartbeat& heartbeat);
+  // As NodeHeartbeats::NoteChange.
+  void NoteChange();
+  void Stop() { scope_.Stop(); }
+
+  // False for a node that is silent, or whose version sends no node heartbeats.
+  bool Hears(NodeId peer) const;
+  // Of its last heartbeat, on the monotonic clock; 0 before the first.
+  int64_t HeardMs(NodeId peer) const;
+
+ private:
+  friend class NodeHeartbeats;
+  struct Peer {
+    NodeHeartbeat last;
+    int64_t heard_ms = 0;
+    bool silent = true;
+  };
+
+  void Tick();
+  void Notify(const std::function<void(Listener&)>& call);
+
+  NodeHeartbeats& node_;
+  env::Scope scope_;
+  std::map<NodeId, Peer> peers_;
+  std::map<GroupId, std::weak_ptr<Listener>> listeners_;
+};
+
+// Thread-safe after Start.
+class NodeHeartbeats {
+ public:
+  // `epoch` is random, so that a restart changes it.
+  NodeHeartbeats(const env::Clock& clock, PeerLink& link, RaftTimeouts timeouts, uint64_t epoch)
+      : clock_(clock), link_(link), timeouts_(timeouts), epoch_(epoch) {}
+
+  // Before Start. The result lives as long as this object.
+  ShardHeartbeats& AddShard(env::Executor& loop);
+  // `peers` is called on any shard's loop. The heartbeats end when a shard is stopped.
+  void Start(std::function<std::vector<NodeId>()> peers);
+
+  // A replica has changed, or messages may be lost. The next heartbeat has a new epoch.
+  void NoteChange() { epoch_.fetch_add(1); }
+
+ private:
+  friend class ShardHeartbeats;
+
+  int64_t NowMs() const { return clock_.MonotonicNs() / 1'000'000; }
+  // Sends a heartbeat if all other shards have ticked since the last one.
+  void OnTick(const ShardHeartbeats& shard);
+
+  const env::Clock& clock_;
+  PeerLink& link_;
+  const RaftTimeouts timeouts_;
+  std::function<std::vector<NodeId>()> peers_;
+  std::vector<std::unique_ptr<ShardHeartbeats>> shards_;
+  std::atomic<uint64_t> epoch_;
+  base::Mutex mutex_;
+  std::set<const ShardHeartbeats*> ticked_ CAIRN_GUARDED_BY(mutex_);
+  NodeHeartbeat last_ CAIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace cairn::consensus
