@@ -65,6 +65,20 @@ TEST_F(FailingDiskTest, Hanging) {
   ExpectComesBack(failing);
 }
 
+// No client writes after the failure, so only the checkpoint can report it.
+TEST_F(FailingDiskTest, AReplicaWhoseCheckpointFailsIsRestoredFromTheJournal) {
+  ASSERT_NO_FATAL_FAILURE(Produce(1));
+  const size_t failing = *Leader();
+  const auto replica = ReplicaOn(failing)->replica;
+  const Offset end = replica->log()->end_offset();
+  cluster_.machine(failing).FailNext(env::SimOp::kSync, "/t~");
+  ASSERT_TRUE(RunUntil([&] { return replica->closed(); }));
+  for (size_t other = 1; other < 3; ++other) cluster_.machine((failing + other) % 3).Pause();
+  ASSERT_TRUE(RunUntil([&] { return !replica->closed(); }));
+  EXPECT_EQ(replica->log()->end_offset(), end);
+  EXPECT_FALSE(replica->log()->damaged());
+}
+
 // The disk works again by then, so that nothing else tells of the fault.
 TEST_F(FailingDiskTest, AReplicaThatStaysClosedIsToldToOperators) {
   const size_t failing = (*Leader() + 1) % 3;

@@ -284,13 +284,12 @@ void Faults::HurtStore() {
     case 2:
       store.SetDelay(world_.Between(50, 5'000) * kMs);
       return Later(500, 15'000, [&store] { store.SetDelay(kMs); });
-    case 3:
+    case 3: {
       if (clocks_stepped_) return;
       writes_late_ = true;
-      {
-        const int64_t delay_ms = world_.Between(500, 19'000);
-        return store.DeliverLate(static_cast<int>(world_.Between(1, 4)), delay_ms * kMs);
-      }
+      const int64_t delay_ms = world_.Between(500, 19'000);
+      return store.DeliverLate(static_cast<int>(world_.Between(1, 4)), delay_ms * kMs);
+    }
     case 4:
       return store.FlipNextBit(true);
     default:

@@ -12,7 +12,6 @@ constexpr int64_t kLookEveryMs = 40;
 constexpr int64_t kSegmentBytes = 128 << 10;
 constexpr int64_t kSegmentMs = 20'000;
 constexpr uint64_t kTailCacheBytes = 256 << 10;
-constexpr uint64_t kJournalBytes = 512 << 10;
 constexpr int64_t kRetentionIntervalMs = 5'000;
 constexpr cluster::MetadataLogOptions kMetadataLog = {.segment_bytes = 4 << 10,
                                                       .compact_every = 16};
@@ -32,7 +31,6 @@ Machine::Options SimCluster::OptionsOf(std::string name) {
   options.broker.default_settings.segment_ms = kSegmentMs;
   options.broker.default_partitions = 2;
   options.broker.tail_cache_bytes = kTailCacheBytes;
-  options.broker.journal_bytes = kJournalBytes;
   options.broker.retention_interval_ms = kRetentionIntervalMs;
   options.metadata_log = kMetadataLog;
   return options;

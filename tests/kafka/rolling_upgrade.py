@@ -2,6 +2,7 @@
 import random
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -89,8 +90,41 @@ def check_transactions(old, servers, directory):
     print("the earlier program reads, backs up and restores the committed transactions")
 
 
+def check_rollback(old, new, node):
+    """The earlier program rejects a directory with a journal, and serves it after a clean stop."""
+    node.start(new)
+    try:
+        subprocess.run([new, "produce", "default", "--addr", node.address], input=b"journaled\n", capture_output=True, check=True)
+        node.process.kill()
+        node.process.wait()
+        started = subprocess.run([old, "server", "--data-dir", f"{node.directory}/{node.name}", "--rpc-port", "0", "--bind-addr", "127.0.0.1:0"],
+                                 capture_output=True, text=True, timeout=60, check=False)
+        if "data format 3" not in started.stderr:
+            sys.exit(f"FAILED: the earlier program does not reject the journal: {started.stderr}")
+        node.start(new)
+        node.stop()
+        node.start(old)
+        if subprocess.check_output([old, "consume", "default", "--addr", node.address]) != b"journaled\n":
+            sys.exit("FAILED: the earlier program lacks the record")
+    finally:
+        node.stop()
+    print("the earlier program rejects the directory after a kill, and serves it after a clean stop")
+
+
+def check_idle(nodes):
+    """Idle partitions keep their leaders while nodes of both versions exchange heartbeats."""
+    def stays_stable():
+        def disturbances():
+            return [node.metric(name) for node in nodes for name in ("cairn_raft_leader_changes_total", "cairn_peer_disconnects_total")]
+        before, messages = disturbances(), nodes[-1].metric("cairn_peer_messages_received_total")
+        wait_until(lambda: nodes[-1].metric("cairn_peer_messages_received_total") > messages + 3000, "the last node gets no messages")
+        return disturbances() == before
+    wait_until(stays_stable, "leaders keep changing")
+
+
 def main(old, new, directory):
     base_port = random.randrange(20000, 30000, 100)
+    check_rollback(old, new, Node(0, base_port + 50, tempfile.mkdtemp(dir=directory)))
     nodes = [Node(number, base_port, directory) for number in range(NODES)]
     servers = ",".join(node.address for node in nodes)
     try:
@@ -98,6 +132,7 @@ def main(old, new, directory):
             node.start(old)
         admin = AdminClient({"bootstrap.servers": servers, "log_level": 2})
         admin.create_topics([NewTopic(TOPIC, PARTITIONS, NODES, config=SETTINGS)])[TOPIC].result()
+        admin.create_topics([NewTopic("idle", 12, NODES)])["idle"].result()
         writer = Writer(servers)
         writer.start()
         wait_until(lambda: len(writer.table) > KEYS / 2, "half of the keys are not written")
@@ -105,6 +140,7 @@ def main(old, new, directory):
             node.stop()
             node.start(new)
             print(f"{node.name} runs the new program after {writer.written} records", flush=True)
+            check_idle(nodes)
         wait_until(lambda: min(node.removed_records() for node in nodes) >= writer.written / 2,
                    "a node has not removed half of the records")
         writer.ends.set()

@@ -17,7 +17,8 @@
 namespace cairn::testing {
 namespace {
 
-// Of fs/ext4/ext4.h: not in the headers for programs. The journal is not written out before.
+// Of fs/ext4/ext4.h, and the same for XFS: not in the headers for programs. The journal is not
+// written out before.
 constexpr unsigned long kExt4Shutdown = _IOR('X', 125, __u32);
 constexpr __u32 kWithoutFlush = 2;
 
@@ -33,8 +34,8 @@ void KeepMountsToOurselves() {
 
 }  // namespace
 
-PowerDisk::PowerDisk(std::string image, std::string path, uint64_t size_bytes)
-    : image_(std::move(image)), path_(std::move(path)), size_bytes_(size_bytes) {
+PowerDisk::PowerDisk(std::string image, std::string path, uint64_t size_bytes, DiskFormat format)
+    : image_(std::move(image)), path_(std::move(path)), size_bytes_(size_bytes), format_(format) {
   std::filesystem::create_directories(path_);
   KeepMountsToOurselves();
   Replace();
@@ -73,7 +74,9 @@ void PowerDisk::Replace() {
   if (mounted_) Unmount();
   WriteWholeFile(image_, "");
   std::filesystem::resize_file(image_, size_bytes_);
-  const FinishedProcess made = RunCommand({"mkfs.ext4", "-q", "-m", "0", image_});
+  const FinishedProcess made = format_ == DiskFormat::kXfs
+                                   ? RunCommand({"mkfs.xfs", "-q", image_})
+                                   : RunCommand({"mkfs.ext4", "-q", "-m", "0", image_});
   EXPECT_EQ(made.exit_code, 0) << made.err;
   Mount();
 }

@@ -1,15 +1,23 @@
-// An ext4 file system of a node's own, in an image on a loop device: it loses its power, fills up,
+// A file system of a node's own, in an image on a loop device: it loses its power, fills up,
 // or is replaced by an empty one. For tests; needs root.
 #pragma once
 
+#include <cstdint>
+#include <ostream>
 #include <string>
 
 namespace cairn::testing {
 
+enum class DiskFormat { kExt4, kXfs };
+inline std::ostream& operator<<(std::ostream& to, DiskFormat format) {
+  return to << (format == DiskFormat::kExt4 ? "ext4" : "xfs");
+}
+
 class PowerDisk {
  public:
   // Makes the file system in `image` and mounts it at `path`, a directory that is made.
-  PowerDisk(std::string image, std::string path, uint64_t size_bytes);
+  PowerDisk(std::string image, std::string path, uint64_t size_bytes,
+            DiskFormat format = DiskFormat::kExt4);
   ~PowerDisk();
   PowerDisk(const PowerDisk&) = delete;
   PowerDisk& operator=(const PowerDisk&) = delete;
@@ -33,6 +41,7 @@ class PowerDisk {
   const std::string image_;
   const std::string path_;
   const uint64_t size_bytes_;
+  const DiskFormat format_;
   bool mounted_ = false;
 };
 
