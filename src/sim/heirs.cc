@@ -8,6 +8,7 @@
 
 #include "archive/chain_start.h"
 #include "archive/object_names.h"
+#include "archive/object_tail.h"
 #include "archive/topic_list.h"
 #include "archive/tree_owner.h"
 #include "base/status_macros.h"
@@ -42,6 +43,14 @@ struct RestoredPartition {
   // Where the partition begins when it is restored.
   Offset start() const { return std::max(cut.first, cut.deleted_before); }
 };
+
+absl::StatusOr<int64_t> WrittenMs(std::string_view object) {
+  const auto last = [object](uint64_t bytes) { return object.substr(object.size() - bytes); };
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t bytes,
+                         archive::TailBytes(last(archive::kTrailerBytes), object.size()));
+  CAIRN_ASSIGN_OR_RETURN(const auto tail, archive::DecodeTail(last(bytes), object.size()));
+  return tail.summary.written_ms;
+}
 
 class Restoration {
  public:
@@ -247,6 +256,7 @@ class Restoration {
       });
       if (!altered || !altered->ok()) return Find(one, "its retention cannot be changed");
     }
+    inherited_ms_ = world_.clock.WallMs();
     const size_t before = ObjectsOf(old_cluster);
     size_t left = before;
     size_t last = 0;
@@ -302,11 +312,16 @@ class Restoration {
   // Retention removes whole objects, so the oldest one stays only if the rest would be too little.
   void ExamineOldest(const RestoredPartition& one, broker::Partition& partition) {
     std::vector<Offset> starts;
-    for (const auto& [name, bytes] : world_.store.Objects()) {
+    const auto objects = world_.store.Objects();
+    for (const auto& [name, bytes] : objects) {
       if (const auto start = archive::ParseObjectName(one.old_folder, name))
         starts.push_back(*start);
     }
     if (starts.size() < 2) return;
+    const auto written_ms = WrittenMs(objects.at(archive::ObjectName(one.old_folder, starts[0])));
+    if (!written_ms.ok()) return Find(one, written_ms.status().ToString());
+    // New objects stay, and so do those that a clock which was ahead makes look new.
+    if (*written_ms > inherited_ms_) return;
     const uint64_t bytes_before = read_bytes_;
     ReadBack(one, partition, std::max(starts[1], partition.log_start()));
     if (read_bytes_ - bytes_before >= kKeptBytes) {
@@ -329,6 +344,7 @@ class Restoration {
   SimCluster& lost_;
   SimCluster& heirs_;
   size_t topics_ = 0;
+  int64_t inherited_ms_ = 0;
   uint64_t read_back_ = 0;  // records
   uint64_t read_bytes_ = 0;
   std::vector<RestoredPartition> partitions_;
