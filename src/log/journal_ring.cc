@@ -15,7 +15,8 @@ namespace {
 constexpr uint64_t kFramesPerRing = 16;
 // The file doubles, but by no more than this: one round waits for the zeros.
 constexpr uint64_t kMaxRingGrowthBytes = 1 << 20;
-constexpr std::array<char, kJournalBlockBytes> kZeroBlock = {};
+// Larger writes get large pages in the kernel's cache, which slow the later syncs of small frames.
+constexpr std::array<char, 32 << 10> kRingZeros = {};
 
 uint64_t WholeBlocks(uint64_t bytes) { return bytes / kJournalBlockBytes * kJournalBlockBytes; }
 
@@ -56,13 +57,13 @@ absl::StatusOr<uint64_t> JournalRing::Place(uint64_t frame_bytes) {
   return absl::ResourceExhaustedError(base::StrCat(path_, " is full"));
 }
 
-// Writes block by block. One large write would get large pages in the kernel's cache, and each
-// later sync of a small frame would have to process a whole such page.
 absl::Status JournalRing::GrowBeyond(uint64_t end) {
   const uint64_t size = std::min(capacity_, end + std::min(end, kMaxRingGrowthBytes));
-  const std::string_view zeros[] = {{kZeroBlock.data(), kZeroBlock.size()}};
-  for (file_bytes_ = end; file_bytes_ < size; file_bytes_ += kJournalBlockBytes) {
-    CAIRN_RETURN_IF_ERROR(file_->WriteAt(file_bytes_, zeros));
+  for (file_bytes_ = end; file_bytes_ < size;) {
+    const std::string_view zeros(kRingZeros.data(),
+                                 std::min(kRingZeros.size(), size - file_bytes_));
+    CAIRN_RETURN_IF_ERROR(file_->WriteAt(file_bytes_, {&zeros, 1}));
+    file_bytes_ += zeros.size();
   }
   return absl::OkStatus();
 }
@@ -76,7 +77,7 @@ absl::Status JournalRing::Append(std::vector<JournalRow> rows, std::string_view 
   last_.oldest_needed = oldest_needed;
   last_.previous_rows = std::exchange(last_.rows, std::move(rows));
   const std::string head = EncodeJournalHead(last_, salt_, position);
-  const std::string_view buffers[] = {head, bytes, {kZeroBlock.data(), frame_bytes - used}};
+  const std::string_view buffers[] = {head, bytes, {kRingZeros.data(), frame_bytes - used}};
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(position, buffers));
   positions_.push_back(position);
   head_ = position + frame_bytes;

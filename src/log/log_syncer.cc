@@ -15,6 +15,8 @@ constexpr uint64_t kPassesPerRing = 3;
 constexpr uint64_t kPassMs = 60'000;
 // Keeps the sync of a checkpoint short.
 constexpr uint64_t kMaxUnsyncedStoreBytes = 1 << 20;
+// A larger append that shares its round with no other is faster with a sync of its store.
+constexpr size_t kMaxLoneJournaledBytes = 20 << 10;
 // A log without writes for this long is idle.
 constexpr int64_t kIdleLogMs = 2'000;
 // Checkpoints in one tick. Writes wait for them, so a busy shard takes few idle logs.
@@ -76,7 +78,8 @@ std::vector<size_t> LogSyncer::WriteFrame(Logs logs, std::vector<size_t>& direct
     }
     const size_t before = bytes.size();
     const auto row = store.CopyForJournal(log.options().group, bytes);
-    if (!row || !ring_->Fits(rows.size() + 1, bytes.size())) {
+    if (!row || (logs.size() == 1 && row->length > kMaxLoneJournaledBytes) ||
+        !ring_->Fits(rows.size() + 1, bytes.size())) {
       bytes.resize(before);
       return false;
     }

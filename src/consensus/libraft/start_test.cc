@@ -47,6 +47,8 @@ struct Describe {
   void operator()(const TimeoutNow& each) { out << each.last_index << ' ' << each.last_term; }
   void operator()(const Probe& each) { out << each.sequence; }
   void operator()(const ProbeResult& each) { out << each.sequence; }
+  void operator()(const Quiesce& each) { out << each.last_index; }
+  void operator()(const NodeHeartbeat& each) { out << each.sequence; }
 };
 
 std::string Describe1(LoneCore& node) {

@@ -427,7 +427,9 @@ TEST(PeerCodecTest, GoldenBytes) {
   EXPECT_EQ(Hex(MessageBytes(Probe{Term(3), 258}, GroupId(7))),
             "22643c1a8b1f89820c00000000000000000000001600000007000000000000000300000002010000"
             "00000000");
-  EXPECT_EQ(Hex(Bytes([](auto& to) { EncodeHello({.from = kAlice, .target = NodeId(8)}, to); })),
+  EXPECT_EQ(Hex(Bytes([](auto& to) {
+              EncodeHello({.version_max = 2, .from = kAlice, .target = NodeId(8)}, to);
+            })),
             "3b62ca7f94175f6a4000000000000000000000000100000000000000000000000200020001080000"
             "00010000000000400082000000000000000300000000004000840000000000000005000000050061"
             "6c6963650a00616c6963653a38343030");

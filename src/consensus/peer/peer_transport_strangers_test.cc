@@ -120,6 +120,27 @@ TEST_F(PeerTransportTest, ANodeThatMovesIsNotTakenForACopyOfItself) {
   EXPECT_THAT(moved->ups, ElementsAre(1));
 }
 
+// Such a node would close the connection at an unknown frame.
+TEST_F(PeerTransportTest, ANodeOfVersion2GetsNoNewerMessages) {
+  Connect();
+  EXPECT_TRUE(a_->transport().Send(NodeId(2), GroupId(0), NodeHeartbeat{1, 1}));
+
+  const PeerIdentity old = HelloToB().from;
+  const auto network = fabric_.AddHost(old.name, executor_);
+  const auto listener = network->Listen(old.address).value();
+  std::unique_ptr<env::Connection> connection;
+  listener->Accept([&](auto accepted) { connection = std::move(accepted).value(); });
+  a_->transport().SetPeer(old.node, old.address);
+  executor_.RunFor(100 * kMs);
+  env::SliceBuffer welcome;
+  EncodeWelcome({.version = 2, .from = old}, welcome);
+  connection->Write(Join(welcome.Take()), [](const absl::Status&) {});
+  executor_.RunFor(100 * kMs);
+  EXPECT_TRUE(a_->transport().Send(old.node, GroupId(7), ProbeOf(1)));
+  EXPECT_FALSE(a_->transport().Send(old.node, GroupId(0), NodeHeartbeat{1, 1}));
+  EXPECT_FALSE(a_->transport().Send(old.node, GroupId(7), Quiesce{Term(1), Index(1)}));
+}
+
 TEST_F(PeerTransportTest, TheHandlerMayRefuse) {
   b_ = NewNode(2);
   b_->validate = [](const PeerIdentity& peer) {
