@@ -9,6 +9,7 @@
 #include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/files.h"
 #include "env/posix.h"
 #include "env/posix_error.h"
 
@@ -49,15 +50,27 @@ struct CloseCursor {
 };
 using Transaction = std::unique_ptr<MDB_txn, AbortTransaction>;
 
+// LMDB would create a sparse file and map it. If its blocks are missing on a full disk, as after a
+// power cut, the first access ends the process with SIGBUS.
+absl::Status CreateLockFile(FileSystem& fs, const std::string& directory) {
+  constexpr size_t kLockFileBytes = 8192;  // for LMDB's default number of readers
+  const std::string path = JoinPath(directory, "lock.mdb");
+  const absl::Status found = fs.Stat(path).status();
+  return absl::IsNotFound(found) ? ReplacePrivateFile(fs, path, std::string(kLockFileBytes, '\0'))
+                                 : found;
+}
+
 class LmdbStore final : public KeyValueStore {
  public:
   explicit LmdbStore(std::string path) : path_(std::move(path)) {}
 
   absl::Status Open() {
     std::unique_lock<std::shared_mutex> alone(opening_);
+    const auto fs = NewPosixFileSystem();
+    CAIRN_RETURN_IF_ERROR(CreateLockFile(*fs, path_));
     CAIRN_RETURN_IF_ERROR(OpenAlone());
     // LMDB syncs its file, not the name that it has just made for it.
-    return NewPosixFileSystem()->SyncDir(path_);
+    return fs->SyncDir(path_);
   }
 
   absl::Status Apply(std::span<const Change> changes) override {

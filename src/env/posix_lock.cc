@@ -56,8 +56,10 @@ absl::StatusOr<std::unique_ptr<FileLock>> LockPosixFile(const std::string& path)
   }
   const std::string pid = base::StrCat(::getpid(), "\n");
   const std::array<std::string_view, 1> content = {pid};
-  CAIRN_RETURN_IF_ERROR(file->Truncate(0));
-  CAIRN_RETURN_IF_ERROR(file->WriteAt(0, content));
+  absl::Status noted = file->Truncate(0);
+  if (noted.ok()) noted = file->WriteAt(0, content);
+  // The id only improves a message, and a node must start on a full disk.
+  if (!noted.ok() && !absl::IsResourceExhausted(noted)) return noted;
   return std::make_unique<PosixFileLock>(std::move(file));
 }
 

@@ -70,9 +70,8 @@ absl::Status Journal::Start(uint32_t files, const JournalRing::Limits& limits) {
       new_rings_[file] = std::move(ring);
     }
     files_ = files;
+    CAIRN_RETURN_IF_ERROR(options_.save_files(files));
   }
-  // Also if it is unchanged: an earlier run may have failed while it saved another number.
-  CAIRN_RETURN_IF_ERROR(options_.save_files(files_));
   enabled_ = files > 0;
   return absl::OkStatus();
 }

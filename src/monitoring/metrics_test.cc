@@ -185,6 +185,8 @@ TEST_F(MetricsTest, CountsWhatIsProducedAndConsumed) {
   EXPECT_GE(grown("cairn_fsync_duration_seconds_count"), 1);
   EXPECT_GT(grown("cairn_fsync_duration_seconds_sum"), 0);
   EXPECT_EQ(grown("cairn_commit_group_entries_sum"), 3);
+  EXPECT_EQ(grown("cairn_journaled_writes_total") + grown("cairn_direct_writes_total"),
+            grown("cairn_commit_group_entries_count"));
   EXPECT_GT(after["cairn_tail_cache_bytes"], 0);
   EXPECT_GT(after["cairn_disk_free_bytes"], 0);
   EXPECT_EQ(after["cairn_disk_writable"], 1);

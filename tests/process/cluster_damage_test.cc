@@ -22,11 +22,13 @@ constexpr size_t kSome = 300;
 
 class ClusterDamageTest : public ClusterFixture {
  protected:
+  using ClusterFixture::ClusterFixture;
+
   std::string StoreOf(size_t node) {
     return cluster_.node(node).data_dir() + "/" + ClusterProcess::kDefaultLog +
            "/00000000000000000000.store";
   }
-  // Without the zeros that were written ahead, and those at the end of the last record.
+  // Without the zeros at the end of the last record.
   std::string StoredBytes(size_t node) {
     std::string content = ReadWholeFile(StoreOf(node));
     content.resize(content.find_last_not_of('\0') + 1);
@@ -72,7 +74,15 @@ TEST_F(ClusterDamageTest, WhatRotsOnOneNodeIsRefetchedAndTheNodeVotesAgain) {
   for (size_t node = 0; node < cluster_.size(); ++node) ExpectIntact(node);
 }
 
-TEST_F(ClusterDamageTest, WithTwoOfThreeDamagedNothingIsCutAndWhoAsksIsToldWhy) {
+// The journal would restore the end of a log.
+class ClusterDamageWithoutJournalTest : public ClusterDamageTest {
+ protected:
+  ClusterDamageWithoutJournalTest()
+      : ClusterDamageTest(
+            {.flags = std::vector(3, std::vector<std::string>{"--journal-bytes", "0"})}) {}
+};
+
+TEST_F(ClusterDamageWithoutJournalTest, WithTwoOfThreeDamagedNothingIsCutAndWhoAsksIsToldWhy) {
   ProduceSome(kSome);
   // All of them end, the leader last: another one would begin its term with an entry.
   std::vector<std::string> before;

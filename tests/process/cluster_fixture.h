@@ -12,6 +12,7 @@ namespace cairn::testing {
 
 class ClusterFixture : public ::testing::Test {
  protected:
+  explicit ClusterFixture(ClusterOptions options = {}) : cluster_(std::move(options)) {}
   void SetUp() override { ASSERT_NO_FATAL_FAILURE(cluster_.Start()); }
 
   // Some records, all acknowledged. Each call has producers of its own.

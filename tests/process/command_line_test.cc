@@ -277,6 +277,8 @@ TEST_F(CommandLineTest, VerifyFindsAFlippedBitAndNamesIt) {
 }
 
 TEST_F(CommandLineTest, ALostLastRecordIsFoundAndLeavesTheOthersReadable) {
+  server_.Kill();
+  server_.Start({}, {"--journal-bytes", "0"});  // the journal would restore the record
   Run({"topic", "create", "t"});
   Run({"produce", "t"}, "a\nb\n");
   Run({"produce", "t"}, "needle\n");

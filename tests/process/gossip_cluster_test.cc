@@ -216,6 +216,8 @@ TEST_F(GossipClusterTest, KeysKeepStrangersOutAndAreRotatedByCommands) {
 TEST_F(GossipClusterTest, ANodeOfAnotherClusterIsSeenAndNotUsed) {
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   ASSERT_NO_FATAL_FAILURE(StartNode(1));
+  // A node would discard an empty cluster after a while, and join.
+  ASSERT_TRUE(RunJson(1, {"topic", "create", "kept"}).is_object());
   Terminate(1);
   ASSERT_NO_FATAL_FAILURE(StartNode(1, {"--start-join-addrs", nodes_[0]->gossip_address()}));
   EXPECT_TRUE(AwaitLogged(0, "member of another cluster"));

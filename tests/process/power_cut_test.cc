@@ -168,7 +168,7 @@ TEST_P(PowerCutTest, ACutDuringTheReplayLosesNothing) {
 TEST_P(PowerCutTest, AReplayOnAFullDiskResumesWhenThereIsSpace) {
   ASSERT_NO_FATAL_FAILURE(WriteAndCutPower());
   disks_[0]->Fill();
-  StartAll();
+  ASSERT_NO_FATAL_FAILURE(StartAll());
   EXPECT_TRUE(Await([&] {
     return Run({"cluster", "why"}).out.find("full") != std::string::npos;
   })) << Explain();

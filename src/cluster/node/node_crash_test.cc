@@ -414,6 +414,8 @@ TEST(NodeFaultTest, AFailedSyncClosesThePartitionUntilItWasOpenedAgainFromTheDis
     script.broker().Run();
     ASSERT_TRUE(script.last_answer().ok()) << script.last_answer();
 
+    // The store is synced in the journal's place.
+    script.fs().FailNext(env::SimOp::kSync, "journal/", env::SimFault::kIoError);
     script.fs().FailNext(env::SimOp::kSync, "default~1", env::SimFault::kIoError,
                          1 + static_cast<int>(script.Below(2)));
     const auto failed = script.Send(topic, 0, true);
