@@ -107,6 +107,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   options_.on_recovery(spec.topic.name, spec.partition, report);
   if (!opened.ok()) {
     hosted->status = opened.status();
+    if (absl::IsResourceExhausted(hosted->status)) counters_.raft.no_space = true;
     return hosted;
   }
   if (!opened->state.ok()) {

@@ -128,9 +128,10 @@ void Server::Impl::Reload(const ServerConfig& config) {
 }
 
 void Server::Impl::WaitWhenAlone() {
-  // Without descriptors the node cannot become ready, so do not wait.
-  for (int i = 0; i < kReadyPolls && !node_->ended() && !node_->health().Readiness().ok() &&
-                  node_->StandsAlone() && descriptors_.CheckStart().ok();
+  // Without descriptors or disk space the node cannot become ready, so do not wait.
+  for (int i = 0;
+       i < kReadyPolls && !node_->ended() && !node_->health().Readiness().ok() &&
+       node_->StandsAlone() && descriptors_.CheckStart().ok() && !node_->host().disk_full();
        ++i) {
     std::this_thread::sleep_for(kReadyPoll);
   }

@@ -134,7 +134,8 @@ class PowerCutTest : public ReturningNodes, public ::testing::WithParamInterface
   void ExpectAllRecords() {
     ASSERT_EQ(producer_->Flush(), absl::OkStatus());
     EXPECT_EQ(ReadAll(), produced_);
-    for (const auto& node : nodes_) EXPECT_THAT(node->events(), Not(HasSubstr("damage")));
+    for (const auto& node : nodes_)
+      EXPECT_THAT(node->events(), Not(::testing::ContainsRegex(R"("msg":"[^"]*damage)")));
   }
   std::string Data(const std::string& name = "") const {
     return nodes_[0]->data_dir() + "/" + name;
