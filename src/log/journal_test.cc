@@ -261,6 +261,19 @@ TEST_F(JournalTest, ALogWhoseCheckpointFailedOpensOnlyAfterItsReplay) {
   EXPECT_EQ(Recover(*PowerCut()), Outcome::kWhole);
 }
 
+TEST_F(JournalTest, EntriesThatAFailedSyncDroppedAreUnavailableAndNotDamaged) {
+  Rounds(10, 1'000);
+  fs_.FailNext(env::SimOp::kSync, StoreOf(0), env::SimFault::kIoError);
+  StayIdle();
+  Zero(fs_, StoreOf(0), 6'000, 9'000);  // as when the kernel evicts the pages
+  const Log& log = *run_->logs[0];
+  EXPECT_TRUE(absl::IsUnavailable(log.Read(Offset(5), log.end_offset(), 1).status()));
+  EXPECT_TRUE(absl::IsUnavailable(log.ReadByIndex(Index(6), log.end_index(), 1).status()));
+  EXPECT_FALSE(log.damaged());
+  ASSERT_EQ(run_->Open(0), absl::OkStatus());
+  EXPECT_EQ(Compare(*run_->logs[0], expected_[0]), "");
+}
+
 TEST_F(JournalTest, AReplayWithoutSpaceKeepsTheJournalUntilItSucceeds) {
   Rounds(10, 1'000);
   const auto disk = PowerCut();

@@ -22,6 +22,14 @@ absl::Status CutMeanwhile(Index index) {
       base::StrCat("the log was truncated while index ", index.value(), " was being read"));
 }
 
+// After a failed sync, a store may lack entries until the journal has restored them.
+absl::Status UnreadableUntilReopened(const Segment& segment) {
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         base::StrCat("the disk failed; ", segment.path(),
+                                      " can be read again when its log is reopened"),
+                         base::reason::kDiskFailed);
+}
+
 }  // namespace
 
 Term Log::last_term() const {
@@ -106,6 +114,7 @@ absl::StatusOr<std::vector<Entry>> Log::ReadFiles(Offset from, Offset limit, siz
     Damage damage;
     const absl::Status status = segment.Read(options, entries, &damage);
     if (!status.ok()) {
+      if (absl::IsDataLoss(status) && failed()) return UnreadableUntilReopened(segment);
       if (absl::IsDataLoss(status)) NoteDamage(segment, damage);
       if (before > 0) return entries;  // the damage is for the next read
       return status;
@@ -158,6 +167,7 @@ absl::StatusOr<std::vector<Entry>> Log::ReadByIndex(Index from, Index limit,
   const absl::Status status = segment.Read(options, entries, &damage);
   if (absl::IsDataLoss(status)) {
     if (met_cut()) return CutMeanwhile(from);
+    if (failed()) return UnreadableUntilReopened(segment);
     NoteDamage(segment, damage);
   }
   if (!status.ok()) return status;
