@@ -26,6 +26,11 @@ test("the nodes view previews the moves, and its controls change the cluster", a
   await confirm(section.getByRole("button", { name: "Pause balancing" }), "Pause");
   await section.getByText("Balancing is paused.").waitFor();
 
+  // A joining node is unreachable for a moment, and the browser would log a request for its metrics as a fault.
+  await page.context().route("**/metrics?node=2", async (route) => {
+    await until("the new node answers", async () => (await fetch(route.request().url())).ok, one.lines);
+    await route.continue();
+  });
   nodes.push(await startNode("two", ["--start-join-addrs", one.address]));
   await section.getByRole("button", { name: "Preview moves" }).click();
   const preview = section.getByRole("region", { name: "Planned moves" });
@@ -50,5 +55,6 @@ test("the nodes view previews the moves, and its controls change the cluster", a
   const balance = await one.ask("cluster", "balance");
   assert.deepEqual([balance.paused, balance.hold_left_ms], [false, 0]);
   assert.deepEqual(page.faults, []);
+  await page.context().unrouteAll({ behavior: "wait" });
   await page.context().close();
 });
