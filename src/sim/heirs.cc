@@ -257,6 +257,22 @@ class Restoration {
       if (!altered || !altered->ok()) return Find(one, "its retention cannot be changed");
     }
     inherited_ms_ = world_.clock.WallMs();
+    AwaitRetention(old_cluster);
+    if (world_.failed()) return;
+    // Restart the heirs, because they cache the records that they have read.
+    for (size_t i = 0; i < heirs_.size(); ++i) {
+      heirs_.machine(i).Crash(false);
+      heirs_.machine(i).Boot();
+    }
+    ExpectSettled("the heirs are not there again");
+    // A restart ends the pauses of retention, which must not remove records while they are read.
+    AwaitRetention(old_cluster);
+    for (const RestoredPartition& one : partitions_) {
+      if (!world_.failed()) ExamineRest(one);
+    }
+  }
+
+  void AwaitRetention(const base::Uuid& old_cluster) {
     const size_t before = ObjectsOf(old_cluster);
     size_t left = before;
     size_t last = 0;
@@ -267,15 +283,6 @@ class Restoration {
     }
     world_.Note(base::StrCat("of ", before, " old objects ", left, " are left"));
     if (left != last) return world_.Find("retention does not come to an end");
-    // Restart the heirs, because they cache the records that they have read.
-    for (size_t i = 0; i < heirs_.size(); ++i) {
-      heirs_.machine(i).Crash(false);
-      heirs_.machine(i).Boot();
-    }
-    ExpectSettled("the heirs are not there again");
-    for (const RestoredPartition& one : partitions_) {
-      if (!world_.failed()) ExamineRest(one);
-    }
   }
 
   // Without the notes of where chains begin, which retention writes.
