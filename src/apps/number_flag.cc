@@ -3,6 +3,7 @@
 #include <charconv>
 #include <span>
 
+#include "absl/strings/match.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
@@ -14,15 +15,9 @@ struct NamedUnit {
 };
 constexpr NamedUnit kTimes[] = {
     {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-constexpr NamedUnit kSizes[] = {{"kB", 1000},
-                                {"KB", 1000},
-                                {"MB", 1'000'000},
-                                {"GB", 1'000'000'000},
-                                {"TB", 1'000'000'000'000},
-                                {"KiB", 1 << 10},
-                                {"MiB", 1 << 20},
-                                {"GiB", 1 << 30},
-                                {"TiB", int64_t{1} << 40}};
+constexpr NamedUnit kSizes[] = {
+    {"kB", 1000},     {"MB", 1'000'000}, {"GB", 1'000'000'000}, {"TB", 1'000'000'000'000},
+    {"KiB", 1 << 10}, {"MiB", 1 << 20},  {"GiB", 1 << 30},      {"TiB", int64_t{1} << 40}};
 
 }  // namespace
 
@@ -32,11 +27,15 @@ std::string TakeUnit(std::string& text, Unit unit) {
   const char* const end = trimmed.data() + trimmed.size();
   const auto read = std::from_chars(trimmed.data(), end, count);
   if (read.ec != std::errc()) return "";
-  const std::string_view name(read.ptr, static_cast<size_t>(end - read.ptr));
+  const std::string_view name = base::Trim(std::string_view(read.ptr, end));
   for (const NamedUnit& known :
        unit == Unit::kBytes ? std::span<const NamedUnit>(kSizes) : std::span(kTimes)) {
     int64_t size = 0;
-    if (known.name == name && !__builtin_mul_overflow(count, known.size, &size)) {
+    // Times are case-sensitive, because "1M" may mean a month.
+    const bool matches = unit == Unit::kBytes ? absl::EqualsIgnoreCase(base::AbslView(known.name),
+                                                                       base::AbslView(name))
+                                              : known.name == name;
+    if (matches && !__builtin_mul_overflow(count, known.size, &size)) {
       text = std::to_string(size);
       break;
     }

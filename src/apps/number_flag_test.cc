@@ -77,6 +77,16 @@ TEST(NumberFlagTest, TimesAndSizesMayHaveUnits) {
   EXPECT_EQ(read("7d", Unit::kBytes), "7d");
 }
 
+TEST(NumberFlagTest, SizesIgnoreLetterCaseAndASpaceBeforeTheUnit) {
+  for (std::string text : {"128kb", "128KB", "128 kB", "125kib", "125 KiB"}) {
+    TakeUnit(text, Unit::kBytes);
+    EXPECT_EQ(text, "128000");
+  }
+  std::string month = "1M";
+  TakeUnit(month, Unit::kMilliseconds);
+  EXPECT_EQ(month, "1M");
+}
+
 // Whether the option takes `text`; a number that is only out of its range counts as taken.
 bool Takes(CLI::Option& option, const std::string& text) {
   option.clear();
