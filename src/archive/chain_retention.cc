@@ -17,8 +17,6 @@ namespace {
 constexpr int64_t kLookAgainMs = 60'000;
 // After a removal that the store refused: `cluster why` says so until one succeeds.
 constexpr int64_t kRemoveAgainMs = 10'000;
-// The cluster may have become the heir of what is linked.
-constexpr int64_t kLookForHeirMs = 600'000;
 // An object that seems to be of a later time than this was written by a wrong clock, and must not
 // stay for ever.
 constexpr int64_t kMostAheadMs = 86'400'000;
@@ -42,7 +40,8 @@ bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const Behind& beh
   const ObjectSummary& oldest = oldest_->summary;
   const bool is_deleted = oldest.end.offset <= policy.deleted_before;
   if (policy.ms < 0 && policy.bytes < 0 && !is_deleted) return false;
-  if (oldest_->is_last) return *behind.chain_end > oldest.end.offset || NowMs() >= heir_ms_;
+  if (NowMs() >= heir_ms_) return true;
+  if (oldest_->is_last) return *behind.chain_end > oldest.end.offset;
   const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
   if (!now_ms) return false;
   const int64_t age_ms = *now_ms - oldest.written_ms;
@@ -78,8 +77,14 @@ void ChainRetention::Work(const log::RetentionPolicy& policy, const Behind& behi
   busy_ = true;
   done_ = std::move(done);
   if (const auto start = DeletionToNote(policy, behind)) return NoteDeletion(*start);
-  const bool looks = !oldest_ || removed_oldest_ || oldest_->is_last || NowMs() >= next_look_ms_;
-  looks ? Look() : Remove();
+  const bool looks = !oldest_ || removed_oldest_ || oldest_->is_last ||
+                     NowMs() >= std::min(next_look_ms_, heir_ms_);
+  if (looks) return Look();
+  if (!oldest_->summary.is_link()) return Remove();
+  // Without the link, objects that were inherited since the last check would never be removed.
+  CheckInheritance(*oldest_, [self = shared_from_this()](bool inherits) {
+    inherits ? self->Look() : self->Remove();
+  });
 }
 
 std::optional<Offset> ChainRetention::DeletionToNote(const log::RetentionPolicy& policy,
@@ -178,14 +183,20 @@ void ChainRetention::Follow(const Oldest& link) {
     return Finish(
         absl::DataLossError(base::StrCat(link.object.name, ": too many links to follow")));
   }
+  CheckInheritance(link, [self = shared_from_this(), link](bool inherits) {
+    inherits ? self->LookAtOrigin(link) : self->Take(link);
+  });
+}
+
+void ChainRetention::CheckInheritance(const Oldest& link, absl::AnyInvocable<void(bool)> next) {
   const std::string& origin = link.summary.origin;
   const auto owner = base::Uuid::Parse(origin.substr(0, origin.find('/')));
   if (!owner.ok()) return Finish(owner.status());
   ReadHeir(*dependencies_.store, *owner,
-           [self = shared_from_this(), link](const absl::StatusOr<base::Uuid>& heir) {
+           [self = shared_from_this(),
+            next = std::move(next)](const absl::StatusOr<base::Uuid>& heir) mutable {
              if (!heir.ok()) return self->Finish(heir.status());
-             const bool inherits = !heir->is_nil() && self->folder_.starts_with(heir->ToString());
-             inherits ? self->LookAtOrigin(link) : self->Take(link);
+             next(!heir->is_nil() && self->folder_.starts_with(heir->ToString()));
            });
 }
 

@@ -32,6 +32,9 @@ namespace cairn::archive {
 
 class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
  public:
+  // How often a restored partition checks whether its cluster has inherited the linked archive.
+  static constexpr int64_t kLookForHeirMs = 600'000;
+
   // All of it outlives what is under way.
   struct Dependencies {
     env::ObjectStore* store;
@@ -98,6 +101,8 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   // `is_last`: the chain has nothing behind it.
   void TakeOldest(const env::ObjectInfo& object, bool is_last);
   void Follow(const Oldest& link);
+  // Calls `next` with whether this cluster has inherited the archive that `link` points to.
+  void CheckInheritance(const Oldest& link, absl::AnyInvocable<void(bool)> next);
   void LookAtOrigin(const Oldest& link);
   void Take(Oldest oldest);
   void Remove();

@@ -173,8 +173,13 @@ TEST_F(ChainRetentionTest, AWrongClockOfTheWriterKeepsNothingForEver) {
 // Partitions of another cluster, restored from the first 35 records here.
 class HeirTest : public ChainRetentionTest {
  protected:
-  // Restores one, writes an object behind the link, and lets go of all. Returns what is left.
-  std::vector<std::string> RestoreAndEmpty(const base::Uuid& id) {
+  struct Restored {
+    std::string folder;
+    ChainEnd end;
+    std::shared_ptr<ChainRetention> retention;
+  };
+  // Links a new chain to the old one, and writes an object after the link.
+  Restored Restore(const base::Uuid& id) {
     const std::string folder = ChainFolder(heir_, RestoredDirectory("orders", id), PartitionId(0));
     ChainEnd end = end_;
     end.offset = Offset(35);
@@ -186,13 +191,27 @@ class HeirTest : public ChainRetentionTest {
     const auto retention = std::make_shared<ChainRetention>(
         ChainRetention::Dependencies{&store_, &clock_, [](auto done) { done(absl::OkStatus()); }},
         folder);
-    for (int i = 0; i < 300; ++i) {
-      if (retention->IsDue({.bytes = 0}, Behind(end))) retention->Work({}, {}, [](const auto&) {});
+    return {.folder = folder, .end = end, .retention = retention};
+  }
+  void Retain(const Restored& chain, const log::RetentionPolicy& policy, int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      if (chain.retention->IsDue(policy, Behind(chain.end))) {
+        chain.retention->Work(policy, Behind(chain.end), [](const auto&) {});
+      }
       executor_.RunFor(kSecondNs);
     }
+  }
+  void Inherit() {
+    MakeHeir(store_, TestChain().cluster, heir_, [&](const auto& who) { EXPECT_EQ(*who, heir_); });
+    executor_.RunFor(kSecondNs);
+  }
+  // Returns the objects of both chains that are left when all records have expired.
+  std::vector<std::string> RestoreAndEmpty(const base::Uuid& id) {
+    const Restored chain = Restore(id);
+    Retain(chain, {.bytes = 0}, 300);
     std::vector<std::string> left;
     for (const auto& [name, object] : store_.Objects()) {
-      if (name.starts_with(folder_) || name.starts_with(folder)) left.push_back(name);
+      if (name.starts_with(folder_) || name.starts_with(chain.folder)) left.push_back(name);
     }
     return left;
   }
@@ -208,12 +227,31 @@ class HeirTest : public ChainRetentionTest {
 
 TEST_F(HeirTest, OnlyAnHeirRemovesWhatIsNotItsOwn) {
   EXPECT_EQ(RestoreAndEmpty(base::Uuid::FromRandom(1, 1)).size(), 4u + 1u);
-  MakeHeir(store_, TestChain().cluster, heir_, [&](const auto& who) { EXPECT_EQ(*who, heir_); });
-  executor_.RunFor(kSecondNs);
+  Inherit();
   MakeHeir(store_, TestChain().cluster, base::Uuid::FromRandom(7, 7),
            [&](const auto& who) { EXPECT_EQ(*who, heir_) << "the first one wins"; });
   executor_.RunFor(kSecondNs);
   EXPECT_EQ(RestoreAndEmpty(base::Uuid::FromRandom(2, 2)).size(), 1u);
+}
+
+TEST_F(HeirTest, ARunningLeaderNoticesTheInheritance) {
+  const Restored chain = Restore(base::Uuid::FromRandom(1, 1));
+  const log::RetentionPolicy half{.bytes = static_cast<int64_t>(chain.end.bytes / 2)};
+  Retain(chain, half, 700);
+  EXPECT_EQ(Names(folder_).size(), 4u);
+  Inherit();
+  Retain(chain, half, 700);
+  EXPECT_EQ(Names(folder_).size(), 2u);
+  EXPECT_EQ(Names(chain.folder).size(), 2u);
+}
+
+TEST_F(HeirTest, ALinkThatExpiresJustAfterTheInheritanceLeavesNoOrphans) {
+  const Restored chain = Restore(base::Uuid::FromRandom(1, 1));
+  Retain(chain, {}, 10);
+  Inherit();
+  Retain(chain, {.bytes = 0}, 60);
+  EXPECT_EQ(Names(folder_).size(), 0u);
+  EXPECT_EQ(Names(chain.folder).size(), 1u);
 }
 
 TEST_F(HeirTest, LinksInACircleAreNotFollowedForEver) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/chain_retention.h"
 #include "archive/chain_start.h"
 #include "archive/object_names.h"
 #include "archive/object_tail.h"
@@ -257,7 +258,11 @@ class Restoration {
       if (!altered || !altered->ok()) return Find(one, "its retention cannot be changed");
     }
     inherited_ms_ = world_.clock.WallMs();
+    world_.fabric.RunFor(archive::ChainRetention::kLookForHeirMs / 1000 * kSecond);
     AwaitRetention(old_cluster);
+    for (const RestoredPartition& one : partitions_) {
+      if (!world_.failed()) ExamineOldest(one);
+    }
     if (world_.failed()) return;
     // Restart the heirs, because they cache the records that they have read.
     for (size_t i = 0; i < heirs_.size(); ++i) {
@@ -265,8 +270,6 @@ class Restoration {
       heirs_.machine(i).Boot();
     }
     ExpectSettled("the heirs are not there again");
-    // A restart ends the pauses of retention, which must not remove records while they are read.
-    AwaitRetention(old_cluster);
     for (const RestoredPartition& one : partitions_) {
       if (!world_.failed()) ExamineRest(one);
     }
@@ -313,11 +316,13 @@ class Restoration {
       Find(one, base::StrCat("retention has left nothing but ", read_bytes_ - bytes_before,
                              " bytes from offset ", begin.value()));
     }
-    if (!world_.failed()) ExamineOldest(one, partition);
   }
 
   // Retention removes whole objects, so the oldest one stays only if the rest would be too little.
-  void ExamineOldest(const RestoredPartition& one, broker::Partition& partition) {
+  void ExamineOldest(const RestoredPartition& one) {
+    const auto found = node().FindPartition(one.topic, one.number);
+    if (!found.ok()) return Find(one, found.status().ToString());
+    broker::Partition& partition = **found;
     std::vector<Offset> starts;
     const auto objects = world_.store.Objects();
     for (const auto& [name, bytes] : objects) {
