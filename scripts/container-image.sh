@@ -19,6 +19,9 @@ END
   cat >"$1/containers.conf" <<END
 [containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
+[network]
+network_backend = "netavark"
+network_config_dir = "$1/networks"
 [engine]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
