@@ -19,7 +19,12 @@ within() {
   local end=$((SECONDS + $1))
   shift
   until "$@"; do
-    ((SECONDS < end)) || { echo "timed out: $*" >&2 && "$cairn" cluster why >&2 && return 1; }
+    if ((SECONDS >= end)); then
+      echo "timed out: $*"
+      for report in status balance why; do "$cairn" cluster "$report" || true; done
+      tail -n 20 "$lab"/*.err
+      return 1
+    fi >&2
     sleep 0.5
   done
 }

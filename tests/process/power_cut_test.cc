@@ -29,8 +29,7 @@ std::string ValueOf(int number) { return std::to_string(number) + std::string(50
 class PowerCutTest : public ReturningNodes, public ::testing::WithParamInterface<DiskFormat> {
  protected:
   void SetUp() override {
-    if (geteuid() != 0 || !AddDisk())
-      GTEST_SKIP() << "needs root, loop devices and this file system";
+    if (!AddDisk()) GTEST_SKIP() << "needs root, loop devices and this file system";
   }
   void TearDown() override {
     if (producer_ != nullptr) producer_->Cancel();

@@ -26,10 +26,10 @@ constexpr size_t kPieceBytes = 64 << 10;
 
 // From now on the mounts of this thread and its children are seen by nobody else: a namespace that
 // somebody makes meanwhile would hold them, and what lost its power with them.
-void KeepMountsToOurselves() {
+bool KeepMountsToOurselves() {
   static const bool kDone =
       unshare(CLONE_NEWNS) == 0 && mount("none", "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0;
-  EXPECT_TRUE(kDone || geteuid() != 0);
+  return kDone;
 }
 
 }  // namespace
@@ -37,8 +37,8 @@ void KeepMountsToOurselves() {
 PowerDisk::PowerDisk(std::string image, std::string path, uint64_t size_bytes, DiskFormat format)
     : image_(std::move(image)), path_(std::move(path)), size_bytes_(size_bytes), format_(format) {
   std::filesystem::create_directories(path_);
-  KeepMountsToOurselves();
-  Replace();
+  // Root in a container lacks the capability too.
+  if (KeepMountsToOurselves()) Replace();
 }
 
 PowerDisk::~PowerDisk() {
@@ -61,6 +61,7 @@ void PowerDisk::Unmount() {
 }
 
 void PowerDisk::CutPower() {
+  ASSERT_TRUE(mounted_) << "this would shut down the file system of the machine";
   const int directory = open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   __u32 how = kWithoutFlush;
   EXPECT_EQ(ioctl(directory, kExt4Shutdown, &how), 0);
@@ -82,6 +83,7 @@ void PowerDisk::Replace() {
 }
 
 void PowerDisk::Fill() {
+  ASSERT_TRUE(mounted_) << "this would fill the disk of the machine";
   const int file = open((path_ + "/filler").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   EXPECT_GE(file, 0);
   const std::array<char, kPieceBytes> piece = {};
