@@ -263,8 +263,15 @@ void Operators::MakeOldVolume() {
 }
 
 void Operators::Heal() {
-  if (installation_) cluster_.machine(*installation_).Retire();
+  if (!installation_) return;
+  Machine& machine = cluster_.machine(*installation_);
   installation_.reset();
+  // It may have given way and joined. Only Faults::Lose decides when a member may lose its disk.
+  const auto view = cluster_.Metadata();
+  const auto is_this = [&](const auto& node) {
+    return node.second.is_member() && node.second.description.name == machine.name();
+  };
+  if (view == nullptr || std::ranges::none_of(view->metadata.nodes, is_this)) machine.Retire();
 }
 
 // ---- topics ----
