@@ -44,7 +44,7 @@ class SimClusterTest : public testing::Test {
       ASSERT_TRUE(RunUntil([&] {
         for (size_t at = 0; at < cluster_.size() && !*stored; ++at) {
           const auto hosted = cluster_.machine(at).node().host().Find(topic()->group(0));
-          if (!hosted->replica->serves()) continue;
+          if (hosted == nullptr || !hosted->replica->serves()) continue;
           log::BatchBuilder builder;
           builder.Add(std::to_string(next_key_++), std::string(20'000, 'x'), world_.clock.WallMs());
           hosted->partition->Produce(builder.Take(), std::nullopt,

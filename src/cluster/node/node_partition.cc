@@ -53,20 +53,36 @@ std::shared_ptr<RemoteLog> NodePartition::Remote(
     const std::shared_ptr<const broker::HostedReplica>& local) const {
   if (reads_ == ReadsFrom::kHere) return nullptr;
   const bool of_leader = NeedsLeader(local);
-  if (of_leader && local != nullptr) {
-    if (local->replica->serves_reads()) return nullptr;
-    if (reads_ != ReadsFrom::kLeader && IsAuthority(*local, core_.id(), core_.metadata()->metadata))
-      return nullptr;
-  }
-  if (!of_leader && local != nullptr && HasCaughtUp(*local)) return nullptr;
-  if (base::MutexLock lock(mutex_); remote_ != nullptr && remote_is_leader_ == of_leader) {
+  const auto here = [&] {
+    if (local != nullptr) read_here_.store(true, std::memory_order_release);
+    return nullptr;
+  };
+  if (local != nullptr && (of_leader ? SpeaksForLeader(*local) : HasCaughtUp(*local)))
+    return here();
+  if (base::MutexLock lock(mutex_);
+      remote_ != nullptr && remote_is_leader_ == of_leader && !read_here_) {
     return remote_;
   }
-  if (!of_leader && routes_.NodeWithRecords(group_, false).value() == 0) return nullptr;
+  if (!of_leader && routes_.NodeWithRecords(group_, false).value() == 0) return here();
+  auto next = routes_.RemoteLogOf(group_, of_leader, isolation_);
+  // A failover or a new cleanup policy changes the source between two calls of a reader. The end
+  // that it has waited for must not go back.
   base::MutexLock lock(mutex_);
-  remote_ = routes_.RemoteLogOf(group_, of_leader, isolation_);
+  if (remote_ != nullptr) next->RaiseEnds(remote_->high_watermark(), remote_->ends());
+  if (read_here_.exchange(false) && local != nullptr) {
+    next->RaiseEnds(EndOf(*local), local->partition->ends());
+  }
+  remote_ = std::move(next);
   remote_is_leader_ = of_leader;
+  asked_remote_ = false;
+  has_caught_up_ = false;
   return remote_;
+}
+
+bool NodePartition::SpeaksForLeader(const broker::HostedReplica& local) const {
+  return local.replica->serves_reads() ||
+         (reads_ != ReadsFrom::kLeader &&
+          IsAuthority(local, core_.id(), core_.metadata()->metadata));
 }
 
 bool NodePartition::NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const {
@@ -93,13 +109,17 @@ bool NodePartition::HasCaughtUp(const broker::HostedReplica& local) const {
 
 void NodePartition::AskRemote(const std::shared_ptr<RemoteLog>& remote, const ReadRequest& request,
                               Ready done) {
-  remote->Ask(request, [self = shared_from_this(), find_time = request.find_time,
+  remote->Ask(request, [self = shared_from_this(), remote, find_time = request.find_time,
                         timestamp_ms = request.timestamp_ms,
                         done = std::move(done)](absl::StatusOr<ReadAnswer> answer) mutable {
     if (!answer.ok()) return done(self->WithLeader(answer.status()));
     {
       base::MutexLock lock(self->mutex_);
-      self->asked_remote_ = true;
+      if (self->remote_ == remote) {
+        self->asked_remote_ = true;
+      } else {
+        self->remote_->RaiseEnds(remote->high_watermark(), remote->ends());
+      }
       if (find_time) self->found_time_ = {timestamp_ms, answer->found};
     }
     done(absl::OkStatus());

@@ -58,6 +58,8 @@ class NodePartition final : public broker::Partition,
       const std::shared_ptr<const broker::HostedReplica>& local) const;
   // True if only the leader may serve reads: for Kafka's clients and for compacted topics.
   bool NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const;
+  // True if the local replica may serve the readers that need the leader.
+  bool SpeaksForLeader(const broker::HostedReplica& local) const;
   // Where the local replica's log ends for this object's readers.
   Offset EndOf(const broker::HostedReplica& local) const;
   // True if readers may switch to the local replica.
@@ -84,8 +86,9 @@ class NodePartition final : public broker::Partition,
   // Shared with other readers of the partition.
   mutable std::shared_ptr<RemoteLog> remote_ CAIRN_GUARDED_BY(mutex_);
   mutable bool remote_is_leader_ CAIRN_GUARDED_BY(mutex_) = false;
-  mutable std::atomic<bool> has_caught_up_{false};      // never reset
-  bool asked_remote_ CAIRN_GUARDED_BY(mutex_) = false;  // the log's start and end are known
+  mutable std::atomic<bool> has_caught_up_{false};              // with `remote_`
+  mutable std::atomic<bool> read_here_{false};                  // since `remote_` was chosen
+  mutable bool asked_remote_ CAIRN_GUARDED_BY(mutex_) = false;  // its start and end are known
   std::optional<std::pair<int64_t, Offset>> found_time_ CAIRN_GUARDED_BY(mutex_);  // there
 };
 

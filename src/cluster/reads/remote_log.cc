@@ -51,6 +51,11 @@ broker::LogEnds RemoteLog::ends() const {
   return ends_;
 }
 
+void RemoteLog::RaiseEnds(Offset high_watermark, const broker::LogEnds& ends) {
+  const base::MutexLock lock(mutex_);
+  NoteEnds(high_watermark, ends);
+}
+
 bool RemoteLog::KnowsEnds() {
   {
     const base::MutexLock lock(mutex_);
@@ -205,9 +210,12 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
 void RemoteLog::Note(const ReadAnswer& answer) {
   told_ms_ = NowMs();
   log_start_ = answer.log_start;
-  high_watermark_ = std::max(high_watermark_, answer.high_watermark);
   const Offset end = answer.high_watermark;
-  const broker::LogEnds ends = answer.ends.value_or(broker::LogEnds{end, end, end});
+  NoteEnds(end, answer.ends.value_or(broker::LogEnds{end, end, end}));
+}
+
+void RemoteLog::NoteEnds(Offset high_watermark, const broker::LogEnds& ends) {
+  high_watermark_ = std::max(high_watermark_, high_watermark);
   ends_ = {.high_watermark = std::max(ends_.high_watermark, ends.high_watermark),
            .last_stable = std::max(ends_.last_stable, ends.last_stable),
            .readable = std::max(ends_.readable, ends.readable)};

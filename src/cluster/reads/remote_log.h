@@ -53,6 +53,8 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   Offset log_start() const;
   Offset high_watermark() const;
   broker::LogEnds ends() const;
+  // Notes ends that a reader has learned from another source.
+  void RaiseEnds(Offset high_watermark, const broker::LogEnds& ends);
 
   // True if the start and the end are fresh. Otherwise it asks for them.
   bool KnowsEnds();
@@ -100,6 +102,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   void AskLater(WaitId id, Offset from, int64_t pause_ms);
   void OnRecords(WaitId id, Offset from, int64_t asked_ms, absl::StatusOr<ReadAnswer> answer);
   void Note(const ReadAnswer& answer) CAIRN_REQUIRES(mutex_);
+  void NoteEnds(Offset high_watermark, const broker::LogEnds& ends) CAIRN_REQUIRES(mutex_);
   void Hold(Offset from, absl::StatusOr<std::vector<log::Entry>> entries) CAIRN_REQUIRES(mutex_);
 
   const Dependencies dependencies_;
