@@ -327,5 +327,44 @@ TEST_F(LogCleaningTest, APowerCutAtEachChangeLosesNothing) {
   EXPECT_GT(states, 200u);
 }
 
+// After a failed sync, a rename is visible but may never reach the disk.
+TEST_F(LogCleaningTest, AFailedDirectorySyncAndALaterPowerCutLoseNothing) {
+  options_.segment_bytes = 4 << 10;
+  int failures = 0;
+  for (uint64_t seed = 0; seed < 80 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    env::SimFileSystem disk(seed);
+    OpenOn(disk);
+    clean_ = {};
+    last_record_.reset();
+    for (const char* key : {"a", "b", "a", "c"}) {
+      Append({{key, "value"}});
+      Seal();
+    }
+    const auto expected = LastValues(RecordsOf(*log_));
+    uint64_t syncs = 0;
+    disk.SetFaultInjector([&](const env::SimCall& call) {
+      const bool fails = call.op == env::SimOp::kSyncDir && syncs++ == seed % 5;
+      return fails ? env::SimFault::kIoError : env::SimFault::kNone;
+    });
+    failures += Clean(disk).ok() ? 0 : 1;
+    disk.ClearFaults();
+    log_.reset();
+    const auto look = [&](const env::CrashChoice& choice) {
+      const auto image = disk.CrashImage(choice);
+      RecoveryReport report;
+      const auto opened = Log::Open(*image, clock_, options_, report);
+      ASSERT_TRUE(opened.ok()) << opened.status();
+      ASSERT_TRUE(report.damages.empty()) << Describe(report.damages.front());
+      EXPECT_EQ(LastValues(RecordsOf(**opened)), expected);
+    };
+    disk.SetMutationHook(
+        [&](const env::SimCall& call) { look(env::CrashChoice::Random(seed + call.number)); });
+    ASSERT_TRUE(Log::Open(disk, clock_, options_, report_).ok());
+    look(env::CrashChoice::DropAll());
+  }
+  EXPECT_GT(failures, 40);
+}
+
 }  // namespace
 }  // namespace cairn::log

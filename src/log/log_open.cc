@@ -53,6 +53,34 @@ bool IsKnownName(const std::string& name) {
           ParseStoreFileName(name.substr(0, name.size() - 6) + ".store"));
 }
 
+absl::Status CopySynced(env::FileSystem& fs, const std::string& from, const std::string& to) {
+  constexpr size_t kPieceBytes = 1 << 20;
+  CAIRN_ASSIGN_OR_RETURN(const auto source, fs.Open(from, env::OpenMode::kReadOnly));
+  CAIRN_ASSIGN_OR_RETURN(const auto copy, fs.Open(to, env::OpenMode::kCreate));
+  for (uint64_t position = 0;;) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string piece, env::ReadRange(*source, position, kPieceBytes));
+    if (piece.empty()) return copy->Sync();
+    const std::string_view pieces[] = {piece};
+    CAIRN_RETURN_IF_ERROR(copy->WriteAt(position, pieces));
+    position += piece.size();
+  }
+}
+
+// Makes the name of a cleaned store durable. If the sync after its rename has failed, another sync
+// proves nothing, so a copy is renamed over it. A full disk must still open, and only gets the
+// sync.
+absl::Status MoveInAgain(env::FileSystem& fs, const std::string& directory, Offset base) {
+  const std::string staging = env::JoinPath(directory, kCleaningDirectory);
+  const std::string store = env::JoinPath(directory, StoreFileName(base));
+  const std::string copy = env::JoinPath(staging, StoreFileName(base));
+  absl::Status moved = fs.CreateDir(staging);
+  if (moved.ok()) moved = CopySynced(fs, store, copy);
+  if (moved.ok()) moved = fs.Rename(copy, store);
+  if (!absl::IsResourceExhausted(moved)) CAIRN_RETURN_IF_ERROR(moved);
+  CAIRN_RETURN_IF_ERROR(fs.SyncDir(directory));
+  return env::RemoveTree(fs, staging);
+}
+
 }  // namespace
 
 absl::Status Log::Create(env::FileSystem& fs, env::Clock& clock, const LogOptions& options,
@@ -123,16 +151,24 @@ absl::Status Log::RemoveLeftovers(std::vector<Offset>& bases, std::vector<Offset
 absl::Status Log::RemoveReplaced(std::vector<Offset>& bases, RecoveryReport& report) {
   std::vector<Offset> of_this_life;
   std::vector<Offset> kept;
-  Offset cleaned_end;  // of the cleaned file before
+  Offset cleaned_end;            // of the cleaned file before
+  std::optional<Offset> unsure;  // its base, until its name is known to be durable
   for (const Offset base : bases) {
     CAIRN_ASSIGN_OR_RETURN(const std::string block, ReadHeaderBlock(base));
     const auto header = DecodeStoreHeader(block);
     const bool ours = header.ok() && header->topic_id == options_.topic_id;
     if (ours && header->generation < start_.generation) continue;
     of_this_life.push_back(base);
-    if (base < cleaned_end && (ours || !header.ok())) continue;
+    if (base < cleaned_end && (ours || !header.ok())) {
+      if (unsure) CAIRN_RETURN_IF_ERROR(MoveInAgain(fs_, options_.directory, *unsure));
+      unsure.reset();
+      continue;
+    }
     kept.push_back(base);
-    if (ours) cleaned_end = std::max(cleaned_end, header->cleaned_end);
+    if (ours && header->cleaned_end > cleaned_end) {
+      cleaned_end = header->cleaned_end;
+      unsure = base;
+    }
   }
   CAIRN_RETURN_IF_ERROR(
       RemoveLeftovers(bases, std::move(of_this_life), "it predates a reset of the log", report));
