@@ -70,6 +70,30 @@ TEST_F(OldMetadataTest, NobodyChangesMembersByThem) {
   EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
 }
 
+// Each of two nodes takes the other one for the preferred leader.
+TEST_F(OldMetadataTest, ANodeWithoutAControllerDoesNotHandLeadershipBack) {
+  for (int32_t node = 1; node <= 5; ++node) {
+    machines_[node] = &cluster_.machine(*cluster_.MachineOf(NodeId(node)));
+  }
+  CreateTopic();
+  group_ = topic(MachineOf(1))->group(0);
+  cluster::ChangeSettings pause;
+  pause.balance_paused = true;
+  MachineOf(1).node().commands().Run(pause, [](const auto&) {});
+  Give({NodeId(4), NodeId(5), NodeId(3)});
+  world_.fabric.RunFor(15 * kSecond);
+  ASSERT_TRUE(MachineOf(1).node().controller_replica()->is_leader());
+  world_.network.CutBoth(MachineOf(1).host(), MachineOf(5).host());
+  world_.fabric.RunFor(5 * kSecond);
+
+  const auto replica = MachineOf(5).node().host().Find(group_)->replica;
+  const Term before = replica->Status().term;
+  Give({NodeId(5), NodeId(4), NodeId(3)});
+  world_.fabric.RunFor(10 * kSecond);
+  EXPECT_EQ(topic(MachineOf(5))->partitions[0].replicas.front(), NodeId(4));
+  EXPECT_EQ(replica->Status().term.value() - before.value(), 1);
+}
+
 // Seed 600136: the old disk of a removed node, and a node that had missed the removal, were a
 // majority of the members that both remembered.
 TEST_F(OldMetadataTest, ARemovedNodeVotesForNobody) {

@@ -268,24 +268,32 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   const auto controller = dependencies_.controller->shared_replica();
   const bool informed =
       controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
+  // Without a controller it may miss a new preferred leader, and would hand leadership back each
+  // time that it gets it.
+  const NodeId source = controller == nullptr ? NodeId() : controller->leader();
+  const bool current =
+      source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;
   for (auto& [loop, groups] : led) {
-    loop->Post([self = dependencies_.self, view, informed, now_ms, groups = std::move(groups),
-                reachability = reachability_, steps = dependencies_.steps,
-                done = scope_.Bind(round.Part(
-                    [](GroupReport& all, GroupReport found) { all.merge(found); }))]() mutable {
-      GroupReport views;
-      for (const auto& hosted : groups) {
-        const GroupId group = hosted->spec.group;
-        const PartitionInfo* partition = view->metadata.FindPartition(group);
-        if (partition == nullptr || !hosted->replica->is_leader()) continue;
-        const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
-        hosted->replica->NoteFullDisks(reachability->disk_trouble);
-        views[group] =
-            Keep(*hosted->replica, TargetOf(*partition), informed,
-                 broker::MayLackRecords(topic.settings), *reachability, self, *steps, now_ms);
-      }
-      done(std::move(views));
-    });
+    loop->Post(
+        [self = dependencies_.self, view, informed, current, now_ms, groups = std::move(groups),
+         reachability = reachability_, steps = dependencies_.steps,
+         done = scope_.Bind(
+             round.Part([](GroupReport& all, GroupReport found) { all.merge(found); }))]() mutable {
+          GroupReport views;
+          for (const auto& hosted : groups) {
+            const GroupId group = hosted->spec.group;
+            const PartitionInfo* partition = view->metadata.FindPartition(group);
+            if (partition == nullptr || !hosted->replica->is_leader()) continue;
+            const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
+            hosted->replica->NoteFullDisks(reachability->disk_trouble);
+            GroupTarget target = TargetOf(*partition);
+            if (!current) target.preferred_leader = NodeId();
+            views[group] =
+                Keep(*hosted->replica, target, informed, broker::MayLackRecords(topic.settings),
+                     *reachability, self, *steps, now_ms);
+          }
+          done(std::move(views));
+        });
   }
 }
 
