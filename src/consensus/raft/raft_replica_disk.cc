@@ -15,7 +15,7 @@ namespace {
 
 // Pause before a failed group is opened again: first and longest.
 constexpr int64_t kFirstReopenPauseMs = 1'000;
-constexpr int64_t kLongestReopenPauseMs = 30'000;
+constexpr int64_t kLongestReopenPauseMs = 15'000;
 // A full disk is looked at this often.
 constexpr int64_t kFullDiskPauseMs = 200;
 // Of a log that is opened again, at a time.
