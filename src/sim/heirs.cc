@@ -45,12 +45,21 @@ struct RestoredPartition {
   Offset start() const { return std::max(cut.first, cut.deleted_before); }
 };
 
-absl::StatusOr<int64_t> WrittenMs(std::string_view object) {
+// When the first object of a chain was written. A link stays as long as the objects behind it, so
+// the first of those counts, too.
+absl::StatusOr<int64_t> WrittenMs(const auto& objects, std::string_view object) {
   const auto last = [object](uint64_t bytes) { return object.substr(object.size() - bytes); };
   CAIRN_ASSIGN_OR_RETURN(const uint64_t bytes,
                          archive::TailBytes(last(archive::kTrailerBytes), object.size()));
   CAIRN_ASSIGN_OR_RETURN(const auto tail, archive::DecodeTail(last(bytes), object.size()));
-  return tail.summary.written_ms;
+  const archive::ObjectSummary& summary = tail.summary;
+  if (!summary.is_link()) return summary.written_ms;
+  const auto behind = objects.lower_bound(summary.origin);
+  if (behind == objects.end()) return summary.written_ms;
+  const auto start = archive::ParseObjectName(summary.origin, behind->first);
+  if (!start || *start >= summary.end.offset) return summary.written_ms;
+  CAIRN_ASSIGN_OR_RETURN(const int64_t behind_ms, WrittenMs(objects, behind->second));
+  return std::max(summary.written_ms, behind_ms);
 }
 
 class Restoration {
@@ -330,7 +339,8 @@ class Restoration {
         starts.push_back(*start);
     }
     if (starts.size() < 2) return;
-    const auto written_ms = WrittenMs(objects.at(archive::ObjectName(one.old_folder, starts[0])));
+    const auto written_ms =
+        WrittenMs(objects, objects.at(archive::ObjectName(one.old_folder, starts[0])));
     if (!written_ms.ok()) return Find(one, written_ms.status().ToString());
     // New objects stay, and so do those that a clock which was ahead makes look new.
     if (*written_ms > inherited_ms_) return;
