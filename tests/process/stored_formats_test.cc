@@ -34,7 +34,7 @@ class StoredFormatsTest : public ::testing::Test {
   // Runs `check` on each sample in turn, because the clusters have the same ports.
   template <typename Check>
   void ForEachSample(Check check) {
-    for (const std::string release : {"format-2", "89a18b0", "0f2ad7f"}) {
+    for (const std::string release : {"format-2", "89a18b0", "0f2ad7f", "e129f99"}) {
       SCOPED_TRACE(release);
       for (const auto& old : std::filesystem::directory_iterator(data_.path())) {
         std::filesystem::remove_all(old);
@@ -64,8 +64,8 @@ class StoredFormatsTest : public ::testing::Test {
   // yet how far the logs are committed, and shows less until it does.
   void ExpectAllTopics(const std::string& prefix, const std::string& address) {
     ASSERT_TRUE(Has(prefix + ".plain.jsonl"));
-    for (const std::string topic :
-         {"default", "plain", "zstd", "lz4", "kafka", "old", "table", "trimmed"}) {
+    for (const std::string topic : {"default", "plain", "zstd", "lz4", "kafka", "old", "table",
+                                    "trimmed", "ledger", "recent"}) {
       std::string name = prefix;
       name.append(".").append(topic).append(".jsonl");
       if (!Has(name)) continue;  // the release did not have the feature
@@ -107,6 +107,46 @@ TEST_F(StoredFormatsTest, ANodeAloneReadsWhatEachReleaseStored) {
   });
 }
 
+TEST_F(StoredFormatsTest, AJournalOfFormat1RestoresWhatItsStoreLacks) {
+  ForEachSample([this] {
+    if (!Has("one.recent.jsonl")) return;
+    int cut = 0;
+    for (const auto& topic : std::filesystem::directory_iterator(data_ / "one/topics")) {
+      if (!topic.path().filename().string().starts_with("recent~")) continue;
+      const auto store = topic.path() / "0/00000000000000000000.store";
+      std::filesystem::resize_file(store, std::filesystem::file_size(store) - 500);
+      ++cut;
+    }
+    ASSERT_EQ(cut, 1);
+    ServerProcess server(data_ / "one");
+    ASSERT_NO_FATAL_FAILURE(server.Start(
+        {}, {"--node-name", "one", "--archive-url", "file://" + (data_ / "one.archive")}));
+    ExpectAllTopics("one", server.address());
+  });
+}
+
+TEST_F(StoredFormatsTest, AclRulesQuotasAndMirrorTopicsAreKept) {
+  ForEachSample([this] {
+    if (!Has("teams")) return;
+    const std::string password = data_ / "teams.password";
+    ServerProcess server(data_ / "teams");
+    ASSERT_NO_FATAL_FAILURE(server.Start({}, {"--node-name", "teams", "--passwords", "--acl-rules",
+                                              "--admin-password-file", password}));
+    const auto expect = [&](const std::string& file, std::vector<std::string> command) {
+      command.insert(command.end(), {"--password-file", password, "--addr", server.address()});
+      FinishedProcess now;
+      EXPECT_TRUE(Await([&] {
+        now = RunCommand(Cairn(command));
+        return SortedLines(now.out) == SortedLines(ReadWholeFile(data_ / file));
+      })) << file
+          << ": " << now.out << now.err;
+    };
+    expect("teams.acls.json", {"acl", "list", "--output", "json", "--user", "admin"});
+    expect("teams.quotas.json", {"quota", "list", "--output", "json", "--user", "admin"});
+    expect("teams.ledger.jsonl", {"consume", "ledger", "--format", "json", "--user", "shop"});
+  });
+}
+
 // Release 0.1 did not note in the metadata that a topic has had local retention.
 TEST_F(StoredFormatsTest, ATopicWhoseOldRecordsAreOnlyInTheArchiveCannotBeCompacted) {
   const std::string sample = FORMATS_DIRECTORY "/data-89a18b0.tar.xz";
@@ -133,8 +173,8 @@ TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
     const FinishedProcess restored = RunCommand(
         Cairn({"restore", "--copy", "--from", data_ / "one.backup", "--addr", server.address()}));
     ASSERT_EQ(restored.exit_code, 0) << restored.err;
-    // The backup has the topics plain, kafka and table.
-    for (const std::string topic : {"default", "zstd", "lz4", "old", "trimmed"}) {
+    // The backup has the topics plain, kafka, table and ledger.
+    for (const std::string topic : {"default", "zstd", "lz4", "old", "trimmed", "recent"}) {
       std::filesystem::remove(data_ / ("one." + topic + ".jsonl"));
     }
     ExpectAllTopics("one", server.address());

@@ -127,6 +127,12 @@ TEST(FeaturesTest, DeadNodesDoNotHoldTheClusterBack) {
   EXPECT_TRUE(FitToAllNodes(metadata, command).ok());
 }
 
+TEST(FeaturesTest, TheLevelRisesAgainAfterTheNextUpgrade) {
+  Metadata metadata = ClusterOf("0.5.0", "0.5.0");
+  metadata.feature_level = 4;
+  EXPECT_EQ(NextFeatureLevel(metadata), SetFeatureLevel{5});
+}
+
 TEST(FeaturesTest, TheLevelIsCommittedOnceWhenAllMembersSupportIt) {
   EXPECT_EQ(NextFeatureLevel(ClusterOf("0.4.0", "0.3.0")), std::nullopt);
   EXPECT_EQ(NextFeatureLevel(ClusterOf("0.3.0", "0.3.0")), std::nullopt) << "0.3 lacks the command";
