@@ -14,7 +14,9 @@
 #include <thread>
 #include <vector>
 
+#include "env/files.h"
 #include "env/lmdb_store.h"
+#include "env/posix.h"
 #include "env/sim/sim_key_value_store.h"
 #include "env/temporary_directory_testing.h"
 
@@ -142,6 +144,30 @@ TEST(LmdbStoreTest, RefusesAFileThatIsNoStore) {
   std::ofstream(directory.Join("data.mdb")) << std::string(8192, 'x');
   const auto opened = OpenLmdbStore(directory.path());
   EXPECT_EQ(opened.status().code(), absl::StatusCode::kDataLoss) << opened.status();
+}
+
+TEST(LmdbStoreTest, AFileThatLostItsEndIsCompleteOrRefused) {
+  TemporaryDirectory directory;
+  auto store = *OpenLmdbStore(directory.path());
+  for (int round = 0; round < 6; ++round) {
+    std::vector<Change> changes;
+    for (int i = 0; i < 200; ++i) {
+      changes.push_back({std::to_string(i * 7 + round), std::string(30, 'v')});
+      if (i % 3 == 0) changes.push_back({std::to_string(i * 7 + round - 1), std::nullopt});
+    }
+    ASSERT_TRUE(store->Apply(changes).ok());
+  }
+  const Pairs all = All(*store);
+  store.reset();
+  EXPECT_EQ(All(**CopyLmdbStore(directory.path())), all);
+  const std::string whole = *ReadFile(*NewPosixFileSystem(), directory.Join("data.mdb"), 1 << 30);
+  for (size_t kept = 1024; kept < whole.size(); kept += 1024) {
+    for (const size_t zeros : {size_t{0}, whole.size() - kept}) {
+      std::ofstream(directory.Join("data.mdb")) << whole.substr(0, kept) << std::string(zeros, 0);
+      const auto opened = OpenLmdbStore(directory.path());
+      ASSERT_TRUE(opened.ok() ? All(**opened) == all : absl::IsDataLoss(opened.status())) << kept;
+    }
+  }
 }
 
 TEST(SimKeyValueStoreTest, AFailedApplyKeepsNothing) {

@@ -5,16 +5,21 @@
 #include <mutex>
 #include <shared_mutex>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/lmdb_pages.h"
 #include "env/posix.h"
 #include "env/posix_error.h"
+#include "env/sim/sim_key_value_store.h"
 
 namespace cairn::env {
 namespace {
+
+constexpr std::string_view kLmdbFile = "data.mdb";
 
 absl::Status LmdbError(int error, std::string_view operation, const std::string& path) {
   const std::string message = base::StrCat(operation, " ", path, ": ", mdb_strerror(error));
@@ -62,11 +67,13 @@ absl::Status CreateLockFile(FileSystem& fs, const std::string& directory) {
 
 class LmdbStore final : public KeyValueStore {
  public:
-  explicit LmdbStore(std::string path) : path_(std::move(path)) {}
+  LmdbStore(std::string path, unsigned flags) : path_(std::move(path)), flags_(flags) {}
 
   absl::Status Open() {
     std::unique_lock<std::shared_mutex> alone(opening_);
     const auto fs = NewPosixFileSystem();
+    CAIRN_RETURN_IF_ERROR(CheckLmdbPages(*fs, JoinPath(path_, kLmdbFile)));
+    if ((flags_ & MDB_RDONLY) != 0) return OpenAlone();
     CAIRN_RETURN_IF_ERROR(CreateLockFile(*fs, path_));
     CAIRN_RETURN_IF_ERROR(OpenAlone());
     // LMDB syncs its file, not the name that it has just made for it.
@@ -127,10 +134,11 @@ class LmdbStore final : public KeyValueStore {
     }
     // NOTLS: a read transaction is not bound to its thread. Without MDB_NOSYNC and its like every
     // commit is an fdatasync.
-    if (int error = mdb_env_open(environment_.get(), path_.c_str(), MDB_NOTLS, 0600); error != 0) {
+    if (int error = mdb_env_open(environment_.get(), path_.c_str(), MDB_NOTLS | flags_, 0600);
+        error != 0) {
       return Error(error, "open");
     }
-    CAIRN_ASSIGN_OR_RETURN(Transaction transaction, Begin(0));
+    CAIRN_ASSIGN_OR_RETURN(Transaction transaction, Begin(flags_ & MDB_RDONLY));
     if (int error = mdb_dbi_open(transaction.get(), nullptr, 0, &table_); error != 0) {
       return Error(error, "open the table of");
     }
@@ -189,6 +197,7 @@ class LmdbStore final : public KeyValueStore {
   }
 
   const std::string path_;
+  const unsigned flags_;
   // Held alone by whoever replaces the environment, and shared by who reads in it. Changes come one
   // at a time anyway: under mutex_, which is taken first.
   mutable std::shared_mutex opening_;
@@ -200,9 +209,26 @@ class LmdbStore final : public KeyValueStore {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<KeyValueStore>> OpenLmdbStore(const std::string& directory) {
-  auto store = std::make_unique<LmdbStore>(directory);
+  auto store = std::make_unique<LmdbStore>(directory, 0);
   CAIRN_RETURN_IF_ERROR(store->Open());
   return store;
+}
+
+absl::StatusOr<std::unique_ptr<KeyValueStore>> CopyLmdbStore(const std::string& directory) {
+  const std::string path = JoinPath(directory, kLmdbFile);
+  const auto file = NewPosixFileSystem()->Stat(path);
+  if (file.ok() ? file->size_bytes == 0 : absl::IsNotFound(file.status())) {
+    return absl::DataLossError(path + " is missing or empty");
+  }
+  LmdbStore store(directory, MDB_RDONLY | MDB_NOLOCK);
+  CAIRN_RETURN_IF_ERROR(store.Open());
+  std::vector<KeyValueStore::Change> pairs;
+  CAIRN_RETURN_IF_ERROR(store.ForEach("", [&](std::string_view key, std::string_view value) {
+    pairs.push_back({std::string(key), std::string(value)});
+  }));
+  auto copy = std::make_unique<SimKeyValueStore>();
+  CAIRN_RETURN_IF_ERROR(copy->Apply(pairs));
+  return copy;
 }
 
 }  // namespace cairn::env

@@ -15,7 +15,11 @@ namespace cairn::env {
 inline constexpr uint64_t kLmdbMapBytes = uint64_t{1} << 30;
 
 // Opens or creates the store in `directory`, which exists. The caller keeps other processes out.
-// Errors: DATA_LOSS for a file that is no LMDB store; those of the file system.
+// Errors: DATA_LOSS for a file that is no LMDB store, or lacks a page; those of the file system.
 absl::StatusOr<std::unique_ptr<KeyValueStore>> OpenLmdbStore(const std::string& directory);
+
+// Copies the store into memory, where later changes stay. Writes no file. Errors: as above, and
+// DATA_LOSS when there is no store.
+absl::StatusOr<std::unique_ptr<KeyValueStore>> CopyLmdbStore(const std::string& directory);
 
 }  // namespace cairn::env
