@@ -1,6 +1,7 @@
 #include "apps/journal_overlay.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -62,8 +63,14 @@ class PatchedFile final : public env::File {
 absl::StatusOr<JournalOverlay> JournalOverlay::Find(env::FileSystem& fs,
                                                     const std::string& directory) {
   JournalOverlay overlay;
-  std::string path = directory;
-  for (int level = 0; level <= kLevelsAboveLog; ++level, path += "/..") {
+  std::vector<std::string> above;
+  std::string dotted = directory;
+  for (int level = 0; level <= kLevelsAboveLog; ++level, dotted += "/..") {
+    // The two differ if the path leads through a symbolic link.
+    above.push_back(std::filesystem::path(dotted).lexically_normal());
+    above.push_back(dotted);
+  }
+  for (const std::string& path : above) {
     if (!fs.Stat(env::JoinPath(path, "cairn.json")).ok()) continue;
     // The store files of a running node are complete, and its journal changes.
     if (!absl::IsFailedPrecondition(fs.CheckUnlocked(env::JoinPath(path, "LOCK")))) {

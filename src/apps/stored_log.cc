@@ -15,7 +15,7 @@ constexpr int kMaxDepth = 3;
 
 absl::Status Collect(env::FileSystem& fs, const std::string& path, int depth,
                      std::vector<StoredLog>& logs) {
-  CAIRN_ASSIGN_OR_RETURN(const auto entries, fs.List(path));
+  CAIRN_ASSIGN_OR_RETURN(const auto entries, env::ListThroughLinks(fs, path));
   StoredLog found{.directory = path, .segments = {}, .whole = true};
   bool is_log = false;
   for (const env::DirectoryEntry& entry : entries) {

@@ -63,8 +63,14 @@ std::string GraveIn(const std::string& topic, GroupId group) {
 
 absl::StatusOr<std::vector<env::DirectoryEntry>> ListTopics(env::FileSystem& fs,
                                                             const std::string& directory) {
-  auto topics = fs.List(directory);
+  auto topics = env::ListThroughLinks(fs, directory);
   if (absl::IsNotFound(topics.status())) return std::vector<env::DirectoryEntry>();
+  if (!topics.ok()) return topics;
+  // The replicas behind a dangling link are missing, which opening them reports.
+  std::erase_if(*topics, [&](const env::DirectoryEntry& topic) {
+    return topic.is_link &&
+           absl::IsNotFound(fs.Stat(env::JoinPath(directory, topic.name)).status());
+  });
   return topics;
 }
 
@@ -135,7 +141,7 @@ absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(log::Journal::OnLoss on_
     const auto number = TopicNumberOf(topic.name);
     if (!topic.is_directory || !number) continue;
     const std::string path = env::JoinPath(directory_, topic.name);
-    CAIRN_ASSIGN_OR_RETURN(const auto partitions, fs_.List(path));
+    CAIRN_ASSIGN_OR_RETURN(const auto partitions, env::ListThroughLinks(fs_, path));
     std::set<GroupId> here;
     std::set<GroupId> buried;
     for (const auto& partition : partitions) {
@@ -228,7 +234,7 @@ absl::Status ReplicaStore::RemoveTopicDirectory(const std::string& path) {
   CAIRN_RETURN_IF_ERROR(inside.status());
   if (!inside->empty()) return absl::OkStatus();
   durable_topics_.erase(path);
-  CAIRN_RETURN_IF_ERROR(fs_.RemoveDir(path));
+  CAIRN_RETURN_IF_ERROR(env::RemoveDirOrLink(fs_, path));
   return fs_.SyncDir(directory_);
 }
 

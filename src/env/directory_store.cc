@@ -135,7 +135,7 @@ void DirectoryStore::List(std::string prefix, std::string after, size_t limit,
 absl::Status DirectoryStore::Collect(const std::string& path, const std::string& prefix,
                                      const std::string& after, size_t limit,
                                      std::vector<ObjectInfo>& found) {
-  auto entries = fs_->List(path.empty() ? directory_ : PathOf(path));
+  auto entries = ListThroughLinks(*fs_, path.empty() ? directory_ : PathOf(path));
   // Nothing was written yet, or it has gone since the directory above was read.
   if (absl::IsNotFound(entries.status())) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(entries.status());
@@ -148,6 +148,10 @@ absl::Status DirectoryStore::Collect(const std::string& path, const std::string&
       const bool may_match = name.starts_with(prefix) || prefix.starts_with(name);
       const bool all_before = name <= after && !after.starts_with(name);
       if (may_match && !all_before) {
+        if (entry.is_link && absl::IsNotFound(fs_->Stat(PathOf(name)).status())) {
+          return absl::UnavailableError(
+              base::StrCat("the target of the link ", PathOf(name), " is missing"));
+        }
         CAIRN_RETURN_IF_ERROR(Collect(name, prefix, after, limit, found));
       }
       continue;

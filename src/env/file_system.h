@@ -100,6 +100,7 @@ struct FileInfo {
 struct DirectoryEntry {
   std::string name;  // without the directory
   bool is_directory = false;
+  bool is_link = false;
 };
 
 // Thread-safe. Paths are separated by '/'.

@@ -182,7 +182,25 @@ absl::Status RemoveTree(FileSystem& fs, const std::string& path) {
     const std::string child = JoinPath(path, entry.name);
     CAIRN_RETURN_IF_ERROR(entry.is_directory ? RemoveTree(fs, child) : fs.RemoveFile(child));
   }
-  return fs.RemoveDir(path);
+  return RemoveDirOrLink(fs, path);
+}
+
+absl::Status RemoveDirOrLink(FileSystem& fs, const std::string& path) {
+  absl::Status removed = fs.RemoveDir(path);
+  if (absl::IsFailedPrecondition(removed) && fs.RemoveFile(path).ok()) return absl::OkStatus();
+  return removed;
+}
+
+absl::StatusOr<std::vector<DirectoryEntry>> ListThroughLinks(FileSystem& fs,
+                                                             const std::string& directory) {
+  CAIRN_ASSIGN_OR_RETURN(auto entries, fs.List(directory));
+  for (DirectoryEntry& entry : entries) {
+    if (!entry.is_link) continue;
+    const auto target = fs.Stat(JoinPath(directory, entry.name));
+    if (!absl::IsNotFound(target.status())) CAIRN_RETURN_IF_ERROR(target.status());
+    entry.is_directory = !target.ok() || target->is_directory;
+  }
+  return entries;
 }
 
 }  // namespace cairn::env

@@ -50,7 +50,16 @@ absl::StatusOr<std::string> ReadChecksummedFile(FileSystem& fs, const std::strin
 absl::Status CreateDirs(FileSystem& fs, const std::string& path);
 
 // Removes `path` and everything below it. OK when it is absent. Not atomic, and durable only after
-// SyncDir of the parent. Symbolic links are removed, not followed.
+// SyncDir of the parent. Symbolic links below `path` are removed, not followed. If `path` itself is
+// a link to a directory, that directory is emptied.
 absl::Status RemoveTree(FileSystem& fs, const std::string& path);
+
+// Removes an empty directory, or a symbolic link in its place.
+absl::Status RemoveDirOrLink(FileSystem& fs, const std::string& path);
+
+// As FileSystem::List, but a symbolic link to a directory counts as a directory. So does a link
+// whose target is missing: it may lead to a volume that is not mounted.
+absl::StatusOr<std::vector<DirectoryEntry>> ListThroughLinks(FileSystem& fs,
+                                                             const std::string& directory);
 
 }  // namespace cairn::env

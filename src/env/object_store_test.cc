@@ -1,6 +1,7 @@
 #include "env/object_store.h"
 
 #include <chrono>
+#include <filesystem>
 #include <thread>
 
 #include "env/directory_store.h"
@@ -66,6 +67,19 @@ TEST(DirectoryStoreTest, WhileItsDiskIsNotMountedNothingIsWrittenAndNothingIsMis
       [&](auto done) { store.List("", "", 1, std::move(done)); });
   EXPECT_TRUE(absl::IsFailedPrecondition(listed.status()));
   EXPECT_TRUE(absl::IsNotFound(fs->Stat(point).status()));
+}
+
+TEST(DirectoryStoreTest, ALinkedDirectoryIsListedAndADanglingLinkIsAnError) {
+  const TemporaryDirectory directory;
+  const auto fs = NewPosixFileSystem();
+  ASSERT_TRUE(fs->CreateDir(directory.Join("backup")).ok());
+  std::filesystem::create_directory_symlink(directory.Join("disk"), directory.Join("backup/topic"));
+  EventLoop loop("store");
+  DirectoryStore store(directory.Join("backup"), loop, SystemRandom());
+  EXPECT_TRUE(absl::IsUnavailable(ListObjects(store, "topic/", "").status()));
+  ASSERT_TRUE(fs->CreateDir(directory.Join("disk")).ok());
+  ASSERT_TRUE(ReplaceFile(*fs, directory.Join("disk/object"), "x").ok());
+  EXPECT_EQ(ListObjects(store, "topic/", "")->size(), 1U);
 }
 
 }  // namespace

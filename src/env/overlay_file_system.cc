@@ -147,7 +147,7 @@ class OverlayFileSystem final : public FileSystem {
       const auto child = Find(JoinPath(directory, entry.first));
       // A dangling link is listed, but not found.
       if (!absl::IsNotFound(child.status())) CAIRN_RETURN_IF_ERROR(child.status());
-      list.push_back({entry.first, child.ok() && (*child)->is_directory});
+      list.push_back({entry.first, child.ok() && (*child)->is_directory, !child.ok()});
     }
     return list;
   }

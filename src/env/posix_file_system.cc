@@ -38,11 +38,13 @@ int OpenFlags(OpenMode mode) {
   return O_RDONLY;
 }
 
-bool IsDirectory(int directory, const dirent& entry) {
-  if (entry.d_type != DT_UNKNOWN) return entry.d_type == DT_DIR;
+DirectoryEntry ToEntry(int directory, const dirent& entry) {
+  unsigned type = entry.d_type;
   struct stat info;  // some file systems do not tell the type in the directory
-  return ::fstatat(directory, entry.d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
-         S_ISDIR(info.st_mode);
+  if (type == DT_UNKNOWN && ::fstatat(directory, entry.d_name, &info, AT_SYMLINK_NOFOLLOW) == 0) {
+    type = IFTODT(info.st_mode);
+  }
+  return {.name = entry.d_name, .is_directory = type == DT_DIR, .is_link = type == DT_LNK};
 }
 
 class PosixFileSystem final : public FileSystem {
@@ -73,7 +75,7 @@ class PosixFileSystem final : public FileSystem {
     while (const dirent* entry = ::readdir(stream)) {
       const std::string_view name = entry->d_name;
       if (name != "." && name != "..") {
-        entries.push_back({std::string(name), IsDirectory(::dirfd(stream), *entry)});
+        entries.push_back(ToEntry(::dirfd(stream), *entry));
       }
       errno = 0;
     }
