@@ -1,6 +1,7 @@
 #include "log/journal_format.h"
 
 #include <array>
+#include <bit>
 #include <cstring>
 
 #include "base/bytes.h"
@@ -14,8 +15,10 @@ using base::AppendLittleEndian;
 using base::LoadLittleEndian;
 
 constexpr std::string_view kJournalMagic = "cairnjnl";
-constexpr uint32_t kJournalVersion = 1;
+constexpr uint32_t kJournalVersion = 2;
 constexpr size_t kJournalHeaderCrcAt = 36;
+constexpr size_t kJournalLengthAt = 40;
+constexpr size_t kJournalLengthCrcAt = 48;
 constexpr size_t kJournalRowsAt = 32;
 constexpr size_t kJournalRowBytes = 52;
 
@@ -53,28 +56,47 @@ std::string EncodeJournalHeader(const JournalHeader& header) {
   block.append(header.node.bytes().begin(), header.node.bytes().end());
   AppendLittleEndian(block, header.salt);
   AppendLittleEndian(block, base::Crc32c(block));
+  AppendLittleEndian(block, header.length);
+  AppendLittleEndian(block, base::Crc32c(block));
   block.resize(kJournalBlockBytes);
-  return block + block;
+  return block;
 }
 
 absl::StatusOr<JournalHeader> DecodeJournalHeader(std::string_view blocks) {
   if (blocks.size() < kJournalHeaderBytes) return absl::DataLossError("the header is truncated");
+  std::optional<JournalHeader> newest;
   for (const std::string_view copy : {blocks, blocks.substr(kJournalBlockBytes)}) {
-    const auto crc = LoadLittleEndian<uint32_t>(copy.data() + kJournalHeaderCrcAt);
-    if (!copy.starts_with(kJournalMagic) ||
-        crc != base::Crc32c(copy.substr(0, kJournalHeaderCrcAt))) {
-      continue;
-    }
-    if (const auto version = LoadLittleEndian<uint32_t>(copy.data() + 8);
-        version != kJournalVersion) {
+    const auto is_intact_up_to = [copy](size_t crc_at) {
+      return LoadLittleEndian<uint32_t>(copy.data() + crc_at) ==
+             base::Crc32c(copy.substr(0, crc_at));
+    };
+    if (!copy.starts_with(kJournalMagic) || !is_intact_up_to(kJournalHeaderCrcAt)) continue;
+    const auto version = LoadLittleEndian<uint32_t>(copy.data() + 8);
+    if (version > kJournalVersion) {
       return absl::UnimplementedError(
           base::StrCat("journal format version ", version, " requires a newer cairn"));
     }
+    if (version > 1 && !is_intact_up_to(kJournalLengthCrcAt)) continue;
+    const uint64_t length =
+        version > 1 ? LoadLittleEndian<uint64_t>(copy.data() + kJournalLengthAt) : 0;
+    if (newest && newest->length >= length) continue;
     std::array<uint8_t, 16> node;
     std::memcpy(node.data(), copy.data() + 12, node.size());
-    return JournalHeader{base::Uuid(node), LoadLittleEndian<uint64_t>(copy.data() + 28)};
+    newest = {base::Uuid(node), LoadLittleEndian<uint64_t>(copy.data() + 28), length};
   }
+  if (newest) return *newest;
   return absl::DataLossError("both copies of the header are corrupt");
+}
+
+void MaskJournalBytes(uint64_t mask, uint64_t position, std::span<char> bytes) {
+  mask = std::rotr(mask, static_cast<int>(position % sizeof(mask) * 8));
+  size_t at = 0;
+  for (; at + sizeof(mask) <= bytes.size(); at += sizeof(mask)) {
+    base::StoreLittleEndian(&bytes[at], LoadLittleEndian<uint64_t>(&bytes[at]) ^ mask);
+  }
+  for (; at < bytes.size(); ++at, mask >>= 8) {
+    bytes[at] = static_cast<char>(static_cast<uint8_t>(bytes[at]) ^ mask);
+  }
 }
 
 uint64_t JournalHeadBytes(uint64_t rows) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,11 +26,22 @@ inline constexpr uint64_t kMaxJournalFrameBytes = 4 << 20;
 struct JournalHeader {
   base::Uuid node;
   uint64_t salt = 0;  // random; begins every frame, so that records cannot imitate one
+  // The file was synced with this length, and none of these blocks is zero. 0 in version 1.
+  uint64_t length = kJournalHeaderBytes;
+
+  // For MaskJournalBytes. Version 1 masks nothing.
+  uint64_t mask() const { return length == 0 ? 0 : salt * 0x9E37'79B9'7F4A'7C15; }
 };
 
+// One copy: a block.
 std::string EncodeJournalHeader(const JournalHeader& header);
-// Reads either copy. Errors: DATA_LOSS when both are corrupt; UNIMPLEMENTED for a newer format.
+// Reads the intact copy with the larger length. Errors: DATA_LOSS when both are corrupt;
+// UNIMPLEMENTED for a newer format.
 absl::StatusOr<JournalHeader> DecodeJournalHeader(std::string_view blocks);
+
+// Everything but headers and heads is stored XORed with the mask, so a block of zeros is damage
+// whatever the records hold. Applies or removes the mask of `bytes` at `position` of the file.
+void MaskJournalBytes(uint64_t mask, uint64_t position, std::span<char> bytes);
 
 // Describes the bytes [position, end()) of one store file.
 struct JournalRow {

@@ -1,7 +1,8 @@
 // JournalRing: writes frames into one journal file, and reuses the space of those that are no
 // longer needed.
 //
-// The file grows by steps of zeros during its first lap, so that most syncs store no metadata.
+// The file grows in steps during its first lap. Each step is filled and synced before the header
+// records it, so a shorter file or a zeroed block is never the work of a crash.
 // Belongs to one shard's disk executor. After any error, the ring must not be written again.
 //
 // Invariant: a frame is overwritten only after a synced frame has declared it unneeded.
@@ -11,7 +12,6 @@
 #include <deque>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -42,7 +42,7 @@ class JournalRing {
 
   // Writes the frame next_number(); `bytes` are those of the rows. The caller syncs file(), and
   // then calls NoteSynced. Errors: RESOURCE_EXHAUSTED when the ring is full; those of the file.
-  absl::Status Append(std::vector<JournalRow> rows, std::string_view bytes, uint64_t oldest_needed);
+  absl::Status Append(std::vector<JournalRow> rows, std::string bytes, uint64_t oldest_needed);
   env::File& file() { return *file_; }
   void NoteSynced();
 
@@ -52,8 +52,9 @@ class JournalRing {
   bool empty() const { return last_.rows.empty() && last_.oldest_needed == last_.number; }
 
  private:
-  JournalRing(env::FileSystem& fs, std::string path, uint64_t salt, const Limits& limits)
-      : fs_(fs), path_(std::move(path)), salt_(salt), limits_(limits) {}
+  JournalRing(env::FileSystem& fs, std::string path, const JournalHeader& header,
+              const Limits& limits)
+      : fs_(fs), path_(std::move(path)), header_(header), limits_(limits) {}
 
   bool Wrapped() const { return !positions_.empty() && head_ <= positions_.front(); }
   absl::StatusOr<uint64_t> Place(uint64_t frame_bytes);
@@ -61,10 +62,10 @@ class JournalRing {
 
   env::FileSystem& fs_;
   const std::string path_;
-  const uint64_t salt_;
+  JournalHeader header_;
+  uint64_t growths_ = 0;
   const Limits limits_;
   std::unique_ptr<env::File> file_;
-  uint64_t file_bytes_ = kJournalHeaderBytes;
   uint64_t capacity_ = kJournalHeaderBytes;
   uint64_t head_ = kJournalHeaderBytes;  // after the last frame
   uint64_t written_ = 0;

@@ -21,6 +21,7 @@ struct ScannedRow {
   uint64_t file_position = 0;
   // Only the last frame can be torn. Damage in any other is corruption of acknowledged bytes.
   bool in_last_frame = false;
+  uint64_t mask = 0;
 
   // The row's bytes; nullopt if they are lost or corrupt. Errors: those of the file.
   absl::StatusOr<std::optional<std::string>> Read() const;
@@ -29,7 +30,7 @@ struct ScannedRow {
 struct JournalScan {
   base::Uuid node;
   std::map<GroupId, std::vector<ScannedRow>> rows;  // oldest first
-  // DATA_LOSS if neighbouring frames are lost, so that rows of unknown logs are missing.
+  // DATA_LOSS if rows of unknown logs may be missing: neighbouring frames or the end are lost.
   absl::Status completeness;
 };
 

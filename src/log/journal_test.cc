@@ -212,6 +212,37 @@ TEST_F(JournalTest, LossesOfUnknownLogsAreRefusedUntilTheJournalIsDiscarded) {
   }
 }
 
+TEST_F(JournalTest, ALostEndIsNeverSilentInAnyLap) {
+  for (int step = 0; step < 6; ++step) {
+    Rounds(43);
+    const uint64_t size = fs_.Stat(kFile)->size_bytes;
+    for (uint64_t kept = 0; kept + kJournalBlockBytes < size; kept += 9'973) {
+      auto disk = PowerCut();
+      Zero(*disk, kFile, kept, size - kept);
+      ASSERT_NE(Recover(*disk), Outcome::kSilentLoss) << step << ", zeroed from " << kept;
+      disk = PowerCut();
+      ASSERT_TRUE((*disk->Open(kFile, env::OpenMode::kReadWrite))->Truncate(kept).ok());
+      ASSERT_EQ(Recover(*disk), Outcome::kRefused) << step << ", cut at " << kept;
+    }
+  }
+}
+
+TEST_F(JournalTest, AZeroedLastFrameIsRefusedAtEveryPlaceOfTheRing) {
+  for (int step = 0; step < 150; ++step) {
+    Rounds(1, 1'500);
+    const auto disk = PowerCut();
+    const uint64_t last = ScanJournal(*disk, kFile)->rows.begin()->second.back().file_position;
+    Zero(*disk, kFile, last / kJournalBlockBytes * kJournalBlockBytes, kJournalBlockBytes);
+    ASSERT_EQ(Recover(*disk), Outcome::kRefused) << step;
+  }
+}
+
+TEST_F(JournalTest, RecordsOfZerosAreNoDamage) {
+  const auto ring = *JournalRing::Create(fs_, "/ring", {run_->node, 1}, {.max_bytes = 1 << 20});
+  ASSERT_EQ(ring->Append({{.length = 20'000}}, std::string(20'000, '\0'), 1), absl::OkStatus());
+  EXPECT_EQ(ScanJournal(fs_, "/ring")->completeness, absl::OkStatus());
+}
+
 TEST_F(JournalTest, AMissingOrForeignFileIsRefused) {
   const auto disk = PowerCut();
   JournaledLogs other(*disk, random_, sizes_);
@@ -293,7 +324,8 @@ TEST_F(JournalTest, ATornRowNeverOverwritesTheEntryThatTookItsPlace) {
   expected_ = acknowledged;
   fs_.Crash(env::CrashChoice::DropAll());
   const std::string intact = *env::ReadFile(fs_, kFile, UINT32_MAX);
-  Zero(fs_, kFile, intact.find_last_not_of('\0') / kJournalBlockBytes * kJournalBlockBytes, 512);
+  const uint64_t last = ScanJournal(fs_, kFile)->rows.begin()->second.back().file_position;
+  Zero(fs_, kFile, last / kJournalBlockBytes * kJournalBlockBytes, 512);
   sizes_.ring_bytes = 0;
   fs_.FailNext(env::SimOp::kCreate, "/files", env::SimFault::kNoSpace);
   Restart();

@@ -89,7 +89,8 @@ std::vector<size_t> LogSyncer::WriteFrame(Logs logs, std::vector<size_t>& direct
     return true;
   });
   if (rows.empty()) return journaled;
-  const absl::Status written = ring_->Append(std::move(rows), bytes, OldestNeededFrame());
+  const absl::Status written =
+      ring_->Append(std::move(rows), std::move(bytes), OldestNeededFrame());
   if (!written.ok()) RetireRing(written);
   return journaled;
 }
