@@ -104,6 +104,12 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   hosted->opened_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   log::RecoveryReport report;
   auto opened = store_.Open(spec, tail_cache_, report);
+  if (opened.ok() && opened->state.ok() && opened->state->lost_term != Term()) {
+    hosted->continues_after_loss = !opened->state->AwaitsLostEntries(self);
+    report.notes.push_back(base::StrCat("acknowledged records from offset ",
+                                        opened->log->end_offset().value(),
+                                        " on may be lost on this replica"));
+  }
   options_.on_recovery(spec.topic.name, spec.partition, report);
   if (!opened.ok()) {
     hosted->status = opened.status();

@@ -47,6 +47,8 @@ struct HostedReplica {
   // Opened over damage: what the log said of producers may have gaps, so it is opened again when
   // the log is repaired.
   bool incomplete = false;
+  // It is the only voter, and continues although its newest entries may be lost.
+  bool continues_after_loss = false;
   std::shared_ptr<ShardPartition> partition;
   std::shared_ptr<consensus::RaftReplica> replica;
 

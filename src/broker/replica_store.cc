@@ -96,8 +96,7 @@ absl::Status Bury(env::FileSystem& fs, consensus::StableStore& stable, const std
   if (!at_home.ok() && !absl::IsNotFound(at_home)) return at_home;
   if (at_home.ok()) {
     CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs, grave));  // of a replica before
-  } else if (const auto promised = stable.Load(group);
-             !promised.ok() || promised->term.value() != 0 || !promised->configurations.empty()) {
+  } else if (const auto promised = stable.Load(group); !promised.ok() || promised->has_replica()) {
     // The sync failed. No later one makes durable a renaming that it has dropped: it is done anew.
     const absl::Status back = fs.Rename(grave, home);
     if (!back.ok() && !absl::IsNotFound(back)) return back;
@@ -194,7 +193,7 @@ absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
   CAIRN_ASSIGN_OR_RETURN(
       opened.log,
       log::Log::Open(fs_, clock_, LogOptionsFor(spec, path, std::move(tail_cache)), report));
-  opened.state = consensus::LoadCoreState(*opened.log, stable_, spec.group);
+  opened.state = consensus::RecoverCoreState(*opened.log, stable_, spec.group);
   const bool repairable = absl::IsDataLoss(opened.state.status()) && opened.log->damaged();
   if (!opened.state.ok() && !repairable) return opened.state.status();
   return opened;

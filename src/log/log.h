@@ -106,6 +106,9 @@ class Log {
 
   // ---- writer ----
 
+  // The end of the log is damaged, and it may have reached further than damages() says.
+  bool end_unknown() const { return active_->end_unknown(); }
+
   // Removes the mark of a clean close, and waits for the disk. Otherwise the first write does that.
   // An error changes nothing: the first write tries again.
   absl::Status PrepareToWrite();

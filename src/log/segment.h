@@ -123,6 +123,8 @@ class Segment {
   bool sealed_on_disk() const { return sealed_; }
   // The tail is damaged: nothing may be written behind it.
   bool damaged_tail() const { return damaged_tail_; }
+  // Acknowledged entries beyond the durable mark may be lost with that tail.
+  bool end_unknown() const { return damaged_tail_ && !ends_at_mark_; }
   // Entries are known to be lost in it. It then gets no close mark: the next opening looks for
   // itself.
   bool damaged() const { return damaged_.load(std::memory_order_acquire); }
@@ -182,6 +184,7 @@ class Segment {
   bool sealed_ = false;
   bool failed_ = false;
   bool damaged_tail_ = false;
+  bool ends_at_mark_ = false;                 // as recovery found it
   mutable std::atomic<bool> damaged_{false};  // set by the reads that meet it, too
 };
 

@@ -185,6 +185,8 @@ void Segment::ReachNext(const OpenOptions::End& next, RecoveryReport& report) {
 
 absl::Status Segment::Recover(uint64_t file_size, bool is_last, RecoveryReport& report) {
   const auto mark = index_->durable_mark();
+  const auto closed = index_->close_mark();
+  ends_at_mark_ = mark && mark->store_bytes == (closed ? closed->store_bytes : file_size);
 
   // Start at the last index entry that the store confirms and that lies within what was durable:
   // before an entry that was not, others may be missing. `proof` is the largest "this much is

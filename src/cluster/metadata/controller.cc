@@ -67,7 +67,7 @@ absl::StatusOr<Controller::Opened> Controller::Open(consensus::StableStore& stab
     CAIRN_RETURN_IF_ERROR(opened.log->Write(first));
     CAIRN_RETURN_IF_ERROR(opened.log->Sync());
   }
-  opened.state = consensus::LoadCoreState(*opened.log, stable, kControllerGroup);
+  opened.state = consensus::RecoverCoreState(*opened.log, stable, kControllerGroup);
   if (!opened.state.ok() && !opened.log->damaged()) return opened.state.status();
   CAIRN_ASSIGN_OR_RETURN(MetadataSnapshot snapshot, snapshot_->Load());
   metadata_ = std::move(snapshot.metadata);

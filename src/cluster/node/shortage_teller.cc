@@ -15,6 +15,23 @@ namespace {
 
 constexpr int64_t kLongTransactionMs = 600'000;
 
+// A possible loss cannot be repaired, so it is reported for a limited time.
+constexpr int64_t kReportLossMs = 3'600'000;
+
+std::string PossibleLoss(const NodeCore& core) {
+  std::vector<GroupId> groups;
+  for (const auto& hosted : core.host->All()) {
+    if (hosted->continues_after_loss && core.NowMs() - hosted->opened_ms < kReportLossMs) {
+      groups.push_back(hosted->spec.group);
+    }
+  }
+  if (groups.empty()) return "";
+  return base::StrCat("acknowledged records may be lost in ",
+                      core.metadata()->metadata.GroupText(groups.front()),
+                      groups.size() > 1 ? base::StrCat(" and ", groups.size() - 1, " more") : "",
+                      ", which had no other replica; the node's log has the offsets");
+}
+
 // `reads` null: there is no archive.
 std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
   const std::string words = reads == nullptr ? "" : reads->trouble();
@@ -89,6 +106,7 @@ std::string ShortageTeller::Shortage() const {
     if (!one.empty()) shortage += base::StrCat(shortage.empty() ? "" : "\n", one);
   };
   add(TransactionTrouble(core_));
+  add(PossibleLoss(core_));
   if (core_.host->disk_full()) {
     add(base::StrCat("its disk is full: ", core_.options.broker.data_dir,
                      " has no space for records"));

@@ -389,10 +389,28 @@ void Repairer::Look() {
   Report(patients);
 }
 
-void Repairer::Report(const std::vector<Patient>& patients) {
-  if (patients.empty() && !reported_) return;
-  reported_ = !patients.empty();
+DamageReport Repairer::Unusable() const {
+  constexpr std::string_view kAwaits =
+      "it may have lost acknowledged entries, and votes again when it has caught up";
   DamageReport report;
+  const auto controller = dependencies_.controller->shared_replica();
+  if (controller != nullptr && controller->awaits_lost_entries())
+    report[kControllerGroup] = kAwaits;
+  for (const auto& hosted : dependencies_.host->All()) {
+    if (report.size() == kMaxGroupsPerDamageReport) break;
+    if (hosted->replica != nullptr && hosted->replica->awaits_lost_entries()) {
+      report[hosted->spec.group] = kAwaits;
+    } else if (absl::IsDataLoss(hosted->status) && !hosted->damaged()) {
+      report[hosted->spec.group] = std::string(hosted->status.message());
+    }
+  }
+  return report;
+}
+
+void Repairer::Report(const std::vector<Patient>& patients) {
+  DamageReport report = Unusable();
+  const bool any = !patients.empty() || !report.empty();
+  if (!std::exchange(reported_, any) && !any) return;
   for (const Patient& patient : patients) {
     if (report.size() == kMaxGroupsPerDamageReport) break;
     const auto damages = patient.log->damages();

@@ -87,6 +87,8 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
   };
 
   std::vector<Patient> Damaged() const;
+  // The replicas that have nothing to repair here, but must catch up or cannot be opened.
+  DamageReport Unusable() const;
   Patient OfReplica(GroupId group, std::shared_ptr<consensus::RaftReplica> replica) const;
   // `here` returns the group's current log.
   Patient OfClosedLog(GroupId group, std::shared_ptr<log::Log> log,

@@ -52,6 +52,10 @@ class LibraftCore final : public RaftCore {
   void Read(uint64_t token, int64_t now_ms) override;
   void AllowEarlyReads(int64_t now_ms) override;
   void SetPassive(bool passive) override { passive_ = passive; }
+  void AcceptLoss(LastEntry best) override { accepted_ = best; }
+  bool awaits_lost_entries() const override {
+    return lost_term_ != Term() && terms_.last_term() <= lost_term_;
+  }
   void SetMaxInflight(uint32_t entries) override;
 
   std::vector<Action> TakeActions() override;
@@ -133,7 +137,11 @@ class LibraftCore final : public RaftCore {
 
   // ---- libraft_core.cc
   void EndElectionRound();
-  bool passive() const { return passive_ || last_index() < forgot_up_to_; }
+  bool MayVoteFor(LastEntry candidate) const {
+    return !passive_ && last_index() >= forgot_up_to_ &&
+           (!awaits_lost_entries() || (accepted_ && candidate >= *accepted_));
+  }
+  bool passive() const { return !MayVoteFor({terms_.last_term(), last_index()}); }
   bool leads() const { return !closed_ && raft_.state == RAFT_LEADER; }
   bool IsSoleVoter() const;
   int64_t ElectionDeadline() const;
@@ -152,6 +160,8 @@ class LibraftCore final : public RaftCore {
   bool closed_ = false;
   bool passive_ = false;
   Index forgot_up_to_;
+  Term lost_term_;
+  std::optional<LastEntry> accepted_;
   int64_t ticked_ms_ = 0;
 
   TermTable terms_;

@@ -39,7 +39,7 @@ void LibraftCore::ReceiveStep(NodeId from, raft_message& message, StepEntries* e
 }
 
 void LibraftCore::Take(NodeId from, const RequestVote& message) {
-  if (passive()) return;  // whom it would vote for it cannot judge
+  if (!MayVoteFor({message.last_term, message.last_index})) return;
   raft_server* self = nullptr;
   int own_role = 0;
   if (guards_.vote_as_asked) {  // G9

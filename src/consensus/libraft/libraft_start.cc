@@ -80,6 +80,7 @@ absl::Status LibraftCore::Start(const CoreState& state, int64_t now_ms) {
   started_ = true;
   Advance(now_ms);
   forgot_up_to_ = state.forgot_up_to;
+  if (state.AwaitsLostEntries(options_.self)) lost_term_ = state.lost_term;
   terms_ = TermTable(state.snapshot_index, state.snapshot_term, state.last_index, state.terms);
   configurations_ = state.configurations;
   // Of those at or before the log's start only the last is in force there.

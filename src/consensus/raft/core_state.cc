@@ -69,8 +69,14 @@ absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& 
   state.last_index = log.end_index() - 1;
   CAIRN_ASSIGN_OR_RETURN(const auto terms, LoadTerms(log, stored));
   for (const log::TermStart& run : terms) state.terms.push_back({run.term, run.first_index});
-  state.term = std::max(
-      {stored.term, terms.empty() ? first.term : terms.back().term, stored.departure.term});
+  const Term last_term = terms.empty() ? first.term : terms.back().term;
+  state.term = std::max({stored.term, last_term, stored.departure.term});
+  if (stored.lost_term != Term() && last_term <= stored.lost_term) {
+    state.lost_term = stored.lost_term;
+    state.sole_voter = stored.SoleVoter();
+    // This deposes a leader that still counts the lost acknowledgements.
+    state.term = std::max(state.term, stored.lost_term + 1);
+  }
   state.forgot_up_to = stored.departure.index;
   if (state.term != stored.term) state.vote = NodeId();  // the store is older than the log
 
@@ -96,6 +102,11 @@ absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& 
         ", whose log holds entries [", first.index.value(), ", ", log.end_index().value(), ")"));
   }
   return state;
+}
+
+absl::StatusOr<CoreState> RecoverCoreState(const log::Log& log, StableStore& store, GroupId group) {
+  if (log.end_unknown()) CAIRN_RETURN_IF_ERROR(store.MarkPossibleLoss({group}));
+  return LoadCoreState(log, store, group);
 }
 
 }  // namespace cairn::consensus

@@ -16,4 +16,8 @@ namespace cairn::consensus {
 absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& store,
                                         GroupId group);
 
+// The same for a log that was just opened. If it has lost an end of unknown length, that is stored
+// first, because its repair would hide it.
+absl::StatusOr<CoreState> RecoverCoreState(const log::Log& log, StableStore& store, GroupId group);
+
 }  // namespace cairn::consensus

@@ -17,6 +17,7 @@
 // Belongs to the shard's loop; not thread-safe. Calls do not nest.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -70,6 +71,22 @@ struct CoreState {
   // within the group's first so many entries. While its log is shorter, configurations in which it
   // was a voter may be in force in it, so it is passive. 0: it forgot nothing.
   Index forgot_up_to;
+  // The log may lack entries that this node acknowledged in terms up to this one. It is passive
+  // until it holds an entry of a later term, whose leader had them all (docs/adr/0047). 0: it is
+  // complete.
+  Term lost_term;
+  // With lost_term, the group's only voter, or 0. No other node could restore its entries.
+  NodeId sole_voter;
+
+  bool AwaitsLostEntries(NodeId self) const { return lost_term != Term() && sole_voter != self; }
+};
+
+// The last entry of a log. The greater one is more up to date.
+struct LastEntry {
+  Term term;
+  Index index;
+
+  friend auto operator<=>(const LastEntry&, const LastEntry&) = default;
 };
 
 // ---- actions ----
@@ -177,6 +194,9 @@ class RaftCore {
   // its log is damaged (CoreState::forgot_up_to is the other reason); call before Start when it is
   // known by then. One that leads takes no proposals: transfer.
   virtual void SetPassive(bool passive) = 0;
+  // An operator gives up what `best` lacks. A replica that awaits lost entries then votes for logs
+  // that are at least as up to date, and stands for election if its own is.
+  virtual void AcceptLoss(LastEntry best) = 0;
   // How many entries may be on their way to one follower.
   virtual void SetMaxInflight(uint32_t entries) = 0;
 
@@ -207,6 +227,8 @@ class RaftCore {
   // The whole log is durable and committed, and nothing but heartbeats needs a Tick. On a leader,
   // every member also has the whole log.
   virtual bool IsIdle() const = 0;
+  // See CoreState::lost_term.
+  virtual bool awaits_lost_entries() const = 0;
   // Of a follower, as far as this leader knows. nullopt: not leader, or no member.
   virtual std::optional<Index> MatchIndex(NodeId node) const = 0;
 };

@@ -71,9 +71,10 @@ void RaftReplica::StartCore(const CoreState& state) {
   commit_index_ = std::min(commit_index_, persisted_);
   persisted_ = stored_last_;
   if (commit_index_ < state.snapshot_index) commit_index_ = state.snapshot_index;
+  awaits_lost_entries_ = state.AwaitsLostEntries(options_.self);
   // Everything on a sole voter's disk is committed, because it led when its configuration and all
   // later entries became durable. Other replicas learn the commit index from the leader.
-  const bool alone = !state.configurations.empty() &&
+  const bool alone = !awaits_lost_entries() && !state.configurations.empty() &&
                      state.configurations.rbegin()->second.IsSoleVoter(options_.self);
   if (alone) commit_index_ = std::max(commit_index_, state.last_index);
   CoreOptions options;
@@ -192,6 +193,12 @@ void RaftReplica::Campaign() {
   Drain();
 }
 
+void RaftReplica::AcceptLoss(LastEntry best) {
+  if (!Runs()) return;
+  core_->AcceptLoss(best);
+  Drain();
+}
+
 void RaftReplica::CheckDamage() {
   if (!Runs()) return;
   const bool passive = log_->damaged() && !core_->configuration().IsSoleVoter(options_.self);
@@ -248,6 +255,7 @@ ReplicaStatus RaftReplica::Status() const {
   status.leader = core_->leader();
   status.commit_index = core_->commit_index();
   status.last_index = core_->last_index();
+  status.last_term = core_->TermAt(status.last_index);
   status.configuration = core_->configuration();
   status.configuration_index = core_->configuration_index();
   status.configuration_committed = core_->configuration_committed();
@@ -264,6 +272,7 @@ ReplicaStatus RaftReplica::Status() const {
 // ---- actions ----
 
 void RaftReplica::Drain() {
+  if (awaits_lost_entries()) awaits_lost_entries_ = core_->awaits_lost_entries();
   for (Action& action : core_->TakeActions()) {
     if (auto* store = std::get_if<StoreEntries>(&action)) NoteStored(*store);
     if (std::holds_alternative<StateChanged>(action)) NoteChange();

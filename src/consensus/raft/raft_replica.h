@@ -73,6 +73,7 @@ struct ReplicaStatus {
   NodeId leader;
   Index commit_index;
   Index last_index;
+  Term last_term;
   Index first_index;
   Offset high_watermark;
   Configuration configuration;
@@ -146,6 +147,8 @@ class RaftReplica final : public Replica,
   // Checks the log for damage. A damaged replica neither votes nor leads, unless it is the only
   // voter. Call it periodically, and after a repair.
   void CheckDamage();
+  // As RaftCore::AcceptLoss. It lasts until the replica closes.
+  void AcceptLoss(LastEntry best);
   // Tells a leader which nodes have full or failing disks. It rejects writes while these keep it
   // from committing. Call it several times a second.
   void NoteFullDisks(const std::set<NodeId>& full);
@@ -170,6 +173,8 @@ class RaftReplica final : public Replica,
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   // True if a leader has told the commit index in this run, and this replica has reached it.
   bool knows_end() const { return end_heard_.load(std::memory_order_acquire); }
+  // As RaftCore::awaits_lost_entries.
+  bool awaits_lost_entries() const { return awaits_lost_entries_.load(std::memory_order_acquire); }
   GroupId group() const { return options_.group; }
 
   // ---- GroupCommit::Source ----
@@ -344,6 +349,7 @@ class RaftReplica final : public Replica,
   std::atomic<bool> serves_{false};
   std::atomic<bool> may_read_{false};  // as RaftCore::may_read, and published
   std::atomic<bool> closed_{false};
+  std::atomic<bool> awaits_lost_entries_{initial_.AwaitsLostEntries(options_.self)};
   std::atomic<bool> waits_alone_{false};
   ReplicaStatus status_when_full_;  // valid while waits_alone_
   // True once a leader has told the end of the log in this run. All earlier commits are then

@@ -340,7 +340,7 @@ void RaftReplica::Reopen() {
                                  self->log_->options(), report);
     if (opened->log.ok()) {
       opened->state =
-          LoadCoreState(**opened->log, *self->dependencies_.stable, self->options_.group);
+          RecoverCoreState(**opened->log, *self->dependencies_.stable, self->options_.group);
       opened->batches = BatchesFrom(**opened->log, from);
       if (!opened->batches.ok()) opened->log = opened->batches.status();
     }

@@ -1,5 +1,6 @@
 #include "consensus/raft/stable_store.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -29,6 +30,8 @@ std::string ConfigurationKey(GroupId group, Index index) {
 }
 
 std::string DepartureKey(GroupId group) { return absl::StrFormat("d%016x", group.value()); }
+
+std::string LossKey(GroupId group) { return absl::StrFormat("f%016x", group.value()); }
 
 std::optional<uint64_t> ParseHex(std::string_view digits) {
   uint64_t value = 0;
@@ -81,7 +84,46 @@ absl::StatusOr<StableStore::GroupState> StableStore::Load(GroupId group) const {
     return absl::DataLossError(base::StrCat("the stable store's data for group ", group.value(),
                                             " is damaged: ", base::StdView(decoded.message())));
   }
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t lost_term, Number(LossKey(group)));
+  state.lost_term = Term(static_cast<int32_t>(lost_term));
   return state;
+}
+
+NodeId StableStore::GroupState::SoleVoter() const {
+  const StoredConfiguration* newest = nullptr;
+  for (const auto& [index, one] : configurations) {
+    if (newest == nullptr || one.term >= newest->term) newest = &one;
+  }
+  if (newest == nullptr) return NodeId();
+  for (const Member& member : newest->configuration.members()) {
+    if (newest->configuration.IsSoleVoter(member.node)) return member.node;
+  }
+  return NodeId();
+}
+
+absl::StatusOr<std::vector<GroupId>> StableStore::Groups() const {
+  std::set<GroupId> groups;
+  bool damaged = false;
+  CAIRN_RETURN_IF_ERROR(store_.ForEach("g", [&](std::string_view key, std::string_view) {
+    const auto group = ParseHex(key.substr(1, kHexDigits));
+    damaged = damaged || !group.has_value();
+    if (group.has_value()) groups.emplace(*group);
+  }));
+  if (damaged) return absl::DataLossError("the stable store has a damaged key");
+  return std::vector(groups.begin(), groups.end());
+}
+
+absl::Status StableStore::MarkPossibleLoss(const std::vector<GroupId>& groups) {
+  std::vector<env::KeyValueStore::Change> changes;
+  for (const GroupId group : groups) {
+    CAIRN_ASSIGN_OR_RETURN(const GroupState state, Load(group));
+    // A replica may have run in either of the last two terms without storing it.
+    const Term term = std::max({state.term, state.departure.term, state.lost_term + 1});
+    std::string value;
+    base::AppendLittleEndian(value, static_cast<uint64_t>(term.value()));
+    changes.push_back({LossKey(group), std::move(value)});
+  }
+  return ApplyTogether(std::move(changes));
 }
 
 void StableStore::Changes::SetVote(Term term, NodeId vote) {
@@ -146,7 +188,7 @@ absl::Status StableStore::ApplyTogether(std::vector<env::KeyValueStore::Change> 
 }
 
 absl::Status StableStore::Remove(GroupId group) {
-  std::vector<env::KeyValueStore::Change> changes;
+  std::vector<env::KeyValueStore::Change> changes = {{LossKey(group), std::nullopt}};
   CAIRN_RETURN_IF_ERROR(
       store_.ForEach(GroupKey(group), [&](std::string_view key, std::string_view) {
         changes.push_back({std::string(key), std::nullopt});
@@ -162,10 +204,15 @@ absl::Status StableStore::Depart(GroupId group, Departure departure) {
 }
 
 absl::StatusOr<uint64_t> StableStore::Number(std::string_view key) const {
-  uint64_t number = 0;
+  absl::StatusOr<uint64_t> number = 0;
   CAIRN_RETURN_IF_ERROR(store_.ForEach(key, [&](std::string_view found, std::string_view value) {
-    if (found != key || value.size() != sizeof(uint64_t)) return;
-    number = base::LoadLittleEndian<uint64_t>(value.data());
+    if (found != key) return;
+    if (value.size() == sizeof(uint64_t)) {
+      number = base::LoadLittleEndian<uint64_t>(value.data());
+    } else {
+      number =
+          absl::DataLossError(base::StrCat("the stable store's value of ", key, " is damaged"));
+    }
   }));
   return number;
 }

@@ -9,6 +9,7 @@
 //   key    "g" group (16 hex digits) "v"                  value   term (4) vote (4)
 //   key    "g" group (16 hex digits) "c" index (16 hex)   value   term (4) Configuration::Encode
 //   key    "d" group (16 hex digits)                      value   term (4) index (8)
+//   key    "f" group (16 hex digits)                      value   term (8)
 //   key    "metadata-floor"                               value   offset (8)
 //   key    "lost" node (8 hex digits)                     value   empty
 //   key    "run"                                          value   ms (8)
@@ -55,6 +56,13 @@ class StableStore {
     NodeId vote;
     std::map<Index, StoredConfiguration> configurations;
     Departure departure;
+    // The log may have lost entries that this node acknowledged in terms up to this one. 0: none.
+    Term lost_term;
+
+    // A replica is recorded before its first entry is written, and until it is removed.
+    bool has_replica() const { return term.value() != 0 || !configurations.empty(); }
+    // The only voter of the newest configuration, which the log may have lost; 0 if there is none.
+    NodeId SoleVoter() const;
   };
 
   // `store` and `disk`, on which it blocks, outlive this.
@@ -63,6 +71,11 @@ class StableStore {
   // What is known of a group; nothing (term 0) for a new one. Blocking. Errors: DATA_LOSS for a
   // value that does not decode, naming the group; those of the store.
   absl::StatusOr<GroupState> Load(GroupId group) const;
+
+  // The groups that have a replica, in order. Blocking.
+  absl::StatusOr<std::vector<GroupId>> Groups() const;
+  // Sets the lost_term of these groups, none of which is running. Durable on return. Blocking.
+  absl::Status MarkPossibleLoss(const std::vector<GroupId>& groups);
 
   // A set of changes of one group, to be made together.
   class Changes {
