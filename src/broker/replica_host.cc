@@ -68,16 +68,31 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
   }
 }
 
-absl::StatusOr<std::vector<GroupId>> ReplicaHost::Load() {
-  CAIRN_ASSIGN_OR_RETURN(auto groups, store_.Load());
+absl::StatusOr<std::vector<GroupId>> ReplicaHost::Load(const JournalRecovery& recovery) {
+  CAIRN_ASSIGN_OR_RETURN(auto groups, store_.Load(recovery));
+  StartJournal();
+  return groups;
+}
+
+void ReplicaHost::RetryJournal() {
+  if (dependencies_.clock->MonotonicNs() < journal_retry_ns_) return;
+  journal_retry_ns_ = INT64_MAX;
+  // The controller's opener makes all changes of cairn.json.
+  opener(GroupId()).Post([this] {
+    if (!stopping_) StartJournal();
+  });
+}
+
+void ReplicaHost::StartJournal() {
   const auto shards = static_cast<uint32_t>(shards_.size());
   const absl::Status started = dependencies_.journal->Start(
       options_.journal_bytes > 0 ? shards : 0, {.max_bytes = options_.journal_bytes / shards,
                                                 .keep_free_bytes = consensus::kReservedFreeBytes,
                                                 .free_divisor = kJournalFreeDivisor * shards});
+  if (started.ok()) return;
   // A node must start on a full disk, too.
-  if (!started.ok()) dependencies_.on_journal_error(started);
-  return groups;
+  dependencies_.on_journal_error(started);
+  journal_retry_ns_ = dependencies_.clock->MonotonicNs() + journal_pauses_ms_.Next() * 1'000'000;
 }
 
 ReplicaHost::Shard& ReplicaHost::ShardOf(GroupId group) const {

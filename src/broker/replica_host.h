@@ -16,6 +16,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
+#include "base/backoff.h"
 #include "base/mutex.h"
 #include "broker/broker.h"
 #include "broker/node_counters.h"
@@ -93,7 +94,10 @@ class ReplicaHost {
               consensus::RaftTimeouts timeouts);
 
   // Lists the replicas on disk, and replays and starts the journal. Blocking; before anything else.
-  absl::StatusOr<std::vector<GroupId>> Load();
+  absl::StatusOr<std::vector<GroupId>> Load(const JournalRecovery& recovery);
+  // Starts the journal again after a pause, if that has failed. Call it periodically; it does not
+  // block.
+  void RetryJournal();
 
   // Whether the group's replica is on disk. Blocking.
   bool Holds(GroupId group) const { return store_.Holds(group); }
@@ -175,6 +179,7 @@ class ReplicaHost {
   Shard& ShardOf(GroupId group) const;
   std::shared_ptr<HostedReplica> OpenNow(const ReplicaSpec& spec, NodeId self);
   void ScheduleRetention(Shard& shard);
+  void StartJournal();
 
   const Dependencies dependencies_;
   const std::vector<env::Executor*> openers_;  // never empty
@@ -187,6 +192,8 @@ class ReplicaHost {
   consensus::NodeHeartbeats heartbeats_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> stopping_{false};
+  base::Backoff journal_pauses_ms_{1'000, 60'000};
+  std::atomic<int64_t> journal_retry_ns_{INT64_MAX};
 
   mutable base::Mutex mutex_;
   absl::flat_hash_map<GroupId, std::shared_ptr<HostedReplica>> replicas_ CAIRN_GUARDED_BY(mutex_);

@@ -129,7 +129,7 @@ log::LogOptions ReplicaStore::LogOptionsFor(const ReplicaSpec& spec, std::string
   return options;
 }
 
-absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(log::Journal::OnLoss on_loss) {
+absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(const JournalRecovery& recovery) {
   CAIRN_ASSIGN_OR_RETURN(const auto topics, ListTopics(fs_, directory_));
   // The process that made what is here may have ended before it was synced: a power cut would take
   // it away, with what is promised and acknowledged from now on.
@@ -166,13 +166,11 @@ absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(log::Journal::OnLoss on_
     durable_topics_.insert(path);
   }
   if (journal_ == nullptr) return groups;
-  const absl::Status replayed = journal_->Replay(logs, on_loss);
-  if (replayed.ok()) return groups;
-  return absl::Status(replayed.code(),
-                      base::StrCat("cannot replay the journal: ", replayed.message(),
-                                   ". Replace this node by one with an empty data directory. If "
-                                   "its partitions have no other "
-                                   "replicas, see `cairn cluster recover --without-journal`"));
+  CAIRN_ASSIGN_OR_RETURN(const auto kept, RecoverJournal(*journal_, stable_, logs, recovery));
+  for (const GroupId group : kept) {
+    if (!logs.contains(group)) groups.push_back(group);
+  }
+  return groups;
 }
 
 absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
@@ -237,17 +235,21 @@ absl::Status ReplicaStore::RemoveTopicDirectory(const std::string& path) {
   return fs_.SyncDir(directory_);
 }
 
-absl::Status ReplicaStore::Create(const ReplicaSpec& spec) {
-  CAIRN_RETURN_IF_ERROR(spec.producers.status());
+absl::Status ReplicaStore::CheckNeverUsed(const ReplicaSpec& spec) const {
   CAIRN_ASSIGN_OR_RETURN(const auto known, stable_.Load(spec.group));
   // Up to 0.1 replicas were made in the first term.
   const bool took_part = known.term > kFirstTerm && known.term != BirthTerm(spec);
   if (took_part || known.vote.value() != 0) {
     return absl::DataLossError(base::StrCat(
         PathOf(spec), " is missing, but this node was a member of its group up to term ",
-        known.term.value(),
-        "; restore the directory, or drain this node and restart it with an empty data directory"));
+        known.term.value(), "; restore the directory or mount its volume, and restart the node"));
   }
+  return absl::OkStatus();
+}
+
+absl::Status ReplicaStore::Create(const ReplicaSpec& spec) {
+  CAIRN_RETURN_IF_ERROR(spec.producers.status());
+  CAIRN_RETURN_IF_ERROR(CheckNeverUsed(spec));
   // Not before: what is gone, and comes back because somebody restores it, is not ours to undo.
   SetUnmade(spec.group, true);
   // Before the log has the entry: a log whose configuration the store does not know is damaged.
@@ -312,11 +314,11 @@ bool ReplicaStore::Holds(GroupId group) const {
 
 absl::Status ReplicaStore::Remove(GroupId group) {
   const auto topic = FindDirectory(group);
-  if (absl::IsNotFound(topic.status())) return stable_.Remove(group);
-  if (!topic.ok()) return topic.status();
-  CAIRN_RETURN_IF_ERROR(Bury(fs_, stable_, *topic, group));
+  if (!topic.ok() && !absl::IsNotFound(topic.status())) return topic.status();
+  CAIRN_RETURN_IF_ERROR(topic.ok() ? Bury(fs_, stable_, *topic, group) : stable_.Remove(group));
   if (journal_ != nullptr) journal_->Unpin(group);
-  return RemoveTopicDirectory(*topic);  // the last one takes it along
+  // The last replica takes the directory along.
+  return topic.ok() ? RemoveTopicDirectory(*topic) : absl::OkStatus();
 }
 
 }  // namespace cairn::broker

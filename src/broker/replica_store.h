@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "base/types.h"
+#include "broker/journal_recovery.h"
 #include "broker/topic.h"
 #include "consensus/raft/configuration.h"
 #include "consensus/raft/core_state.h"
@@ -59,10 +60,9 @@ class ReplicaStore {
         journal_(journal) {}
 
   // Finishes what interrupted creations and removals left, makes sure that what is here survives a
-  // power cut, replays the journal, and lists the groups whose replicas are here. Before anything
-  // else. Directories that are not ours are left alone.
-  absl::StatusOr<std::vector<GroupId>> Load(
-      log::Journal::OnLoss on_loss = log::Journal::OnLoss::kFail);
+  // power cut, replays the journal, and lists the groups whose replicas or rows are here. Before
+  // anything else. Directories that are not ours are left alone. Errors: as RecoverJournal.
+  absl::StatusOr<std::vector<GroupId>> Load(const JournalRecovery& recovery = {});
 
   // Whether the group has a replica here.
   bool Holds(GroupId group) const;
@@ -78,6 +78,9 @@ class ReplicaStore {
   // vote again; those of Log::Open and LoadCoreState.
   absl::StatusOr<Opened> Open(const ReplicaSpec& spec, std::shared_ptr<log::TailCache> tail_cache,
                               log::RecoveryReport& report);
+
+  // For a replica whose directory is absent. Errors: DATA_LOSS when it has taken part in its group.
+  absl::Status CheckNeverUsed(const ReplicaSpec& spec) const;
 
   // The replica and all it promised are gone on return, durably, but for the space. Its log is
   // closed.

@@ -28,29 +28,58 @@ absl::StatusOr<JournalScan> Journal::Scan(uint32_t file) const {
                                           options_.node.ToString()));
 }
 
-absl::Status Journal::Replay(const std::map<GroupId, std::string>& logs, OnLoss on_loss) {
+absl::StatusOr<std::map<GroupId, absl::Status>> Journal::Replay(const ReplayOptions& options) {
+  constexpr size_t kLogsPerStep = 256;
+  std::map<uint32_t, std::shared_ptr<const JournalScan>> scans;
+  absl::Status loss;
   for (uint32_t file = 0; file < files_; ++file) {
     auto scan = Scan(file);
-    if (on_loss == OnLoss::kFail) {
-      CAIRN_RETURN_IF_ERROR(scan.ok() ? scan->completeness : scan.status());
+    // A file that cannot be read now may be intact, so that error takes precedence.
+    if (!scan.ok() && !absl::IsDataLoss(scan.status())) loss = scan.status();
+    loss.Update(scan.ok() ? scan->completeness : scan.status());
+    if (scan.ok()) scans[file] = std::make_shared<const JournalScan>(*std::move(scan));
+  }
+  if (!loss.ok()) CAIRN_RETURN_IF_ERROR(options.on_loss(loss));
+
+  std::map<GroupId, std::vector<ScannedRow>> rows;
+  for (const auto& [file, scan] : scans) {
+    for (const auto& [group, some] : scan->rows) {
+      rows[group].insert(rows[group].end(), some.begin(), some.end());
     }
-    if (!scan.ok()) continue;
-    std::vector<GroupId> groups;
-    std::vector<LogReplay> replays;
-    for (auto& [group, rows] : scan->rows) {
-      const auto log = logs.find(group);
-      if (log == logs.end()) continue;
+  }
+  std::map<GroupId, absl::Status> pinned;
+  std::vector<GroupId> groups;
+  std::vector<LogReplay> replays;
+  for (auto& [group, some] : rows) {
+    if (const auto log = options.logs.find(group); log != options.logs.end()) {
       groups.push_back(group);
-      replays.push_back({.directory = log->second, .rows = std::move(rows)});
+      replays.push_back({.directory = log->second, .rows = std::move(some)});
+      continue;
     }
-    ReplayLogs(fs_, replays);
-    // Opening a pinned log tries again, and reports the error.
-    for (size_t i = 0; i < groups.size(); ++i) {
-      if (!replays[i].status.ok() && on_loss == OnLoss::kFail) Pin(groups[i], file);
+    CAIRN_ASSIGN_OR_RETURN(const bool removed, options.was_removed(group));
+    if (!removed) pinned[group] = absl::DataLossError("its directory is missing");
+  }
+  for (size_t done = 0; done < replays.size(); done += kLogsPerStep) {
+    if (options.on_progress) options.on_progress(done, replays.size());
+    ReplayLogs(fs_,
+               std::span(replays).subspan(done, std::min(kLogsPerStep, replays.size() - done)));
+  }
+  if (options.on_progress && !replays.empty()) options.on_progress(replays.size(), replays.size());
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (!replays[i].status.ok()) pinned[groups[i]] = replays[i].status;
+  }
+
+  // Opening a pinned log tries again, and reports the error.
+  base::MutexLock lock(mutex_);
+  for (const auto& [file, scan] : scans) {
+    for (const auto& [group, why] : pinned) {
+      if (!scan->rows.contains(group)) continue;
+      pins_[group].insert(file);
+      scans_[file] = scan;
     }
   }
   replayed_ = true;
-  return absl::OkStatus();
+  return pinned;
 }
 
 absl::StatusOr<std::unique_ptr<JournalRing>> Journal::CreateRing(uint32_t file) {
@@ -89,6 +118,11 @@ absl::Status Journal::Stop() {
   // Also for leftovers: the 0 that an earlier run saved may not be durable yet.
   CAIRN_RETURN_IF_ERROR(options_.save_files(0));
   files_ = 0;
+  {
+    base::MutexLock lock(mutex_);
+    scans_.clear();
+    new_rings_.clear();
+  }
   CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, options_.directory));
   return fs_.SyncDir(env::DirName(options_.directory));
 }

@@ -1,12 +1,14 @@
 // Journal: a node's journal files, one for each shard, from their replay to their removal.
 //
 // A log is *pinned* while a file has acknowledged bytes that its store may lack, because a sync or
-// the replay of that store failed. A pinned log opens only after a successful replay. Until then
-// the file is neither written nor replaced, and its shard syncs each log directly.
+// the replay of that store failed, or its files are missing. A pinned log opens only after a
+// successful replay. Until then the file is neither written nor replaced, and its shard syncs each
+// log directly.
 //
 // Thread-safe, except that Replay, Start and Stop run alone. Most functions block.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -39,18 +41,28 @@ class Journal {
     // Durably saves the number of files. While it is not 0, older releases must refuse the logs.
     std::function<absl::Status(uint32_t files)> save_files;
   };
-  enum class OnLoss : uint8_t { kFail, kContinue };
+  struct ReplayOptions {
+    // The directory of every log on disk.
+    std::map<GroupId, std::string> logs;
+    // Whether stored state proves that another log was removed. If not, that log is pinned.
+    std::function<absl::StatusOr<bool>(GroupId)> was_removed;
+    // Called with the first error of a file, as ScanJournal: any log may lack entries then. Returns
+    // OK once it has recorded that durably.
+    std::function<absl::Status(const absl::Status& why)> on_loss;
+    // Called with the number of replayed logs, from 0 to `total`. May be empty.
+    std::function<void(size_t done, size_t total)> on_progress = {};
+  };
 
   Journal(env::FileSystem& fs, env::Random& random, Options options)
       : fs_(fs), random_(random), options_(std::move(options)), files_(options_.files) {}
 
-  // Replays the files of the last run into `logs`, which has the directory of every log on disk.
-  // Comes first. A log whose replay fails is pinned. Errors, unless `on_loss` ignores them:
-  // DATA_LOSS when rows of unknown logs are lost; as ScanJournal.
-  absl::Status Replay(const std::map<GroupId, std::string>& logs, OnLoss on_loss = OnLoss::kFail);
+  // Replays the files of the last run. Comes first. A log whose replay fails is pinned. Returns the
+  // pinned logs with their causes. Errors, before anything is written: those of the callbacks.
+  absl::StatusOr<std::map<GroupId, absl::Status>> Replay(const ReplayOptions& options);
 
   // Replaces the old files by `files` empty ones; 0 switches the journal off. While logs are
-  // pinned, the number of files stays as it is. After an error the journal is off.
+  // pinned, the number of files stays as it is. After an error the journal is off, and Start may be
+  // called again, also while logs are written.
   absl::Status Start(uint32_t files, const JournalRing::Limits& limits);
 
   // Removes the files, after every LogSyncer was closed. Errors, after which the next start
@@ -60,7 +72,7 @@ class Journal {
   // Replays the log if it is pinned, and unpins it. Log::Open calls it. `identity` is as in
   // LogReplay.
   absl::Status Restore(GroupId group, const std::string& directory, const StoreHeader& identity);
-  // For a log that was durably removed.
+  // For a log that was durably removed, or whose loss is recorded.
   void Unpin(GroupId group);
 
   bool enabled() const { return enabled_; }
@@ -85,7 +97,7 @@ class Journal {
   uint32_t files_;
   JournalRing::Limits limits_;
   bool replayed_ = false;
-  bool enabled_ = false;
+  std::atomic<bool> enabled_ = false;  // publishes the members above to the shards
 
   mutable base::Mutex mutex_;
   std::map<GroupId, std::set<uint32_t>> pins_ CAIRN_GUARDED_BY(mutex_);

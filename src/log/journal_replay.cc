@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/log_start.h"
 #include "log/segment.h"
 #include "log/sparse_index.h"
 
@@ -15,6 +16,44 @@ namespace cairn::log {
 namespace {
 
 constexpr size_t kStoresReplayedAtOnce = 64;  // as many as the file system syncs in parallel
+
+// Whether the files of a log prove that it needs no rows for a store at `base`, which is missing or
+// empty. Errors: those of the file system.
+absl::StatusOr<bool> IsStoreObsolete(env::FileSystem& fs, const std::string& directory,
+                                     Offset base) {
+  CAIRN_ASSIGN_OR_RETURN(const LogStart start, ReadLogStart(fs, directory));
+  if (start.pending) return true;  // a reset is under way
+  CAIRN_ASSIGN_OR_RETURN(const auto names, fs.List(directory));
+  std::optional<Offset> previous;
+  for (const env::DirectoryEntry& entry : names) {
+    const auto other = ParseStoreFileName(entry.name);
+    if (!other || *other == base) continue;
+    // It was synced before a later store existed. Retention, compaction or a reset has removed it,
+    // or Log::Open reports the gap.
+    if (*other > base) return true;
+    previous = other;
+  }
+  if (!previous) return false;
+  // A truncation unseals the previous store before it removes this one.
+  CAIRN_ASSIGN_OR_RETURN(
+      const auto store,
+      fs.Open(env::JoinPath(directory, StoreFileName(*previous)), env::OpenMode::kReadOnly));
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t size, store->Size());
+  CAIRN_ASSIGN_OR_RETURN(const std::string block, env::ReadRange(*store, 0, kStoreHeaderBytes));
+  const auto header = DecodeStoreHeader(block);
+  const auto index =
+      header.ok()
+          ? SparseIndex::Open(fs, env::JoinPath(directory, IndexFileName(*previous)), *header)
+          : header.status();
+  if (index.ok()) {
+    const auto& mark = (*index)->close_mark();
+    return !mark || !mark->sealed || mark->store_bytes != size;
+  }
+  if (!absl::IsNotFound(index.status()) && !absl::IsDataLoss(index.status())) return index.status();
+  // Removing an index is another way to unseal. But a truncation leaves no index of this store.
+  return std::none_of(names.begin(), names.end(),
+                      [own = IndexFileName(base)](const auto& entry) { return entry.name == own; });
+}
 
 // The replay of one store file: WriteRows, a sync of the store, WriteMark, a sync of the index.
 class StoreReplay {
@@ -28,13 +67,22 @@ class StoreReplay {
 
   absl::Status WriteRows(std::span<const ScannedRow* const> rows) {
     auto opened = fs_.Open(path_, env::OpenMode::kReadWrite);
-    if (absl::IsNotFound(opened.status())) return absl::OkStatus();
+    if (absl::IsNotFound(opened.status())) {
+      CAIRN_ASSIGN_OR_RETURN(const bool obsolete, IsStoreObsolete(fs_, log_.directory, base_));
+      if (obsolete) return absl::OkStatus();
+      return absl::DataLossError(
+          base::StrCat(path_, " is missing; restore it. The journal keeps its newest records"));
+    }
     CAIRN_ASSIGN_OR_RETURN(store_, std::move(opened));
     CAIRN_ASSIGN_OR_RETURN(const std::string block,
                            env::ReadRange(*store_, 0, kStoreHeaderBytes + 1));
     const StoreStamps stamps = DecodeStoreStamps(block);
-    // A file without entries and without a header is a torn creation, which never had a stamp.
-    const bool stamp_lost = !stamps[0] && !stamps[1] && block.size() > kStoreHeaderBytes;
+    bool stamp_lost = !stamps[0] && !stamps[1];
+    if (stamp_lost && block.size() <= kStoreHeaderBytes) {
+      // It may be a torn creation, which never had a stamp.
+      CAIRN_ASSIGN_OR_RETURN(const bool obsolete, IsStoreObsolete(fs_, log_.directory, base_));
+      stamp_lost = !obsolete;
+    }
     for (const ScannedRow* const scanned : rows) {
       const uint64_t stamp = scanned->row.stamp;
       if (stamp == stamps[0] || stamp == stamps[1]) {

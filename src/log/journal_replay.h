@@ -22,7 +22,7 @@ struct LogReplay {
   // The log's topic and partition. Without them, a store that has lost its header is an error.
   std::optional<StoreHeader> identity = {};
   // The result. OK: each row is durable in its store, or obsolete, or lost and below the durable
-  // mark, where Log::Open reports it as damage.
+  // mark, where Log::Open reports it as damage. DATA_LOSS: a store file is missing.
   absl::Status status = {};
 };
 

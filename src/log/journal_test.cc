@@ -206,7 +206,8 @@ TEST_F(JournalTest, LossesOfUnknownLogsAreRefusedUntilTheJournalIsDiscarded) {
     Zero(*disk, kFile, at, 2 * kJournalBlockBytes);
     EXPECT_EQ(Recover(*disk), Outcome::kRefused);
     JournaledLogs run(*disk, random_, sizes_);
-    ASSERT_EQ(run.Replay(Journal::OnLoss::kContinue), absl::OkStatus());
+    run.accepts_loss = true;
+    ASSERT_EQ(run.Replay(), absl::OkStatus());
     ASSERT_EQ(run.journal->Stop(), absl::OkStatus());
     EXPECT_EQ(Recover(*disk), Outcome::kWhole);
   }
@@ -241,6 +242,26 @@ TEST_F(JournalTest, RecordsOfZerosAreNoDamage) {
   const auto ring = *JournalRing::Create(fs_, "/ring", {run_->node, 1}, {.max_bytes = 1 << 20});
   ASSERT_EQ(ring->Append({{.length = 20'000}}, std::string(20'000, '\0'), 1), absl::OkStatus());
   EXPECT_EQ(ScanJournal(fs_, "/ring")->completeness, absl::OkStatus());
+}
+
+TEST_F(JournalTest, KeepsTheRowsOfALogOrAStoreThatIsAbsentForOneStart) {
+  run_->logs[1]->SetLimits(kMinSegmentBytes, INT64_MAX);
+  Round();
+  Rounds(5);
+  const std::string second_store = "/log1/" + StoreFileName(Offset(1));
+  for (const std::string& path : {JournaledLogs::DirectoryOf(0), StoreOf(0), second_store}) {
+    const auto disk = PowerCut();
+    ASSERT_TRUE(disk->Rename(path, "/away").ok());
+    {
+      JournaledLogs run(*disk, random_, sizes_);
+      run.absent_logs_were_removed = false;
+      ASSERT_EQ(run.Replay(), absl::OkStatus());
+      run.StartJournal();
+      EXPECT_TRUE(absl::IsUnavailable(run.journal->Stop())) << path;
+    }
+    ASSERT_TRUE(disk->Rename("/away", path).ok());
+    EXPECT_EQ(Recover(*disk), Outcome::kWhole) << path;
+  }
 }
 
 TEST_F(JournalTest, AMissingOrForeignFileIsRefused) {

@@ -33,7 +33,7 @@ class JournaledLogs {
 
   static std::string DirectoryOf(size_t i) { return base::StrCat("/log", i); }
 
-  absl::Status Replay(Journal::OnLoss on_loss = Journal::OnLoss::kFail) {
+  absl::Status Replay() {
     const auto saved = env::ReadFile(fs_, "/files", 1);
     if (!saved.ok() && !absl::IsNotFound(saved.status())) return saved.status();
     journal = std::make_unique<Journal>(
@@ -45,8 +45,16 @@ class JournaledLogs {
                            return env::ReplaceFile(fs_, "/files", base::StrCat(files));
                          }});
     std::map<GroupId, std::string> directories;
-    for (size_t i = 0; i < kLogs; ++i) directories[GroupId(i + 1)] = DirectoryOf(i);
-    return journal->Replay(directories, on_loss);
+    for (size_t i = 0; i < kLogs; ++i) {
+      if (absl::IsNotFound(fs_.Stat(DirectoryOf(i)).status())) continue;
+      directories[GroupId(i + 1)] = DirectoryOf(i);
+    }
+    const Journal::ReplayOptions options{
+        .logs = directories,
+        .was_removed = [this](GroupId) { return absent_logs_were_removed; },
+        .on_loss =
+            [this](const absl::Status& why) { return accepts_loss ? absl::OkStatus() : why; }};
+    return journal->Replay(options).status();
   }
 
   // Like a node, it continues without a journal that cannot be started.
@@ -118,6 +126,8 @@ class JournaledLogs {
   std::unique_ptr<Journal> journal;
   std::unique_ptr<LogSyncer> syncer;
   std::array<std::shared_ptr<Log>, kLogs> logs;
+  bool absent_logs_were_removed = true;
+  bool accepts_loss = false;
   int journal_errors = 0;
   int failed_checkpoints = 0;
 

@@ -113,7 +113,7 @@ absl::Status Node::Start() {
             }
             return bytes;
           }});
-  CAIRN_ASSIGN_OR_RETURN(core_.held, core_.host->Load());
+  CAIRN_RETURN_IF_ERROR(LoadReplicas());
   core_.controller = std::make_shared<Controller>(
       Controller::Dependencies{.fs = core_.dependencies.fs,
                                .clock = core_.dependencies.clock,
@@ -134,6 +134,26 @@ absl::Status Node::Start() {
     core_.dependencies.membership->Attach(&core_);
     gossips_ = true;
   }
+  return absl::OkStatus();
+}
+
+absl::Status Node::LoadReplicas() {
+  broker::JournalRecovery recovery{.self = core_.directory->identity().node};
+  recovery.on_progress = [this](size_t done, size_t total) {
+    core_.Event(EventLevel::kInfo, done < total ? "replaying the journal" : "journal replayed",
+                {{"done", base::StrCat(done)}, {"partitions", base::StrCat(total)}});
+  };
+  recovery.on_loss = [this](const absl::Status& why) {
+    core_.Event(EventLevel::kError, "damaged journal, catching up from other replicas",
+                {{"error", std::string(why.message())}});
+  };
+  recovery.on_kept = [this](GroupId group, const absl::Status& why) {
+    core_.Event(EventLevel::kWarn, "records kept in the journal",
+                {{"topic_number", base::StrCat(TopicOf(group).value())},
+                 {"partition", base::StrCat(PartitionOf(group).value())},
+                 {"error", std::string(why.message())}});
+  };
+  CAIRN_ASSIGN_OR_RETURN(core_.held, core_.host->Load(recovery));
   return absl::OkStatus();
 }
 
@@ -262,6 +282,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .tidy =
           [this] {
             shortage_teller_.LookAtDisk();
+            core_.host->RetryJournal();
             core_.clock_watch->Look(core_.metadata()->metadata);
             tenants_.Look();
             shortage_teller_.TellShortage();

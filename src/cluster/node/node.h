@@ -185,6 +185,7 @@ class Node final : public broker::Broker {
   Node(Dependencies dependencies, NodeOptions options);
 
   absl::Status BeginRun();
+  absl::Status LoadReplicas();
   void StartTransport(consensus::PeerIdentity identity);
   absl::Status StartMember(NodeId first_voter);
   void RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state);

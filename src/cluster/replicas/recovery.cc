@@ -47,8 +47,12 @@ Configuration WithoutLost(const Configuration& configuration, const std::set<Nod
 class Recoverer {
  public:
   Recoverer(const RecoveryDependencies& with, consensus::StableStore& stable,
-            broker::DataDirectory& directory)
-      : with_(with), stable_(stable), directory_(directory), self_(directory.identity().node) {}
+            broker::DataDirectory& directory, bool without_journal)
+      : with_(with),
+        stable_(stable),
+        directory_(directory),
+        self_(directory.identity().node),
+        without_journal_(without_journal) {}
 
   absl::StatusOr<RecoveryPlan> Plan(const std::vector<std::string>& lost) {
     CAIRN_ASSIGN_OR_RETURN(const consensus::CoreState state, LoadMetadata());
@@ -152,7 +156,8 @@ class Recoverer {
     broker::ReplicaStore replicas(*with_.fs, *with_.clock, stable_,
                                   env::JoinPath(directory_.path(), "topics"),
                                   &directory_.journal());
-    CAIRN_ASSIGN_OR_RETURN(const auto here, replicas.Load());
+    CAIRN_ASSIGN_OR_RETURN(const auto here,
+                           replicas.Load({.self = self_, .discard = without_journal_}));
     const std::set<GroupId> held(here.begin(), here.end());
     for (const auto& [number, topic] : metadata_.topics) {
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -191,6 +196,7 @@ class Recoverer {
   consensus::StableStore& stable_;
   broker::DataDirectory& directory_;
   const NodeId self_;
+  const bool without_journal_;
   Metadata metadata_;
   std::set<NodeId> lost_;
   RecoveryPlan plan_;
@@ -214,13 +220,7 @@ absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std
   }
   CAIRN_ASSIGN_OR_RETURN(const auto store, with.open_store(directory->stable_path()));
   consensus::StableStore stable(*store, *with.disk);
-  if (without_journal) {
-    broker::ReplicaStore replicas(*with.fs, *with.clock, stable, env::JoinPath(data_dir, "topics"),
-                                  &directory->journal());
-    CAIRN_RETURN_IF_ERROR(replicas.Load(log::Journal::OnLoss::kContinue).status());
-    CAIRN_RETURN_IF_ERROR(directory->journal().Stop());
-  }
-  Recoverer recoverer(with, stable, *directory);
+  Recoverer recoverer(with, stable, *directory, without_journal);
   CAIRN_ASSIGN_OR_RETURN(RecoveryPlan plan, recoverer.Plan(lost));
   if (!dry_run) CAIRN_RETURN_IF_ERROR(recoverer.CarryOut());
   return plan;
