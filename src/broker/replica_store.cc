@@ -187,10 +187,14 @@ absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
   } else if (!found.ok()) {
     return found.status();
   }
+  const log::LogOptions options = LogOptionsFor(spec, path, std::move(tail_cache));
+  auto log = log::Log::Open(fs_, clock_, options, report);
+  if (absl::IsResourceExhausted(log.status()) && journal_ != nullptr &&
+      journal_->IsPinned(spec.group)) {
+    log = log::Log::OpenReadOnly(fs_, clock_, options, report);
+  }
   Opened opened;
-  CAIRN_ASSIGN_OR_RETURN(
-      opened.log,
-      log::Log::Open(fs_, clock_, LogOptionsFor(spec, path, std::move(tail_cache)), report));
+  CAIRN_ASSIGN_OR_RETURN(opened.log, std::move(log));
   opened.state = consensus::RecoverCoreState(*opened.log, stable_, spec.group);
   const bool repairable = absl::IsDataLoss(opened.state.status()) && opened.log->damaged();
   if (!opened.state.ok() && !repairable) return opened.state.status();

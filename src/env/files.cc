@@ -203,4 +203,9 @@ absl::StatusOr<std::vector<DirectoryEntry>> ListThroughLinks(FileSystem& fs,
   return entries;
 }
 
+absl::Status SyncFile(FileSystem& fs, const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
+  return file->Sync();
+}
+
 }  // namespace cairn::env

@@ -62,4 +62,7 @@ absl::Status RemoveDirOrLink(FileSystem& fs, const std::string& path);
 absl::StatusOr<std::vector<DirectoryEntry>> ListThroughLinks(FileSystem& fs,
                                                              const std::string& directory);
 
+// Makes durable what any process has written to the file.
+absl::Status SyncFile(FileSystem& fs, const std::string& path);
+
 }  // namespace cairn::env

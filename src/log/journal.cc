@@ -169,6 +169,13 @@ absl::StatusOr<std::vector<ScannedRow>> Journal::RowsOf(GroupId group,
 
 absl::Status Journal::Restore(GroupId group, const std::string& directory,
                               const StoreHeader& identity) {
+  CAIRN_RETURN_IF_ERROR(ReplayInto(fs_, group, directory, identity));
+  Unpin(group);
+  return absl::OkStatus();
+}
+
+absl::Status Journal::ReplayInto(env::FileSystem& fs, GroupId group, const std::string& directory,
+                                 const StoreHeader& identity) {
   std::set<uint32_t> files;
   {
     base::MutexLock lock(mutex_);
@@ -178,10 +185,13 @@ absl::Status Journal::Restore(GroupId group, const std::string& directory,
   }
   CAIRN_ASSIGN_OR_RETURN(auto rows, RowsOf(group, files));
   LogReplay replay{.directory = directory, .rows = std::move(rows), .identity = identity};
-  ReplayLogs(fs_, {&replay, 1});
-  CAIRN_RETURN_IF_ERROR(replay.status);
-  Unpin(group);
-  return absl::OkStatus();
+  ReplayLogs(fs, {&replay, 1});
+  return replay.status;
+}
+
+bool Journal::IsPinned(GroupId group) const {
+  base::MutexLock lock(mutex_);
+  return pins_.contains(group);
 }
 
 void Journal::Unpin(GroupId group) {

@@ -72,6 +72,10 @@ class Journal {
   // Replays the log if it is pinned, and unpins it. Log::Open calls it. `identity` is as in
   // LogReplay.
   absl::Status Restore(GroupId group, const std::string& directory, const StoreHeader& identity);
+  // The same into another view of the log's files. The log stays pinned.
+  absl::Status ReplayInto(env::FileSystem& fs, GroupId group, const std::string& directory,
+                          const StoreHeader& identity);
+  bool IsPinned(GroupId group) const;
   // For a log that was durably removed, or whose loss is recorded.
   void Unpin(GroupId group);
 

@@ -16,6 +16,8 @@ namespace cairn::log {
 namespace {
 
 constexpr size_t kStoresReplayedAtOnce = 64;  // as many as the file system syncs in parallel
+// Replay leaves this much for the stable store and the controller, without which nothing is served.
+constexpr uint64_t kReplayKeepsFreeBytes = 1 << 20;
 
 // Whether the files of a log prove that it needs no rows for a store at `base`, which is missing or
 // empty. Errors: those of the file system.
@@ -77,6 +79,9 @@ class StoreReplay {
     CAIRN_ASSIGN_OR_RETURN(const std::string block,
                            env::ReadRange(*store_, 0, kStoreHeaderBytes + 1));
     const StoreStamps stamps = DecodeStoreStamps(block);
+    if (const JournalRow& last = rows.back()->row; last.stamp == stamps[0]) {
+      CAIRN_RETURN_IF_ERROR(CheckSpaceUpTo(last.end()));
+    }
     bool stamp_lost = !stamps[0] && !stamps[1];
     if (stamp_lost && block.size() <= kStoreHeaderBytes) {
       // It may be a torn creation, which never had a stamp.
@@ -128,6 +133,17 @@ class StoreReplay {
   SparseIndex* index() { return index_.get(); }  // null: there is no mark to sync
 
  private:
+  absl::Status CheckSpaceUpTo(uint64_t end) const {
+    CAIRN_ASSIGN_OR_RETURN(const uint64_t size, store_->Size());
+    // If the free space is unknown, the writes are tried.
+    if (end <= size ||
+        fs_.FreeBytes(path_).value_or(UINT64_MAX) >= end - size + kReplayKeepsFreeBytes) {
+      return absl::OkStatus();
+    }
+    return absl::ResourceExhaustedError(
+        base::StrCat("the disk is too full to replay the journal into ", path_));
+  }
+
   // Does not compare first: after a failed sync, the cache has bytes that the disk lacks.
   absl::Status Write(const JournalRow& row, std::string_view bytes) {
     if (row.end() > mark_.store_bytes) mark_ = {row.end(), row.end_offset, row.end_index};

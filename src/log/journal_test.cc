@@ -337,6 +337,27 @@ TEST_F(JournalTest, AReplayWithoutSpaceKeepsTheJournalUntilItSucceeds) {
   EXPECT_EQ(Recover(*disk), Outcome::kWhole);
 }
 
+TEST_F(JournalTest, WithoutSpaceALogIsReadOnlyAndComplete) {
+  Rounds(10, 1'000);
+  const auto disk = PowerCut();
+  disk->SetFreeBytes(0);
+  JournaledLogs run(*disk, random_, sizes_);
+  ASSERT_TRUE(absl::IsResourceExhausted(run.Start()));
+  LogOptions options = run_->logs[0]->options();
+  options.journal = run.journal.get();
+  RecoveryReport report;
+  const auto log = Log::OpenReadOnly(*disk, run.clock, options, report);
+  ASSERT_EQ(log.status(), absl::OkStatus());
+  const Entry entry = run_->Next(0, 10);
+  EXPECT_TRUE(absl::IsResourceExhausted((*log)->Write({&entry, 1})));
+  EXPECT_FALSE((*log)->failed());
+  EXPECT_EQ(Compare(**log, expected_[0]), "");
+  disk->SetFreeBytes(1 << 30);
+  EXPECT_FALSE((*log)->Write({&entry, 1}).ok());
+  EXPECT_TRUE((*log)->failed());
+  EXPECT_EQ(Recover(*disk->CrashImage(env::CrashChoice::DropAll())), Outcome::kWhole);
+}
+
 // The row reads as torn while its log is recovered, and as intact at the next start.
 TEST_F(JournalTest, ATornRowNeverOverwritesTheEntryThatTookItsPlace) {
   Rounds(2);

@@ -81,6 +81,16 @@ absl::Status Log::FailUnlessOk(absl::Status status) {
   return status;
 }
 
+absl::Status Log::CheckWritable() {
+  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  if (overlay_ == nullptr) return absl::OkStatus();
+  absl::Status replayed = options_.journal->Restore(options_.group, options_.directory,
+                                                    HeaderFor(Offset(), Index(), Term()));
+  if (absl::IsResourceExhausted(replayed)) return replayed;
+  replayed.Update(absl::UnavailableError("the log was opened read-only on a full disk"));
+  return FailUnlessOk(replayed);
+}
+
 void Log::SetLimits(uint64_t segment_bytes, int64_t segment_ms) {
   options_.segment_bytes = std::clamp(segment_bytes, kMinSegmentBytes, kMaxSegmentBytes);
   options_.segment_ms = segment_ms;
@@ -177,7 +187,7 @@ absl::Status Log::PrepareToWrite() {
 }
 
 absl::Status Log::Write(std::span<const Entry> entries) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (entries.empty()) return absl::OkStatus();
   Index index = end_index();
   Offset offset = end_offset();
@@ -207,7 +217,7 @@ absl::Status Log::Write(std::span<const Entry> entries) {
 }
 
 absl::Status Log::Sync() {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   return FailUnlessOk(active_->Sync());
 }
 
@@ -236,7 +246,7 @@ absl::Status Log::RemoveVictims() {
 }
 
 absl::Status Log::TruncateSuffix(Index from) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (from < first_index()) {
     return absl::OutOfRangeError(base::StrCat("cannot truncate at index ", from.value(),
                                               ": the log begins at ", first_index().value()));
@@ -271,7 +281,7 @@ absl::Status Log::CutFiles(Index from) {
 }
 
 absl::Status Log::DeletePrefix(Offset offset) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (offset <= start_.offset) return RemoveVictims();
   if (offset > end_offset()) {
     return absl::OutOfRangeError(base::StrCat("cannot start the log at offset ", offset.value(),
@@ -307,7 +317,7 @@ absl::Status Log::DeletePrefix(Offset offset) {
 }
 
 absl::Status Log::ApplyRetention(const RetentionPolicy& policy, Offset limit) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (active_->size_bytes() > kStoreHeaderBytes && (NeedsRoll(0) || OutgrowsRetention(policy))) {
     CAIRN_RETURN_IF_ERROR(Roll());
   }
@@ -343,7 +353,7 @@ Offset Log::RetentionStart(const RetentionPolicy& policy, Offset limit) const {
 }
 
 absl::Status Log::Reset(LogStart start) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   CAIRN_RETURN_IF_ERROR(FailUnlessOk(BeginGeneration(start)));
   Publish({active_});
   base::MutexLock lock(mutex_);
@@ -371,7 +381,7 @@ absl::Status Log::BeginGeneration(LogStart start) {
 }
 
 absl::Status Log::Close() {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (closed_) return absl::OkStatus();
   for (const auto& segment : segments()) {
     // What reads found since is looked for again by the next opening.

@@ -101,6 +101,13 @@ class Log {
                                                    const LogOptions& options,
                                                    RecoveryReport& report);
 
+  // For a pinned log that Open cannot recover on a full disk: replays and recovers it in memory,
+  // and changes no file. Writer functions fail with RESOURCE_EXHAUSTED. The first one that finds
+  // space leaves the log failed(), so that its owner opens it again. Errors: as Open.
+  static absl::StatusOr<std::unique_ptr<Log>> OpenReadOnly(env::FileSystem& fs, env::Clock& clock,
+                                                           const LogOptions& options,
+                                                           RecoveryReport& report);
+
   // Without Close: as after a crash.
   ~Log();
 
@@ -277,6 +284,7 @@ class Log {
   absl::Status Rollback(Index from);
   absl::Status CutFiles(Index from);
   absl::Status BeginGeneration(LogStart start);
+  absl::Status CheckWritable();
   // Takes the result of steps that must not be left half done.
   absl::Status FailUnlessOk(absl::Status status);
   void StoreBounds() CAIRN_REQUIRES(mutex_);
@@ -307,6 +315,7 @@ class Log {
   static int FindOffset(const Segments& segments, Offset offset);
   static int FindIndex(const Segments& segments, Index index);
 
+  std::unique_ptr<env::FileSystem> overlay_;  // fs_ of a read-only log; otherwise null
   env::FileSystem& fs_;
   env::Clock& clock_;
   LogOptions options_;

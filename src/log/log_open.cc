@@ -6,6 +6,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/overlay_file_system.h"
 #include "log/journal.h"
 #include "log/log.h"
 
@@ -123,6 +124,21 @@ absl::StatusOr<std::unique_ptr<Log>> Log::Open(env::FileSystem& fs, env::Clock& 
                                                    log->HeaderFor(Offset(), Index(), Term())));
   }
   CAIRN_RETURN_IF_ERROR(log->OpenSegments(report));
+  return log;
+}
+
+absl::StatusOr<std::unique_ptr<Log>> Log::OpenReadOnly(env::FileSystem& fs, env::Clock& clock,
+                                                       const LogOptions& options,
+                                                       RecoveryReport& report) {
+  auto overlay = env::NewOverlayFileSystem(fs, options.directory);
+  std::unique_ptr<Log> log(new Log(*overlay, clock, options));
+  log->overlay_ = std::move(overlay);
+  CAIRN_RETURN_IF_ERROR(options.journal->ReplayInto(log->fs_, options.group, options.directory,
+                                                    log->HeaderFor(Offset(), Index(), Term())));
+  CAIRN_RETURN_IF_ERROR(log->OpenSegments(report));
+  // A killed process may have left entries that only the page cache has.
+  CAIRN_RETURN_IF_ERROR(env::SyncFile(fs, log->active_->path()));
+  report.notes.push_back(base::StrCat(options.directory, " is read-only until the disk has space"));
   return log;
 }
 

@@ -39,7 +39,7 @@ void Log::ForgetOldDamages() {
 }
 
 absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   const std::vector<Damage> known = damages();
   if (known.empty()) return std::nullopt;
   // The journal restores nothing into a repaired file.
@@ -100,7 +100,7 @@ absl::Status Log::MoveIn(const std::string& from, const Segment& made) {
 }
 
 absl::Status Log::AdoptRepair(const SegmentRepair& repair) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   const RepairTarget& target = repair.target();
   Segments list = segments();
   const auto found = std::find(list.begin(), list.end(), target.segment);
@@ -171,7 +171,7 @@ absl::StatusOr<std::shared_ptr<Segment>> Log::MoveInCleaned(const CleanedFile& c
 }
 
 absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   Segments list = segments();
   const auto first = std::find(list.begin(), list.end(), cleaned.sources.front());
   const auto count = static_cast<std::ptrdiff_t>(cleaned.sources.size());
@@ -192,7 +192,7 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
 }
 
 absl::Status Log::SealBefore(Offset offset) {
-  if (failed_) return absl::FailedPreconditionError("the log failed; open it again");
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
   const bool holds =
       active_->base_offset() < offset && active_->end_offset() > active_->base_offset();
   return holds ? Roll() : absl::OkStatus();

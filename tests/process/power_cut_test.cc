@@ -165,13 +165,14 @@ TEST_P(PowerCutTest, ACutDuringTheReplayLosesNothing) {
   ExpectAllRecords();
 }
 
-TEST_P(PowerCutTest, AReplayOnAFullDiskResumesWhenThereIsSpace) {
+TEST_P(PowerCutTest, AFullDiskServesReadsAndResumesItsReplayWhenThereIsSpace) {
   ASSERT_NO_FATAL_FAILURE(WriteAndCutPower());
   disks_[0]->Fill();
   ASSERT_NO_FATAL_FAILURE(StartAll());
   EXPECT_TRUE(Await([&] {
     return Run({"cluster", "why"}).out.find("full") != std::string::npos;
   })) << Explain();
+  ExpectAllRecords();
   disks_[0]->Free();
   ASSERT_TRUE(AwaitAtRest(1)) << Explain();
   Write(5 * kPartitions);
@@ -211,6 +212,9 @@ TEST_P(PowerCutTest, WithoutItsJournalANodeStartsOnlyAfterTheLossIsAccepted) {
   EXPECT_THAT(recovered.err, HasSubstr("may be lost"));
   StartAll();
   EXPECT_LT(ReadAll(), produced_);
+  EXPECT_TRUE(Await([&] {
+    return Run({"cluster", "why"}).out.find("may be lost") != std::string::npos;
+  })) << Explain();
 }
 
 INSTANTIATE_TEST_SUITE_P(Disks, PowerCutTest,
