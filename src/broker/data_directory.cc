@@ -19,8 +19,27 @@ constexpr std::string_view kJournalRequirement = "journal";
 // Names that an otherwise empty directory may hold: from a file system's root, or from an
 // interrupted Open.
 bool IsHarmless(const std::string& name) {
-  return name == "lost+found" || name == "LOCK" || name == "topics" || name == "raft" ||
-         name.ends_with(".new");
+  return name == "lost+found" || name == "LOCK" || name.ends_with(".new");
+}
+
+// For a directory without an identity, whose content Open would remove.
+absl::Status CheckUnused(env::FileSystem& fs, const std::string& path) {
+  for (const char* const name : {"controller", "topics", "raft"}) {
+    const auto inside = fs.List(env::JoinPath(path, name));
+    if (!absl::IsNotFound(inside.status())) CAIRN_RETURN_IF_ERROR(inside.status());
+    if (!inside.ok() || inside->empty()) continue;
+    return absl::FailedPreconditionError(
+        base::StrCat(path, " holds \"", name, "\" but no ", kIdentityFile,
+                     "; restore that file. The directory may have the last copy of its records"));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const auto entries, fs.List(path));
+  for (const auto& entry : entries) {
+    if (IsHarmless(entry.name) || entry.name == "topics" || entry.name == "raft") continue;
+    return absl::FailedPreconditionError(
+        base::StrCat(path, " is not empty and not a data directory of cairn (it holds \"",
+                     entry.name, "\" but no ", kIdentityFile, "); give an empty or new directory"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -32,13 +51,9 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(env::FileSyst
   std::unique_ptr<DataDirectory> directory(new DataDirectory(fs, path));
   const auto identity = fs.Stat(env::JoinPath(path, kIdentityFile));
   if (absl::IsNotFound(identity.status())) {
-    CAIRN_ASSIGN_OR_RETURN(const auto entries, fs.List(path));
-    for (const auto& entry : entries) {
-      if (IsHarmless(entry.name)) continue;
-      return absl::FailedPreconditionError(base::StrCat(
-          path, " is not empty and not a data directory of cairn (it holds \"", entry.name,
-          "\" but no ", kIdentityFile, "); give an empty or new directory"));
-    }
+    CAIRN_RETURN_IF_ERROR(CheckUnused(fs, path));
+  } else {
+    CAIRN_RETURN_IF_ERROR(identity.status());
   }
   auto file_lock = fs.Lock(env::JoinPath(path, "LOCK"));
   if (absl::IsFailedPrecondition(file_lock.status())) {
@@ -54,6 +69,8 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(env::FileSyst
       CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs, env::JoinPath(path, name)));
     }
     directory->journal_files_ = 0;
+  } else if (absl::IsNotFound(fs.Stat(directory->stable_path()).status())) {
+    return absl::DataLossError(base::StrCat(directory->stable_path(), " is missing; restore it"));
   }
   directory->journal_ = std::make_unique<log::Journal>(
       fs, random,
@@ -166,11 +183,10 @@ absl::Status DataDirectory::SaveIdentity() const {
 absl::Status DataDirectory::Join(const base::Uuid& cluster_id, NodeId node) {
   if (identity_.has_joined()) {
     if (identity_.cluster_id == cluster_id && identity_.node == node) return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        base::StrCat(path_, " belongs to node ", identity_.node.value(), " of cluster ",
-                     identity_.cluster_id.ToString(), ", not to node ", node.value(),
-                     " of cluster ", cluster_id.ToString(),
-                     "; start with an empty --data-dir, or join the cluster it belongs to"));
+    return absl::FailedPreconditionError(base::StrCat(
+        path_, " belongs to node ", identity_.node.value(), " of cluster ",
+        identity_.cluster_id.ToString(), ", not to node ", node.value(), " of cluster ",
+        cluster_id.ToString(), "; use another --data-dir, or join the cluster it belongs to"));
   }
   return ChangeIdentity({.node_uuid = identity_.node_uuid, .cluster_id = cluster_id, .node = node});
 }

@@ -33,7 +33,8 @@ class DataDirectory {
   // Creates the directory when it is absent or empty. Blocking.
   // Errors: FAILED_PRECONDITION when another process holds the lock, or the directory holds files
   // but is not a data directory (naming one of them); UNIMPLEMENTED for a format version this
-  // program does not know; DATA_LOSS when cairn.json is damaged; those of the file system.
+  // program does not know; DATA_LOSS when cairn.json is damaged or `raft` is missing; those of the
+  // file system.
   static absl::StatusOr<std::unique_ptr<DataDirectory>> Open(env::FileSystem& fs,
                                                              env::Random& random,
                                                              const std::string& path);

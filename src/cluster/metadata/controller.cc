@@ -25,6 +25,16 @@ bool IsForGood(const absl::Status& stuck) {
   return absl::IsDataLoss(stuck) || absl::IsUnimplemented(stuck);
 }
 
+// Whether the log was ever used, by the evidence of the stable store and of the directory.
+absl::StatusOr<bool> HadLog(env::FileSystem& fs, const consensus::StableStore& stable,
+                            const std::string& data_dir) {
+  CAIRN_ASSIGN_OR_RETURN(const auto stored, stable.Load(kControllerGroup));
+  // Replicas are made only by committed commands.
+  const auto topics = fs.List(env::JoinPath(data_dir, "topics"));
+  if (!absl::IsNotFound(topics.status())) CAIRN_RETURN_IF_ERROR(topics.status());
+  return stored.term > kFirstTerm || (topics.ok() && !topics->empty());
+}
+
 }  // namespace
 
 Controller::Controller(Dependencies dependencies, Listener listener)
@@ -45,7 +55,9 @@ absl::StatusOr<Controller::Opened> Controller::Open(consensus::StableStore& stab
   options.segment_bytes = dependencies_.log.segment_bytes;
   const absl::Status exists = fs.Stat(env::JoinPath(directory_, "log-start")).status();
   if (!exists.ok() && !absl::IsNotFound(exists)) return exists;
+  CAIRN_ASSIGN_OR_RETURN(const bool had_log, HadLog(fs, stable, dependencies_.data_dir));
   if (!exists.ok()) {
+    if (had_log) return absl::DataLossError(directory_ + "/log-start is missing; restore it");
     CAIRN_RETURN_IF_ERROR(env::CreateDirs(fs, directory_));
     if (first_voter.value() != 0) {
       consensus::StableStore::Changes changes(kControllerGroup);
@@ -61,6 +73,7 @@ absl::StatusOr<Controller::Opened> Controller::Open(consensus::StableStore& stab
   CAIRN_ASSIGN_OR_RETURN(opened.log, log::Log::Open(fs, *dependencies_.clock, options, report));
   // Forming the cluster may have been cut off between the log's creation and its first entry.
   if (first_voter.value() != 0 && opened.log->end_index() == kFirstIndex) {
+    if (had_log) return absl::DataLossError(directory_ + " has lost its entries; restore it");
     const std::vector<log::Entry> first = {log::MakeControlEntry(
         log::EntryKind::kConfiguration, consensus::Configuration::OfVoters({first_voter}).Encode(),
         kFirstIndex, kFirstTerm, Offset(0), dependencies_.clock->WallMs())};
