@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
+#include "apps/local_recovery.h"
 #include "apps/log_verify.h"
 #include "apps/records/output_writer.h"
 #include "apps/records/record_json.h"
@@ -17,6 +18,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/files.h"
 #include "env/posix.h"
 #include "log/compression.h"
 #include "log/entry.h"
@@ -74,6 +76,21 @@ void Print(const VerifyResult& result, OutputFormat output) {
             << '\n';
 }
 
+// Intact logs say nothing about the files that are missing. A dry run of the recovery finds those.
+void VerifyRecovery(env::FileSystem& fs, const std::string& path, VerifyResult& result) {
+  const auto has = [&](std::string_view name) { return fs.Stat(env::JoinPath(path, name)).ok(); };
+  if (!has("cairn.json") && !has("raft")) return;
+  const auto plan = RecoverLocally({.data_dir = path, .dry_run = true});
+  if (plan.ok()) {
+    for (const std::string& what : plan->damaged)
+      result.findings.push_back({.file = path, .what = what});
+  } else if (absl::IsDataLoss(plan.status()) || absl::IsNotFound(plan.status())) {
+    result.findings.push_back({.file = path, .what = std::string(plan.status().message())});
+  } else {
+    std::cerr << "warning: could not check for missing files: " << plan.status().message() << '\n';
+  }
+}
+
 absl::StatusOr<bool> Verify(const LogFlags& flags) {
   const auto fs = env::NewPosixFileSystem();
   CAIRN_ASSIGN_OR_RETURN(const auto logs, FindStoredLogs(*fs, flags.path));
@@ -101,6 +118,7 @@ absl::StatusOr<bool> Verify(const LogFlags& flags) {
       CAIRN_RETURN_IF_ERROR(VerifyLog(*fs, stored, journal, result, show));
     }
   }
+  if (result.findings.empty()) VerifyRecovery(*fs, flags.path, result);
   Print(result, flags.output);
   return result.findings.empty();
 }

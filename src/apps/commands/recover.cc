@@ -6,13 +6,10 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
+#include "apps/local_recovery.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"
-#include "cluster/replicas/recovery.h"
-#include "env/lmdb_store.h"
-#include "env/posix.h"
-#include "env/task_thread.h"
 
 namespace cairn::apps {
 namespace {
@@ -32,12 +29,8 @@ constexpr const char* kFooter =
     "Never restart a lost node with its old data directory. With an empty data directory, it\n"
     "joins as a new node.";
 
-struct RecoverFlags {
+struct RecoverFlags : LocalRecovery {
   OutputFormat output = OutputFormat::kText;
-  std::string data_dir;
-  std::vector<std::string> lost;
-  bool dry_run = false;
-  bool without_journal = false;
 };
 
 void PrintJson(const cluster::RecoveryPlan& plan, bool dry_run) {
@@ -86,19 +79,12 @@ void PrintText(const cluster::RecoveryPlan& plan, bool dry_run) {
 }
 
 absl::Status Recover(const RecoverFlags& flags) {
-  const auto fs = env::NewPosixFileSystem();
-  env::TaskThread disk("disk");
-  CAIRN_ASSIGN_OR_RETURN(
-      const cluster::RecoveryPlan plan,
-      cluster::Recover({.fs = fs.get(),
-                        .clock = &env::SystemClock(),
-                        .random = &env::SystemRandom(),
-                        .disk = &disk,
-                        .open_store = env::OpenLmdbStore},
-                       flags.data_dir, flags.lost, flags.dry_run, flags.without_journal));
+  CAIRN_ASSIGN_OR_RETURN(const cluster::RecoveryPlan plan, RecoverLocally(flags));
   if (flags.without_journal) {
-    std::cerr << "warning: the journal was discarded; records acknowledged in the last two minutes "
-                 "before the crash may be lost\n";
+    std::cerr
+        << "warning: the journal " << (flags.dry_run ? "would be" : "was")
+        << " discarded; records acknowledged in the last two minutes before the crash may be lost, "
+           "unless another replica has them\n";
   }
   if (flags.output == OutputFormat::kJson) {
     PrintJson(plan, flags.dry_run);
@@ -124,11 +110,9 @@ void AddRecoverCommand(CLI::App& cluster, Chosen& chosen) {
       ->delimiter(',')
       ->type_name("NODE,...");
   command->add_flag("--dry-run", flags->dry_run, "Show the changes without applying them");
-  command
-      ->add_flag("--without-journal", flags->without_journal,
-                 "Replay the readable part of a corrupt journal and discard the rest. "
-                 "Acknowledged records may be lost")
-      ->excludes("--dry-run");
+  command->add_flag("--without-journal", flags->without_journal,
+                    "Replay the readable part of a corrupt journal and discard the rest. "
+                    "Acknowledged records may be lost");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {
     const absl::Status status = Recover(*flags);

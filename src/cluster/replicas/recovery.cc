@@ -15,6 +15,7 @@
 #include "consensus/raft/core_state.h"
 #include "consensus/raft/stable_store.h"
 #include "env/files.h"
+#include "env/overlay_file_system.h"
 
 namespace cairn::cluster {
 namespace {
@@ -145,10 +146,11 @@ class Recoverer {
                                WithoutLost(configuration, lost_, self_));
     }
     changes_.push_back(std::move(changes));
-    plan_.groups.push_back({.name = metadata_.GroupText(group),
-                            .before = now,
-                            .after = WithoutLost(now, lost_, self_),
-                            .whole = wanted && left > 0 && left * 2 == voters});
+    plan_.groups.push_back(
+        {.name = metadata_.GroupText(group),
+         .before = now,
+         .after = WithoutLost(now, lost_, self_),
+         .whole = wanted && left > 0 && left * 2 == voters && state.lost_term == Term()});
     return absl::OkStatus();
   }
 
@@ -160,11 +162,16 @@ class Recoverer {
                            replicas.Load({.self = self_, .discard = without_journal_}));
     const std::set<GroupId> held(here.begin(), here.end());
     for (const auto& [number, topic] : metadata_.topics) {
+      const broker::TopicInfo info = ToTopicInfo(metadata_, topic);
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
         const auto& wanted = topic.partitions[i].replicas;
         const GroupId group = topic.group(i);
+        const broker::ReplicaSpec spec{
+            .topic = info, .partition = PartitionOf(group), .group = group};
         if (held.contains(group)) {
-          CAIRN_RETURN_IF_ERROR(JudgeReplica(replicas, topic, group, Contains(wanted, self_)));
+          CAIRN_RETURN_IF_ERROR(JudgeReplica(replicas, spec, Contains(wanted, self_)));
+        } else if (const absl::Status unused = replicas.CheckNeverUsed(spec); !unused.ok()) {
+          NoteDamaged(group, unused);
         } else if (std::all_of(wanted.begin(), wanted.end(),
                                [&](NodeId node) { return lost_.contains(node); })) {
           plan_.gone.push_back(metadata_.GroupText(group));
@@ -174,21 +181,20 @@ class Recoverer {
     return absl::OkStatus();
   }
 
-  absl::Status JudgeReplica(broker::ReplicaStore& replicas, const Topic& topic, GroupId group,
+  void NoteDamaged(GroupId group, const absl::Status& why) {
+    plan_.damaged.push_back(base::StrCat(metadata_.GroupText(group), ": ", why.message()));
+  }
+
+  absl::Status JudgeReplica(broker::ReplicaStore& replicas, const broker::ReplicaSpec& spec,
                             bool wanted) {
-    broker::ReplicaSpec spec;
-    spec.topic = ToTopicInfo(metadata_, topic);
-    spec.partition = PartitionOf(group);
-    spec.group = group;
     log::RecoveryReport report;
     auto opened = replicas.Open(spec, nullptr, report);
     const absl::Status status = opened.ok() ? opened->state.status() : opened.status();
     if (!status.ok()) {
-      plan_.damaged.push_back(
-          base::StrCat(metadata_.GroupText(group), ": ", base::StdView(status.message())));
+      NoteDamaged(spec.group, status);
       return absl::OkStatus();
     }
-    CAIRN_RETURN_IF_ERROR(Judge(group, *opened->state, wanted));
+    CAIRN_RETURN_IF_ERROR(Judge(spec.group, *opened->state, wanted));
     return opened->log->Close();
   }
 
@@ -205,12 +211,16 @@ class Recoverer {
 
 }  // namespace
 
-absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std::string& data_dir,
+absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& given, const std::string& data_dir,
                                      const std::vector<std::string>& lost, bool dry_run,
                                      bool without_journal) {
+  RecoveryDependencies with = given;
+  const auto overlay = env::NewOverlayFileSystem(*given.fs, data_dir);
+  if (dry_run) with.fs = overlay.get();
   // Check first, because Open would create a missing directory.
   if (!with.fs->Stat(env::JoinPath(data_dir, "cairn.json")).ok()) {
-    return absl::NotFoundError(base::StrCat(data_dir, " is not a cairn data directory"));
+    return absl::NotFoundError(
+        base::StrCat(data_dir, " is not a cairn data directory: it has no cairn.json"));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto directory,
                          broker::DataDirectory::Open(*with.fs, *with.random, data_dir));

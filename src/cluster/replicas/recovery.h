@@ -49,11 +49,12 @@ struct RecoveryDependencies {
   std::function<absl::StatusOr<std::unique_ptr<env::KeyValueStore>>(const std::string&)> open_store;
 };
 
-// `lost` holds names or ids; removed nodes count as lost, too. `dry_run` only makes the plan.
-// `without_journal` first replays what can be read of a corrupt journal, and discards the rest.
-// Blocking. Errors: NOT_FOUND when there is no data directory, or no such node; INVALID_ARGUMENT
-// when this node is among the lost; FAILED_PRECONDITION when it belongs to no cluster, and as
-// DataDirectory::Open; DATA_LOSS when the metadata is damaged.
+// `lost` holds names or ids; removed nodes count as lost, too. `dry_run` only makes the plan, and
+// changes no file if `open_store` does not. `without_journal` first replays what can be read of a
+// corrupt journal, and discards the rest. Blocking. Errors: NOT_FOUND when there is no data
+// directory, or no such node; INVALID_ARGUMENT when this node is among the lost;
+// FAILED_PRECONDITION when it belongs to no cluster, and as DataDirectory::Open; DATA_LOSS when the
+// metadata is damaged.
 absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std::string& data_dir,
                                      const std::vector<std::string>& lost, bool dry_run,
                                      bool without_journal = false);
