@@ -287,6 +287,23 @@ class CAIRN_EXPORT Admin {
   // Says that the clock of a node is right which nobody else can tell the time: it deletes old
   // records again. Errors: FAILED_PRECONDITION when other clocks say that it is wrong.
   absl::Status ConfirmClock(int32_t node);
+
+  struct LossRequest {
+    std::string topic;                   // empty: all partitions, and the controller's group
+    std::vector<int32_t> without_nodes;  // not waited for, although their logs may have more
+    bool dry_run = false;
+  };
+  struct LossGroup {
+    std::string name;                    // "partition orders/2"
+    int32_t source_node = 0;             // has the most up-to-date log
+    uint64_t end_offset = 0;             // of that log
+    std::vector<int32_t> awaited_nodes;  // did not report their logs, so the group is unchanged
+  };
+  // Lets partitions with too few intact voters continue from their most up-to-date log.
+  // Acknowledged records may be lost. Errors: NOT_FOUND; FAILED_PRECONDITION (MIXED_VERSIONS);
+  // UNIMPLEMENTED before 0.5.
+  absl::StatusOr<std::vector<LossGroup>> AcceptLoss(const LossRequest& loss);
+
   // Changes cluster-wide settings, and returns all of them. Errors: INVALID_ARGUMENT;
   // FAILED_PRECONDITION (MIXED_VERSIONS); UNIMPLEMENTED from a server before 0.4.
   absl::StatusOr<ClusterSettings> AlterCluster(const ClusterSettingsChange& change);

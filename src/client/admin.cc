@@ -384,6 +384,23 @@ absl::Status Admin::ConfirmClock(int32_t node) {
   return Call(client_->impl(), &Stub::ConfirmClock, request).status();
 }
 
+absl::StatusOr<std::vector<Admin::LossGroup>> Admin::AcceptLoss(const LossRequest& loss) {
+  v1::AcceptLossRequest request;
+  request.set_topic(loss.topic);
+  for (const int32_t node : loss.without_nodes) request.add_without_nodes(node);
+  request.set_dry_run(loss.dry_run);
+  CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::AcceptLoss, request));
+  std::vector<LossGroup> groups;
+  for (const auto& group : response.groups()) {
+    groups.push_back(
+        {.name = group.name(),
+         .source_node = group.source_node(),
+         .end_offset = group.end_offset(),
+         .awaited_nodes = {group.awaited_nodes().begin(), group.awaited_nodes().end()}});
+  }
+  return groups;
+}
+
 absl::StatusOr<ClusterSettings> Admin::AlterCluster(const ClusterSettingsChange& change) {
   v1::AlterClusterRequest request;
   if (change.grace_ms) request.set_grace_ms(*change.grace_ms);

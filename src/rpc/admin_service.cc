@@ -126,6 +126,7 @@ void AdminService::AddTo(MethodTable& methods) {
   add("/cairn.v1.Admin/ResumeNode", &AdminService::ResumeNode);
   add("/cairn.v1.Admin/RemoveNode", &AdminService::RemoveNode);
   add("/cairn.v1.Admin/ConfirmClock", &AdminService::ConfirmClock);
+  add("/cairn.v1.Admin/AcceptLoss", &AdminService::AcceptLoss);
   add("/cairn.v1.Admin/AlterCluster", &AdminService::AlterCluster);
   add("/cairn.v1.Admin/DescribeBalance", &AdminService::DescribeBalance);
   add("/cairn.v1.Admin/MoveReplica", &AdminService::MoveReplica);

@@ -42,6 +42,8 @@ class AdminService final {
                   v1::RemoveNodeResponse* response);
   void ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                     v1::ConfirmClockResponse* response);
+  void AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* request,
+                  v1::AcceptLossResponse* response);
   void AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
                     v1::AlterClusterResponse* response);
   void DescribeBalance(UnaryCall* call, const v1::DescribeBalanceRequest* request,

@@ -166,6 +166,26 @@ void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* 
       NodeId(request->node()), [call](const absl::Status& status) { call->End(status); });
 }
 
+void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* request,
+                              v1::AcceptLossResponse* response) {
+  if (!call->May(security::Action::kCluster)) return;
+  cluster::LossAcceptance::Request loss{.topic = request->topic(), .dry_run = request->dry_run()};
+  for (const int32_t node : request->without_nodes()) loss.without.emplace(node);
+  context_.node.loss_acceptance().Accept(
+      std::move(loss), [view = context_.node.metadata(), call, response](
+                           const absl::StatusOr<std::vector<cluster::LossDecision>>& decisions) {
+        if (!decisions.ok()) return call->End(decisions.status());
+        for (const cluster::LossDecision& decision : *decisions) {
+          auto& group = *response->add_groups();
+          group.set_name(view->metadata.GroupText(decision.end.group));
+          group.set_source_node(decision.source.value());
+          group.set_end_offset(decision.end.end_offset.value());
+          for (const NodeId node : decision.awaited) group.add_awaited_nodes(node.value());
+        }
+        call->End(absl::OkStatus());
+      });
+}
+
 void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
                                 v1::AlterClusterResponse* response) {
   if (!call->May(security::Action::kCluster)) return;

@@ -49,6 +49,8 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"ListTransactions", transactions::ListCall::kMethod},
     {"MonotonicClock", transactions::ClockCall::kMethod},
     {"QuotaUsage", cluster::calls::QuotaUsage::kMethod},
+    {"ListEnds", cluster::calls::ListEnds::kMethod},
+    {"AcceptEnds", cluster::calls::AcceptEnds::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.

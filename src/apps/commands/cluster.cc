@@ -400,6 +400,7 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
             "Disk usage above which replicas move to other nodes (initially 85)")
       ->type_name("N");
   AddBalanceCommands(*cluster, chosen);
+  AddAcceptLossCommand(*cluster, chosen);
   AddRecoverCommand(*cluster, chosen);
   AddGossipCommands(*cluster, chosen);
 }

@@ -212,17 +212,17 @@ absl::Status Node::StartMember(NodeId first_voter) {
                              {"error", std::string(why.message())}});
               }},
       core_.held, floor);
-  bool alone = true;
+  core_.others_at_start.clear();
   const Metadata foreseen = Foreseen(*core_.controller->view(), *opened.log);
   for (const auto& [node, info] : foreseen.nodes) {
     if (node != identity.node && info.is_member()) {
       core_.transport->SetPeer(node, core_.addresses.Described(node, info.description.rpc_address));
-      alone = false;
+      core_.others_at_start.push_back(node);
     }
   }
   if (opened.state.ok()) {
     RunMember(std::move(opened.log), *std::move(opened.state));
-  } else if (alone) {
+  } else if (core_.others_at_start.empty()) {
     return opened.state.status();
   } else {
     repair_desk_.RepairController(std::move(opened.log));

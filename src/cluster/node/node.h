@@ -22,6 +22,7 @@
 #include "cluster/node/health_check.h"
 #include "cluster/node/joining.h"
 #include "cluster/node/leadership.h"
+#include "cluster/node/loss_acceptance.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/partition_routes.h"
 #include "cluster/node/peer_handler.h"
@@ -74,6 +75,7 @@ class Node final : public broker::Broker {
   Standing& standing() { return standing_; }
   Tenants& tenants() { return tenants_; }
   ClockDesk& clock_desk() { return clock_desk_; }
+  LossAcceptance& loss_acceptance() { return loss_acceptance_; }
   const HealthCheck& health() const { return health_; }
   broker::ReplicaHost& host() { return *core_.host; }
   // Requires NodeDependencies::membership.
@@ -212,6 +214,7 @@ class Node final : public broker::Broker {
   ShortageTeller shortage_teller_{core_, tenants_};
   Reports reports_{core_, standing_};
   ClockDesk clock_desk_{core_};
+  LossAcceptance loss_acceptance_{core_};
   RepairDesk repair_desk_;
   ArchiveReferences references_{core_};
   std::shared_ptr<CompactionMarks> compaction_marks_;

@@ -104,6 +104,15 @@ std::vector<NodeId> NodeCore::OtherMembers() const {
   return others;
 }
 
+std::vector<NodeId> NodeCore::KnownOthers() const {
+  const auto view = metadata();
+  std::vector<NodeId> others = OtherMembers();
+  for (const NodeId node : others_at_start) {
+    if (view->metadata.FindNode(node) == nullptr) others.push_back(node);
+  }
+  return others;
+}
+
 std::vector<std::string> NodeCore::JoinCandidates() const {
   return dependencies.membership == nullptr ? options.join_addresses
                                             : dependencies.membership->JoinCandidates();
@@ -154,6 +163,14 @@ absl::Status NodeCore::NoLeader(GroupId group) const {
     if (member) {
       const auto damages = controller->replica().log()->damages();
       if (!damages.empty()) return log::DamagedWithoutLeader(damages.front());
+    }
+    if (member && controller->replica().awaits_lost_entries()) {
+      return base::MakeError(
+          absl::StatusCode::kUnavailable,
+          "the cluster has no controller, and this node cannot vote because its controller log may "
+          "have lost entries: "
+          "start all nodes; if that does not help, see `cairn cluster accept-loss`",
+          base::reason::kNotLeader);
     }
     if (const std::vector<NodeId> missing = answering.missing_voters(); !missing.empty()) {
       return LostMajorityError(view->metadata, missing, answering.heard());

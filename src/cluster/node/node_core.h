@@ -80,6 +80,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   const ReplicationSteps& replication_steps() const;
   std::string AddressOf(NodeId node) const;
   std::vector<NodeId> OtherMembers() const;
+  // Also those that only the local log names, while the metadata is not loaded. For a member.
+  std::vector<NodeId> KnownOthers() const;
   // The addresses where this node may ask to be let in.
   std::vector<std::string> JoinCandidates() const;
 
@@ -155,7 +157,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
 
   // ---- of a member ----
   int64_t member_since_ms = 0;
-  std::set<NodeId> lost;  // StableStore::LostNodes
+  std::vector<NodeId> others_at_start;  // by the controller's log, committed or not
+  std::set<NodeId> lost;                // StableStore::LostNodes
   std::shared_ptr<Arranger> arranger;
   std::shared_ptr<ClockWatch> clock_watch;
   std::shared_ptr<Supervisor> supervisor;

@@ -14,6 +14,7 @@
 #include "cluster/plan/balance_report.h"
 #include "cluster/plan/cluster_report.h"
 #include "cluster/plan/group_report.h"
+#include "cluster/plan/loss_plan.h"
 #include "cluster/plan/reach_report.h"
 #include "cluster/plan/room_report.h"
 #include "cluster/quota/usage_report.h"
@@ -93,6 +94,10 @@ using ReadWithEnds =
     PeerCall<27, ReadRequest, Legacy<ReadAnswer, EncodeWithEnds, DecodeReadAnswerWithEnds>, 10'000>;
 // What the sender stores under the prefixes that have quotas, to all nodes.
 using QuotaUsage = PeerCall<31, UsageReport, NoPayload, 5'000>;
+// Where the receiver's logs end.
+using ListEnds = PeerCall<32, NoPayload, ReplicaEnds, 5'000>;
+// An operator has accepted that these groups continue from these ends.
+using AcceptEnds = PeerCall<33, ReplicaEnds, NoPayload, 5'000>;
 // Methods 40 to 42 are declared in transactions/transaction_calls.h.
 
 }  // namespace cairn::cluster::calls

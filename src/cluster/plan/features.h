@@ -45,6 +45,7 @@ inline constexpr Feature kFollowerFetch{4, "fetching from followers"};
 inline constexpr Feature kTransactions{4, "transactions"};
 inline constexpr Feature kTenants{4, "ACL rules and quotas"};
 inline constexpr Feature kFeatureLevels{4, "feature levels"};
+inline constexpr Feature kAcceptLoss{5, "accepting a loss"};
 }  // namespace feature
 
 // Whether the cluster may use the feature. Dead nodes do not count.

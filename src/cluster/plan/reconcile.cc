@@ -259,7 +259,8 @@ class Reconciler {
     if (damaged == observed_.damaged.end()) return "";
     return base::StrCat("; the logs of ", damaged->second.size(), " of its ",
                         Plural(replicas, "replica"),
-                        " are damaged and cannot vote: bring healthy replicas back online");
+                        " are damaged and cannot vote: bring healthy replicas back online; if too "
+                        "few remain, see `cairn cluster accept-loss`");
   }
 
   // Most of the replicas are on silent nodes, of which each has a line of its own.
