@@ -392,7 +392,10 @@ void ReplicaHost::Stop(const absl::Status& reason) {
       running.Arrive();
     } else {
       // A log that could not be closed cleanly is recovered by the next start.
-      hosted->partition->Stop(reason, [&running](const absl::Status&) { running.Arrive(); });
+      hosted->partition->Stop(reason, [this, &running](const absl::Status&) {
+        ++*stopped_replicas_;
+        running.Arrive();
+      });
     }
   }
   for (auto& shard : shards_) {

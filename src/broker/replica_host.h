@@ -153,6 +153,10 @@ class ReplicaHost {
   void HandOver();
   // Closes every replica cleanly. Blocking; not from a shard's thread. Idempotent.
   void Stop(const absl::Status& reason);
+  // How many replicas Stop has closed. Shared with a watchdog, which outlives the host.
+  std::shared_ptr<const std::atomic<uint64_t>> stopped_replicas() const {
+    return stopped_replicas_;
+  }
   // As consensus::Replica::DropWaiting, of all replicas.
   void DropWaiting();
   // Waits until no executor has a task left that knows this host. Blocking; after Stop.
@@ -192,6 +196,8 @@ class ReplicaHost {
   consensus::NodeHeartbeats heartbeats_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> stopping_{false};
+  const std::shared_ptr<std::atomic<uint64_t>> stopped_replicas_ =
+      std::make_shared<std::atomic<uint64_t>>(0);
   base::Backoff journal_pauses_ms_{1'000, 60'000};
   std::atomic<int64_t> journal_retry_ns_{INT64_MAX};
 

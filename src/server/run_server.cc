@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <ctime>
@@ -64,13 +65,38 @@ bool HasSecrets(const ServerConfig& config) {
          !config.encrypt.empty() || !config.keyring_file.empty();
 }
 
-// Ends the process when the stop hangs or the user insists.
-void Watch(monitoring::Logger& logger, int64_t deadline_ms, const std::atomic<bool>& stopped) {
+// systemd waits until it hears that the server is ready. A failure to tell it is logged.
+void Tell(std::string_view state, monitoring::Logger& logger) {
+  const absl::Status told = TellServiceManager(state);
+  if (told.ok()) return;
+  logger.Log(
+      monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
+      "the service manager was not told",
+      {{"state", std::string(state)}, {"error", std::string(base::StdView(told.message()))}});
+}
+
+// Ends the process when the stop hangs or the user insists. Each log that is closed extends the
+// deadline, and that of systemd.
+void Watch(monitoring::Logger& logger, int64_t deadline_ms,
+           const std::atomic<uint64_t>& closed_logs, const std::atomic<bool>& stopped) {
+  constexpr int64_t kReportMs = 5'000;
+  int64_t reported_ms = 0;
+  uint64_t closed = 0;
   const sigset_t signals = EndingSignals();
   constexpr int64_t kStepMs = 50;
   const timespec step{.tv_sec = 0, .tv_nsec = kStepMs * 1'000'000};
   for (int64_t waited_ms = 0; waited_ms < deadline_ms; waited_ms += kStepMs) {
     if (stopped) return;
+    if (closed != closed_logs) {
+      closed = closed_logs;
+      deadline_ms = std::max(deadline_ms, waited_ms + kStopDeadlineMs);
+      if (waited_ms - reported_ms >= kReportMs) {
+        reported_ms = waited_ms;
+        logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "closing logs",
+                   {{"closed", static_cast<int64_t>(closed)}});
+        Tell(base::StrCat("EXTEND_TIMEOUT_USEC=", 2 * kStopDeadlineMs * 1'000), logger);
+      }
+    }
     if (sigtimedwait(&signals, nullptr, &step) > 0) {
       logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
                  "second signal: ending without a clean stop");
@@ -80,7 +106,7 @@ void Watch(monitoring::Logger& logger, int64_t deadline_ms, const std::atomic<bo
   }
   if (stopped) return;
   logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kError,
-             "the stop took too long: ending without closing the logs cleanly");
+             "the stop makes no progress: ending without closing the logs cleanly");
   logger.Flush();
   _exit(1);
 }
@@ -150,16 +176,6 @@ ServerConfig Reread(const std::function<absl::StatusOr<ServerConfig>()>& reread,
   return before;
 }
 
-// systemd waits until it hears that the server is ready. A failure to tell it is logged.
-void Tell(std::string_view state, monitoring::Logger& logger) {
-  const absl::Status told = TellServiceManager(state);
-  if (told.ok()) return;
-  logger.Log(
-      monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
-      "the service manager was not told",
-      {{"state", std::string(state)}, {"error", std::string(base::StdView(told.message()))}});
-}
-
 // Serves until a signal asks for the end, and returns the signal's name. Returns "" when the node
 // has ended.
 std::string Serve(Server& server, ServerConfig config, monitoring::Logger& logger,
@@ -208,7 +224,8 @@ std::optional<int> RunOnce(const ServerConfig& config, monitoring::Logger& logge
   if (!gives_way) Tell(kStoppingState, logger);
   std::atomic<bool> stopped{false};
   const int64_t deadline_ms = kStopDeadlineMs + (config.leave_on_stop ? kLeaveMs : 0);
-  std::thread watchdog([&] { Watch(logger, deadline_ms, stopped); });
+  const auto closed_logs = (*server)->node().host().stopped_replicas();
+  std::thread watchdog([&] { Watch(logger, deadline_ms, *closed_logs, stopped); });
   (*server)->Stop();
   bool again = false;
   if (gives_way) {

@@ -10,7 +10,7 @@
 namespace cairn::server {
 
 // Returns the exit code of the process: 0 after a clean stop, 1 when the server could not start
-// (the reason is logged). A stop that takes longer than kStopDeadlineMs, or a second signal, ends
+// (the reason is logged). A stop that closes no log for kStopDeadlineMs, or a second signal, ends
 // the process with 1 at once; what was acknowledged is on disk all the same. Call from the main
 // thread before any other thread exists: the signals must be blocked in every thread. `ready` hears
 // "host:port" once the server answers.

@@ -18,8 +18,8 @@
 
 namespace cairn::server {
 
-// How long a stop waits for clients to take their answers before it cancels their calls, and for
-// everything together: Docker waits for 10 s before it kills.
+// How long a stop waits for clients to take their answers before it cancels their calls, and how
+// long it may take without closing a log.
 inline constexpr int64_t kDrainMs = 5'000;
 inline constexpr int64_t kStopDeadlineMs = 10'000;
 
