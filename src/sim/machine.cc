@@ -421,14 +421,16 @@ void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
   ended_ = end;
   if (end == cluster::NodeEnd::kRemoved || end == cluster::NodeEnd::kRefused) return;
   boot_->PowerOff();
+  bool forgot = false;
   if (end == cluster::NodeEnd::kGivesWay) {
     const Calm calm(*this);
     const absl::Status forgotten = node().standing().ForgetUnusedCluster();
     world_.Note(base::StrCat(name(), " gives way: ", forgotten.ToString()));
+    forgot = forgotten.ok();
   }
   Disk left = CopyDisk();
   // The stable store is in the data directory, and is removed with the cluster's other files.
-  if (end == cluster::NodeEnd::kGivesWay) left.store->Wipe();
+  if (forgot) left.store->Wipe();
   doomed_ = true;
   image_ = std::move(left.fs);
   store_image_ = std::move(left.store);

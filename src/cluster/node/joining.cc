@@ -190,7 +190,8 @@ void Joining::OnSameDirectory(const consensus::PeerIdentity& other) {
     return core_.End(
         NodeEnd::kCopied,
         base::StrCat("two processes are running with copies of the same data directory, ", both,
-                     "; this one started later and is exiting: give it an empty --data-dir"));
+                     "; this one started later and is exiting. Keep its directory until you know "
+                     "which one is the copy; with a new --data-dir it joins as a new node"));
   }
   core_.Event(EventLevel::kError, "two processes run with copies of one data directory",
               {{"error", base::StrCat(both, "; the other one started later and must be stopped")}});

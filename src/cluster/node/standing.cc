@@ -12,8 +12,6 @@ namespace cairn::cluster {
 namespace {
 
 constexpr size_t kMaxClaims = 16;
-// How long to wait for machines that start together with this one.
-constexpr int64_t kOthersStartMs = 60'000;
 
 }  // namespace
 
@@ -78,7 +76,9 @@ void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId a
     const std::string claim =
         base::StrCat("cluster ", peer.cluster.ToString(), " expects its node ", as.value(),
                      " at this address, according to ", peer.address);
-    if (IsUnused(core_.metadata()->metadata)) {
+    const std::optional<bool> unused = IsUnused();
+    if (!unused) return;  // the peer calls again
+    if (*unused) {
       claimed_by_ = peer.cluster;
       return core_.End(NodeEnd::kGivesWay,
                        base::StrCat(claim, "; this cluster is empty and is being discarded"));
@@ -87,8 +87,9 @@ void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId a
     core_.Event(EventLevel::kError, "two clusters at one address",
                 {{"error", claim},
                  {"hint",
-                  "this cluster holds records: copy any that you need, then restart the node with "
-                  "an empty --data-dir"}});
+                  "both clusters may hold the only copy of some records: keep all data "
+                  "directories, and see "
+                  "\"Two clusters\" in the runbook"}});
   });
 }
 
@@ -100,49 +101,62 @@ void Standing::OnOtherClusterFound(const std::string& address, const base::Uuid&
 }
 
 // A node that got the volume of an earlier installation would serve the old cluster alone, and
-// accept records that the intended cluster never gets. But while members of its own cluster answer,
-// or may still be starting, the join address may be the mistake.
+// accept records that the intended cluster never gets. But a node with other members waits for
+// them: the other cluster may be the mistake.
 void Standing::CheckClusterToJoin() {
   if (elsewhere_.empty() || !core_.member || core_.ended) return;
-  const std::vector<NodeId> others = core_.OtherMembers();
-  const bool heard = std::ranges::any_of(
-      others, [this](NodeId other) { return core_.transport->LastHeardMs(other).has_value(); });
-  const int64_t running_ms = core_.NowMs() - core_.member_since_ms;
-  if (heard || (!others.empty() && running_ms < kOthersStartMs)) return;
+  const std::optional<bool> unused = IsUnused();
+  if (!unused) return;
   for (const std::string& address : core_.JoinCandidates()) {
     const auto found = elsewhere_.find(address);
     if (found == elsewhere_.end()) continue;
-    if (others.empty() && IsUnused(core_.metadata()->metadata)) {
+    if (*unused) {
       claimed_by_ = found->second;
       return core_.End(NodeEnd::kGivesWay,
                        base::StrCat("this node is configured to join ", address,
                                     "; its own cluster is empty and is being discarded"));
     }
-    return core_.End(NodeEnd::kOtherCluster,
-                     base::StrCat("this node is configured to join ", address,
-                                  ", which belongs to cluster ", found->second.ToString(), ", but ",
-                                  core_.options.broker.data_dir, " holds node ", core_.id().value(),
-                                  " of cluster ", core_.directory->identity().cluster_id.ToString(),
-                                  ": give it an empty --data-dir, or remove the join address"));
+    const std::string conflict = base::StrCat(
+        "this node is configured to join ", address, ", which belongs to cluster ",
+        found->second.ToString(), ", but ", core_.options.broker.data_dir, " holds node ",
+        core_.id().value(), " of cluster ", core_.directory->identity().cluster_id.ToString(),
+        ". Keep this directory: it may have the last copy of its records. Correct the join "
+        "address, or see \"Two clusters\" in the runbook");
+    if (core_.KnownOthers().empty()) return core_.End(NodeEnd::kOtherCluster, conflict);
+    if (std::exchange(reported_other_cluster_, true)) return;
+    return core_.Event(EventLevel::kError, "another cluster at a join address",
+                       {{"error", conflict}});
   }
 }
 
-// True if no other node ever joined and no client has stored anything.
-bool Standing::IsUnused(const Metadata& metadata) const {
+// True if no other node ever joined and no client has stored anything. nullopt while the metadata
+// or a log is still being loaded.
+std::optional<bool> Standing::IsUnused() const {
+  if (!core_.member) return std::nullopt;
+  if (!core_.KnownOthers().empty()) return false;
+  const auto view = core_.metadata();
+  const Metadata& metadata = view->metadata;
+  if (view->applied < core_.controller->replica().log()->end_offset() ||
+      metadata.next_topic == TopicNumber(1)) {
+    return std::nullopt;
+  }
   if (metadata.nodes.size() != 1 || metadata.access_policy.version != 0 ||
       metadata.users.changes != 0 || metadata.acls.rules != 0 || !metadata.quotas.empty()) {
     return false;
   }
   const Topic* topic = metadata.FindTopic(broker::kDefaultTopic);
   if (metadata.next_topic > TopicNumber(2) || topic == nullptr) return false;
-  const auto all = core_.host->All();
-  return std::all_of(all.begin(), all.end(), [](const auto& hosted) {
-    return hosted->replica != nullptr && hosted->replica->log()->end_offset() == Offset();
-  });
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    const auto hosted = core_.host->Find(topic->group(i));
+    if (hosted == nullptr) return std::nullopt;
+    if (hosted->replica == nullptr || hosted->replica->log()->end_offset() != Offset())
+      return false;
+  }
+  return true;
 }
 
 absl::Status Standing::ForgetUnusedCluster() {
-  if (!left_ && !IsUnused(core_.metadata()->metadata)) {
+  if (!left_ && !IsUnused().value_or(false)) {
     return absl::FailedPreconditionError("the cluster is no longer empty");
   }
   return core_.directory->Leave(claimed_by_);
@@ -181,10 +195,9 @@ void Standing::OnRemoved() {
         base::StrCat("node ", core_.id().value(),
                      " left the cluster when it stopped, and is rejoining as a new node"));
   }
-  core_.End(NodeEnd::kRemoved,
-            base::StrCat("node ", core_.id().value(),
-                         " was removed from the cluster; with an empty --data-dir "
-                         "it joins as a new node"));
+  core_.End(NodeEnd::kRemoved, base::StrCat("node ", core_.id().value(),
+                                            " was removed from the cluster; with a new --data-dir "
+                                            "it joins as a new node"));
 }
 
 }  // namespace cairn::cluster

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "cluster/node/commands.h"
@@ -42,12 +43,13 @@ class Standing {
 
  private:
   void CheckClusterToJoin();
-  bool IsUnused(const Metadata& metadata) const;
+  std::optional<bool> IsUnused() const;
   void ComeBack(const Metadata& metadata);
 
   NodeCore& core_;
   Commands& commands_;
   bool described_ = false;  // the command with this node's description is under way
+  bool reported_other_cluster_ = false;
   std::string former_address_;
   std::map<base::Uuid, std::string> claims_;
   std::map<std::string, base::Uuid> elsewhere_;  // addresses of members of other clusters
