@@ -238,8 +238,15 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Addresses of existing nodes to join, with either their gossip port (--bind-addr) or their "
      "RPC port",
      SetList<&C::start_join_addrs>, ShowList<&C::start_join_addrs>},
-    {"bootstrap", "", "Form a new cluster, unless the node finds the cluster it belongs to",
+    {"bootstrap", "",
+     "Form a new cluster, unless the node finds an existing one within 1.5 seconds. For several "
+     "nodes, prefer --bootstrap-expect",
      SetBool<&C::bootstrap>, ShowBool<&C::bootstrap>},
+    {"bootstrap_expect", "N",
+     "Form a new cluster only when N nodes with this setting have met, and none of them belongs to "
+     "a cluster. Give it to all nodes. A node that has data or finds a cluster does not wait. "
+     "Overrides --bootstrap, unless it is 0",
+     SetInteger<&C::bootstrap_expect, 0, 1000>, ShowInteger<&C::bootstrap_expect>},
     {"leave_on_stop", "",
      "Leave the cluster on shutdown. The node first spends up to a minute moving its replicas to "
      "other nodes, and joins as a new node when restarted. By default, a node keeps its identity "

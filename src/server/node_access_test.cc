@@ -19,6 +19,7 @@ namespace {
 constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Join", cluster::calls::Join::kMethod},
     {"Greeting", cluster::calls::Greeting::kMethod},
+    {"Form", cluster::calls::Form::kMethod},
     {"Command", cluster::calls::RunCommand::kMethod},
     {"Produce", cluster::calls::Produce::kMethod},
     {"Leads", cluster::calls::Leads::kMethod},

@@ -29,6 +29,7 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config,
   node.description = std::move(description);
   node.join_addresses = config.start_join_addrs;
   node.bootstrap = config.bootstrap;
+  node.bootstrap_expect = config.bootstrap_expect;
   if (ClusterMayExpect(config, node.description.rpc_address)) node.found_after_ms = kFoundAfterMs;
   node.timeouts = {.election_ms = config.election_timeout_ms, .heartbeat_ms = config.heartbeat_ms};
   node.compaction = {.memory_bytes = size_t{config.compaction_memory_mib} << 20,

@@ -200,6 +200,7 @@ void Machine::Boot() {
   node.description = {.name = name(), .rpc_address = address(), .rack = rack_, .version = "sim"};
   if (founding_ != Founding::kNever) {
     node.bootstrap = founding_ == Founding::kBootstrap;
+    if (founding_ == Founding::kExpectThree) node.bootstrap_expect = 3;
     node.found_after_ms = kFoundAfterMs;
   }
   opening_ = true;

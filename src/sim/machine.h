@@ -73,8 +73,9 @@ class Machine {
   // start on.
   enum class Founding : uint8_t {
     kNever,
-    kBootstrap,  // --bootstrap: when no node of the list answers
-    kAlone,      // no join address is given
+    kBootstrap,    // --bootstrap: when no node of the list answers
+    kAlone,        // no join address is given
+    kExpectThree,  // --bootstrap-expect 3
   };
   void SetFounding(Founding founding) { founding_ = founding; }
   void Tell(std::vector<std::string> addresses) { join_ = std::move(addresses); }

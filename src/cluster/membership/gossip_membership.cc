@@ -126,6 +126,11 @@ std::vector<std::string> GossipMembership::JoinCandidates() const {
   return candidates_;
 }
 
+std::vector<std::string> GossipMembership::NewNodes() const {
+  base::MutexLock lock(mutex_);
+  return new_nodes_;
+}
+
 std::map<NodeId, GossipObservation> GossipMembership::Observe() const {
   base::MutexLock lock(mutex_);
   return observed_;
@@ -330,6 +335,7 @@ void GossipMembership::ObserveMembers() {
       candidates.push_back(std::move(other));
     }
   }
+  std::vector<std::string> new_nodes;
   std::map<NodeId, GossipObservation> observed;
   const auto& members = gossip_->serf().members();
   std::erase_if(since_, [&](const auto& entry) { return !members.contains(entry.first); });
@@ -338,6 +344,10 @@ void GossipMembership::ObserveMembers() {
     if (since.status != member.status) since = {member.status, now_ms};
     const MemberKind kind = KindOf(member);
     if (kind == MemberKind::kOtherCluster) NameStranger(member);
+    if (kind == MemberKind::kJoining && member.status == MemberStatus::kAlive &&
+        new_nodes.size() < kMaxCandidates) {
+      new_nodes.push_back(TagOf(member, kRpcAddressTag));
+    }
     if (kind != MemberKind::kBroker) continue;
     const std::string rpc_address = TagOf(member, kRpcAddressTag);
     if (name != options_.description.name && member.status == MemberStatus::kAlive &&
@@ -351,6 +361,7 @@ void GossipMembership::ObserveMembers() {
   }
   base::MutexLock lock(mutex_);
   candidates_ = std::move(candidates);
+  new_nodes_ = std::move(new_nodes);
   observed_ = std::move(observed);
 }
 

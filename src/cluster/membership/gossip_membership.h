@@ -109,6 +109,8 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
 
   // The current RPC addresses of nodes that may let this node in.
   std::vector<std::string> JoinCandidates() const;
+  // Those of the live nodes that belong to no cluster.
+  std::vector<std::string> NewNodes() const;
   // The gossip state of each node of the cluster.
   std::map<NodeId, GossipObservation> Observe() const;
 
@@ -183,6 +185,7 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
 
   mutable base::Mutex mutex_;
   std::vector<std::string> candidates_ CAIRN_GUARDED_BY(mutex_);
+  std::vector<std::string> new_nodes_ CAIRN_GUARDED_BY(mutex_);
   std::map<NodeId, GossipObservation> observed_ CAIRN_GUARDED_BY(mutex_);
 };
 

@@ -18,9 +18,9 @@ constexpr size_t kMaxHeard = 16;
 
 void Joiner::Start() {
   scope_.Post([this] {
-    if (dependencies_.found) {
-      Greet();
-      scope_.After(dependencies_.found_after_ns, [this] { Found(); });
+    if (dependencies_.found) Greet();
+    if (dependencies_.found_after_ns) {
+      scope_.After(*dependencies_.found_after_ns, [this] { Found(); });
     }
     AskNext();
   });

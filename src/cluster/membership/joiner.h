@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,13 +43,15 @@ class Joiner {
     absl::AnyInvocable<absl::Status()> found;
     // Called on the executor when a member of `cluster` was heard.
     absl::AnyInvocable<void(const base::Uuid& cluster)> heard;
-    int64_t found_after_ns = 0;
+    std::optional<int64_t> found_after_ns;  // nullopt: only when Found is called
   };
   explicit Joiner(Dependencies dependencies)
       : dependencies_(std::move(dependencies)), scope_(*dependencies_.executor) {}
 
   void Start();
   void Stop() { scope_.Stop(); }
+  // Founds a cluster, unless a member of one was heard.
+  void Found();
 
   // A member of a cluster has introduced itself. Any thread.
   void HeardMember(const base::Uuid& cluster, const std::string& address);
@@ -57,7 +60,6 @@ class Joiner {
   void Greet();
   void AskNext();
   void Pause();
-  void Found();
   void OnAnswer(const std::string& address, const absl::StatusOr<JoinResponse>& response);
 
   Dependencies dependencies_;

@@ -8,6 +8,8 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/membership/formation.h"
+#include "cluster/membership/gossip_membership.h"
 #include "cluster/membership/joiner.h"
 #include "cluster/peers/greeter.h"
 #include "cluster/peers/peer_calls.h"
@@ -36,10 +38,20 @@ Joining::Joining(NodeCore& core, Commands& commands, Standing& standing, Steps s
     for (const std::string& address : core_.addresses.Met()) met += address + "\n";
     respond(std::move(met));
   });
+  core.peers.Serve<calls::Form>([this](NodeId, FormRequest request, auto respond) {
+    core_.host->opener(kControllerGroup)
+        .Post([this, asked = std::move(request), answer = std::move(respond)]() mutable {
+          if (formation_ != nullptr) return answer(formation_->Answer(asked));
+          const auto& identity = core_.directory->identity();
+          answer(FormAnswer{.node = identity.node_uuid,
+                            .knows_cluster = identity.has_joined() || !identity.awaited.is_nil()});
+        });
+  });
 }
 
 void Joining::Stop() {
   if (joiner_ != nullptr) joiner_->Stop();
+  if (formation_ != nullptr) formation_->Stop();
 }
 
 consensus::PeerIdentity Joining::Identity() const {
@@ -67,9 +79,11 @@ absl::Status Joining::EnterCluster() {
   }
   CAIRN_RETURN_IF_ERROR(described);
   const base::Uuid awaited = core_.directory->identity().awaited;
-  const bool may_found =
-      awaited.is_nil() && (core_.options.bootstrap || core_.options.join_addresses.empty());
-  if (may_found && core_.options.found_after_ms == 0) {
+  const uint32_t expect = core_.options.bootstrap_expect;
+  const bool may_found = awaited.is_nil() && (expect > 0 || core_.options.bootstrap ||
+                                              core_.options.join_addresses.empty());
+  const bool founds_alone = may_found && expect <= 1;
+  if (founds_alone && core_.options.found_after_ms == 0) {
     CAIRN_RETURN_IF_ERROR(JoinFreshCluster());
     steps_.start_transport(Identity());
     return steps_.start_member(kFirstNode);
@@ -97,14 +111,40 @@ absl::Status Joining::EnterCluster() {
                 {{"cluster", awaited.ToString()},
                  {"hint", "with an empty --data-dir, the node may form a cluster of its own"}});
   }
-  if (may_found) {
+  if (may_found) with.found = [this] { return FoundCluster(); };
+  if (founds_alone) {
     founding_ = true;
-    with.found = [this] { return FoundCluster(); };
     with.found_after_ns = core_.options.found_after_ms * 1'000'000;
   }
   joiner_ = std::make_shared<Joiner>(std::move(with));
+  if (may_found && !founds_alone) AwaitExpectedNodes();
   joiner_->Start();
   return absl::OkStatus();
+}
+
+void Joining::AwaitExpectedNodes() {
+  const auto addresses = [this] {
+    std::vector<std::string> all = core_.JoinCandidates();
+    if (const auto& gossip = core_.dependencies.membership) {
+      for (std::string& address : gossip->NewNodes()) all.push_back(std::move(address));
+    }
+    return all;
+  };
+  formation_ = std::make_shared<Formation>(Formation::Dependencies{
+      .peers = &core_.peers,
+      .executor = &core_.host->opener(kControllerGroup),
+      .clock = core_.dependencies.clock,
+      .node = core_.directory->identity().node_uuid,
+      .address = core_.options.description.rpc_address,
+      .expect = core_.options.bootstrap_expect,
+      .listen_ns = core_.options.found_after_ms * 1'000'000,
+      .addresses = addresses,
+      .on_wait =
+          [this](const std::string& why) {
+            core_.Event(EventLevel::kInfo, "waiting to form a cluster", {{"why", why}});
+          },
+      .found = [this] { joiner_->Found(); }});
+  formation_->Start();
 }
 
 absl::Status Joining::JoinFreshCluster() {
@@ -128,6 +168,7 @@ absl::Status Joining::FoundCluster() {
 }
 
 void Joining::OnClusterHeard(const base::Uuid& cluster) {
+  if (formation_ != nullptr) formation_->Stop();
   const absl::Status kept = core_.directory->Await(cluster);
   if (kept.ok()) return;
   core_.Event(EventLevel::kWarn, "cannot keep in mind that there is a cluster to join",
@@ -135,6 +176,7 @@ void Joining::OnClusterHeard(const base::Uuid& cluster) {
 }
 
 absl::Status Joining::OnLetIn(const JoinResponse& response) {
+  if (formation_ != nullptr) formation_->Stop();
   absl::Status status = core_.directory->Join(response.cluster_id, response.node);
   if (status.ok()) status = steps_.start_member(NodeId());
   if (!status.ok()) {

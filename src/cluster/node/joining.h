@@ -13,6 +13,7 @@
 
 namespace cairn::cluster {
 
+class Formation;
 class Greeter;
 class Joiner;
 
@@ -40,6 +41,7 @@ class Joining {
   consensus::PeerIdentity Identity() const;
   absl::Status JoinFreshCluster();
   absl::Status FoundCluster();
+  void AwaitExpectedNodes();
   void OnClusterHeard(const base::Uuid& cluster);
   absl::Status OnLetIn(const JoinResponse& response);
   void OnSameDirectory(const consensus::PeerIdentity& other);
@@ -51,6 +53,7 @@ class Joining {
   const Steps steps_;
   std::atomic<bool> founding_{false};
   std::shared_ptr<Joiner> joiner_;
+  std::shared_ptr<Formation> formation_;  // null: the node waits for no other new nodes
   std::shared_ptr<Greeter> greeter_;
 };
 

@@ -38,6 +38,9 @@ struct NodeOptions {
   std::vector<std::string> join_addresses;  // empty: do not join
   // Found a cluster if no node at the join addresses belongs to one.
   bool bootstrap = false;
+  // Not 0: found one only together with so many new nodes, this one included. Overrides
+  // `bootstrap`.
+  uint32_t bootstrap_expect = 0;
   // How long a node listens for an existing cluster before it founds one. 0: no cluster can know
   // this address.
   int64_t found_after_ms = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/archive/reference_codec.h"
+#include "cluster/membership/formation_messages.h"
 #include "cluster/peers/peer_call.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/produce_codec.h"
@@ -98,6 +99,8 @@ using QuotaUsage = PeerCall<31, UsageReport, NoPayload, 5'000>;
 using ListEnds = PeerCall<32, NoPayload, ReplicaEnds, 5'000>;
 // An operator has accepted that these groups continue from these ends.
 using AcceptEnds = PeerCall<33, ReplicaEnds, NoPayload, 5'000>;
+// Between new nodes that wait to form a cluster.
+using Form = PeerCall<34, FormRequest, FormAnswer, 2'000, PeerCallers::kAnyone>;
 // Methods 40 to 42 are declared in transactions/transaction_calls.h.
 
 }  // namespace cairn::cluster::calls

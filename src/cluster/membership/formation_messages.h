@@ -1,0 +1,42 @@
+// The payloads of calls::Form.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/uuid.h"
+
+namespace cairn::cluster {
+
+struct FormRequest {
+  base::Uuid node;
+  std::string address;
+  bool wants_vote = false;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("node", self.node);
+    v("address", self.address);
+    v("wants_vote", self.wants_vote);
+  }
+};
+
+struct FormAnswer {
+  base::Uuid node;
+  bool knows_cluster = false;  // it belongs to one, or has met a member
+  uint32_t expect = 0;         // its bootstrap_expect
+  bool votes = false;
+  std::vector<std::string> addresses = {};  // of the other new nodes that it knows
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("node", self.node);
+    v("knows_cluster", self.knows_cluster);
+    v("expect", self.expect);
+    v("votes", self.votes);
+    v("addresses", self.addresses);
+  }
+};
+
+}  // namespace cairn::cluster
