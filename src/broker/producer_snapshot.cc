@@ -33,7 +33,7 @@ absl::Status ReadBatches(const log::Log& log, int64_t now_ms, LoadedProducers& l
         std::from_chars(text.data(), text.data() + text.size(), end);
       }
       if (Offset(end) <= from) return entries.status();
-      loaded.transactions.NoteDamage(from);
+      loaded.transactions.NoteDamage(from, Offset(end));
       from = Offset(end);
       continue;
     }

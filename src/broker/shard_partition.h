@@ -74,7 +74,8 @@ class ShardPartition final : public Partition,
   absl::StatusOr<FetchResult> ReadNow(Offset from, size_t max_bytes, ReadSource source,
                                       Isolation isolation);
   RecordWait AwaitRecords(Offset from, Isolation isolation, Ready ready);
-  // Unlike ends().last_stable, this may be before the start of the log.
+  // Unlike ends().last_stable, this may be before the start of the log, and stops at damage that
+  // may hide a marker.
   Offset decided_end() const;
   // Has the aborted transactions before the decided_end() of an earlier call. Call it before
   // reading the log.
@@ -176,6 +177,10 @@ class ShardPartition final : public Partition,
   // committed before the answer.
   std::optional<Offset> PrepareMarker(log::Batch& request, Offset next) const;
   void PublishTransactions();
+  // Where committed reads end.
+  Offset stable_end() const;
+  // Call it before aborted(): an uncertain transaction may become an aborted one.
+  std::vector<OpenTransaction> uncertain() const;
   void TraceWait(const base::TraceContext& trace, int64_t start_ns) const;
   void Fail(Offset from, const absl::Status& error);
   void Answer();
@@ -190,6 +195,7 @@ class ShardPartition final : public Partition,
   std::atomic<uint64_t> high_watermark_{0};
   // These change before high_watermark_.
   std::atomic<uint64_t> unstable_from_{UINT64_MAX};
+  std::atomic<uint64_t> damaged_from_{UINT64_MAX};
   std::atomic<uint64_t> readable_end_{UINT64_MAX};
   std::atomic<bool> has_transactions_{false};
   std::atomic<uint64_t> deleted_before_{0};
@@ -203,6 +209,7 @@ class ShardPartition final : public Partition,
   TopicSettings settings_ CAIRN_GUARDED_BY(mutex_);
   absl::Status closed_ CAIRN_GUARDED_BY(mutex_);  // why new work is refused; OK while open
   log::SharedAborted aborted_ CAIRN_GUARDED_BY(mutex_);
+  std::vector<OpenTransaction> uncertain_ CAIRN_GUARDED_BY(mutex_);
   std::optional<OpenTransaction> oldest_transaction_ CAIRN_GUARDED_BY(mutex_);
 
   base::Mutex arrived_mutex_;

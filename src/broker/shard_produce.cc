@@ -255,7 +255,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
   if (waves_.size() < kWavesUnderWay && !gathered_.empty()) PlaceSoon();
   Answer();
   readers_.Wake(high_watermark);
-  committed_readers_.Wake(decided_end());
+  committed_readers_.Wake(stable_end());
   MaybeSnapshotProducers(bytes_since_snapshot_ >= kSnapshotIntervalBytes);
 }
 

@@ -20,6 +20,26 @@ constexpr env::Polling kEndPolling{.interval_ns = 20'000'000, .timeout_ns = 2'00
 // leader.
 constexpr int64_t kLeaderlessReadNs = 4'000'000'000;
 
+// Ends `entries` before the first batch of an uncertain transaction. Errors: DATA_LOSS if that
+// leaves none.
+absl::Status StopAtUncertain(const std::vector<OpenTransaction>& uncertain,
+                             const std::string& directory, std::vector<log::Entry>& entries) {
+  for (const OpenTransaction& one : uncertain) {
+    const auto batch = std::ranges::find_if(entries, [&](const log::Entry& entry) {
+      return entry.header.producer_id == one.producer && entry.header.base_offset >= one.first &&
+             entry.header.base_offset < one.end;
+    });
+    if (batch == entries.begin() && batch != entries.end()) {
+      return log::DamageError({.file = directory,
+                               .first_offset = batch->header.base_offset,
+                               .end_offset = batch->header.end_offset(),
+                               .what = "later damage hides whether this transaction committed"});
+    }
+    entries.erase(batch, entries.end());
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 FetchResult ShardPartition::Bounds(Isolation isolation) const {
@@ -27,7 +47,7 @@ FetchResult ShardPartition::Bounds(Isolation isolation) const {
   bounds.log_start = log_start();
   // The high watermark may lag behind the log's start: the disk has just reset the log and
   // OnCommitted is still to come, or this replica lacks deleted records, which are committed.
-  const Offset end = isolation == Isolation::kCommitted ? decided_end() : high_watermark();
+  const Offset end = isolation == Isolation::kCommitted ? stable_end() : high_watermark();
   bounds.high_watermark = std::max(end, bounds.log_start);
   return bounds;
 }
@@ -52,6 +72,7 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
     return OffsetOutOfRange(from);
   }
   if (from >= result.high_watermark) return result;
+  const std::vector<OpenTransaction> undecided = uncertain();
   const log::SharedAborted hidden = isolation == Isolation::kCommitted ? aborted() : nullptr;
   if (source == ReadSource::kMemory) {
     auto entries = log->ReadCached(from, result.high_watermark, max_bytes);
@@ -65,7 +86,10 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
     if (!entries.ok()) return entries.status();
     result.entries = *std::move(entries);
   }
-  if (isolation == Isolation::kCommitted) log::HideAborted(result.entries, hidden);
+  if (isolation == Isolation::kCommitted) {
+    CAIRN_RETURN_IF_ERROR(StopAtUncertain(undecided, log->options().directory, result.entries));
+    log::HideAborted(result.entries, hidden);
+  }
   if (result.entries.empty()) result.from = result.high_watermark;
   // Load this after the read, because a pass may have begun meanwhile.
   if (may_lack_records_.load(std::memory_order_relaxed)) {
@@ -88,7 +112,7 @@ RecordWait ShardPartition::AwaitRecords(Offset from, Isolation isolation, Ready 
   dependencies_.loop->Post([self = shared_from_this(), from, id,
                             committed = isolation == Isolation::kCommitted,
                             ready = std::move(ready)]() mutable {
-    const Offset end = committed ? self->decided_end() : self->high_watermark();
+    const Offset end = committed ? self->stable_end() : self->high_watermark();
     if (absl::Status status = self->CheckOpen(); !status.ok()) {
       ready(std::move(status));
     } else if (end > from || from < self->log_start()) {

@@ -48,20 +48,33 @@ void ShardPartition::PublishTransactions() {
   {
     const base::MutexLock lock(mutex_);
     aborted_ = transactions_.aborted();
+    uncertain_ = transactions_.uncertain();
     oldest_transaction_ = transactions_.oldest();
   }
   has_transactions_.store(transactions_.used());
+  damaged_from_.store(transactions_.damaged_from().value_or(Offset(UINT64_MAX)).value());
   unstable_from_.store(transactions_.unstable_from().value_or(Offset(UINT64_MAX)).value());
 }
 
+std::vector<OpenTransaction> ShardPartition::uncertain() const {
+  if (damaged_from_.load() == UINT64_MAX) return {};
+  const base::MutexLock lock(mutex_);
+  return uncertain_;
+}
+
 Offset ShardPartition::decided_end() const {
+  const Offset stable = stable_end();
+  return std::min(stable, Offset(damaged_from_.load()));
+}
+
+Offset ShardPartition::stable_end() const {
   const Offset committed = high_watermark();  // first, because it changes last
   return std::min(committed, Offset(unstable_from_.load()));
 }
 
 LogEnds ShardPartition::ends() const {
   const Offset start = log_start();
-  const Offset stable = std::max(decided_end(), start);
+  const Offset stable = std::max(stable_end(), start);
   return {.high_watermark = std::max(high_watermark(), stable),
           .last_stable = stable,
           .readable = std::clamp(Offset(readable_end_.load()), start, stable)};

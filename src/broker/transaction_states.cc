@@ -94,10 +94,10 @@ void TransactionStates::Note(const log::Entry& batch, int64_t now_ms) {
     open->end = header.end_offset();
   } else if (const auto marker = log::ReadMarker(batch); marker.ok()) {
     next.commits = marker->commit;
-    if (!marker->commit) next.aborts_from = marker->first_offset;
+    next.ends_from = marker->first_offset;
     next.after = {.last = LastMarker{marker->number, header.base_offset}};
   } else {
-    return NoteDamage(header.base_offset);
+    return NoteDamage(header.base_offset, header.end_offset());
   }
   newest_pending_[header.producer_id] = header.base_offset;
   pending_.insert_or_assign(pending_.end(), header.base_offset, next);
@@ -111,14 +111,21 @@ void TransactionStates::Truncate(Offset from) {
   for (const auto& [offset, pending] : pending_) newest_pending_[pending.producer] = offset;
 }
 
-void TransactionStates::NoteDamage(Offset offset) {
-  if (damage_) return;
-  const auto include = [&](int64_t producer) {
-    if (const auto open = Appended(producer).open) offset = std::min(offset, open->first);
+void TransactionStates::NoteDamage(Offset first, Offset end) {
+  const auto give_up = [&](std::optional<OpenTransaction>& open) {
+    if (!open) return;
+    first = std::min(first, open->first);
+    uncertain_.push_back(*std::exchange(open, std::nullopt));
   };
-  for (const auto& [first, producer] : open_) include(producer);
-  for (const auto& [at, pending] : pending_) include(pending.producer);
-  damage_ = offset;
+  for (const OpenTransaction& one : open()) {
+    if (newest_pending_.contains(one.producer)) continue;
+    Producer producer = producers_.at(one.producer);
+    give_up(producer.open);
+    Store(one.producer, producer);
+  }
+  for (const auto& [producer, newest] : newest_pending_) give_up(pending_.at(newest).after.open);
+  damage_ = std::min(first, damage_.value_or(first));
+  damage_end_ = end;
 }
 
 bool TransactionStates::Commit(const log::EntryHeader& batch) {
@@ -135,12 +142,16 @@ bool TransactionStates::Commit(const log::EntryHeader& batch) {
   }
   const std::optional<OpenTransaction> before = producers_[pending.producer].open;
   if (pending.commits && before) readable_end_ = std::max(readable_end_, before->end);
-  if (pending.aborts_from) {
+  std::erase_if(uncertain_, [&](const OpenTransaction& one) {
+    return one.producer == pending.producer && pending.ends_from &&
+           *pending.ends_from <= one.first && one.first < batch.base_offset;
+  });
+  if (pending.ends_from && !pending.commits) {
     if (aborted_ == nullptr) aborted_ = std::make_shared<log::AbortedTransactions>();
-    aborted_->Add({pending.producer, *pending.aborts_from, batch.base_offset});
+    aborted_->Add({pending.producer, *pending.ends_from, batch.base_offset});
   }
   Store(pending.producer, pending.after);
-  return batch.is_marker() || !before;
+  return !pending.after.open || !before;
 }
 
 void TransactionStates::Store(int64_t id, const Producer& producer) {
@@ -165,9 +176,7 @@ bool TransactionStates::DropAbortedBefore(Offset offset) {
 }
 
 std::optional<Offset> TransactionStates::unstable_from() const {
-  std::optional<Offset> from = complete() ? std::nullopt : damage_;
-  if (!open_.empty()) from = std::min(open_.begin()->first, from.value_or(Offset(UINT64_MAX)));
-  return from;
+  return open_.empty() ? std::nullopt : std::optional(open_.begin()->first);
 }
 
 std::optional<OpenTransaction> TransactionStates::oldest() const {

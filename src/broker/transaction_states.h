@@ -7,6 +7,7 @@
 // Thread-compatible.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -60,8 +61,8 @@ class TransactionStates {
   void Note(const log::Entry& batch, int64_t now_ms);
   // The entries from `from` on were removed before they were committed.
   void Truncate(Offset from);
-  // The log cannot be read at `offset`. Transactions that are open there may have ended in any way.
-  void NoteDamage(Offset offset);
+  // The log cannot be read in [first, end). Transactions that are open there become uncertain.
+  void NoteDamage(Offset first, Offset end);
 
   // ---- committed entries ----
 
@@ -77,13 +78,18 @@ class TransactionStates {
   bool complete() const { return !damage_ || (!used_ && pending_.empty()); }
   // Readers of committed records stop here; nullopt: at the high watermark.
   std::optional<Offset> unstable_from() const;
+  // Compaction and the archive also stop here, because they make outcomes permanent.
+  std::optional<Offset> damaged_from() const { return complete() ? std::nullopt : damage_; }
+  // Their markers may be lost, so their batches can be neither shown nor skipped. A later marker
+  // that names their first offset decides them.
+  const std::vector<OpenTransaction>& uncertain() const { return uncertain_; }
   std::optional<OpenTransaction> oldest() const;
   std::vector<OpenTransaction> open() const;
   log::SharedAborted aborted() const { return aborted_; }
   std::vector<Offset> last_markers() const;  // sorted
   // The offset after the last record that is neither a marker nor in an open or aborted
-  // transaction.
-  Offset readable_end() const { return readable_end_; }
+  // transaction. Damaged offsets count as records.
+  Offset readable_end() const { return std::max(readable_end_, damage_end_); }
   void SetReadableEnd(Offset end) { readable_end_ = end; }
 
   // Errors of Decode: DATA_LOSS.
@@ -96,7 +102,7 @@ class TransactionStates {
     int64_t producer = 0;
     Producer after;
     bool commits = false;
-    std::optional<Offset> aborts_from = {};
+    std::optional<Offset> ends_from = {};  // of a marker: the first offset of its transaction
   };
 
   void Store(int64_t id, const Producer& producer);
@@ -109,6 +115,8 @@ class TransactionStates {
   std::shared_ptr<log::AbortedTransactions> aborted_;  // shared with readers; null: none
   Offset readable_end_;
   std::optional<Offset> damage_;  // or the start of a transaction that was open there
+  Offset damage_end_;
+  std::vector<OpenTransaction> uncertain_;
 
   std::map<Offset, Pending> pending_;
   absl::flat_hash_map<int64_t, Offset> newest_pending_;  // by producer

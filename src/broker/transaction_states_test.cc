@@ -75,13 +75,27 @@ TEST_F(TransactionStatesTest, AMarkerCountsForReadersOnlyOnceItIsCommitted) {
   EXPECT_TRUE(Admits(1, 1));
 }
 
-TEST_F(TransactionStatesTest, DamageStopsReadsAtTheTransactionsThatWereOpen) {
+TEST_F(TransactionStatesTest, DamageMakesOpenTransactionsUncertainAndHoldsNoLaterOnes) {
   Append(log::kNoProducerId, 0);
   Append(1);
-  states_.NoteDamage(Offset(next_++));
+  states_.NoteDamage(Offset(2), Offset(++next_));
+  Append(1);
   Mark(1, true, 2);
   EXPECT_FALSE(states_.complete());
-  EXPECT_EQ(states_.unstable_from(), Offset(1));
+  EXPECT_EQ(states_.damaged_from(), Offset(1));
+  EXPECT_EQ(states_.unstable_from(), std::nullopt);
+  ASSERT_EQ(states_.uncertain().size(), 1U);
+  EXPECT_EQ(states_.uncertain()[0].first, Offset(1));
+}
+
+TEST_F(TransactionStatesTest, AMarkerAfterTheDamageDecidesItsTransaction) {
+  const log::EntryHeader batch = Append(1);
+  states_.NoteDamage(Offset(1), Offset(++next_));
+  Append(
+      1, log::kTransactionalAttribute | log::kMarkerAttribute,
+      log::MakeMarkerBatch({.commit = false, .number = 1, .first_offset = Offset(0)}, 0).records);
+  EXPECT_TRUE(states_.uncertain().empty());
+  EXPECT_TRUE(log::IsAborted(batch, states_.aborted()));
 }
 
 TEST_F(TransactionStatesTest, ASnapshotKeepsEverythingAndATruncatedOneIsRejected) {
