@@ -189,6 +189,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     response_ = {};
     bytes_ = 0;
     failed_ = false;
+    has_backlog_ = false;
     bool complete = true;
     size_t place = 0;
     for (const FetchRequest::Topic& topic : request_.topics) {
@@ -223,6 +224,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (part.target.read_replica != NodeId()) out.read_replica = part.target.read_replica.value();
     // The first batch comes whatever its size, or a small limit would stop a consumer for ever.
     if ((bytes_ > 0 && room == 0) || out.read_replica >= 0) {
+      has_backlog_ |= asked.offset < static_cast<int64_t>(part.seen.value());
       SetStableWithoutBatch(asked.offset, out);
       return true;
     }
@@ -258,6 +260,9 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     const bool no_room =
         bytes_ > 0 && !fetched->entries.empty() &&
         kafka::kBatchHeaderBytes + fetched->entries.front().header.body_bytes > room;
+    has_backlog_ |=
+        no_room || (!fetched->entries.empty() &&
+                    fetched->entries.back().header.end_offset() < fetched->high_watermark);
     if (fetched->entries.empty() || no_room) {
       SetStableWithoutBatch(asked.offset, out);
       return true;
@@ -317,7 +322,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (done_) return;
     if (call_->abandoned()) return End();
     const int64_t now_ns = services_.clock.MonotonicNs();
-    if (failed_ || hurry_ || now_ns >= deadline_ns_ ||
+    if (failed_ || has_backlog_ || hurry_ || now_ns >= deadline_ns_ ||
         bytes_ >= static_cast<size_t>(std::max(request_.min_bytes, 0))) {
       return Finish();
     }
@@ -387,10 +392,11 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   std::vector<Part> parts_;                  // in the order of the request
   int64_t deadline_ns_ = 0;
   FetchResponse response_;
-  size_t bytes_ = 0;         // of the records in response_
-  bool failed_ = false;      // a partition in response_ has an error, or is to be read elsewhere
-  bool hurry_ = false;       // no more waiting
-  bool collecting_ = false;  // a worker runs Collect, or ConfirmLeads waits
+  size_t bytes_ = 0;          // of the records in response_
+  bool failed_ = false;       // a partition in response_ has an error, or is to be read elsewhere
+  bool has_backlog_ = false;  // records did not fit, so waiting for min_bytes only delays them
+  bool hurry_ = false;        // no more waiting
+  bool collecting_ = false;   // a worker runs Collect, or ConfirmLeads waits
   bool done_ = false;
   env::Executor::TimerId timer_ = 0;
 };

@@ -68,6 +68,23 @@ TEST_F(KafkaServerTest, VersionsFromTheFutureGetTheListInItsOldestForm) {
   }
 }
 
+TEST_F(KafkaServerTest, AFetchServesPartitionsInTheOrderOfTheClient) {
+  CreateTopic("big", 2);
+  CreateTopic("small");
+  TestClient client(address_);
+  const std::string batch = BatchOf({std::string(1'000, 'x')});
+  for (const char* topic : {"big", "small"})
+    client.Call<kafka::ProduceResponse>(ProduceOf(topic, batch), 7);
+  kafka::FetchRequest request = FetchOf("big", 0);
+  request.max_bytes = 1'500;
+  request.topics[0].partitions[0].partition = 1;
+  for (const char* topic : {"small", "big"}) request.topics.push_back(FetchOf(topic, 0).topics[0]);
+  const auto answer = client.Call<kafka::FetchResponse>(request, 11);
+  ASSERT_EQ((*answer)->topics.size(), 3u);
+  EXPECT_EQ((*answer)->topics[1].partitions[0].records->received.size(), batch.size());
+  EXPECT_EQ((*answer)->topics[2].partitions[0].records->received.size(), 0u);
+}
+
 TEST_F(KafkaServerTest, TellsOfNodesAndTopics) {
   CreateTopic("orders", 3);
   TestClient client(address_);
