@@ -35,7 +35,7 @@ absl::Status UnknownKey(const std::string& name, const YAML::Mark& mark, std::st
 }
 
 absl::StatusOr<std::string> ValueText(const YAML::Node& value, std::string_view file,
-                                      std::string_view key) {
+                                      std::string_view key, char separator) {
   if (value.IsNull()) return std::string();
   if (value.IsScalar()) return value.Scalar();
   if (value.IsSequence()) {
@@ -43,7 +43,7 @@ absl::StatusOr<std::string> ValueText(const YAML::Node& value, std::string_view 
     for (const YAML::Node& element : value) {
       if (!element.IsScalar())
         return At(file, element.Mark(), base::StrCat(key, " requires a list of strings"));
-      if (!joined.empty()) joined += ',';
+      if (!joined.empty()) joined += separator;
       joined += element.Scalar();
     }
     return joined;
@@ -63,7 +63,7 @@ absl::Status ApplyDocument(ServerConfig& config, const YAML::Node& document, std
     if (key == nullptr) return UnknownKey(entry.first.Scalar(), mark, file);
     if (!seen.insert(key->name).second)
       return At(file, mark, base::StrCat(key->name, " is set twice"));
-    const auto text = ValueText(entry.second, file, key->name);
+    const auto text = ValueText(entry.second, file, key->name, key->list_separator);
     if (!text.ok()) return text.status();
     if (absl::Status set = key->Set(config, *text); !set.ok()) {
       return At(file, mark, base::StrCat(key->name, ": ", base::StdView(set.message())));

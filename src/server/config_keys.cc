@@ -13,6 +13,7 @@
 #include "gossip/wire/keyring.h"
 #include "otel/options.h"
 #include "server/server_config.h"
+#include "server/super_user_list.h"
 
 namespace cairn::server {
 namespace {
@@ -96,6 +97,11 @@ absl::Status SetList(ServerConfig& config, std::string_view text) {
 template <auto kMember>
 std::string ShowList(const ServerConfig& config) {
   return absl::StrJoin(config.*kMember, ",");
+}
+
+absl::Status SetSuperUsers(ServerConfig& config, std::string_view text) {
+  CAIRN_ASSIGN_OR_RETURN(config.super_users, ParseSuperUsers(text));
+  return absl::OkStatus();
 }
 
 // The same for a text of server_tls, peer_tls or archive.
@@ -315,8 +321,9 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "acl` or Kafka tools",
      SetBool<&C::acl_rules>, ShowBool<&C::acl_rules>},
     {"super_users", "NAME,...",
-     "Users, or Group:NAME, that ACL rules and connection quotas do not apply to",
-     SetList<&C::super_users>, ShowList<&C::super_users>},
+     "Users, or Group:NAME, that ACL rules and connection quotas do not apply to. Separate "
+     "distinguished names with semicolons",
+     SetSuperUsers, [](const C& config) { return ShowSuperUsers(config.super_users); }, '\n'},
     {"acl_model_file", "FILE",
      "Casbin access control model. Requires --acl-policy-file (default: all operations are "
      "allowed)",

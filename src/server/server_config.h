@@ -117,6 +117,7 @@ struct ConfigKey {
   absl::Status (*set)(ServerConfig& config, std::string_view text);
   // The value as text that `set` would take. Secret keys in URLs are left out.
   std::string (*show)(const ServerConfig& config);
+  char list_separator = ',';  // joins the elements of a YAML list for `set`
 
   bool is_switch() const { return value_name.empty(); }
   bool is_path() const { return value_name == "DIR" || value_name == "FILE"; }

@@ -168,6 +168,28 @@ TEST(ServerConfigTest, ReadsListsNestedDefaultsAndSwitches) {
   EXPECT_EQ(config.log_level, monitoring::LogLevels(monitoring::LogLevel::kDebug));
 }
 
+TEST(ServerConfigTest, KeepsTheDistinguishedNameOfASuperUserWhole) {
+  const std::vector<std::pair<std::string, std::vector<std::string>>> cases = {
+      {"admin, ops ,,Group:sre", {"admin", "ops", "Group:sre"}},
+      {"[admin, 'a,b', 'YQ==,Yg==']", {"admin", "a", "b", "YQ==", "Yg=="}},
+      {"['User:CN=ops,OU=Platform', CN=a, CN=b]", {"User:CN=ops,OU=Platform", "CN=a", "CN=b"}},
+      {"admin,CN=ops, O=Example,bob", {"admin", "CN=ops,O=Example", "bob"}},
+      {"User:CN=a,O=b; User:c;", {"User:CN=a,O=b", "User:c"}},
+      {R"(CN=ops,O=Example\, Inc.,C=US)", {R"(CN=ops,O=Example\, Inc.,C=US)"}},
+      {"Group:CN=Admins,CN=Users,DC=example", {"Group:CN=Admins,CN=Users,DC=example"}},
+      {"[]", {}}};
+  const ConfigKey& key = *FindConfigKey("super_users");
+  ServerConfig config;
+  for (const auto& [text, names] : cases) {
+    ASSERT_EQ(ApplyConfigText(config, "super_users: " + text, "f"), absl::OkStatus());
+    EXPECT_EQ(config.super_users, names) << text;
+    ASSERT_EQ(key.Set(config, key.show(config)), absl::OkStatus());
+    EXPECT_EQ(config.super_users, names) << text;
+  }
+  EXPECT_THAT(Message(ApplyConfigText(config, "super_users: [CN=ops,OU=Platform]", "f")),
+              HasSubstr("in quotes"));
+}
+
 TEST(ServerConfigTest, NamesLineAndNearestKeyOfAWrongKey) {
   ServerConfig config;
   const absl::Status status =
