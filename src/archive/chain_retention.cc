@@ -213,9 +213,13 @@ void ChainRetention::LookAtOrigin(const Oldest& link) {
         if (first && *first < link.summary.end.offset) {
           return self->TakeOldest(listed->front(), false);
         }
-        // Nothing is left behind the link, which makes it a gap.
-        link.summary.origin.clear();
-        self->Take(std::move(link));
+        // The link is a gap only if retention has removed its objects. Missing ones may come back.
+        FindStart(*self->dependencies_.store, link.summary.origin,
+                  [self, link](const absl::StatusOr<std::optional<Offset>>& start) mutable {
+                    if (!start.ok()) return self->Finish(start.status());
+                    if (*start >= link.summary.end.offset) link.summary.origin.clear();
+                    self->Take(std::move(link));
+                  });
       });
 }
 

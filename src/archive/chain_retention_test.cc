@@ -254,6 +254,15 @@ TEST_F(HeirTest, ALinkThatExpiresJustAfterTheInheritanceLeavesNoOrphans) {
   EXPECT_EQ(Names(chain.folder).size(), 1u);
 }
 
+TEST_F(HeirTest, ALinkStaysWhileItsObjectsAreMissing) {
+  const Restored chain = Restore(base::Uuid::FromRandom(1, 1));
+  Inherit();
+  for (const std::string& name : Names(folder_)) store_.Delete(name, [](const auto&) {});
+  Retain(chain, {.bytes = 1 << 30}, 700);
+  EXPECT_EQ(Names(folder_).size(), 0u);
+  EXPECT_EQ(Names(chain.folder).size(), 2u);
+}
+
 TEST_F(HeirTest, LinksInACircleAreNotFollowedForEver) {
   const std::string folder =
       ChainFolder(heir_, RestoredDirectory("circle", base::Uuid::FromRandom(3, 3)), PartitionId(0));

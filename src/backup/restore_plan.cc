@@ -66,7 +66,7 @@ absl::StatusOr<archive::TopicList> ReadTopicList(env::ObjectStore& store,
   if (stored.number > 0) return std::move(stored.list);
   return absl::NotFoundError(
       base::StrCat("the topic list of cluster ", cluster.ToString(),
-                   " is missing; it is written first, so nothing was stored"));
+                   " is missing: nothing was stored yet, or the list was lost"));
 }
 
 namespace {

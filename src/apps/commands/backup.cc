@@ -114,8 +114,26 @@ absl::StatusOr<bool> Claim(env::ObjectStore& store, const base::Uuid& cluster,
   return true;
 }
 
+// A listing omits the topics that the user may not describe. Adds those of `list` to `now`, because
+// a restore leaves out a topic that is marked as deleted.
+absl::Status KeepUnlisted(Admin& admin, const archive::TopicList& list,
+                          std::vector<archive::ArchivedTopic>& now) {
+  std::set<std::string> listed;
+  for (const archive::ArchivedTopic& topic : now) listed.insert(topic.name);
+  for (const archive::ArchivedTopic& topic : list.topics) {
+    if (topic.deleted_ms || listed.contains(topic.name)) continue;
+    const absl::Status described = admin.DescribeTopic(topic.name).status();
+    if (absl::IsNotFound(described)) continue;
+    if (!absl::IsPermissionDenied(described)) CAIRN_RETURN_IF_ERROR(described);
+    std::cerr << "warning: the topic " << Printable(topic.name)
+              << " is not listed for this user; its backup is not updated\n";
+    now.push_back(topic);
+  }
+  return absl::OkStatus();
+}
+
 // Brings the backup's list of topics up to date.
-absl::StatusOr<archive::TopicList> UpdateTopicList(env::ObjectStore& store,
+absl::StatusOr<archive::TopicList> UpdateTopicList(Admin& admin, env::ObjectStore& store,
                                                    const base::Uuid& cluster,
                                                    const std::vector<TopicInfo>& topics,
                                                    archive::TopicList::Given given) {
@@ -131,6 +149,8 @@ absl::StatusOr<archive::TopicList> UpdateTopicList(env::ObjectStore& store,
       CAIRN_ASSIGN_OR_RETURN(archive::ArchivedTopic archived, ToArchived(topic));
       now.push_back(std::move(archived));
     }
+    if (given == archive::TopicList::Given::kAll)
+      CAIRN_RETURN_IF_ERROR(KeepUnlisted(admin, before, now));
     stored.list.Update(std::move(now), given, now_ms);
     if (stored.list == before) return before;
     ++stored.number;
@@ -277,7 +297,7 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
     CAIRN_ASSIGN_OR_RETURN(result.is_new, Claim(store, cluster, flags));
     CAIRN_ASSIGN_OR_RETURN(
         const archive::TopicList list,
-        UpdateTopicList(store, cluster, *topics,
+        UpdateTopicList(admin, store, cluster, *topics,
                         flags.topics.empty() ? archive::TopicList::Given::kAll
                                              : archive::TopicList::Given::kSome));
     result.partitions = RowsOf(list, cluster, *topics);

@@ -75,6 +75,14 @@ void TopicListWriter::Write(std::shared_ptr<const MetadataView> view) {
   ++next.number;
   std::vector<archive::ArchivedTopic> topics;
   for (const auto& [number, topic] : view->metadata.topics) topics.push_back(ToArchived(topic));
+  // Metadata that was recovered from an older state has never had some topics, and the archive is
+  // their last copy. Only a number that was given out and is now unused proves a deletion.
+  for (const archive::ArchivedTopic& listed : next.list.topics) {
+    const TopicNumber number(listed.number);
+    const Topic* const holder = view->metadata.FindTopic(number);
+    if (holder != nullptr ? holder->id != listed.id : number >= view->metadata.next_topic)
+      topics.push_back(listed);
+  }
   const int64_t now_ms = dependencies_.clock->WallMs();
   next.list.Update(std::move(topics), archive::TopicList::Given::kAll, now_ms);
   if (next.list == last_->list) {

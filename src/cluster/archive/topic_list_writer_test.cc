@@ -23,6 +23,7 @@ class TopicListWriterTest : public testing::Test {
                                                     .name = name,
                                                     .id = base::Uuid::FromRandom(number, 1),
                                                     .partitions = {{}, {}}});
+    next->metadata.next_topic = TopicNumber(number + 1);
     view_ = std::move(next);
   }
   void LookFor(int seconds) {
@@ -100,8 +101,18 @@ TEST_F(TopicListWriterTest, GoesOnBehindWhatAnotherControllerWrote) {
   AddTopic("logs");
   LookFor(120);
   EXPECT_EQ(Stored().number, 3);
-  EXPECT_TRUE(Stored().list.Find("lost")->deleted_ms.has_value());
+  EXPECT_FALSE(Stored().list.Find("lost")->deleted_ms.has_value()) << "nobody has deleted it";
   EXPECT_NE(Stored().list.Find("logs"), nullptr);
+}
+
+TEST_F(TopicListWriterTest, ATopicThatOlderMetadataLacksIsNotDeleted) {
+  AddTopic("orders");
+  const auto older = view_;
+  AddTopic("logs");
+  LookFor(1);
+  view_ = older;
+  LookFor(120);
+  EXPECT_FALSE(Stored().list.Find("logs")->deleted_ms.has_value());
 }
 
 TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
