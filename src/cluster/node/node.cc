@@ -194,6 +194,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
   CAIRN_RETURN_IF_ERROR(standing_.Load());
   CAIRN_ASSIGN_OR_RETURN(core_.clock_watch, clock_desk_.MakeWatch());
   core_.self = identity.node.value();
+  core_.member_since_ms = core_.NowMs();
   core_.arranger = std::make_shared<Arranger>(
       Arranger::Dependencies{
           .loop = &core_.loop(),

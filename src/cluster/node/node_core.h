@@ -156,6 +156,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::vector<GroupId> held;  // the replicas that were on the disk at the start
 
   // ---- of a member ----
+  int64_t member_since_ms = 0;
   std::vector<NodeId> others_at_start;  // by the controller's log, committed or not
   std::set<NodeId> lost;                // StableStore::LostNodes
   std::shared_ptr<Arranger> arranger;
