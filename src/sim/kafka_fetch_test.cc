@@ -31,10 +31,10 @@ class KafkaFetchTest : public SimClusterTest {
   }
 
   // Without a leader epoch, like older clients and those of a gateway.
-  kafka::ErrorCode FetchError(const Machine& asked, int64_t offset) {
+  kafka::ErrorCode FetchError(const Machine& asked, int64_t offset,
+                              kafka::FetchRequest request = {}) {
     const auto connection = std::make_shared<KafkaConnection>(world_, "client");
     connection->Open(*client_network_, asked.address());
-    kafka::FetchRequest request;
     request.topics.push_back({.name = "t", .partitions = {{.offset = offset, .max_bytes = 1000}}});
     std::optional<int16_t> error;
     connection->Send<kafka::FetchResponse>(request, 11,
@@ -69,6 +69,19 @@ TEST_F(KafkaFetchTest, AFailedReadIsAStorageError) {
   Machine& leader = *FindLeader();
   leader.SetReadErrors(1'000);
   EXPECT_EQ(FetchError(leader, 0), kafka::ErrorCode::kStorageError);
+}
+
+TEST_F(KafkaFetchTest, MinBytesDelaysTheEndOfALogButNoBacklog) {
+  const kafka::FetchRequest request{.max_wait_ms = 10'000, .min_bytes = 1 << 20};
+  const auto last =
+      static_cast<int64_t>(
+          FindLeader()->node().host().Find(group_)->partition->high_watermark().value()) -
+      1;
+  for (const int64_t offset : {int64_t{0}, last}) {
+    const int64_t began_ns = world_.clock.MonotonicNs();
+    EXPECT_EQ(FetchError(*FindLeader(), offset, request), kafka::ErrorCode::kNone);
+    EXPECT_EQ(world_.clock.MonotonicNs() - began_ns > 5 * kSecond, offset == last);
+  }
 }
 
 }  // namespace

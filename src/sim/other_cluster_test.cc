@@ -44,5 +44,22 @@ TEST_F(OtherClusterTest, ANodeOfAnEmptyClusterJoinsTheOther) {
   EXPECT_EQ(cluster_.Metadata()->metadata.nodes.size(), 4u);
 }
 
+TEST_F(OtherClusterTest, MembersDoNotGiveWayToTheClusterOfANewDisk) {
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).Crash(false);
+  Machine& first = cluster_.machine(0);
+  first.Wipe();
+  first.SetFounding(Machine::Founding::kBootstrap);
+  first.Boot();
+  ASSERT_TRUE(RunUntil([&] { return first.node().PartitionCountOf("default") > 0; }));
+  first.node().CreateTopic("orders", 1, 0, {}, [](const auto&) {});
+  ASSERT_TRUE(RunUntil([&] { return first.node().PartitionCountOf("orders") > 0; }));
+  for (const size_t i : {1U, 2U}) {
+    cluster_.machine(i).Boot();
+    world_.fabric.RunFor(90 * kSecond);
+    ASSERT_EQ(cluster_.machine(i).ended(), std::nullopt);
+  }
+  EXPECT_TRUE(Says(1, "said:")) << WhatIsSaidBy(1);
+}
+
 }  // namespace
 }  // namespace cairn::sim
