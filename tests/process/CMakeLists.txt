@@ -44,6 +44,7 @@ cairn_process_test(logging_test "process" 120)
 cairn_process_test(operator_test "process;cluster" 120)
 cairn_process_test(power_cut_test "process;cluster" 300)
 cairn_process_test(prometheus_test "process" 120)
+cairn_process_test(recovery_test "process;cluster" 300)
 cairn_process_test(restore_test "process;cluster" 300)
 target_compile_definitions(prometheus_test PRIVATE OPS_DIRECTORY="${PROJECT_SOURCE_DIR}/docs/ops")
 cairn_process_test(secure_cluster_test "process;cluster" 300)
@@ -57,5 +58,10 @@ target_link_libraries(cluster_bench PRIVATE cairn_process)
 
 cairn_script_test(process/daily-commands-in-a-terminal-and-in-scripts
   COMMAND tests/process/daily_commands_test $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 300)
+foreach(scenario crashed stopped cluster)
+  cairn_script_test(process/lost-files-${scenario}
+    COMMAND tests/process/lost_files_test $<TARGET_FILE:cairn> ${scenario} LABELS process cluster slow TIMEOUT 1200)
+  set_tests_properties(process/lost-files-${scenario} PROPERTIES PROCESSORS ${all_slots})
+endforeach()
 cairn_script_test(process/growing-to-six-nodes-and-back-fails-no-record
   COMMAND tests/process/grow_test $<TARGET_FILE:cairn> LABELS process cluster kafka TIMEOUT 600)
