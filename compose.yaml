@@ -6,11 +6,12 @@ x-node: &node
   build:
     context: .
     dockerfile: packaging/Containerfile
-  # A node needs up to 10 seconds to stop.
-  stop_grace_period: 15s
+  # A node closes every partition before it exits.
+  stop_grace_period: 90s
 
 x-settings: &settings
   CAIRN_INSECURE: "true"
+  CAIRN_BOOTSTRAP_EXPECT: "3"
   CAIRN_START_JOIN_ADDRS: cairn-1:8401,cairn-2:8401,cairn-3:8401
   # The host cannot reach the containers by name, so its Kafka clients use the gateway.
   CAIRN_KAFKA_GATEWAY_ADDR: 0.0.0.0:9092
@@ -20,7 +21,6 @@ services:
     <<: *node
     environment:
       <<: *settings
-      CAIRN_BOOTSTRAP: "true"
       CAIRN_NODE_NAME: cairn-1
       CAIRN_ADVERTISE_ADDR: cairn-1:8400
       CAIRN_KAFKA_GATEWAY_ADVERTISE_ADDR: 127.0.0.1:9092

@@ -19,9 +19,10 @@ data_dir: /var/lib/cairn  # elsewhere: `systemctl edit cairn`, [Service], ReadWr
 # passwords: true
 # admin_password_file: /etc/cairn/admin.password
 
-# Nodes of the cluster to join:
+# The nodes to join, and how many must meet to form a new cluster:
 #
 # start_join_addrs: [10.0.0.2:8401, 10.0.0.3:8401]
+# bootstrap_expect: 3
 
 # The log goes to the journal. Files in /var/log/cairn are rotated:
 #

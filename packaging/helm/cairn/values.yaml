@@ -129,8 +129,8 @@ kafkaGateway:
 # How many nodes may be taken away at a time, as by the upgrade of machines.
 maxUnavailable: 1
 
-# Seconds for a stop. A node needs ten at most, and 70 with `leave_on_stop`: one that has left joins as a new node when it
-# starts again, and what its volume holds is removed.
+# Seconds for a shutdown. Raise it for thousands of partitions on slow volumes. `leave_on_stop` adds up to 60: a node that
+# has left joins as a new node when it restarts, and the data on its volume is removed.
 terminationGracePeriodSeconds: 90
 # Before that, a pod that is to stop waits so many seconds at most until all partitions take records without it, as
 # `cairn cluster may-stop` says. With a policy, the user admin, or without passwords the name in the nodes' certificate,

@@ -1,9 +1,4 @@
 {{- $config := dict "data_dir" "/var/lib/cairn" "bind_addr" "0.0.0.0:8401" "rpc_port" 8400 }}
-{{- $joins := list }}
-{{- range $number := until (int .Values.replicas) }}
-{{- $joins = append $joins (printf "%s-%d.%s:8401" (include "cairn.name" $) $number (include "cairn.domain" $)) }}
-{{- end }}
-{{- $_ := set $config "start_join_addrs" $joins }}
 {{- if .Values.tls.secretName }}
 {{- range $side, $folder := dict "server" "tls" "peer" (ternary "peer-tls" "tls" (ne .Values.tls.peerSecretName "")) }}
 {{- $_ := set $config (printf "%s_tls_cert_file" $side) (printf "/etc/cairn/%s/tls.crt" $folder) }}

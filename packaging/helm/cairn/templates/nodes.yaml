@@ -38,13 +38,7 @@ spec:
         - name: cairn
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          # The first node founds the cluster, unless there is one.
-          command:
-            - /bin/sh
-            - -c
-            - |
-              case $CAIRN_NODE_NAME in *-0) set -- --bootstrap ;; esac
-              exec cairn server --config-file /etc/cairn/cairn.yaml "$@"
+          command: [cairn, server, --config-file, /etc/cairn/cairn.yaml]
           env:
             - name: CAIRN_NODE_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -58,9 +52,9 @@ spec:
             - name: CAIRN_ENCRYPT
               valueFrom: { secretKeyRef: { name: {{ .Values.gossip.secretName }}, key: {{ .Values.gossip.key }} } }
             {{- end }}
-          {{- with .Values.envFrom }}
-          envFrom: {{- toYaml . | nindent 12 }}
-          {{- end }}
+          envFrom:
+            - configMapRef: { name: {{ include "cairn.name" . }}-discovery }
+            {{- with .Values.envFrom }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - { name: rpc, containerPort: 8400 }
             - { name: gossip, containerPort: 8401 }
