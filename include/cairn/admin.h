@@ -297,7 +297,7 @@ class CAIRN_EXPORT Admin {
     std::string name;                    // "partition orders/2"
     int32_t source_node = 0;             // has the most up-to-date log
     uint64_t end_offset = 0;             // of that log
-    std::vector<int32_t> awaited_nodes;  // did not report their logs, so the group is unchanged
+    std::vector<int32_t> awaited_nodes;  // may have more, so the group is unchanged
   };
   // Lets partitions with too few intact voters continue from their most up-to-date log.
   // Acknowledged records may be lost. Errors: NOT_FOUND; FAILED_PRECONDITION (MIXED_VERSIONS);

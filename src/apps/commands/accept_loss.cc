@@ -42,7 +42,7 @@ void PrintLossText(const std::vector<Admin::LossGroup>& groups, bool dry_run) {
                 << " on are lost\n";
     } else {
       std::cout << "unchanged; the log of node " << absl::StrJoin(group.awaited_nodes, " and ")
-                << " is unknown, and may reach beyond offset " << group.end_offset << '\n';
+                << " may reach beyond offset " << group.end_offset << '\n';
     }
   }
 }
@@ -59,8 +59,8 @@ absl::Status AcceptLoss(Admin& admin, const AcceptLossFlags& flags) {
     return absl::OkStatus();
   }
   return absl::FailedPreconditionError(
-      "some voters did not report their logs; start them. If they are permanently lost, use "
-      "--without for a minority, or `cairn cluster recover --lost` for a majority");
+      "some replicas may have more records; start their nodes. To give them up, keep them stopped "
+      "and use --without for a minority, or `cairn cluster recover --lost` for a majority");
 }
 
 }  // namespace

@@ -88,9 +88,9 @@ void LossAcceptance::Accept(Request request, Done done) {
     only = topic->number;
   }
   using Ends = std::map<NodeId, ReplicaEnds>;
-  const base::Gather<Ends> round([this, only, asked = std::move(request),
+  const base::Gather<Ends> round([this, view, only, asked = std::move(request),
                                   then = std::move(done)](const Ends& ends) mutable {
-    std::vector<LossDecision> decisions = PlanLoss(ends, asked.without);
+    std::vector<LossDecision> decisions = PlanLoss(view->metadata, ends, asked.without);
     std::erase_if(decisions,
                   [&](const LossDecision& one) { return only && TopicOf(one.end.group) != *only; });
     if (asked.dry_run) return then(std::move(decisions));

@@ -5,7 +5,8 @@
 
 namespace cairn::cluster {
 
-std::vector<LossDecision> PlanLoss(const std::map<NodeId, ReplicaEnds>& ends,
+std::vector<LossDecision> PlanLoss(const Metadata& metadata,
+                                   const std::map<NodeId, ReplicaEnds>& ends,
                                    const std::set<NodeId>& without) {
   std::map<GroupId, std::map<NodeId, const ReplicaEnd*>> groups;
   for (const auto& [node, of_node] : ends) {
@@ -22,18 +23,21 @@ std::vector<LossDecision> PlanLoss(const std::map<NodeId, ReplicaEnds>& ends,
     LossDecision decision{.source = best->first, .end = *best->second, .awaited = {}};
     size_t intact = 0;
     size_t suspect = 0;
-    for (const NodeId voter : decision.end.voters) {
-      const auto found = replicas.find(voter);
-      if (found == replicas.end()) {
-        decision.awaited.push_back(voter);
-      } else {
-        ++(found->second->awaits_lost_entries ? suspect : intact);
-      }
+    // The best log may have lost the configuration that added a replica.
+    std::set<NodeId> silent(decision.end.voters.begin(), decision.end.voters.end());
+    if (const PartitionInfo* const partition = metadata.FindPartition(group)) {
+      silent.insert(partition->replicas.begin(), partition->replicas.end());
+    }
+    for (const auto& [node, end] : replicas) {
+      silent.erase(node);
+      if (end->last > decision.end.last) decision.awaited.push_back(node);
+      if (std::ranges::count(decision.end.voters, node) > 0)
+        ++(end->awaits_lost_entries ? suspect : intact);
     }
     const size_t majority = decision.end.voters.size() / 2 + 1;
     if (suspect == 0 || intact >= majority) continue;
-    if (intact + suspect >= majority) {
-      std::erase_if(decision.awaited, [&](NodeId voter) { return without.contains(voter); });
+    for (const NodeId node : silent) {
+      if (intact + suspect < majority || !without.contains(node)) decision.awaited.push_back(node);
     }
     decisions.push_back(std::move(decision));
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "cluster/plan/metadata.h"
 #include "consensus/raft/raft_core.h"
 
 namespace cairn::cluster {
@@ -43,13 +44,15 @@ struct ReplicaEnds {
 struct LossDecision {
   NodeId source;  // has the most up-to-date log
   ReplicaEnd end;
-  // Voters whose logs are unknown, and may have more. The group continues only without any.
+  // Replicas that may have more: silent ones, and standbys that are ahead. The group continues only
+  // without any.
   std::vector<NodeId> awaited;
 };
 
-// One decision for each group that its intact replicas cannot continue. A minority of voters in
-// `without` is not awaited.
-std::vector<LossDecision> PlanLoss(const std::map<NodeId, ReplicaEnds>& ends,
+// One decision for each group that its intact replicas cannot continue. Silent nodes in `without`
+// are not awaited, if a majority remains.
+std::vector<LossDecision> PlanLoss(const Metadata& metadata,
+                                   const std::map<NodeId, ReplicaEnds>& ends,
                                    const std::set<NodeId>& without);
 
 }  // namespace cairn::cluster
