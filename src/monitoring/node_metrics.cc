@@ -101,7 +101,9 @@ void AddPartitions(Samples& samples, const broker::ReplicaHost& host,
   for (const auto& [hosted, status] : host.Statuses()) {
     ++roles[status.open ? RoleName(status.state) : kClosed];
     if (status.leader.value() == 0) ++without_leader;
-    if (hosted->damaged()) ++damaged;
+    const bool incomplete = hosted->replica != nullptr ? hosted->replica->awaits_lost_entries()
+                                                       : absl::IsDataLoss(hosted->status);
+    if (hosted->damaged() || incomplete) ++damaged;
     if (samples.AdmitPartition()) {
       AddPartition(samples, *hosted, status, consumers, archived, now_ms);
     }

@@ -104,6 +104,7 @@ TEST_F(RecoveryTest, WithoutAnyJournalPartitionsWaitUntilTheLossIsAccepted) {
     fs::remove_all(nodes_[node]->data_dir() + "/journal");
   for (const size_t node : {0U, 1U}) ASSERT_NO_FATAL_FAILURE(StartNode(node));
   ASSERT_TRUE(AwaitWhy("2 of its 3 replicas are damaged")) << Explain();
+  EXPECT_EQ(nodes_[0]->Metric("cairn_replicas_damaged"), 1);
   const FinishedProcess early = Run({"cluster", "accept-loss"});
   EXPECT_EQ(early.exit_code, 1);
   EXPECT_THAT(early.out, HasSubstr("default/0: unchanged"));
