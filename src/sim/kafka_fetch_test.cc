@@ -72,7 +72,7 @@ TEST_F(KafkaFetchTest, AFailedReadIsAStorageError) {
 }
 
 TEST_F(KafkaFetchTest, MinBytesDelaysTheEndOfALogButNoBacklog) {
-  const kafka::FetchRequest request{.max_wait_ms = 10'000, .min_bytes = 1 << 20};
+  const kafka::FetchRequest request{.max_wait_ms = 4'000, .min_bytes = 1 << 20};
   const auto last =
       static_cast<int64_t>(
           FindLeader()->node().host().Find(group_)->partition->high_watermark().value()) -
@@ -80,7 +80,7 @@ TEST_F(KafkaFetchTest, MinBytesDelaysTheEndOfALogButNoBacklog) {
   for (const int64_t offset : {int64_t{0}, last}) {
     const int64_t began_ns = world_.clock.MonotonicNs();
     EXPECT_EQ(FetchError(*FindLeader(), offset, request), kafka::ErrorCode::kNone);
-    EXPECT_EQ(world_.clock.MonotonicNs() - began_ns > 5 * kSecond, offset == last);
+    EXPECT_EQ(world_.clock.MonotonicNs() - began_ns > 2 * kSecond, offset == last);
   }
 }
 

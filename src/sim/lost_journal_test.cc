@@ -127,11 +127,14 @@ TEST_P(LostJournalTest, AnAcceptedLossContinuesFromTheMostUpToDateLog) {
   EXPECT_EQ(planned[0].source, a_.node().id());
   EXPECT_EQ(planned[0].end.end_offset, end_);
   ExpectNoLeader();
-  Accept(b_);
   a_.Pause();
+  for (const Machine* const shorter : {&b_, &c_})
+    ReplicaOn(*shorter)->AcceptLoss(planned[0].end.last);
   world_.fabric.RunFor(10 * kSecond);
   EXPECT_FALSE(ReplicaOn(b_)->is_leader() || ReplicaOn(c_)->is_leader());
   a_.Resume();
+  ExpectNoLeader();
+  Accept(b_);
   ExpectHealed();
   EXPECT_TRUE(Accept(b_).empty());
 }

@@ -45,6 +45,7 @@ TEST_F(OtherClusterTest, ANodeOfAnEmptyClusterJoinsTheOther) {
 }
 
 TEST_F(OtherClusterTest, MembersDoNotGiveWayToTheClusterOfANewDisk) {
+  ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).Crash(false);
   Machine& first = cluster_.machine(0);
   first.Wipe();
