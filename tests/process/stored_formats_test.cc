@@ -141,7 +141,7 @@ TEST_F(StoredFormatsTest, AclRulesQuotasAndMirrorTopicsAreKept) {
       })) << file
           << ": " << now.out << now.err;
     };
-    expect("teams.acls.json", {"acl", "list", "--output", "json", "--user", "admin"});
+    expect("teams.acls.json", {"acl", "list", "--output", "json", "--login-user", "admin"});
     expect("teams.quotas.json", {"quota", "list", "--output", "json", "--user", "admin"});
     expect("teams.ledger.jsonl", {"consume", "ledger", "--format", "json", "--user", "shop"});
   });
