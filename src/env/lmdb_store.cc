@@ -2,6 +2,7 @@
 
 #include <lmdb.h>
 
+#include <cerrno>
 #include <mutex>
 #include <shared_mutex>
 #include <utility>
@@ -20,6 +21,7 @@ namespace cairn::env {
 namespace {
 
 constexpr std::string_view kLmdbFile = "data.mdb";
+constexpr uint64_t kFullBelowBytes = 1 << 20;
 
 absl::Status LmdbError(int error, std::string_view operation, const std::string& path) {
   const std::string message = base::StrCat(operation, " ", path, ": ", mdb_strerror(error));
@@ -192,7 +194,12 @@ class LmdbStore final : public KeyValueStore {
 
   absl::Status Commit(Transaction transaction) const {
     // Frees the transaction, whatever comes out.
-    const int error = mdb_txn_commit(transaction.release());
+    int error = mdb_txn_commit(transaction.release());
+    // LMDB reports a short write as EIO.
+    if (error == EIO) {
+      const auto free = NewPosixFileSystem()->FreeBytes(path_);
+      if (free.ok() && *free < kFullBelowBytes) error = ENOSPC;
+    }
     return error == 0 ? absl::OkStatus() : Error(error, "commit to");
   }
 

@@ -118,7 +118,7 @@ class PowerCutTest : public ReturningNodes, public ::testing::WithParamInterface
       const auto consumer = Consumer::Create(
           client,
           {.topic = "t", .partition = partition, .stop_at_end = true, .linearizable = true});
-      EXPECT_TRUE(consumer.ok()) << consumer.status();
+      EXPECT_TRUE(consumer.ok()) << consumer.status() << Explain();
       if (!consumer.ok()) break;
       ConsumedRecord record;
       for (int next = partition; (*consumer)->Next(record, 60'000) == Consumer::Result::kRecord;

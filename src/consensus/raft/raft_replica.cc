@@ -353,6 +353,17 @@ void RaftReplica::WriteStable(const Action& held) {
       [self = shared_from_this(), epoch = epoch_](const absl::Status& status) {
         if (epoch != self->epoch_ || self->core_ == nullptr) return;
         self->stable_write_ = false;
+        // A sole voter needs no new term to serve reads of a committed log.
+        if (const RaftCore& core = *self->core_;
+            absl::IsResourceExhausted(status) && self->Runs() && !self->log_->failed() &&
+            std::holds_alternative<SaveVote>(self->outputs_.front()) &&
+            core.state() == RaftState::kLeader && core.configuration().members().size() == 1 &&
+            core.configuration_index() <= self->persisted_ &&
+            self->persisted_ == self->stored_last_) {
+          self->OnStateChanged(
+              {.state = core.state(), .term = core.term(), .leader = core.leader()});
+          return self->OnDiskError(status);
+        }
         // Guard F (c): a vote that is not durable closes the group; nothing of the step is sent.
         if (!status.ok()) return self->Close(status);
         Action action = std::move(self->outputs_.front());
