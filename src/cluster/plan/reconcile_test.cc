@@ -410,7 +410,8 @@ TEST(ReconcileTest, SaysWhichReplicasAreDamagedAndThatTooManyAre) {
             "partition orders/0: its replica on node 2 is damaged: FILE at 9: rot; not repaired "
             "yet: nobody leads\n"
             "partition orders/0: no leader has reported; the logs of 2 of its 3 replicas are "
-            "damaged and cannot vote: bring healthy replicas back online\n");
+            "damaged and cannot vote: bring healthy replicas back online; if too few remain, see "
+            "`cairn cluster accept-loss`\n");
 }
 
 }  // namespace
