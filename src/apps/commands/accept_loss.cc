@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "apps/admin_command.h"
 #include "apps/interactive.h"
+#include "apps/number_flag.h"
 #include "apps/program.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -77,9 +78,8 @@ void AddAcceptLossCommand(CLI::App& cluster, Chosen& chosen) {
       "Warning: acknowledged records that are in none of these logs are lost. Try --dry-run "
       "first.");
   command->add_option("TOPIC", flags->loss.topic, "Topic name (default: all topics)");
-  command
-      ->add_option("--without", flags->loss.without_nodes,
-                   "IDs of permanently lost nodes, whose logs are not waited for")
+  AddNumber(*command, "--without", flags->loss.without_nodes,
+            "IDs of permanently lost nodes, whose logs are not waited for")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("ID,...");
