@@ -14,7 +14,10 @@ namespace {
 
 constexpr std::string_view kIdentityFile = "cairn.json";
 constexpr uint64_t kMaxSmallFileBytes = 64 << 10;
-constexpr std::string_view kJournalRequirement = "journal";
+// Names the journal's format, because 0.4 would take a newer one for damage, and offer to discard
+// it.
+constexpr std::string_view kJournalRequirement = "journal-2";
+constexpr std::string_view kFirstJournalRequirement = "journal";
 
 // Names that an otherwise empty directory may hold: from a file system's root, or from an
 // interrupted Open.
@@ -119,19 +122,20 @@ absl::Status DataDirectory::ParseIdentity(std::string_view content) {
                      ". Use the version of cairn that wrote it, or a newer one"));
   }
   for (const auto& feature : identity.value("requires", nlohmann::json::array())) {
-    if (feature.is_string() && feature.get<std::string>() == kJournalRequirement) {
+    const std::string name = feature.is_string() ? feature.get<std::string>() : "";
+    if (name == kJournalRequirement || name == kFirstJournalRequirement) {
       if (!identity.contains("journal_files") || !identity["journal_files"].is_number_unsigned()) {
         return absl::DataLossError(base::StrCat(file, " has no journal_files"));
       }
       journal_files_ = identity["journal_files"].get<uint32_t>();
       continue;
     }
-    if (!feature.is_string() || feature.get<std::string>() != kTransactionsRequirement) {
+    if (name != kTransactionsRequirement) {
       return absl::UnimplementedError(
           base::StrCat(path_, " requires the feature ", base::DumpJson(feature),
                        ". Use the version of cairn that wrote it, or a newer one"));
     }
-    required_.insert(feature.get<std::string>());
+    required_.insert(name);
   }
   if (!identity.contains("node_uuid") || !identity["node_uuid"].is_string()) {
     return absl::DataLossError(base::StrCat(file, " has no node_uuid"));

@@ -99,7 +99,7 @@ def check_rollback(old, new, node):
         node.process.wait()
         started = subprocess.run([old, "server", "--data-dir", f"{node.directory}/{node.name}", "--rpc-port", "0", "--bind-addr", "127.0.0.1:0"],
                                  capture_output=True, text=True, timeout=60, check=False)
-        if "data format 3" not in started.stderr:
+        if "Use the version of cairn that wrote it" not in started.stderr:
             sys.exit(f"FAILED: the earlier program does not reject the journal: {started.stderr}")
         node.start(new)
         node.stop()

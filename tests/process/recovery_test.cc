@@ -59,6 +59,14 @@ TEST_F(RecoveryTest, LinkedTopicsAndPartitionsAreReplayedVerifiedAndDeleted) {
   EXPECT_THAT(nodes_[0]->log(), HasSubstr("replaying the journal"));
 }
 
+TEST_F(RecoveryTest, TheDirectoryRequiresTheJournalsFormatUntilACleanStop) {
+  ASSERT_NO_FATAL_FAILURE(StartNode(0));
+  const int version = static_cast<uint8_t>(ReadWholeFile(Data("journal/0")).at(8));
+  EXPECT_THAT(ReadWholeFile(Data("cairn.json")), HasSubstr("journal-" + std::to_string(version)));
+  Terminate(0);
+  EXPECT_THAT(ReadWholeFile(Data("cairn.json")), ::testing::Not(HasSubstr("journal")));
+}
+
 TEST_F(RecoveryTest, AJournalThatCouldNotBeCreatedIsTriedAgain) {
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   Terminate(0);
