@@ -44,6 +44,25 @@ TEST_F(OtherClusterTest, ANodeOfAnEmptyClusterJoinsTheOther) {
   EXPECT_EQ(cluster_.Metadata()->metadata.nodes.size(), 4u);
 }
 
+TEST_F(OtherClusterTest, AMemberThatNeverGotItsMetadataReportsTheOtherCluster) {
+  Machine& stray = cluster_.Add({});
+  stray.SetFounding(Machine::Founding::kAlone);
+  stray.Boot();
+  ASSERT_TRUE(RunUntil([&] { return stray.node().PartitionCountOf("default") > 0; }));
+  Machine& fresh = cluster_.Add({stray.address(), cluster_.machine(0).address()});
+  fresh.SetFounding(Machine::Founding::kNever);
+  bool reported = false;
+  world_.on_note = [&](std::string_view event) {
+    if (event.starts_with(fresh.name() + ": joined")) stray.Pause();
+    reported |= event.starts_with(fresh.name() + ": another cluster at a join address");
+  };
+  fresh.Boot();
+  EXPECT_TRUE(RunUntil([&] { return reported; }));
+  world_.on_note = nullptr;
+  ASSERT_EQ(fresh.ended(), std::nullopt);
+  EXPECT_TRUE(fresh.node().metadata()->metadata.nodes.empty());
+}
+
 TEST_F(OtherClusterTest, MembersDoNotGiveWayToTheClusterOfANewDisk) {
   ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).Crash(false);

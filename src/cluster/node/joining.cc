@@ -19,8 +19,6 @@
 namespace cairn::cluster {
 namespace {
 
-constexpr NodeId kFirstNode{1};
-
 // True if asking again cannot change the cluster's answer.
 bool IsRefusedForGood(const absl::Status& why) {
   const auto info = base::GetErrorInfo(why);

@@ -122,18 +122,24 @@ void Standing::CheckClusterToJoin() {
         core_.id().value(), " of cluster ", core_.directory->identity().cluster_id.ToString(),
         ". Keep this directory: it may have the last copy of its records. Correct the join "
         "address, or see \"Two clusters\" in the runbook");
-    if (core_.KnownOthers().empty()) return core_.End(NodeEnd::kOtherCluster, conflict);
+    if (!HasOtherMembers()) return core_.End(NodeEnd::kOtherCluster, conflict);
     if (std::exchange(reported_other_cluster_, true)) return;
     return core_.Event(EventLevel::kError, "another cluster at a join address",
                        {{"error", conflict}});
   }
 }
 
+// A node that has just joined has no metadata yet, but some member has admitted it.
+bool Standing::HasOtherMembers() const {
+  return !core_.KnownOthers().empty() ||
+         (core_.id() != kFirstNode && core_.metadata()->metadata.nodes.empty());
+}
+
 // True if no other node ever joined and no client has stored anything. nullopt while the metadata
 // or a log is still being loaded.
 std::optional<bool> Standing::IsUnused() const {
   if (!core_.member) return std::nullopt;
-  if (!core_.KnownOthers().empty()) return false;
+  if (HasOtherMembers()) return false;
   const auto view = core_.metadata();
   const Metadata& metadata = view->metadata;
   if (view->applied < core_.controller->replica().log()->end_offset() ||

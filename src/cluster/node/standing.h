@@ -14,6 +14,8 @@
 
 namespace cairn::cluster {
 
+inline constexpr NodeId kFirstNode{1};  // founds the cluster
+
 class Standing {
  public:
   Standing(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {}
@@ -43,6 +45,7 @@ class Standing {
 
  private:
   void CheckClusterToJoin();
+  bool HasOtherMembers() const;
   std::optional<bool> IsUnused() const;
   void ComeBack(const Metadata& metadata);
 
