@@ -162,7 +162,9 @@ void Operators::Relocate(const std::vector<size_t>& numbers,
 void Operators::TellWhereOthersAre(size_t number) {
   std::vector<std::string> addresses;
   for (const size_t other : cluster_.InService()) {
-    if (other != number) addresses.push_back(cluster_.machine(other).address());
+    // A node that joins the short-lived installation stays its member.
+    if (other == number || other == installation_) continue;
+    addresses.push_back(cluster_.machine(other).address());
   }
   cluster_.machine(number).Tell(std::move(addresses));
   cluster_.machine(number).SetFounding(Machine::Founding::kNever);
