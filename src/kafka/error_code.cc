@@ -58,6 +58,7 @@ ErrorCode CodeOf(const absl::Status& status) {
     case absl::StatusCode::kUnavailable:
     case absl::StatusCode::kAborted:
       return ErrorCode::kNotLeader;
+    case absl::StatusCode::kCancelled:  // this node stops
     case absl::StatusCode::kDeadlineExceeded:
     case absl::StatusCode::kResourceExhausted:
       return ErrorCode::kRequestTimedOut;

@@ -32,6 +32,7 @@ TEST(ErrorCodeTest, WhatPassesIsNeverFinal) {
   EXPECT_EQ(CodeOf(base::MakeError(absl::StatusCode::kUnavailable, "", base::reason::kNotLeader,
                                    {{"outcome", "unknown"}})),
             ErrorCode::kNotEnoughReplicasAfterAppend);
+  EXPECT_EQ(CodeOf(absl::CancelledError("")), ErrorCode::kRequestTimedOut);
   EXPECT_EQ(CodeOf(absl::InternalError("")), ErrorCode::kUnknown);
 }
 

@@ -192,7 +192,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   void RemovePeer(NodeId node) {
     const auto at = peers_.find(node);
     if (at == peers_.end()) return;
-    Drop(at->second, absl::CancelledError("the peer was removed"));
+    Drop(at->second, absl::UnavailableError("the peer was removed"));
     peers_.erase(at);
     // It dials again, and is told why it is refused.
     if (const auto incoming = incoming_by_node_.find(node); incoming != incoming_by_node_.end()) {

@@ -222,6 +222,17 @@ TEST_F(PeerTransportTest, RemovedPeersAreLeftAlone) {
   EXPECT_THAT(a_->downs, ElementsAre(2));
 }
 
+TEST_F(PeerTransportTest, CallsInFlightToARemovedPeerCanBeRetried) {
+  Connect();
+  absl::Status called;
+  a_->transport().Call(NodeId(2), 1, "", kSecond,
+                       [&](const auto& answer) { called = answer.status(); });
+  a_->transport().RemovePeer(NodeId(2));
+  executor_.RunFor(kSecond);
+  EXPECT_TRUE(absl::IsUnavailable(called)) << called;
+  EXPECT_THAT(std::string(called.message()), ::testing::HasSubstr("removed"));
+}
+
 // Messages may be lost with their connection, but never reordered, doubled or damaged.
 TEST_F(PeerTransportTest, StaysInOrderThroughRandomFaults) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
