@@ -119,12 +119,16 @@ function(cairn_test_with_server)
   set_property(GLOBAL APPEND PROPERTY CAIRN_TESTS_WITH_SERVER ${ARGN})
 endfunction()
 
-# cairn_benchmark(NAME SOURCE DEPENDS...) — a Google Benchmark program; never run by the test suite, and not built with
-# sanitizers, where it would measure them.
+# cairn_benchmark(NAME SOURCE DEPENDS...) — a benchmark or load generator. It is built only on request, alone or with the
+# target `benchmarks`, and not with sanitizers, where it would measure them.
 function(cairn_benchmark name source)
   if(NOT BUILD_TESTING OR CAIRN_SANITIZE)
     return()
   endif()
-  add_executable(${name} ${source})
+  if(NOT TARGET benchmarks)
+    add_custom_target(benchmarks)
+  endif()
+  add_executable(${name} EXCLUDE_FROM_ALL ${source})
+  add_dependencies(benchmarks ${name})
   target_link_libraries(${name} PRIVATE ${ARGN} benchmark::benchmark)
 endfunction()

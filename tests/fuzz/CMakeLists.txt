@@ -1,5 +1,5 @@
-# libFuzzer targets, built by the preset "asan" (clang): one for each parser of bytes that a peer, a disk or an
-# operator controls. scripts/test --long runs each from its corpus in corpus/NAME.
+# libFuzzer targets, built by the presets "asan" and "fuzz" (clang): one for each parser of bytes that a peer, a disk or an
+# operator controls. tests/fuzz/run runs each from its corpus in corpus/NAME.
 add_compile_options(-fsanitize=fuzzer)
 add_link_options(-fsanitize=fuzzer)
 link_libraries(cairn::env_sim)
