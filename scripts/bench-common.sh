@@ -1,4 +1,4 @@
-# Shared by scripts/bench, scripts/bench-cluster and scripts/bench-gateway; sourced after common.sh. The caller sets `cairn`
+# Shared by scripts/bench, scripts/bench-cluster and scripts/bench gateway; sourced after common.sh. The caller sets `cairn`
 # (the binary), `seconds` (of one measurement) and `runs`.
 # shellcheck shell=bash
 

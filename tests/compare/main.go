@@ -1,4 +1,4 @@
-// The load generator of scripts/bench-compare. It writes 100-byte records to one partition or stream.
+// The load generator of scripts/bench compare. It writes 100-byte records to one partition or stream.
 //
 //	compare kafka|kafka-fsync|nats|redis ADDRESS REPLICAS IN_FLIGHT SECONDS
 //

@@ -1,6 +1,6 @@
 # The commands of README.md and of the manual, run as a reader would.
 cairn_script_test(readme/commands-do-what-it-says
-  COMMAND sh -c "scripts/build && tests/docs/run README.md build/release/bin" LABELS readme slow TIMEOUT 1800)
+  COMMAND sh -c "scripts/build release cairn && tests/docs/run README.md build/release/bin" LABELS readme slow TIMEOUT 1800)
 set_tests_properties(readme/commands-do-what-it-says PROPERTIES RESOURCE_LOCK release-build)
 foreach(page first-steps topics api clients ops/archive ops/backup ops/cluster ops/security ops/sizing ops/teams)
   cairn_script_test(docs/${page}
@@ -9,17 +9,13 @@ endforeach()
 cairn_script_test(docs/ops/three-machines-and-their-monitoring
   COMMAND tests/docs/machines_test docs/ops/three-machines.md docs/ops/monitoring.md $<TARGET_FILE_DIR:cairn>
   LABELS docs TIMEOUT 300)
-# scripts/test-clients runs the commands of Kafka, too.
+# scripts/test guides runs the commands of Kafka, too.
 cairn_script_test(docs/from-kafka
   COMMAND tests/docs/from_kafka_test $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
-# It compiles the client library, as whoever fetches it does. scripts/test-clients has the other languages, which need
+# It compiles the client library, as whoever fetches it does. scripts/test guides has the other languages, which need
 # packages from elsewhere. The page on transactions continues the same project, and also needs Maven.
-find_program(MAVEN mvn)
-if(MAVEN)
-  set(transactions_page docs/transactions.md)
-endif()
 cairn_script_test(docs/clients-cpp
-  COMMAND tests/docs/run docs/clients.md docs/clients/cpp.md ${transactions_page} $<TARGET_FILE_DIR:cairn> LABELS docs slow TIMEOUT 1800)
+  COMMAND tests/docs/run docs/clients.md docs/clients/cpp.md docs/transactions.md $<TARGET_FILE_DIR:cairn> LABELS docs slow TIMEOUT 1800)
 set_tests_properties(docs/clients-cpp PROPERTIES PROCESSORS ${CAIRN_SLOTS_COMPUTING})
 cairn_script_test(docs/kafka
   COMMAND tests/docs/run docs/clients.md docs/kafka.md $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)

@@ -1,4 +1,4 @@
-// The screenshot in the README: three nodes with producers and consumer groups. Run by scripts/console-screenshot.
+// The screenshot in the README: three nodes with producers and consumer groups. Run by scripts/docs/console-screenshot.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { join } from "node:path";

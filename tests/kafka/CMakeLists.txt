@@ -1,12 +1,10 @@
-add_executable(kafka_request_load request_load.cc)
-target_link_libraries(kafka_request_load PRIVATE cairn::kafka cairn::env)
-add_executable(kafka_group_load group_load.cc)
-target_link_libraries(kafka_group_load PRIVATE cairn::kafka cairn::env)
+cairn_benchmark(kafka_request_load request_load.cc cairn::kafka cairn::env)
+cairn_benchmark(kafka_group_load group_load.cc cairn::kafka cairn::env)
 cairn_script_test(kafka/kcat-and-cairn-understand-each-other
   COMMAND tests/kafka/kcat_test $<TARGET_FILE:cairn> LABELS kafka interop TIMEOUT 300)
 cairn_script_test(kafka/one-address-is-enough-for-kcat
   COMMAND tests/kafka/gateway_test $<TARGET_FILE:cairn> LABELS kafka cluster interop TIMEOUT 300)
-# One language here; scripts/test-clients has them all.
+# One language here; scripts/test kafka-clients has them all.
 cairn_script_test(kafka/clients-and-cairn-understand-each-other
   COMMAND tests/kafka/clients_test $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients kafkajs platformatic
   LABELS kafka interop TIMEOUT 300)
@@ -15,8 +13,6 @@ cairn_script_test(kafka/clients-log-in-with-passwords
   LABELS kafka interop TIMEOUT 300)
 cairn_script_test(kafka/cairn-and-kcat-share-a-group
   COMMAND tests/kafka/shared_group_test $<TARGET_FILE:cairn> LABELS kafka cluster interop TIMEOUT 300)
-cairn_script_test(house/lint-clients
-  COMMAND tests/kafka/lint_clients ${CMAKE_BINARY_DIR}/kafka-clients LABELS house slow TIMEOUT 900)
 cairn_script_test(kafka/every-pair-of-features-gives-the-same-records
   COMMAND tests/kafka/conformance/run $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients
   LABELS kafka cluster interop slow TIMEOUT 1500)

@@ -1,4 +1,4 @@
-"""rolling_upgrade.py OLD NEW DIRECTORY - see scripts/rolling-upgrade."""
+"""rolling_upgrade.py OLD NEW DIRECTORY - see tests/kafka/rolling_upgrade_test."""
 import random
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-# scripts/test-mirror has the tests with Apache Kafka and with many kills.
+# tests/mirror/run has the tests with Apache Kafka and with many kills.
 cairn_script_test(mirror/copies-between-cairn-clusters
   COMMAND tests/docs/own_network python3 -B tests/mirror/cairn_test.py $<TARGET_FILE:cairn> LABELS mirror cluster TIMEOUT 900)
 cairn_script_test(mirror/alerts-fire-when-they-should

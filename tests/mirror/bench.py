@@ -1,4 +1,4 @@
-"""tests/mirror/bench.py CAIRN CLIENTS_DIRECTORY [--records N] [--partitions N] — see scripts/bench-mirror."""
+"""tests/mirror/bench.py CAIRN CLIENTS_DIRECTORY [--records N] [--partitions N] — see scripts/bench mirror."""
 import argparse
 import os
 import statistics

@@ -2,7 +2,8 @@
 // power cuts on real disks, kills, pauses, full and lost disks, new addresses, nodes that leave and
 // come. Records are produced all the while. After each blow the cluster has to come to rest and say
 // so; nothing acknowledged may be missing, nothing may be there twice. A compacted topic is backed
-// up during each blow, and its restored table must equal the model. scripts/soak runs it long.
+// up during each blow, and its restored table must equal the model. tests/process/soak runs it
+// long.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Kafka's clients while leaders change and die: each record is stored once, in order, and the
 // consumer, which has no leave to begin anew, goes through all of it. CAIRN_SOAK_SECONDS makes the
-// test long: scripts/soak --kafka.
+// test long: tests/process/soak --kafka.
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,8 @@
 // Openings of every protocol on the port with bits flipped, lengths replaced and ends cut off: the
 // server refuses them, keeps its memory, and serves a good client in between.
 //
-// CAIRN_MUTATIONS says how many of each protocol (default 10,000; scripts/mutation-soak: 100,000).
+// CAIRN_MUTATIONS says how many of each protocol (default 10,000; scripts/test mutation-soak:
+// 100,000).
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-# scripts/test-tenants has the tests with Keycloak and with Kafka's own authorizer.
+# tests/tenants/run has the tests with Keycloak and with Kafka's own authorizer.
 cairn_script_test(tenants/acls-and-quotas-on-three-nodes
   COMMAND env PYTHONPATH=tests/mirror tests/docs/own_network python3 -B tests/tenants/teams_test.py $<TARGET_FILE:cairn>
   LABELS tenants cluster TIMEOUT 900)

@@ -1,6 +1,6 @@
 """keycloak_test.py CAIRN CLIENTS — Java and librdkafka use Keycloak's tokens for 20 lifetimes, through a key rotation.
 
-Then the node restarts while Keycloak is down. CLIENTS is the directory that scripts/test-tenants fills.
+Then the node restarts while Keycloak is down. CLIENTS is the directory that tests/tenants/run fills.
 """
 import base64
 import json

@@ -1,4 +1,4 @@
-// The load generator of scripts/bench-partitions. It writes 5,000 records of 1 KiB per second to the partitions of a new topic in turn.
+// The load generator of scripts/bench iops. It writes 5,000 records of 1 KiB per second to the partitions of a new topic in turn.
 //
 //	steady ADDRESS PARTITIONS REPLICAS WARM_UP_SECONDS SECONDS
 //

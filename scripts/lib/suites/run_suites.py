@@ -1,0 +1,132 @@
+"""Interprets tests/suites for scripts/test, which has the help text. Runs in the root of the tree."""
+import argparse
+import difflib
+import os
+import shutil
+import sys
+import textwrap
+import time
+from pathlib import Path
+
+from ctest_cases import run_cases
+from stamps import Stamp, tree_state
+from suite_run import SuiteRun
+from suite_table import TIERS, Suite, parse_selection, read_table
+
+RELEASE_BINARY = "build/release/bin/cairn"
+SLOW_SECONDS = 60  # slower tests are named in the summary
+
+
+def positive_number(text: str) -> str:
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"expected a positive number, not '{text}'")
+    return str(int(text))
+
+
+def parse_options(table: list[Suite]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="scripts/test", usage="%(prog)s [OPTION...] [SUITE...]; see --help and --list", allow_abbrev=False)
+    for tier in TIERS:
+        parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier)
+    parser.add_argument("--again", action="store_true")
+    parser.add_argument("--fuzz-seconds", type=positive_number)
+    parser.add_argument("--sim-seeds", type=positive_number)
+    parser.add_argument("suites", nargs="*", type=str.lower)
+    options = parser.parse_intermixed_args()
+    names = [suite.name for suite in table]
+    for name in options.suites:
+        if name not in names:
+            similar = difflib.get_close_matches(name, names, 1)
+            parser.error(f"unknown suite '{name}'" + (f"; did you mean '{similar[0]}'?" if similar else ""))
+    return options
+
+
+def choose(table: list[Suite], options: argparse.Namespace) -> list[Suite]:
+    names = options.suites or [suite.name for suite in table if suite.tier in (options.tiers or ["quick"])]
+    by_name = {suite.name: suite for suite in table}
+    return [by_name[name] for name in dict.fromkeys(names + (["fuzz"] if options.fuzz_seconds else []))]
+
+
+def meet_requirements(suite: Suite, run: SuiteRun) -> bool:
+    known = {line.partition(" ")[0] for line in Path("scripts/packages").read_text(encoding="utf-8").splitlines()}
+    groups = [one for one in suite.requirements if one in known]
+    missing = [one for one in suite.requirements if one not in known and not (os.geteuid() == 0 if one == "root" else shutil.which(one))]
+    if missing:
+        run.skipped.append(f"requires {', '.join(missing)}")
+        return False
+    if not run.prepare(f"scripts/install-dependencies --groups={','.join(groups)}"):
+        return False
+    return not any(RELEASE_BINARY in step for step in suite.steps) or run.prepare("scripts/build release cairn")
+
+
+def run_steps(suite: Suite, run: SuiteRun, table: list[Suite], again: bool) -> None:
+    if not meet_requirements(suite, run):
+        return
+    for step in suite.steps:
+        print(f"   {textwrap.shorten(step, 118, placeholder=' ...')}", flush=True)
+        if selection := parse_selection(step):
+            run_cases(run, selection, table, again)
+        elif not step.startswith("scripts/build "):
+            run.check(step)
+        elif not run.prepare(step):
+            return
+        elif step is suite.steps[-1]:  # the build is the check
+            run.passed += 1
+
+
+def run_suite(suite: Suite, table: list[Suite], options: argparse.Namespace) -> SuiteRun:
+    run = SuiteRun(suite.name)
+    if suite.tier != "long":
+        run_steps(suite, run, table, options.again)
+        return run
+    stamp = Stamp(suite.name, tree_state(), options.fuzz_seconds, options.sim_seeds)
+    if stamp.has_passed() and not options.again and not options.suites:
+        run.unchanged += 1
+    else:
+        run_steps(suite, run, table, again=True)
+        stamp.record(not run.failed and not run.skipped)
+    return run
+
+
+def print_left_out(table: list[Suite], chosen: list[Suite]) -> None:
+    for tier in TIERS:
+        if names := [suite.name for suite in table if suite.tier == tier and suite not in chosen]:
+            print(textwrap.fill(f"Left out (scripts/test --{tier}): {', '.join(names)}", 120, subsequent_indent="  ", break_on_hyphens=False))
+
+
+def main() -> int:
+    table = read_table(Path("tests/suites"))
+    options = parse_options(table)
+    os.environ.update(
+        AWS_EC2_METADATA_DISABLED="true",  # no test may use the role of the machine that runs it
+        ASAN_OPTIONS="detect_stack_use_after_return=1",
+        UBSAN_OPTIONS="print_stacktrace=1",
+        TSAN_OPTIONS=f"second_deadlock_stack=1 suppressions='{Path.cwd()}/scripts/tsan-suppressions'",
+        FUZZ_SECONDS=options.fuzz_seconds or "",
+        SIM_SEEDS=options.sim_seeds or "",
+    )
+    chosen = choose(table, options)
+    began = time.monotonic()
+    passed = failed = 0
+    summary = []
+    for number, suite in enumerate(chosen, 1):
+        print(f"== {suite.name} ({number} of {len(chosen)})", flush=True)
+        run = run_suite(suite, table, options)
+        print(f"   {run.summary()}", flush=True)
+        passed += run.passed + run.unchanged
+        failed += len(run.failed) + (len(run.skipped) if suite.tier != "quick" or os.environ.get("CI") else 0)
+        summary.append(run.summary())
+        summary += [f"    failed: {what} (see {run.log})" for what in run.failed]
+        summary += [f"    skipped: {what}" for what in run.skipped]
+        summary += [f"    slow: {name}, {seconds:.0f} s" for seconds, name in sorted(run.times, reverse=True) if seconds > SLOW_SECONDS]
+    print("", *summary, f"{'total':20} {time.monotonic() - began:5.0f} s", "", sep="\n")
+    if not options.suites:
+        print_left_out(table, chosen)
+    print(f"{passed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
