@@ -1,12 +1,12 @@
 # The simulator of whole clusters: a library for `cairn sim` and its tests, and a program of its own
 # that needs no gRPC: build/dev/bin/cluster_sim. Its clients of HTTP/2 are those of the tests of http2.
 cairn_layer(sim
-  COLD ../http2/client_testing.cc archive_check.cc client.cc clients.cc consumer_member.cc faults.cc group_member.cc heirs.cc
-       history.cc http_caller.cc http_port.cc kafka_batches.cc kafka_client.cc kafka_committer.cc kafka_connection.cc
-       kafka_consumer.cc kafka_port.cc kafka_producer.cc last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc
-       replication_check.cc restored_topic.cc sim_cluster.cc sim_run.cc stream_reader.cc why_check.cc workload.cc world.cc
-       balance_check.cc rack_run.cc kafka_teller.cc ledger.cc
-       backup_client.cc backup_workload.cc table_history.cc
+  COLD ../http2/client_testing.cc checks/archive_check.cc client.cc clients.cc clients/consumer_member.cc faults.cc clients/group_member.cc checks/heirs.cc
+       history.cc clients/http_caller.cc http_port.cc clients/kafka_batches.cc clients/kafka_client.cc clients/kafka_committer.cc clients/kafka_connection.cc
+       clients/kafka_consumer.cc kafka_port.cc clients/kafka_producer.cc checks/last_values.cc machine.cc machine_executor.cc machine_rot.cc operators.cc
+       checks/replication_check.cc restored_topic.cc sim_cluster.cc sim_run.cc clients/stream_reader.cc checks/why_check.cc workload.cc world.cc
+       checks/balance_check.cc rack_run.cc clients/kafka_teller.cc checks/ledger.cc
+       clients/backup_client.cc workloads/backup_workload.cc checks/table_history.cc
   DEPENDS cairn::backup cairn::rpc cairn::kafka_rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
           absl::str_format)
 add_executable(cluster_sim cluster_sim_main.cc)

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "sim/archive_check.h"
+#include "sim/checks/archive_check.h"
 #include "sim/sim_cluster_testing.h"
 #include "sim/sim_run.h"
 

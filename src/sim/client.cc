@@ -7,7 +7,7 @@
 #include "cluster/plan/command.h"
 #include "log/records.h"
 #include "log/v1/log.pb.h"
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

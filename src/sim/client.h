@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "broker/partition.h"
 #include "log/batch.h"
-#include "sim/http_caller.h"
+#include "sim/clients/http_caller.h"
 #include "sim/sim_cluster.h"
 
 namespace cairn::sim {

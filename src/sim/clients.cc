@@ -6,8 +6,8 @@
 #include "base/strings.h"
 #include "broker/internal_topic.h"
 #include "cluster/plan/command.h"
+#include "sim/checks/last_values.h"
 #include "sim/client.h"
-#include "sim/last_values.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

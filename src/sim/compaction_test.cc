@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/peers/peer_calls.h"
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
 #include "sim/planted_faults_testing.h"
 #include "sim/sim_cluster_testing.h"
 

@@ -9,7 +9,7 @@
 #include "kafka/error_code.h"
 #include "kafka_rpc/node_throttles.h"
 #include "sim/balance_testing.h"
-#include "sim/kafka_connection.h"
+#include "sim/clients/kafka_connection.h"
 
 namespace cairn::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "kafka/error_code.h"
-#include "sim/kafka_connection.h"
+#include "sim/clients/kafka_connection.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

@@ -17,8 +17,8 @@
 #include "kafka/record_batch.h"
 #include "log/records.h"
 #include "log/stored_batch.h"
-#include "sim/kafka_batches.h"
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
+#include "sim/clients/kafka_batches.h"
 #include "sim/world.h"
 
 namespace cairn::sim {

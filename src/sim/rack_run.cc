@@ -7,8 +7,8 @@
 
 #include "base/strings.h"
 #include "cluster/plan/balance.h"
-#include "sim/balance_check.h"
-#include "sim/replication_check.h"
+#include "sim/checks/balance_check.h"
+#include "sim/checks/replication_check.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

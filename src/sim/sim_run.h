@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 
-#include "sim/backup_counts.h"
+#include "sim/clients/kafka_counts.h"
 #include "sim/faults.h"
-#include "sim/kafka_counts.h"
+#include "sim/workloads/backup_counts.h"
 
 namespace cairn::sim {
 

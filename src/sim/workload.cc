@@ -4,11 +4,11 @@
 
 #include "base/strings.h"
 #include "broker/internal_topic.h"
+#include "sim/checks/last_values.h"
+#include "sim/checks/ledger.h"
 #include "sim/client.h"
-#include "sim/group_member.h"
-#include "sim/kafka_client.h"
-#include "sim/last_values.h"
-#include "sim/ledger.h"
+#include "sim/clients/group_member.h"
+#include "sim/clients/kafka_client.h"
 
 namespace cairn::sim {
 namespace {

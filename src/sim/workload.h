@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/partition.h"
-#include "sim/kafka_counts.h"
+#include "sim/clients/kafka_counts.h"
 #include "sim/sim_cluster.h"
 
 namespace cairn::sim {

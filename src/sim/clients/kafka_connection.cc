@@ -1,4 +1,4 @@
-#include "sim/kafka_connection.h"
+#include "sim/clients/kafka_connection.h"
 
 #include "base/check.h"
 #include "base/strings.h"

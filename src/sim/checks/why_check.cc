@@ -1,4 +1,4 @@
-#include "sim/why_check.h"
+#include "sim/checks/why_check.h"
 
 #include <algorithm>
 #include <cstdlib>

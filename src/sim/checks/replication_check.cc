@@ -1,4 +1,4 @@
-#include "sim/replication_check.h"
+#include "sim/checks/replication_check.h"
 
 #include <algorithm>
 #include <utility>

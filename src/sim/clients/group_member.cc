@@ -1,4 +1,4 @@
-#include "sim/group_member.h"
+#include "sim/clients/group_member.h"
 
 #include <optional>
 #include <set>
@@ -8,7 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "base/strings.h"
-#include "sim/group_caller.h"
+#include "sim/clients/group_caller.h"
 
 namespace cairn::sim {
 namespace {

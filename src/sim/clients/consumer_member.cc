@@ -7,8 +7,8 @@
 
 #include "base/strings.h"
 #include "groups/limits.h"
-#include "sim/group_caller.h"
-#include "sim/group_member.h"
+#include "sim/clients/group_caller.h"
+#include "sim/clients/group_member.h"
 
 namespace cairn::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "sim/table_history.h"
+#include "sim/checks/table_history.h"
 
 #include "base/strings.h"
 

@@ -1,4 +1,4 @@
-#include "sim/http_caller.h"
+#include "sim/clients/http_caller.h"
 
 #include <cstdlib>
 #include <utility>

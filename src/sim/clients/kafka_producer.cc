@@ -11,9 +11,9 @@
 
 #include "base/strings.h"
 #include "log/records.h"
-#include "sim/kafka_batches.h"
-#include "sim/kafka_client.h"
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
+#include "sim/clients/kafka_batches.h"
+#include "sim/clients/kafka_client.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

@@ -1,4 +1,4 @@
-#include "sim/kafka_batches.h"
+#include "sim/clients/kafka_batches.h"
 
 #include <cstdint>
 #include <memory>

@@ -6,7 +6,7 @@
 
 #include "base/strings.h"
 #include "groups/groups_topic.h"
-#include "sim/kafka_client.h"
+#include "sim/clients/kafka_client.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

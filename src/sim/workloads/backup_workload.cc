@@ -1,4 +1,4 @@
-#include "sim/backup_workload.h"
+#include "sim/workloads/backup_workload.h"
 
 #include <algorithm>
 #include <memory>
@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "broker/compaction_settings.h"
 #include "cluster/plan/group_id.h"
-#include "sim/backup_client.h"
+#include "sim/clients/backup_client.h"
 
 namespace cairn::sim {
 namespace {

@@ -13,10 +13,10 @@
 
 #include "base/strings.h"
 #include "log/records.h"
-#include "sim/kafka_batches.h"
-#include "sim/kafka_client.h"
-#include "sim/last_values.h"
-#include "sim/ledger.h"
+#include "sim/checks/last_values.h"
+#include "sim/checks/ledger.h"
+#include "sim/clients/kafka_batches.h"
+#include "sim/clients/kafka_client.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
 #include "sim/sim_cluster.h"
 
 namespace cairn::sim {

@@ -13,10 +13,10 @@
 #include "absl/status/status.h"
 #include "archive/object_summary.h"
 #include "env/sim/sim_object_store.h"
-#include "sim/backup_counts.h"
-#include "sim/last_values.h"
-#include "sim/table_history.h"
+#include "sim/checks/last_values.h"
+#include "sim/checks/table_history.h"
 #include "sim/workload.h"
+#include "sim/workloads/backup_counts.h"
 
 namespace cairn::backup {
 struct ChainPlan;

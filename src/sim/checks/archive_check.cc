@@ -1,4 +1,4 @@
-#include "sim/archive_check.h"
+#include "sim/checks/archive_check.h"
 
 #include <map>
 #include <memory>

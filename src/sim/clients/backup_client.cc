@@ -1,4 +1,4 @@
-#include "sim/backup_client.h"
+#include "sim/clients/backup_client.h"
 
 #include <algorithm>
 #include <deque>

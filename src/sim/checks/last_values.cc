@@ -1,4 +1,4 @@
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
 
 #include <algorithm>
 #include <utility>

@@ -15,8 +15,8 @@
 #include "base/uuid.h"
 #include "kafka/error_code.h"
 #include "sim/client.h"
-#include "sim/kafka_connection.h"
-#include "sim/kafka_counts.h"
+#include "sim/clients/kafka_connection.h"
+#include "sim/clients/kafka_counts.h"
 
 namespace cairn::sim {
 

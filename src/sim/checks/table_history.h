@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/types.h"
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
 
 namespace cairn::sim {
 

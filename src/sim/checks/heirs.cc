@@ -1,4 +1,4 @@
-#include "sim/heirs.h"
+#include "sim/checks/heirs.h"
 
 #include <algorithm>
 #include <memory>
@@ -18,7 +18,7 @@
 #include "env/random_uuid.h"
 #include "env/waiting.h"
 #include "log/records.h"
-#include "sim/last_values.h"
+#include "sim/checks/last_values.h"
 #include "sim/restored_topic.h"
 
 namespace cairn::sim {

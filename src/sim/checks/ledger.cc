@@ -1,4 +1,4 @@
-#include "sim/ledger.h"
+#include "sim/checks/ledger.h"
 
 #include <algorithm>
 #include <charconv>
@@ -6,8 +6,8 @@
 
 #include "base/strings.h"
 #include "log/records.h"
-#include "sim/archive_check.h"
-#include "sim/last_values.h"
+#include "sim/checks/archive_check.h"
+#include "sim/checks/last_values.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

@@ -1,4 +1,4 @@
-#include "sim/kafka_client.h"
+#include "sim/clients/kafka_client.h"
 
 #include <algorithm>
 #include <array>

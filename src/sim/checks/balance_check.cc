@@ -1,4 +1,4 @@
-#include "sim/balance_check.h"
+#include "sim/checks/balance_check.h"
 
 #include <algorithm>
 #include <utility>
