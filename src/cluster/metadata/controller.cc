@@ -149,17 +149,19 @@ void Controller::WhenApplied(Offset offset, absl::AnyInvocable<void()> done) {
 
 void Controller::OnCommitted(Offset high_watermark) {
   high_watermark_ = high_watermark;
-  // The first call, at the start, tells only where the log begins.
-  if (high_watermark > Offset() && high_watermark == applied_) informed_.store(true);
   if (!stuck_.ok() || high_watermark <= applied_) return;
   stuck_ = ApplyUpTo(high_watermark);
-  if (stuck_.ok()) informed_.store(true);
   Tell();
   if (!stuck_.ok()) {
     listener_.on_stuck(stuck_);
     if (!IsForGood(stuck_)) ApplyLater();
   }
   MaybeCompact();
+}
+
+void Controller::OnCaughtUp() {
+  caught_up_ = true;
+  if (applied_ > Offset()) Tell();  // a new cluster has no metadata yet
 }
 
 void Controller::ApplyLater() {
@@ -178,6 +180,7 @@ void Controller::ApplyAgain() {
 // Tells the listener and all waiting callers of the new applied_.
 void Controller::Tell() {
   Publish();
+  if (caught_up_ && stuck_.ok()) informed_.store(true);
   while (!waiting_.empty() && waiting_.begin()->first <= applied_) {
     auto done = std::move(waiting_.begin()->second);
     waiting_.erase(waiting_.begin());

@@ -109,6 +109,7 @@ class Controller final : public consensus::Replica::Owner,
 
   // ---- Replica::Owner ----
   void OnCommitted(Offset high_watermark) override;
+  void OnCaughtUp() override;
   void OnAppended(std::span<const log::Entry>) override {}
   void OnTruncated(Offset) override {}
   void OnAbandoned(const absl::Status& error) override;
@@ -135,6 +136,7 @@ class Controller final : public consensus::Replica::Owner,
   Offset applied_;
   Offset high_watermark_;
   absl::Status stuck_;
+  bool caught_up_ = false;  // the replica; `informed_` follows when its commands are applied
   std::atomic<bool> informed_{false};
   bool compacting_ = false;
   uint64_t applied_since_snapshot_ = 0;  // commands

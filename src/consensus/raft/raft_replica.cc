@@ -228,7 +228,14 @@ void RaftReplica::Receive(NodeId from, Message message) {
   std::optional<AppendEntriesResult> result;
   if (const auto* given = std::get_if<AppendEntriesResult>(&message)) result = *given;
   const auto leader_commit = append != nullptr ? std::optional(append->commit) : std::nullopt;
+  const Term leader_term = append != nullptr ? append->term : Term();
   core_->Receive(from, std::move(message), NowMs());
+  const bool sets_goal =
+      !caught_up_ && leader_commit && leader_term == core_->term() && catch_up_term_ != leader_term;
+  if (sets_goal) {
+    catch_up_term_ = leader_term;
+    catch_up_to_ = *leader_commit;
+  }
   if (result && LeadsIn(result->term)) {
     if (const auto outbox = outboxes_.find(from); outbox != outboxes_.end()) {
       outbox->second->OnResult(*result, core_->MatchIndex(from).value_or(Index()));
@@ -240,6 +247,7 @@ void RaftReplica::Receive(NodeId from, Message message) {
   }
   Drain();
   answer_urgency_ = Urgency::kNow;
+  if (sets_goal && Runs()) PublishCommitted();  // this replica may be there already
   if (!held_.ok()) OnMessageWhileHeld(leader_commit);
 }
 
@@ -485,6 +493,10 @@ void RaftReplica::PublishCommitted() {
     high_watermark_ = std::max(high_watermark_, *end);
     owner_.OnCommitted(high_watermark_);
   }
+  if (!caught_up_ && HasCaughtUp(readable)) {
+    caught_up_ = true;
+    owner_.OnCaughtUp();
+  }
   // Each leader begins with an entry of its own term, which follows all committed entries.
   if (core_ != nullptr && readable == commit_index_ && core_->leader().value() != 0 &&
       core_->TermAt(readable) == core_->term()) {
@@ -505,6 +517,15 @@ void RaftReplica::PublishCommitted() {
       ++it;
     }
   }
+}
+
+bool RaftReplica::HasCaughtUp(Index published) const {
+  if (core_ == nullptr) return false;
+  const bool alone = !awaits_lost_entries() && core_->configuration().IsSoleVoter(options_.self);
+  if (alone || core_->may_read()) return published == commit_index_;
+  // A new leader knows the commit index only when an entry of its own term is committed.
+  return catch_up_term_ == core_->term() && published >= catch_up_to_ &&
+         core_->TermAt(published) == catch_up_term_;
 }
 
 void RaftReplica::PublishLater() {

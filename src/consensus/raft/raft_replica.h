@@ -237,6 +237,7 @@ class RaftReplica final : public Replica,
   void AdvanceCommit(Index index);
   void PublishCommitted();
   void PublishLater();
+  bool HasCaughtUp(Index published) const;
   // The offset after the log's entry at `index`, or nullopt if only the disk knows it.
   std::optional<Offset> KnownEndOf(Index index) const;
   // Reads that offset from the disk, and then publishes the commit.
@@ -343,6 +344,9 @@ class RaftReplica final : public Replica,
   Index commit_index_;
   Offset high_watermark_;
   bool has_published_ = false;
+  bool caught_up_ = false;  // the owner was told
+  Term catch_up_term_;
+  Index catch_up_to_;  // the commit index in the first message of that term
   std::atomic<bool> is_leader_{false};
   std::atomic<int32_t> leader_{0};
   std::atomic<int32_t> term_{0};

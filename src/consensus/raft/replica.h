@@ -29,6 +29,9 @@ class Replica {
     // Everything below `high_watermark` is committed (durable on a majority, never to be lost) and
     // can be read here.
     virtual void OnCommitted(Offset high_watermark) = 0;
+    // Called once, when OnCommitted has covered what the leader knows to be committed. Until then,
+    // the high watermark may be far behind that of the group.
+    virtual void OnCaughtUp() {}
     // Batches from a leader on another node were appended here, in order. They are not committed
     // yet.
     virtual void OnAppended(std::span<const log::Entry> batches) = 0;
