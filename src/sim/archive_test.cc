@@ -10,7 +10,10 @@ namespace cairn::sim {
 namespace {
 
 SimOptions ArchiveRun(uint64_t seed, const std::string& faults) {
-  return {.seed = seed, .duration_ms = 20'000, .faults = FaultSet::Parse(faults).value()};
+  return {.seed = seed,
+          .duration_ms = 20'000,
+          .faults = FaultSet::Parse(faults).value(),
+          .workloads = {WorkloadKind::kClients, WorkloadKind::kCompaction, WorkloadKind::kArchive}};
 }
 
 TEST(ArchiveTest, AllThatIsCommittedIsArchivedWhateverHappens) {

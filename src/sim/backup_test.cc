@@ -15,7 +15,7 @@ SimOptions BackupOptions(uint64_t seed, const std::string& faults) {
           .nodes = 3,
           .duration_ms = 90'000,
           .faults = FaultSet::Parse(faults).value(),
-          .backups = true};
+          .workloads = {WorkloadKind::kBackups}};
 }
 
 BackupCounts RunBackupSeeds(const std::string& faults) {

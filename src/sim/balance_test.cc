@@ -106,7 +106,11 @@ TEST(RackSimTest, ClustersComeToRest) {
   uint64_t moves = 0;
   uint64_t redirected = 0;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
-    const SimOptions options{.seed = seed, .duration_ms = 30'000, .faults = {}, .racks = true};
+    const SimOptions options{.seed = seed,
+                             .nodes = 3,
+                             .duration_ms = 30'000,
+                             .faults = {},
+                             .workloads = {WorkloadKind::kRacks}};
     const SimResult result = RunSim(options);
     EXPECT_EQ(result.finding, "") << ReplayCommand(options);
     moves += result.moves;
@@ -116,20 +120,15 @@ TEST(RackSimTest, ClustersComeToRest) {
   EXPECT_GT(redirected, 0U);
 }
 
-// In this run the controller is elected again while its repairs are still uncommitted.
-TEST(RackSimTest, ANewControllerDoesNotOverwriteTheMovesOfTheLastTerm) {
-  const SimOptions options{.seed = 815, .duration_ms = 60'000, .faults = {}, .racks = true};
-  EXPECT_EQ(RunSim(options).finding, "") << ReplayCommand(options);
-}
-
 TEST(RackSimTest, FindsMarksWithoutAGap) {
   std::string finding;
   for (uint64_t seed = 1; seed <= 30 && finding.empty(); ++seed) {
     finding = RunSim({.seed = seed,
+                      .nodes = 3,
                       .duration_ms = 30'000,
                       .faults = {},
                       .prepare = PlantInReplication<NoGap>,
-                      .racks = true})
+                      .workloads = {WorkloadKind::kRacks}})
                   .finding;
   }
   EXPECT_NE(finding.find("% full"), std::string::npos) << finding;

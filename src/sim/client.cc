@@ -25,6 +25,10 @@ bool IsAnswer(const absl::Status& status) {
 
 }  // namespace
 
+bool HasOwnClients(std::string_view topic) {
+  return broker::IsInternalName(topic) || topic.starts_with(kTableTopic);
+}
+
 void Client::Again(int64_t low_ms, int64_t high_ms) {
   world_.After(world_.Between(low_ms, high_ms), [self = shared_from_this()] {
     if (!self->workload_.stopped()) self->Act();
@@ -36,16 +40,13 @@ std::optional<Access> Client::Find(bool anywhere) {
   if (view == nullptr || view->metadata.topics.empty()) return std::nullopt;
   auto topic = view->metadata.topics.begin();
   std::advance(topic, world_.dice.Below(view->metadata.topics.size()));
-  // These topics have clients of their own.
-  if (broker::IsInternalName(topic->second.name) || topic->second.name == kTableTopic) {
-    return std::nullopt;
-  }
+  if (HasOwnClients(topic->second.name)) return std::nullopt;
   const auto partition = world_.dice.Below(topic->second.partitions.size());
   return FindPartition(topic->second.name, static_cast<int32_t>(partition), anywhere);
 }
 
 std::optional<Access> Client::FindPartition(const std::string& topic, int32_t partition,
-                                            bool anywhere) {
+                                            bool anywhere, broker::Isolation isolation) {
   auto number = cluster_.AnyWorking();
   if (!number) return std::nullopt;
   const auto group_at = [&](size_t machine) -> std::optional<GroupId> {
@@ -66,7 +67,7 @@ std::optional<Access> Client::FindPartition(const std::string& topic, int32_t pa
   }
   Machine& machine = cluster_.machine(*number);
   cluster_.history().Know(*group, topic, partition);
-  auto found = machine.node().FindPartition(topic, PartitionId(partition));
+  auto found = machine.node().FindPartition(topic, PartitionId(partition), isolation);
   if (!found.ok()) return std::nullopt;
   return Access{.machine = *number,
                 .boot = machine.boot_number(),
@@ -253,6 +254,7 @@ bool Client::Fetch(const Access& access, Offset from, Offset& next) {
   if (hosted != nullptr && hosted->partition != nullptr && !result->entries.empty() &&
       from < hosted->partition->log_start()) {
     workload_.CountArchived();
+    world_.coverage.Reached("read-from-archive");
   }
   cluster_.history().Read(access.group, *result);
   next = result->entries.empty() ? from : result->entries.back().header.end_offset();

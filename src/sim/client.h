@@ -18,6 +18,9 @@ namespace cairn::sim {
 
 class Workload;
 
+// True for the internal topics, the compacted topic and its restored copies.
+bool HasOwnClients(std::string_view topic);
+
 // One partition, as one machine offers it now.
 struct Access {
   size_t machine;
@@ -53,7 +56,9 @@ class Client : public std::enable_shared_from_this<Client> {
   // A topic by chance, but for that of groups, and a partition of it; through the leader's machine
   // mostly, `anywhere` through any. nullopt: nothing can be reached now.
   std::optional<Access> Find(bool anywhere);
-  std::optional<Access> FindPartition(const std::string& topic, int32_t partition, bool anywhere);
+  std::optional<Access> FindPartition(
+      const std::string& topic, int32_t partition, bool anywhere,
+      broker::Isolation isolation = broker::Isolation::kUncommitted);
 
   // 1 to 5 records, the first with a key that nobody else has.
   log::Batch MakeBatch();

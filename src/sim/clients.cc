@@ -66,7 +66,7 @@ class Producer final : public Client {
     if (view == nullptr) return false;
     std::vector<const cluster::Topic*> stable;
     for (const auto& [number, topic] : view->metadata.topics) {
-      if (!topic.name.starts_with("temporary") && topic.name != kTableTopic &&
+      if (!topic.name.starts_with("temporary") && !HasOwnClients(topic.name) &&
           topic.settings.retention_bytes < 0) {
         stable.push_back(&topic);
       }
@@ -135,6 +135,7 @@ class PositionedProducer final : public Client {
                     [this, group = access->group, batch, expected,
                      floor](const absl::StatusOr<broker::ProduceResult>& result) {
                       if (result.ok()) {
+                        world_.coverage.Judged("positioned-append");
                         if (result->base_offset != expected) {
                           world_.Find(base::StrCat(
                               "group ", group.value(), ": an append that asked for offset ",
@@ -238,7 +239,7 @@ class Administrator final : public Client {
     }();
     switch (world_.dice.Below(10)) {
       case 0:
-        if (view->metadata.topics.size() < 6) Create(node);
+        if (view->metadata.topics.size() < 7) Create(node);
         break;
       case 1:
         if (temporary != nullptr && world_.Chance(400)) Delete(node, *temporary);

@@ -2,9 +2,10 @@
 // gRPC.
 //
 //   cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] [--faults LIST] [--for SECONDS]
-//               [--plant FAULT] [--backups] [--transfers] [--racks [--rest SECONDS]] [--verbose]
+//               [--workloads LIST] [--plant FAULT] [--rest SECONDS] [--verbose]
 //
-// FAULT is a name from planted_faults_testing.h.
+// --backups and --transfers add a workload. --racks is short for --workloads racks --nodes 3
+// --faults none. FAULT is a name from planted_faults_testing.h.
 // Prints one JSON object for each seed. Exit 1 after a finding.
 #include <algorithm>
 #include <chrono>
@@ -24,12 +25,17 @@ int Usage() {
   std::fprintf(stderr,
                "usage: cluster_sim [--seed S] [--seeds COUNT] [--nodes N] [--hours H] "
                "[--faults LIST] [--for REAL_SECONDS] [--plant FAULT] [--backups] "
-               "[--transfers] [--racks [--rest SECONDS]] [--verbose]\n");
+               "[--transfers] [--racks] [--workloads LIST] [--rest SECONDS] [--verbose]\n");
+  return 2;
+}
+
+int Reject(const absl::Status& why) {
+  std::fprintf(stderr, "%s\n", std::string(why.message()).c_str());
   return 2;
 }
 
 int Main(int argc, char** argv) {
-  SimOptions options;
+  SimOptions options{.nodes = 0, .workloads = {}};
   options.faults = *FaultSet::Parse("all");
   uint64_t seeds = 1;
   double budget_s = std::numeric_limits<double>::max();
@@ -40,15 +46,17 @@ int Main(int argc, char** argv) {
       continue;
     }
     if (flag == "--backups") {
-      options.backups = true;
+      options.workloads.Add(WorkloadKind::kBackups);
       continue;
     }
     if (flag == "--transfers") {
-      options.transfers = true;
+      options.workloads.Add(WorkloadKind::kTransactions);
       continue;
     }
     if (flag == "--racks") {
-      options.racks = true;
+      options.workloads.Add(WorkloadKind::kRacks);
+      options.nodes = 3;
+      options.faults = {};
       continue;
     }
     if (++i == argc) return Usage();
@@ -68,12 +76,13 @@ int Main(int argc, char** argv) {
       const auto* fault = std::ranges::find(kPlantedFaults, argv[i], &PlantedFault::name);
       if (fault == kPlantedFaults.end()) return Usage();
       options.prepare = fault->plant;
+    } else if (flag == "--workloads") {
+      const auto workloads = WorkloadSet::Parse(argv[i]);
+      if (!workloads.ok()) return Reject(workloads.status());
+      options.workloads.Add(*workloads);
     } else if (flag == "--faults") {
       const auto faults = FaultSet::Parse(argv[i]);
-      if (!faults.ok()) {
-        std::fprintf(stderr, "%s\n", std::string(faults.status().message()).c_str());
-        return 2;
-      }
+      if (!faults.ok()) return Reject(faults.status());
       options.faults = *faults;
     } else {
       return Usage();
@@ -84,9 +93,10 @@ int Main(int argc, char** argv) {
   for (uint64_t i = 0; i < seeds; ++i, ++options.seed) {
     const std::chrono::duration<double> spent = std::chrono::steady_clock::now() - start;
     if (spent.count() > budget_s) break;
-    const SimResult result = RunSim(options);
+    const SimOptions run = ChooseBySeed(options);
+    const SimResult result = RunSim(run);
     found = found || !result.finding.empty();
-    std::printf("%s\n", ToJson(options, result).c_str());
+    std::printf("%s\n", ToJson(run, result).c_str());
     std::fflush(stdout);
   }
   return found ? 1 : 0;

@@ -124,6 +124,10 @@ void Faults::Do(Fault fault) {
       fault == Fault::kCopy) {
     return Lose(fault, kLossTries);
   }
+  const bool between_machines = fault == Fault::kDelay || fault == Fault::kReset ||
+                                fault == Fault::kCut || fault == Fault::kOneWay;
+  if (between_machines && cluster_.InService().size() < 2) return;
+  if (fault == Fault::kStore && !world_.archives) return;
   ++counts_[static_cast<size_t>(fault)];
   const size_t number = AnyMachine();
   Machine& machine = cluster_.machine(number);
@@ -383,6 +387,7 @@ bool Faults::LoseNow(Fault fault) {
 
 // All that is committed must be on the other disks in full number, whole.
 bool Faults::MayNotLose() {
+  if (cluster_.InService().size() < 3) return true;  // the others would be no majority
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (cluster_.machine(i).RotRemains()) return true;
   }

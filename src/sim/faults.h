@@ -32,7 +32,7 @@ enum class Fault : uint8_t {
   kCut,        // machines are split into two groups
   kOneWay,     // one direction between two machines
   kClock,      // a wall clock jumps, by seconds or by years, and may be set right
-  kStore,      // all is archived, in a store that fails, is slow and loses answers
+  kStore,      // the store of the archive fails, is slow and loses answers
   kClient,     // clients call over HTTP/2, and their connections are reset, cut and delayed
   kDrain,      // a node is drained, and taken back or removed
   kOverlap,    // a node's threads run in the middle of each other's changes to the disk

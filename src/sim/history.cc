@@ -42,6 +42,7 @@ void History::Acknowledged(GroupId id, const log::Batch& batch, Offset base, boo
                            Offset floor) {
   Group& group = groups_[id];
   ++acknowledged_;
+  if (duplicate) world_.coverage.Reached("duplicate-batch");
   const std::string key = KeyOf(batch.records);
   world_.Note(
       base::StrCat("ack ", id.value(), " ", base.value(), " ", key, duplicate ? " duplicate" : ""));
@@ -58,6 +59,7 @@ void History::Acknowledged(GroupId id, const log::Batch& batch, Offset base, boo
 void History::Refused(GroupId id, const log::Batch& batch, const absl::Status& why) {
   Group& group = groups_[id];
   const std::string key = KeyOf(batch.records);
+  world_.coverage.Judged("refused-batch");
   if (group.keys.contains(key)) {
     world_.Find(base::StrCat("group ", id.value(), ": ", key,
                              " is stored, but was refused: ", why.ToString()));
@@ -72,6 +74,7 @@ Offset History::Floor(GroupId id) const {
 
 void History::Proven(GroupId id, Offset floor, Offset high_watermark) {
   Group& group = groups_[id];
+  if (!group.deleted) world_.coverage.Judged("read-barrier");
   if (high_watermark < floor && !group.deleted) {
     world_.Find(base::StrCat("group ", id.value(), ": a read barrier proved ",
                              high_watermark.value(), ", but ", floor.value(),
@@ -126,7 +129,9 @@ void History::DeletedBefore(GroupId id, Offset offset) {
 
 std::string History::ShowsDeleted(GroupId id, Offset log_start) const {
   const auto group = groups_.find(id);
-  if (group == groups_.end() || log_start >= group->second.deleted_before) return "";
+  if (group == groups_.end() || group->second.deleted_before == Offset()) return "";
+  world_.coverage.Judged("deleted-records");
+  if (log_start >= group->second.deleted_before) return "";
   return base::StrCat("begins at offset ", log_start.value(), ", and the records before ",
                       group->second.deleted_before.value(), " were deleted");
 }
@@ -150,6 +155,7 @@ bool History::Take(GroupId id, Group& group, const log::Entry& entry, const std:
   }
   if (const auto known = group.by_index.find(h.index.value()); known != group.by_index.end()) {
     const Fact& fact = known->second;
+    world_.coverage.Judged("same-entry");
     if (fact.hash == hash) return true;
     return wrong(base::StrCat("(", KeyOf(entry.body()),
                               ") differs from what was committed there: ", fact.key, " of term ",
@@ -178,6 +184,7 @@ bool History::Take(GroupId id, Group& group, const log::Entry& entry, const std:
       return wrong(base::StrCat("holds ", fact.key, ", which was refused"));
     }
     group.index_by_offset[fact.base.value()] = h.index.value();
+    if (observer_) observer_(id, h);
   }
   ++entries_;
   world_.Note(base::StrCat("commit ", id.value(), " ", h.index.value(), "/", h.term.value(), " ",
@@ -216,6 +223,7 @@ void History::VerifyAcks(GroupId id, Group& group) {
       return false;
     }
     const Fact& fact = group.by_index.at(index->second);
+    world_.coverage.Judged("acknowledged-batch");
     if (fact.key != ack.key || fact.end != ack.end) {
       world_.Find(base::StrCat("group ", id.value(), ": ", ack.key, " was ", ack.how, " at offset ",
                                ack.base.value(), ", where ", fact.key, " is"));
@@ -247,6 +255,7 @@ void History::LookAtMetadata(Machine& machine, size_t number) {
   if (std::exchange(metadata_[number], view) == view) return;
   const uint64_t hash = HashBytes(view->metadata.Encode());
   const auto [known, fresh] = metadata_hashes_.emplace(view->applied.value(), hash);
+  if (!fresh) world_.coverage.Judged("same-metadata");
   if (!fresh && known->second != hash) {
     world_.Find(base::StrCat(machine.name(), " has other metadata at offset ",
                              view->applied.value(), " than was seen there before"));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -95,6 +96,10 @@ class History {
   // The end of what replicas have shown.
   Offset Shown(GroupId group) const;
 
+  // Passes on each committed batch when it is first seen.
+  using Observer = std::function<void(GroupId group, const log::EntryHeader& batch)>;
+  void Observe(Observer observer) { observer_ = std::move(observer); }
+
   uint64_t entries() const { return entries_; }
   uint64_t acknowledged() const { return acknowledged_; }
 
@@ -150,6 +155,7 @@ class History {
   void VerifyAcks(GroupId id, Group& group);
 
   World& world_;
+  Observer observer_;
   std::map<GroupId, Group> groups_;
   std::map<std::string, std::vector<Past>> restored_;  // by topic
   std::map<std::pair<size_t, GroupId>, View> views_;

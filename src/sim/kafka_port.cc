@@ -51,6 +51,8 @@ void KafkaPort::Observer::OnUnsupported(const kafka_rpc::RequestOutcome& outcome
 void KafkaPort::Observer::OnRefused(const kafka_rpc::RefusedPart& refused) {
   // Late requests get this error; the client judges the others.
   if (refused.code == static_cast<int16_t>(kafka::ErrorCode::kInvalidTransactionState)) return;
+  // The client knows whether it has the permission.
+  if (refused.code == static_cast<int16_t>(kafka::ErrorCode::kTopicNotPermitted)) return;
   world_.Find(base::StrCat(refused.client_id, ": ", refused.about,
                            " was rejected permanently: ", refused.why));
 }
@@ -70,7 +72,8 @@ KafkaPort::KafkaPort(const Dependencies& dependencies)
                        .topic_ids = topic_ids_,
                        .clock = dependencies.node.clock(),
                        .workers = workers_,
-                       .observer = observer_},
+                       .observer = observer_,
+                       .guards = {.access = &dependencies.access}},
       gateway_{.advertised = {.host = std::string(kGatewayHost), .port = kGatewayPort},
                .here = direct_services_},
       gateway_services_(direct_services_),
@@ -101,10 +104,12 @@ void KafkaPort::Serve(std::unique_ptr<env::Connection> socket, std::string recei
 void KafkaPort::ServeOn(kafka_rpc::Connections& connections,
                         std::unique_ptr<env::Connection> socket, std::string received,
                         int64_t opened_ns) {
-  loop_.Post([&connections, opened_ns,
+  loop_.Post([&connections, opened_ns, guards = direct_services_.guards,
               client = std::make_unique<SocketOnLoop>(std::move(socket), loop_),
               first = std::move(received)]() mutable {
-    kafka_rpc::ClientIdentity identity({}, client->peer_address());
+    const std::string address = client->peer_address();
+    auto identity =
+        kafka_rpc::ClientIdentity(guards, address).WithUser(address.substr(0, address.find(':')));
     connections.Serve(std::move(client), std::move(identity), std::move(first), nullptr, opened_ns);
   });
 }

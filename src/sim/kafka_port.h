@@ -36,6 +36,7 @@ class KafkaPort {
     cluster::Node& node;
     groups::Coordinators& groups;
     transactions::TransactionService& transactions;
+    const security::Access& access;
     MachineExecutor& loop;
     MachineExecutor& reader;
   };

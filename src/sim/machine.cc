@@ -123,6 +123,7 @@ void Machine::RunOtherThreads() {
 
 void Machine::OnEvent(const std::string& event, const cluster::EventFields& fields) {
   if (event == "damaged log repaired") ++repairs_;
+  if (event.starts_with("replica closed")) world_.coverage.Reached("replica-closed");
   std::string text = base::StrCat(name(), ": ", event);
   for (const auto& [key, value] : fields) text += base::StrCat(" ", key, "=", value);
   // A disk also stalls while its machine is paused, and a leader also closes for a peer's loss.
@@ -179,6 +180,12 @@ void Machine::Boot() {
       boot_->http->group_calls().Answer(call, std::move(respond));
     });
   };
+  if (world_.uses_acls) {
+    boot_->access.UseAcls({});
+    dependencies.on_acls = [this](const security::AclTable& table) {
+      boot_->access.SetAcls(table);
+    };
+  }
   cluster::NodeOptions node;
   if ((!options_.founds || founded_) && founding_ != Founding::kAlone) node.join_addresses = join_;
   node.broker = options_.broker;
@@ -210,7 +217,10 @@ void Machine::Boot() {
   const absl::Status started = boot_->node->Start();
   opening_ = false;
   // The power may go while the node starts, and keep it from starting.
-  if (doomed_) return Bury();
+  if (doomed_) {
+    world_.coverage.Reached("crash-during-start");
+    return Bury();
+  }
   if (!started.ok()) {
     world_.Find(base::StrCat(name(), " cannot start: ", started.ToString()));
     return Crash(false);
@@ -233,6 +243,7 @@ void Machine::Boot() {
                                                           .node = *boot_->node,
                                                           .groups = groups(),
                                                           .transactions = *boot_->transactions,
+                                                          .access = boot_->access,
                                                           .loop = boot_->http_loop,
                                                           .reader = boot_->reader});
   AcceptNext();
@@ -356,6 +367,11 @@ void Machine::TakeImage() {
 void Machine::Bury() {
   if (boot_ == nullptr || !doomed_) return;
   world_.Note(base::StrCat(name(), " is dead"));
+  if (boot_->listener != nullptr) {  // the node has started
+    const consensus::RaftCounters& raft = node().host().counters().raft;
+    world_.coverage.Reached("snapshot-installed", raft.snapshots_received.value());
+    if (raft.loaded_entry_bytes.value() > 0) world_.coverage.Reached("replica-loaded-from-archive");
+  }
   world_.network.Kill(host_,
                       silent_ ? env::SimNetwork::Death::kSilent : env::SimNetwork::Death::kReset);
   boot_->ForEachExecutor([](MachineExecutor& one) { one.Clear(); });
@@ -420,6 +436,7 @@ void Machine::Retire() {
 void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
   if (!up() || boot != boot_number_) return;
   ended_ = end;
+  if (end == cluster::NodeEnd::kCopied) world_.coverage.Reached("copied-node-stopped");
   if (end == cluster::NodeEnd::kRemoved || end == cluster::NodeEnd::kRefused) return;
   boot_->PowerOff();
   bool forgot = false;
@@ -428,6 +445,7 @@ void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
     const absl::Status forgotten = node().standing().ForgetUnusedCluster();
     world_.Note(base::StrCat(name(), " gives way: ", forgotten.ToString()));
     forgot = forgotten.ok();
+    world_.coverage.Reached("cluster-gave-way");
   }
   Disk left = CopyDisk();
   // The stable store is in the data directory, and is removed with the cluster's other files.

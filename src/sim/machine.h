@@ -30,6 +30,7 @@
 #include "env/sim/sim_file_system.h"
 #include "env/sim/sim_key_value_store.h"
 #include "groups/coordinators.h"
+#include "security/access.h"
 #include "sim/http_port.h"
 #include "sim/machine_executor.h"
 #include "sim/world.h"
@@ -119,6 +120,7 @@ class Machine {
   cluster::Node& node() const { return *boot_->node; }
   groups::Coordinators& groups() const { return *boot_->groups; }
   transactions::TransactionService& transactions() const { return *boot_->transactions; }
+  const security::Access& access() const { return boot_->access; }
   // Null: it does not archive.
   const cluster::ArchiveService* archive() const { return boot_->archive.get(); }
   // The open replicas, the controller's first.
@@ -212,6 +214,7 @@ class Machine {
     std::unique_ptr<env::Network> network;
     std::unique_ptr<consensus::PeerDialer> dialer;
     MachineExecutor groups_loop;
+    security::Access access;
     std::unique_ptr<cluster::Node> node;
     std::unique_ptr<groups::Coordinators> groups;
     MachineExecutor http_loop;

@@ -190,6 +190,7 @@ bool Operators::Copy(size_t number) {
   original.CrashAt(0);
   Machine& copy = cluster_.Add({});
   copy.SetHost(cluster_.NewHost());
+  copy.SetRack(original.rack());
   copy.Tell(original.join_addresses());
   copy.Insert(original.CopyDisk());
   world_.Note(base::StrCat(copy.name(), " starts with a copy of the disk of ", original.name()));

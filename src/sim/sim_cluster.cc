@@ -1,6 +1,7 @@
 #include "sim/sim_cluster.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/strings.h"
 
@@ -8,6 +9,9 @@ namespace cairn::sim {
 namespace {
 
 constexpr int64_t kLookEveryMs = 40;
+// The answer to a command may be lost with its machine.
+constexpr int64_t kOrderAgainMs = 2'000;
+constexpr int64_t kOrderMs = 30'000;
 // Small, so that logs roll, retention has something to delete and reads go to the disk.
 constexpr int64_t kSegmentBytes = 128 << 10;
 constexpr int64_t kSegmentMs = 20'000;
@@ -52,7 +56,39 @@ Machine& SimCluster::Add(std::vector<std::string> join) {
   Machine::Options options = OptionsOf(base::StrCat(name_, machines_.size()));
   options.others = std::move(join);
   machines_.push_back(std::make_unique<Machine>(world_, std::move(options), world_.dice.Next()));
+  PutInRack(*machines_.back());
   return *machines_.back();
+}
+
+void SimCluster::UseRacks(int64_t racks) {
+  racks_ = racks;
+  for (const auto& machine : machines_) PutInRack(*machine);
+}
+
+void SimCluster::PutInRack(Machine& machine) {
+  if (racks_ > 0) machine.SetRack(base::StrCat("r", world_.Between(1, racks_)));
+}
+
+void SimCluster::Order(const cluster::Command& command, const std::function<void()>& then) {
+  const auto open = std::make_shared<bool>(true);  // shared by the answer and the timeout
+  world_.After(kOrderAgainMs, [this, open, command, then] {
+    if (std::exchange(*open, false)) Order(command, then);
+  });
+  const auto number = AnyWorking();
+  if (!number) return;
+  machine(*number).node().commands().Run(
+      command, [world = &world_, open, then](const absl::StatusOr<cluster::CommandResult>& result) {
+        if (absl::IsUnavailable(result.status()) || !std::exchange(*open, false)) return;
+        if (!result.ok()) return world->Note("a command failed: " + result.status().ToString());
+        if (then) world->fabric.Post(then);
+      });
+}
+
+void SimCluster::OrderAndWait(const cluster::Command& command) {
+  const auto done = std::make_shared<bool>(false);  // the answer may come after this function
+  Order(command, [done] { *done = true; });
+  world_.Expect(kOrderMs, "a command is not committed",
+                [&] { return *done ? "" : "it has not succeeded"; });
 }
 
 std::vector<size_t> SimCluster::InService() const {

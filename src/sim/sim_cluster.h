@@ -32,6 +32,8 @@ class SimCluster {
   std::vector<size_t> InService() const;
   // One more in service, off, at an address that nobody had before. `join`: whom it is to ask.
   Machine& Add(std::vector<std::string> join);
+  // Puts each machine into one of so many racks, also those that are added later.
+  void UseRacks(int64_t racks);
   // An address that nobody had before.
   std::string NewHost() { return base::StrCat("h", next_host_++); }
 
@@ -48,6 +50,12 @@ class SimCluster {
   // The newest metadata that any machine has.
   std::shared_ptr<const cluster::MetadataView> Metadata() const;
 
+  // Runs an idempotent command through any node, again until there is an answer. Calls `then`,
+  // which may be empty, after a success.
+  void Order(const cluster::Command& command, const std::function<void()>& then = nullptr);
+  // Runs the simulation until the command has succeeded. Otherwise that is a finding.
+  void OrderAndWait(const cluster::Command& command);
+
   // Starts looking at all replicas, every kLookEveryMs.
   void StartLooking();
   void LookAtAll();
@@ -61,6 +69,7 @@ class SimCluster {
 
  private:
   static Machine::Options OptionsOf(std::string name);
+  void PutInRack(Machine& machine);
   std::string UnsettledMachine(const Machine& machine) const;
   std::string UnsettledMembers(
       const consensus::Configuration& configuration,
@@ -73,6 +82,7 @@ class SimCluster {
   const std::string name_;
   History history_;
   size_t least_topics_ = 1;
+  int64_t racks_ = 0;
   size_t next_host_ = 0;
   // Of the first node that was a member of one.
   base::Uuid cluster_id_;

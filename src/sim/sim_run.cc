@@ -1,8 +1,9 @@
 #include "sim/sim_run.h"
 
-#include <map>
+#include <array>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <vector>
 
 #include "absl/strings/str_format.h"
 #include "base/json.h"
@@ -10,16 +11,13 @@
 #include "broker/internal_topic.h"
 #include "cluster/plan/command.h"
 #include "groups/groups_topic.h"
-#include "sim/checks/archive_check.h"
-#include "sim/checks/heirs.h"
 #include "sim/checks/last_values.h"
 #include "sim/checks/ledger.h"
 #include "sim/checks/replication_check.h"
 #include "sim/checks/why_check.h"
 #include "sim/clients/group_member.h"
-#include "sim/rack_run.h"
 #include "sim/workload.h"
-#include "sim/workloads/backup_workload.h"
+#include "sim/workloads/feature_workload.h"
 
 namespace cairn::sim {
 namespace {
@@ -34,14 +32,12 @@ constexpr int64_t kPlaceMs = 180'000;
 constexpr int64_t kRepairMs = 60'000;
 // The time until `cairn cluster why` says that all is well.
 constexpr int64_t kWellMs = 30'000;
-// A node that is silent for this long is replaced: short, so that it happens in a short run.
-constexpr int64_t kGraceMs = 20'000;
-// The time to archive the rest: a node tries again a minute after its last failure.
-constexpr int64_t kArchiveMs = 130'000;
-constexpr int64_t kTableLookMs = 2'000;
-// The time until no transaction is open.
-constexpr int64_t kDecideMs = 130'000;
-constexpr size_t kHeirs = 3;
+constexpr std::array<size_t, 10> kNodeCounts = {1, 2, 3, 3, 3, 3, 4, 5, 5, 6};
+// By WorkloadKind.
+constexpr std::array kWorkloadFactories = {
+    NewClientWorkload, NewCompactionWorkload, NewTransactionWorkload, NewBackupWorkload,
+    NewRackWorkload,   NewAclWorkload,        NewQuotaWorkload,       NewArchiveWorkload};
+static_assert(kWorkloadFactories.size() == kWorkloadKinds);
 
 class Run {
  public:
@@ -53,13 +49,16 @@ class Run {
         faults_(cluster_, options.faults),
         why_(cluster_, workload_),
         replication_(cluster_) {
-    world_.archives = options.faults.Has(Fault::kStore);
+    for (size_t i = 0; i < kWorkloadKinds; ++i) {
+      if (!options.workloads.Has(static_cast<WorkloadKind>(i))) continue;
+      features_.push_back(kWorkloadFactories[i]({options_, cluster_, workload_, faults_, result_}));
+    }
     if (options.prepare != nullptr) options.prepare(world_);
   }
 
   SimResult Go() {
     Simulate();
-    SimResult result;
+    SimResult result = result_;
     result.finding = world_.finding();
     result.trace_hash = Mix(world_.trace_hash(), world_.dice.Next());
     result.commits = cluster_.history().entries();
@@ -69,8 +68,6 @@ class Run {
     result.archived = workload_.archived();
     result.kafka_direct = workload_.kafka(KafkaRoute::kDirect);
     result.kafka_gateway = workload_.kafka(KafkaRoute::kGateway);
-    if (backups_ != nullptr) result.backups = backups_->counts();
-    result.restored = restored_;
     result.committed = workload_.ledger().Count(true);
     result.aborted = workload_.ledger().Count(false);
     result.tables = workload_.last_values().compared();
@@ -79,78 +76,43 @@ class Run {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       result.flips += cluster_.machine(i).flips();
       result.repairs += cluster_.machine(i).repairs();
-      result.compacted += compacted_[i];
+      cluster_.machine(i).Crash(true);  // adds its counters to the coverage
     }
     result.simulated_ms = world_.now_ms();
     result.served_ms = served_ms_;
     result.settled_ms = settled_ms_;
     result.faults = faults_.counts();
+    result.coverage = world_.coverage;
+    result.coverage.Reached("log-repaired", result.repairs);
     return result;
   }
 
  private:
+  template <typename... Arguments>
+  void Phase(void (FeatureWorkload::*phase)(Arguments...), Arguments... arguments) {
+    for (const auto& feature : features_) {
+      if (!world_.failed()) (*feature.*phase)(arguments...);
+    }
+  }
+
   void Simulate() {
     Form();
     if (world_.failed()) return;
-    if (options_.backups) return SimulateBackups();
-    if (options_.transfers) return SimulateTransfers();
-    workload_.Start();
-    workload_.StartKafka();
-    if (options_.faults.Has(Fault::kClient)) workload_.StartHttp();
+    Phase(&FeatureWorkload::Start);
     faults_.Start();
-    WatchTable();
     replication_.Start();
     if (options_.faults.HasOperators()) why_.Start();
-    world_.RunUntil(options_.duration_ms, [] { return std::string("not over"); });
+    const int64_t end_ms = world_.now_ms() + options_.duration_ms;
+    Phase(&FeatureWorkload::Drive, end_ms);
+    world_.RunUntil(end_ms - world_.now_ms(), [] { return std::string("not over"); });
     if (world_.failed()) return;
     why_.Stop();
     replication_.Stop();
     faults_.Heal();
+    Phase(&FeatureWorkload::Stop);
+    Phase(&FeatureWorkload::Finish);
     Settle();
-  }
-
-  void SimulateBackups() {
-    backups_ = std::make_unique<BackupWorkload>(cluster_, workload_, options_.faults.empty());
-    faults_.Start();
-    backups_->Run(options_.duration_ms);
-    if (world_.failed()) return;
-    faults_.Heal();
-    backups_->Finish();
-  }
-
-  void SimulateTransfers() {
-    workload_.StartTransfers();
-    faults_.Start();
-    WatchTable();
-    world_.RunUntil(options_.duration_ms, [] { return std::string("not over"); });
-    if (world_.failed()) return;
-    faults_.Heal();
-    Settle();
-    world_.Expect(kDecideMs, "not every transaction has ended",
-                  [this] { return workload_.ledger().CompareReplicas(); });
-    if (world_.archives && !world_.failed()) workload_.ledger().CompareArchive();
-  }
-
-  // Check often: a key that has wrongly come back is soon overwritten with a correct value.
-  void WatchTable() {
-    world_.After(kTableLookMs, [this] {
-      if (heirs_ != nullptr) return;
-      // A damaged replica is read at the end.
-      options_.transfers ? workload_.ledger().CompareReplicas()
-                         : workload_.last_values().CompareReplicas(cluster_);
-      WatchTable();
-    });
-  }
-
-  // A command through any node, again until it is carried out.
-  void Order(const cluster::Command& command) {
-    const auto number = cluster_.AnyWorking();
-    if (!number) return world_.After(200, [this, command] { Order(command); });
-    cluster_.machine(*number).node().commands().Run(
-        command, [this, command](const absl::StatusOr<cluster::CommandResult>& result) {
-          if (!absl::IsUnavailable(result.status())) return;
-          world_.After(500, [this, command] { Order(command); });
-        });
+    Phase(&FeatureWorkload::Check);
   }
 
   void Form() {
@@ -159,8 +121,9 @@ class Run {
     world_.Expect(kFormMs, "the cluster has not formed",
                   [this] { return cluster_.Unsettled(true); });
     if (world_.failed()) return;
-    Order(cluster::ChangeSettings{
-        .default_replication_factor = {}, .grace_ms = kGraceMs, .controller_voters = {}});
+    Phase(&FeatureWorkload::Configure);
+    cluster_.Order(cluster::ChangeSettings{
+        .default_replication_factor = {}, .grace_ms = kSimGraceMs, .controller_voters = {}});
     broker::TopicSettingsChange rolling;
     rolling.retention_bytes = 256 << 10;
     cluster::Node& node = cluster_.machine(0).node();
@@ -173,8 +136,10 @@ class Run {
     node.CreateTopic("rolling", 1, 0, rolling, [](const absl::StatusOr<broker::TopicInfo>&) {});
     node.CreateTopic(std::string(kTableTopic), kTablePartitions, 0, TableSettings(),
                      [](const absl::StatusOr<broker::TopicInfo>&) {});
-    // One partition is enough for one group, and cheaper to simulate.
-    node.CreateTopic(std::string(broker::kGroupsTopic.name), 1, 0, groups::GroupsTopicSettings(),
+    // One partition is cheaper to simulate, but only the real count makes the topic internal.
+    const int32_t group_partitions = world_.Chance(200) ? broker::kGroupsTopic.partitions : 1;
+    node.CreateTopic(std::string(broker::kGroupsTopic.name), group_partitions, 0,
+                     groups::GroupsTopicSettings(),
                      [](const absl::StatusOr<broker::TopicInfo>&) {});
     world_.Expect(kFormMs, "the topics are not there", [this] {
       return cluster_.Metadata()->metadata.topics.size() < 5 ? "topics are missing"
@@ -189,7 +154,7 @@ class Run {
     if (const auto view = cluster_.Metadata()) {
       for (const auto& [id, node] : view->metadata.nodes) {
         if (node.state != cluster::NodeState::kDraining) continue;
-        Order(
+        cluster_.Order(
             cluster::SetNodeState{.node = id, .state = cluster::NodeState::kActive, .time_ms = 0});
       }
     }
@@ -211,24 +176,6 @@ class Run {
     settled_ms_ = world_.now_ms() - healed_ms;
     replication_.CheckSentBytes();
     ReadAllAgain();
-    if (world_.archives) ExpectArchived();
-    if (world_.archives && !options_.transfers && !world_.failed()) LoseAll();
-  }
-
-  void LoseAll() {
-    heirs_ = std::make_unique<SimCluster>(world_, kHeirs, "heir");
-    restored_ = RestoreInHeirs(cluster_, *heirs_);
-  }
-
-  void ExpectArchived() {
-    const int64_t end_ms = world_.now_ms() + kArchiveMs;
-    std::string missing = Unarchived(cluster_);
-    while (!missing.empty() && !world_.failed() && world_.now_ms() < end_ms) {
-      world_.fabric.RunFor(kSecond);
-      missing = Unarchived(cluster_);
-    }
-    if (!missing.empty()) world_.Find(base::StrCat("not all is archived: ", missing));
-    if (!world_.failed()) CompareArchivedTable(cluster_, workload_.last_values());
   }
 
   // Reads from the disks, not from caches, so that rot is found and repaired. In the end every
@@ -253,11 +200,9 @@ class Run {
     cluster_.LookAtAll();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       if (!cluster_.machine(i).up()) continue;
-      compacted_[i] = cluster_.machine(i).node().compaction().removed_records;
+      result_.compacted += cluster_.machine(i).node().compaction().removed_records;
     }
-    if (const std::string why = workload_.last_values().CompareReplicas(cluster_); !why.empty()) {
-      world_.Find(why);
-    }
+    Phase(&FeatureWorkload::Rest);
     world_.Expect(kWellMs, "not every node says that all is well", [this] {
       faults_.LookAfterEnded();
       return why_.Complaints();
@@ -267,14 +212,12 @@ class Run {
   const SimOptions options_;
   World world_;
   SimCluster cluster_;
-  std::unique_ptr<SimCluster> heirs_;  // of the archive, once that cluster is lost
   Workload workload_;
   Faults faults_;
   WhyCheck why_;
-  std::unique_ptr<BackupWorkload> backups_;
   ReplicationCheck replication_;
-  uint64_t restored_ = 0;
-  std::map<size_t, uint64_t> compacted_;  // records, by machine
+  SimResult result_;  // what is counted during the run
+  std::vector<std::unique_ptr<FeatureWorkload>> features_;
   int64_t served_ms_ = 0;
   int64_t settled_ms_ = 0;
 };
@@ -292,24 +235,47 @@ nlohmann::ordered_json BackupJson(const BackupCounts& counts) {
           {"into_cluster", counts.into_cluster}};
 }
 
-}  // namespace
-
-SimResult RunSim(const SimOptions& options) {
-  return options.racks ? RunRackSim(options) : Run(options).Go();
+// With the zeros.
+nlohmann::ordered_json CoverageJson(const SimResult& result) {
+  nlohmann::ordered_json checks;
+  nlohmann::ordered_json rare;
+  for (size_t i = 0; i < kCheckNames.size(); ++i)
+    checks[std::string(kCheckNames[i])] = result.coverage.checks[i];
+  for (size_t i = 0; i < kRareNames.size(); ++i)
+    rare[std::string(kRareNames[i])] = result.coverage.rare[i];
+  for (size_t i = 0; i < kFaults; ++i)
+    rare[base::StrCat("fault-", ToString(static_cast<Fault>(i)))] = result.faults[i];
+  return {{"checks", checks}, {"rare", rare}};
 }
 
-std::string ReplayCommand(const SimOptions& options) {
-  if (options.racks) {
-    return absl::StrFormat("cluster_sim --racks --seed %d --hours %g --rest %d", options.seed,
-                           static_cast<double>(options.duration_ms) / 3'600'000,
-                           options.rest_ms / 1000);
+}  // namespace
+
+SimOptions ChooseBySeed(SimOptions options) {
+  env::SimRandom dice(Mix(options.seed, 2));
+  const size_t nodes = kNodeCounts[dice.Below(kNodeCounts.size())];
+  if (options.nodes == 0) options.nodes = nodes;
+  if (!options.workloads.empty()) return options;
+  options.workloads.Add(WorkloadKind::kClients);
+  for (size_t i = 0; i < kWorkloadKinds; ++i) {
+    if (dice.Below(2) == 0) options.workloads.Add(static_cast<WorkloadKind>(i));
   }
-  return absl::StrFormat("cairn sim --seed %d --nodes %d --hours %g --faults %s%s", options.seed,
-                         options.nodes, static_cast<double>(options.duration_ms) / 3'600'000,
-                         options.faults.ToString(),
-                         options.backups     ? " --backups"
-                         : options.transfers ? " --transfers"
-                                             : "");
+  // A fault that is asked for by name must have its target.
+  if (options.faults.Has(Fault::kStore) && options.faults.ToString() != "all")
+    options.workloads.Add(WorkloadKind::kArchive);
+  return options;
+}
+
+SimResult RunSim(const SimOptions& options) { return Run(options).Go(); }
+
+std::string ReplayCommand(const SimOptions& options) {
+  const std::string program = options.rest_ms == SimOptions().rest_ms
+                                  ? "cairn sim"
+                                  : base::StrCat("cluster_sim --rest ", options.rest_ms / 1000);
+  // The tenth of a millisecond keeps the conversion back from rounding down.
+  return absl::StrFormat("%s --seed %d --nodes %d --hours %.8f --faults %s --workloads %s", program,
+                         options.seed, options.nodes,
+                         (static_cast<double>(options.duration_ms) + 0.1) / 3'600'000,
+                         options.faults.ToString(), options.workloads.ToString());
 }
 
 std::string ToJson(const SimOptions& options, const SimResult& result) {
@@ -320,6 +286,7 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
   }
   nlohmann::ordered_json json = {{"seed", options.seed},
                                  {"nodes", options.nodes},
+                                 {"workloads", options.workloads.ToString()},
                                  {"simulated_s", static_cast<double>(result.simulated_ms) / 1000},
                                  {"commits", result.commits},
                                  {"acknowledged", result.acknowledged},
@@ -340,13 +307,14 @@ std::string ToJson(const SimOptions& options, const SimResult& result) {
                                  {"settled_s", static_cast<double>(result.settled_ms) / 1000},
                                  {"trace_hash", absl::StrFormat("%016x", result.trace_hash)},
                                  {"verdict", result.finding.empty() ? "ok" : "finding"}};
-  if (options.racks) {
+  if (options.workloads.Has(WorkloadKind::kRacks)) {
     json["moves"] = result.moves;
     json["redirected"] = result.kafka_direct.redirected;
   }
-  if (options.transfers)
+  if (options.workloads.Has(WorkloadKind::kTransactions))
     json["transactions"] = {{"committed", result.committed}, {"aborted", result.aborted}};
-  if (options.backups) json["backups"] = BackupJson(result.backups);
+  if (options.workloads.Has(WorkloadKind::kBackups)) json["backups"] = BackupJson(result.backups);
+  json["coverage"] = CoverageJson(result);
   if (!result.finding.empty()) {
     json["finding"] = result.finding;
     json["replay"] = ReplayCommand(options);

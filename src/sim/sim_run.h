@@ -5,10 +5,15 @@
 #include <string>
 
 #include "sim/clients/kafka_counts.h"
+#include "sim/coverage.h"
 #include "sim/faults.h"
 #include "sim/workloads/backup_counts.h"
+#include "sim/workloads/workload_set.h"
 
 namespace cairn::sim {
+
+// A node that is silent for this long is replaced: short, so that it happens in a short run.
+inline constexpr int64_t kSimGraceMs = 20'000;
 
 struct SimOptions {
   uint64_t seed = 1;
@@ -16,11 +21,9 @@ struct SimOptions {
   int64_t duration_ms = 60'000;  // of faults, in simulated time
   FaultSet faults;
   void (*prepare)(World& world) = nullptr;  // runs before the first machine starts
-  bool backups = false;                     // run BackupWorkload instead of the usual clients
-  bool transfers = false;                   // run transactional clients instead (ledger.h)
-  bool racks = false;                       // run the simulation of balancing instead (rack_run.h)
-  int64_t rest_ms = 15'000;                 // with `racks`: how long nothing may move at the end
-  bool verbose = false;                     // every event of note to stderr
+  WorkloadSet workloads = {WorkloadKind::kClients, WorkloadKind::kCompaction};
+  int64_t rest_ms = 15'000;  // with racks: how long nothing may move at the end
+  bool verbose = false;      // every event of note to stderr
 };
 
 struct SimResult {
@@ -48,8 +51,14 @@ struct SimResult {
   int64_t served_ms = 0;   // from healing until every partition took a write
   int64_t settled_ms = 0;  // and until all replicas were in place
   Faults::Counts faults{};
+  Coverage coverage;
 };
 
+// Lets the seed choose the node count if it is 0, and the workloads if there are none. The run is
+// the same as with these values given.
+SimOptions ChooseBySeed(SimOptions options);
+
+// Requires at least one node.
 SimResult RunSim(const SimOptions& options);
 
 // The command that repeats the run.

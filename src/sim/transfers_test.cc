@@ -14,7 +14,7 @@ SimOptions TransferOptions(uint64_t seed, const std::string& faults) {
           .nodes = 3,
           .duration_ms = 40'000,
           .faults = FaultSet::Parse(faults).value(),
-          .transfers = true};
+          .workloads = {WorkloadKind::kTransactions}};
 }
 
 std::string FirstTransferFinding(void (*plant)(World& world), const std::string& faults) {
@@ -28,7 +28,9 @@ std::string FirstTransferFinding(void (*plant)(World& world), const std::string&
 
 TEST(TransfersTest, TransactionsAreAtomicUnderAllFaults) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
-    const SimResult result = RunSim(TransferOptions(seed, "all"));
+    SimOptions options = TransferOptions(seed, "all");
+    options.workloads.Add(WorkloadKind::kArchive);
+    const SimResult result = RunSim(options);
     EXPECT_EQ(result.finding, "") << "seed " << seed;
     EXPECT_GT(result.committed + result.aborted, 0U) << "seed " << seed;
   }

@@ -72,34 +72,31 @@ Workload::~Workload() {
   for (const auto& client : clients_) client->LeaveNetwork();
 }
 
+void Workload::Add(std::shared_ptr<Client> client) {
+  clients_.push_back(std::move(client));
+  clients_.back()->Act();
+}
+
 void Workload::Start() {
   for (int i = 0; i < 4; ++i) {
-    clients_.push_back(NewProducer(cluster_, *this, base::StrCat("idempotent", i), true));
+    Add(NewProducer(cluster_, *this, base::StrCat("idempotent", i), true));
   }
   for (int i = 0; i < 2; ++i) {
-    clients_.push_back(NewProducer(cluster_, *this, base::StrCat("plain", i), false));
+    Add(NewProducer(cluster_, *this, base::StrCat("plain", i), false));
   }
-  clients_.push_back(NewPositionedProducer(cluster_, *this, "positioned0"));
-  clients_.push_back(NewPositionedProducer(cluster_, *this, "positioned1"));
-  clients_.push_back(NewLinearizableReader(cluster_, *this, "linearizable"));
+  Add(NewPositionedProducer(cluster_, *this, "positioned0"));
+  Add(NewPositionedProducer(cluster_, *this, "positioned1"));
+  Add(NewLinearizableReader(cluster_, *this, "linearizable"));
   for (int i = 0; i < 3; ++i) {
-    clients_.push_back(NewTailReader(cluster_, *this, base::StrCat("tail", i)));
+    Add(NewTailReader(cluster_, *this, base::StrCat("tail", i)));
   }
   for (int i = 0; i < 4; ++i) {
-    clients_.push_back(NewGroupMember(cluster_, *this, base::StrCat("member", i), group_facts_));
+    Add(NewGroupMember(cluster_, *this, base::StrCat("member", i), group_facts_));
   }
   for (int i = 0; i < 3; ++i) {
-    clients_.push_back(
-        NewConsumerMember(cluster_, *this, base::StrCat("consumer", i), reader_facts_));
+    Add(NewConsumerMember(cluster_, *this, base::StrCat("consumer", i), reader_facts_));
   }
-  for (int i = 0; i < 2; ++i) {
-    clients_.push_back(
-        NewTableWriter(cluster_, *this, base::StrCat("table-writer", i), i, last_values_));
-    clients_.push_back(
-        NewTableReader(cluster_, *this, base::StrCat("table-reader", i), last_values_));
-  }
-  clients_.push_back(NewAdministrator(cluster_, *this, "administrator"));
-  for (const auto& client : clients_) client->Act();
+  Add(NewAdministrator(cluster_, *this, "administrator"));
 }
 
 void Workload::StartHttp() {
@@ -114,48 +111,46 @@ void Workload::StartHttp() {
   }
   for (const auto& client : callers) {
     client->UseHttp();
-    client->Act();
-    clients_.push_back(client);
+    Add(client);
   }
 }
 
 void Workload::StartKafka() {
-  for (const KafkaRoute route : {KafkaRoute::kDirect, KafkaRoute::kGateway}) {
-    const auto start = [&](auto make, std::string_view role) {
-      const char* const suffix = route == KafkaRoute::kDirect ? "" : "-via-gateway";
-      clients_.push_back(make(cluster_, *this, base::StrCat("kafka-", role, suffix), route));
-      clients_.back()->Act();
-    };
-    start(NewKafkaProducer, "producer");
-    start(NewKafkaConsumer, "consumer");
-    start(NewKafkaTableWriter, "table-writer");
-    start(NewKafkaTableReader, "table-reader");
-    start(NewKafkaCommitter, "committer");
+  for (const KafkaRoute route : kKafkaRoutes) {
+    Add(NewKafkaProducer(cluster_, *this, NameOnRoute("kafka-producer", route), route));
+    Add(NewKafkaConsumer(cluster_, *this, NameOnRoute("kafka-consumer", route), route));
+    Add(NewKafkaCommitter(cluster_, *this, NameOnRoute("kafka-committer", route), route));
+  }
+}
+
+void Workload::StartTableClients() {
+  StartTableWriters();
+  for (int i = 0; i < 2; ++i) {
+    Add(NewTableReader(cluster_, *this, base::StrCat("table-reader", i), last_values_));
+  }
+  for (const KafkaRoute route : kKafkaRoutes) {
+    Add(NewKafkaTableWriter(cluster_, *this, NameOnRoute("kafka-table-writer", route), route));
+    Add(NewKafkaTableReader(cluster_, *this, NameOnRoute("kafka-table-reader", route), route));
   }
 }
 
 void Workload::StartTableWriters() {
   for (int i = 0; i < 2; ++i) {
-    clients_.push_back(
-        NewTableWriter(cluster_, *this, base::StrCat("table-writer", i), i, last_values_));
-    clients_.back()->Act();
+    Add(NewTableWriter(cluster_, *this, base::StrCat("table-writer", i), i, last_values_));
   }
 }
 
 void Workload::StartTransfers() {
-  for (const KafkaRoute route : {KafkaRoute::kDirect, KafkaRoute::kGateway}) {
-    const std::string suffix = route == KafkaRoute::kDirect ? "" : "-via-gateway";
-    clients_.push_back(NewKafkaTeller(cluster_, *this, "old-teller" + suffix, route, false));
-    clients_.push_back(NewKafkaTeller(cluster_, *this, "new-teller" + suffix, route, true));
-    clients_.push_back(NewKafkaLedgerReader(cluster_, *this, "auditor" + suffix, route));
+  for (const KafkaRoute route : kKafkaRoutes) {
+    Add(NewKafkaTeller(cluster_, *this, NameOnRoute("old-teller", route), route, false));
+    Add(NewKafkaTeller(cluster_, *this, NameOnRoute("new-teller", route), route, true));
+    Add(NewKafkaLedgerReader(cluster_, *this, NameOnRoute("auditor", route), route));
   }
-  for (const auto& client : clients_) client->Act();
 }
 
 void Workload::StartInRack(const std::string& rack) {
-  clients_.push_back(NewProducer(cluster_, *this, "plain", false));
-  clients_.push_back(NewKafkaRackConsumer(cluster_, *this, "kafka-consumer", rack));
-  for (const auto& client : clients_) client->Act();
+  Add(NewProducer(cluster_, *this, "rack-producer", false));
+  Add(NewKafkaRackConsumer(cluster_, *this, "rack-consumer", rack));
 }
 
 void Workload::Stop() { stopped_ = true; }

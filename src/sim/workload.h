@@ -39,12 +39,15 @@ class Workload {
   void StartHttp();
   // More of them, which use the Kafka protocol, directly and through gateways.
   void StartKafka();
-  // Instead of all these: only the writers of the compacted topic.
+  // The writers and readers of the compacted topic, or only two writers.
+  void StartTableClients();
   void StartTableWriters();
-  // Instead of all these: transactional producers, and readers of committed records.
+  // Transactional producers, and readers of committed records.
   void StartTransfers();
-  // Instead of all these: one producer, and one Kafka consumer that names this rack.
+  // One producer, and one Kafka consumer that names this rack.
   void StartInRack(const std::string& rack);
+  // Starts one more client.
+  void Add(std::shared_ptr<Client> client);
   // No new requests but those of Probe.
   void Stop();
   bool stopped() const { return stopped_; }

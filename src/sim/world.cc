@@ -4,11 +4,6 @@
 #include <cstdio>
 
 namespace cairn::sim {
-namespace {
-
-constexpr int64_t kStepMs = 20;
-
-}  // namespace
 
 void World::Note(std::string_view event) {
   trace_hash_ = Mix(trace_hash_, static_cast<uint64_t>(clock.MonotonicNs()));
@@ -19,19 +14,20 @@ void World::Note(std::string_view event) {
                static_cast<int>(event.size()), event.data());
 }
 
-bool World::RunUntil(int64_t limit_ms, const std::function<std::string()>& missing) {
+bool World::RunUntil(int64_t limit_ms, const std::function<std::string()>& missing,
+                     int64_t step_ms) {
   const int64_t end_ms = now_ms() + limit_ms;
   while (!failed()) {
     if (missing().empty()) return true;
     if (now_ms() >= end_ms) return false;
-    fabric.RunFor(kStepMs * kMs);
+    fabric.RunFor(step_ms * kMs);
   }
   return true;
 }
 
 void World::Expect(int64_t limit_ms, std::string_view what,
-                   const std::function<std::string()>& missing) {
-  if (failed() || RunUntil(limit_ms, missing)) return;
+                   const std::function<std::string()>& missing, int64_t step_ms) {
+  if (failed() || RunUntil(limit_ms, missing, step_ms)) return;
   Find(base::StrCat(what, " after ", limit_ms / 1000, " s: ", missing()));
 }
 

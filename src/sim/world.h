@@ -17,6 +17,7 @@
 #include "env/sim/sim_network.h"
 #include "env/sim/sim_object_store.h"
 #include "env/sim/sim_random.h"
+#include "sim/coverage.h"
 #include "telemetry/tracer.h"
 
 namespace cairn::log {
@@ -70,10 +71,15 @@ class World {
     fabric.PostAfter(ms * kMs, std::move(what));
   }
 
+  // How often a cheap condition is evaluated, and how often one that reads whole logs.
+  static constexpr int64_t kOftenMs = 20;
+  static constexpr int64_t kSeldomMs = 1'000;
   // Lets time pass until `missing` returns "", or there is a finding. False when the time is over.
-  bool RunUntil(int64_t limit_ms, const std::function<std::string()>& missing);
+  bool RunUntil(int64_t limit_ms, const std::function<std::string()>& missing,
+                int64_t step_ms = kOftenMs);
   // The same; when the time is over, that is a finding.
-  void Expect(int64_t limit_ms, std::string_view what, const std::function<std::string()>& missing);
+  void Expect(int64_t limit_ms, std::string_view what, const std::function<std::string()>& missing,
+              int64_t step_ms = kOftenMs);
 
   // An event of note: part of the trace, and with `verbose` on stderr.
   void Note(std::string_view event);
@@ -94,6 +100,8 @@ class World {
   env::SimRandom network_dice;
   env::SimNetwork network;
   env::SimObjectStore store{fabric};
+  Coverage coverage;
+  bool uses_acls = false;               // for Kafka clients, whose user name is their host
   bool archives = false;                // all machines archive there from their next start on
   telemetry::Tracer* tracer = nullptr;  // of all machines; null: they do not trace
   std::vector<std::string> callers;     // hosts of clients that use the network

@@ -17,10 +17,13 @@ constexpr double kMsPerHour = 3'600'000;
 
 struct SimFlags {
   OutputFormat output = OutputFormat::kText;
-  sim::SimOptions options;
+  sim::SimOptions options{.nodes = 0, .workloads = {}};
   uint64_t seeds = 1;
   double hours = 0.05;
   std::string faults = "all";
+  std::string workloads;
+  bool backups = false;
+  bool transfers = false;
 };
 
 void Print(const sim::SimOptions& options, const sim::SimResult& result, OutputFormat output) {
@@ -30,10 +33,11 @@ void Print(const sim::SimOptions& options, const sim::SimResult& result, OutputF
   }
   std::cout << absl::StrFormat(
                    "seed %d: %s, %.0f s simulated, %d entries committed, %d batches "
-                   "acknowledged, %d reads, trace %016x",
+                   "acknowledged, %d reads, trace %016x; nodes: %d, workloads: %s",
                    options.seed, result.finding.empty() ? "ok" : "FINDING",
                    static_cast<double>(result.simulated_ms) / 1000, result.commits,
-                   result.acknowledged, result.reads, result.trace_hash)
+                   result.acknowledged, result.reads, result.trace_hash, options.nodes,
+                   options.workloads.ToString())
             << std::endl;
   if (result.finding.empty()) return;
   std::cout << "  " << result.finding << "\n  replay: " << sim::ReplayCommand(options) << std::endl;
@@ -52,10 +56,10 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
   AddNumber(*command, "--seeds", flags->seeds, "Number of seeds to run")
       ->type_name("N")
       ->capture_default_str();
-  AddNumber(*command, "--nodes", flags->options.nodes, "Number of nodes")
+  AddNumber(*command, "--nodes", flags->options.nodes,
+            "Number of nodes. By default, the seed chooses it")
       ->type_name("N")
-      ->check(CLI::Range(1, 15))
-      ->capture_default_str();
+      ->check(CLI::Range(1, 15));
   command->add_option("--hours", flags->hours, "Simulated hours of fault injection per seed")
       ->type_name("HOURS")
       ->check(CLI::Range(0.0, 1000.0))
@@ -65,10 +69,14 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
                    "Faults to inject: all, none, or a comma-separated list")
       ->type_name("KIND,...")
       ->capture_default_str();
-  command->add_flag("--backups", flags->options.backups,
-                    "Back up and restore a compacted topic instead of running the usual clients");
-  command->add_flag("--transfers", flags->options.transfers,
-                    "Run transactional clients instead of the usual ones");
+  command
+      ->add_option("--workloads", flags->workloads,
+                   "Workloads to combine: all, or a comma-separated list of clients, compaction, "
+                   "transactions, backups, racks, acls, quotas and archive. By default, the seed "
+                   "chooses them")
+      ->type_name("NAME,...");
+  command->add_flag("--backups", flags->backups, "Add backups to the list of --workloads");
+  command->add_flag("--transfers", flags->transfers, "Add transactions to the list of --workloads");
   command->add_flag("--verbose", flags->options.verbose, "Print every event to stderr");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {
@@ -76,12 +84,20 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
     if (!faults.ok()) return Fail(chosen, faults.status());
     sim::SimOptions options = flags->options;
     options.faults = *faults;
+    if (!flags->workloads.empty()) {
+      const auto workloads = sim::WorkloadSet::Parse(flags->workloads);
+      if (!workloads.ok()) return Fail(chosen, workloads.status());
+      options.workloads = *workloads;
+    }
+    if (flags->backups) options.workloads.Add(sim::WorkloadKind::kBackups);
+    if (flags->transfers) options.workloads.Add(sim::WorkloadKind::kTransactions);
     options.duration_ms = static_cast<int64_t>(flags->hours * kMsPerHour);
     bool found = false;
     for (uint64_t i = 0; i < flags->seeds; ++i, ++options.seed) {
-      const sim::SimResult result = sim::RunSim(options);
+      const sim::SimOptions run = sim::ChooseBySeed(options);
+      const sim::SimResult result = sim::RunSim(run);
       found = found || !result.finding.empty();
-      Print(options, result, flags->output);
+      Print(run, result, flags->output);
     }
     return found ? kFailed : kDone;
   });

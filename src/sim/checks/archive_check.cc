@@ -43,6 +43,7 @@ Offset WalkChain(SimCluster& cluster, const Objects& objects, GroupId group,
                                         end.offset.value()));
       break;
     }
+    cluster.world().coverage.Judged("archived-chain");
     end = tail->summary.end;
   }
   return end.offset;
@@ -70,10 +71,11 @@ std::string Unlisted(SimCluster& cluster, const cluster::Metadata& metadata) {
   return listed == metadata.topics.size() ? "" : "a topic is not listed";
 }
 
-// Reads as a restore does: the base, if there is one, and the chain from its end on.
+// Reads as a restore does: the base, if there is one, and the chain from its end on. The records
+// before `next` may be deleted.
 absl::Status ReadChain(const Objects& objects, const std::string& folder,
-                       const archive::ChainBase* base, const OnArchivedBatch& on_batch) {
-  Offset next;
+                       const archive::ChainBase* base, Offset next,
+                       const OnArchivedBatch& on_batch) {
   const auto read = [&](const std::string& content) -> absl::Status {
     std::vector<log::Entry> batches;
     const auto keep = [&](const log::EntryHeader& header, std::string_view body) {
@@ -117,7 +119,8 @@ absl::Status ReadArchived(SimCluster& cluster, std::string_view name, int32_t pa
   store.AnswerAtOnce(false);
   CAIRN_RETURN_IF_ERROR(found.status());
   const absl::Status read = ReadChain(
-      store.Objects(), folder, found->bases.empty() ? nullptr : &found->bases.back(), on_batch);
+      store.Objects(), folder, found->bases.empty() ? nullptr : &found->bases.back(),
+      cluster.history().MayBeginAt(topic->group(static_cast<size_t>(partition))), on_batch);
   return read.ok() ? absl::OkStatus()
                    : absl::DataLossError(base::StrCat(folder, ": ", read.ToString()));
 }
@@ -129,6 +132,7 @@ void CompareArchivedTable(SimCluster& cluster, LastValues& values) {
         cluster, kTableTopic, partition,
         [&](const log::Entry& batch, Offset from) { values.Apply(batch, from, seen); });
     if (!read.ok()) return cluster.world().Find(read.ToString());
+    if (!values.Of(partition).empty()) cluster.world().coverage.Judged("archived-table");
     values.Compare(base::StrCat("the archive of table ", partition), partition,
                    values.Of(partition), seen);
   }

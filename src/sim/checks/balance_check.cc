@@ -72,6 +72,7 @@ void BalanceCheck::JudgeChange(const cluster::Metadata& now, GroupId group,
     return;
   }
   ++moves_;
+  world_.coverage.Judged("balance-move");
   if (PairsInOneRack(after) > PairsInOneRack(before))
     return world_.Find(what + ", in a worse rack");
   const auto filled = filled_ms_.find(MachineOf(move.to)->name());
@@ -86,12 +87,15 @@ void BalanceCheck::JudgeChange(const cluster::Metadata& now, GroupId group,
 
 void BalanceCheck::LookAtVoters(const cluster::Metadata& metadata) {
   for (size_t i = 0; i < cluster_.size(); ++i) {
-    if (!cluster_.machine(i).works()) continue;
+    if (!cluster_.machine(i).works() || !cluster_.Belongs(cluster_.machine(i))) continue;
     for (const auto& replica : cluster_.machine(i).Replicas()) {
       const cluster::Topic* const topic = metadata.FindTopic(cluster::TopicOf(replica->group()));
       if (topic == nullptr || !replica->serves()) continue;
-      const size_t voters = replica->Status().configuration.voter_count();
+      const consensus::ReplicaStatus status = replica->Status();
+      if (!status.configuration_committed) continue;
+      const size_t voters = status.configuration.voter_count();
       size_t& most = voters_[replica->group()];
+      if (most > 0) world_.coverage.Reached("balance-voters");
       if (voters < most) {
         world_.Find(base::StrCat(metadata.GroupText(replica->group()), " has ", voters,
                                  " voters of ", most));
@@ -116,6 +120,8 @@ std::string BalanceCheck::WhatMayMove(const cluster::Metadata& metadata,
         return base::StrCat(metadata.GroupText(topic.group(i)), " should ", what, " node ",
                             to.id.value());
       };
+      const cluster::NodeInfo* const node = metadata.FindNode(to.id);
+      if (node == nullptr || node->state != cluster::NodeState::kActive) continue;
       if (cluster::Contains(replicas, to.id)) {
         if (to.not_leading.empty() && led[replicas.front()] >= led[to.id] + 2)
           return should("be led by");
@@ -141,13 +147,15 @@ std::string BalanceCheck::WhatMayMove(const cluster::Metadata& metadata,
 void BalanceCheck::AskController() {
   if (world_.now_ms() - asked_ms_ < kPreviewEveryMs) return;
   asked_ms_ = world_.now_ms();
-  cluster_.machine(0).node().reassignments().Report(
-      {.preview = true},
-      [this, at = last_->applied](absl::StatusOr<cluster::BalanceReport> report) {
-        if (!report.ok()) return;
-        report_ = *std::move(report);
-        reported_at_ = at;
-      });
+  cluster_.machine(cluster_.InService().front())
+      .node()
+      .reassignments()
+      .Report({.preview = true},
+              [this, at = last_->applied](absl::StatusOr<cluster::BalanceReport> report) {
+                if (!report.ok()) return;
+                report_ = *std::move(report);
+                reported_at_ = at;
+              });
 }
 
 std::string BalanceCheck::Unbalanced() {

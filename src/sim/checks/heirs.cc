@@ -20,6 +20,7 @@
 #include "log/records.h"
 #include "sim/checks/last_values.h"
 #include "sim/restored_topic.h"
+#include "sim/workload.h"
 
 namespace cairn::sim {
 namespace {
@@ -64,8 +65,8 @@ absl::StatusOr<int64_t> WrittenMs(const auto& objects, std::string_view object) 
 
 class Restoration {
  public:
-  Restoration(SimCluster& lost, SimCluster& heirs)
-      : world_(lost.world()), lost_(lost), heirs_(heirs) {}
+  Restoration(SimCluster& lost, SimCluster& heirs, Ledger* ledger)
+      : world_(lost.world()), lost_(lost), heirs_(heirs), ledger_(ledger) {}
 
   uint64_t Run() {
     const base::Uuid old_cluster = lost_.Metadata()->metadata.cluster_id;
@@ -112,7 +113,7 @@ class Restoration {
     CAIRN_RETURN_IF_ERROR(stored.status());
     for (const archive::ArchivedTopic& topic : stored->list.topics) {
       // A compacted topic is restored by a copy, not by a link: CompareArchivedTable.
-      const bool is_copied = topic.name == kTableTopic;
+      const bool is_copied = topic.name.starts_with(kTableTopic);
       if (topic.deleted_ms || broker::IsInternalName(topic.name) || is_copied) continue;
       CAIRN_RETURN_IF_ERROR(RestoreTopic(old_cluster, topic));
       ++topics_;
@@ -169,15 +170,16 @@ class Restoration {
     }
     const std::optional<log::Entry> last = ReadBack(one, partition, one.start());
     if (world_.failed()) return;
+    world_.coverage.Judged("restored-partition");
+    if (ledger_ != nullptr && one.topic == kKeptTopic) CompareTransactions(one);
     if (last && one.knows_producers) SendAgain(one, partition, *last);
     if (!world_.failed()) GoOn(one, partition);
   }
 
-  // Compares the records that are read with the lost cluster's committed records. Returns the last
-  // batch of an idempotent producer.
-  std::optional<log::Entry> ReadBack(const RestoredPartition& one, broker::Partition& partition,
-                                     Offset at) {
-    std::optional<log::Entry> last;
+  // The batches from `at` to the end of the lost partition, which must be consecutive.
+  std::vector<log::Entry> ReadAll(const RestoredPartition& one, broker::Partition& partition,
+                                  Offset at) {
+    std::vector<log::Entry> batches;
     bool is_first = true;  // of the entries: the log may begin within it
     while (at < one.cut.end.offset && !world_.failed()) {
       const auto fetched = partition.ReadNow(at, kReadBackBytes, broker::ReadSource::kDisk);
@@ -200,17 +202,36 @@ class Restoration {
           Find(one,
                base::StrCat("offset ", entry.header.base_offset.value(), " follows ", at.value()));
         }
-        lost_.history().Archived(one.old_group, entry);
         at = entry.header.end_offset();
-        read_back_ += entry.header.record_count;
-        read_bytes_ += entry.size_bytes();
-        // A topic under another name has no state of earlier producers.
-        const bool is_own =
-            lost_.history().Holder(one.old_group, entry.header.base_offset) == one.old_group;
-        if (entry.header.producer_id >= 0 && is_own) last = entry;
+        batches.push_back(entry);
       }
     }
+    return batches;
+  }
+
+  // Compares the records that are read with the lost cluster's committed records. Returns the last
+  // batch of an idempotent producer.
+  std::optional<log::Entry> ReadBack(const RestoredPartition& one, broker::Partition& partition,
+                                     Offset at) {
+    std::optional<log::Entry> last;
+    for (const log::Entry& entry : ReadAll(one, partition, at)) {
+      lost_.history().Archived(one.old_group, entry);
+      read_back_ += entry.header.record_count;
+      read_bytes_ += entry.size_bytes();
+      // A topic under another name has no state of earlier producers.
+      const bool is_own =
+          lost_.history().Holder(one.old_group, entry.header.base_offset) == one.old_group;
+      if (entry.header.producer_id >= 0 && !entry.header.transactional() && is_own) last = entry;
+    }
     return last;
+  }
+
+  void CompareTransactions(const RestoredPartition& one) {
+    const auto found = node().FindPartition(one.topic, one.number, broker::Isolation::kCommitted);
+    if (!found.ok()) return Find(one, found.status().ToString());
+    world_.coverage.Judged("restored-transactions");
+    ledger_->Compare("the restored cluster", {one.topic, one.number.value()}, one.start(),
+                     one.cut.end.offset, ReadAll(one, **found, one.start()));
   }
 
   absl::StatusOr<broker::ProduceResult> Produce(broker::Partition& partition,
@@ -232,6 +253,7 @@ class Restoration {
                                             .producer_id = header.producer_id,
                                             .producer_epoch = header.producer_epoch,
                                             .base_sequence = header.base_sequence});
+    world_.coverage.Judged("restored-producer");
     if (result.ok() && result->duplicate && result->base_offset == header.base_offset) return;
     Find(one, base::StrCat("the retry of what is at offset ", header.base_offset.value(), " got ",
                            result.ok() ? base::StrCat("offset ", result->base_offset.value())
@@ -346,6 +368,7 @@ class Restoration {
     if (*written_ms > inherited_ms_) return;
     const uint64_t bytes_before = read_bytes_;
     ReadBack(one, partition, std::max(starts[1], partition.log_start()));
+    world_.coverage.Judged("inherited-retention");
     if (read_bytes_ - bytes_before >= kKeptBytes) {
       Find(one, base::StrCat("retention keeps the inherited object at offset ", starts[0].value(),
                              ", although ", read_bytes_ - bytes_before, " bytes follow it"));
@@ -365,6 +388,7 @@ class Restoration {
   World& world_;
   SimCluster& lost_;
   SimCluster& heirs_;
+  Ledger* const ledger_;
   size_t topics_ = 0;
   int64_t inherited_ms_ = 0;
   uint64_t read_back_ = 0;  // records
@@ -374,8 +398,8 @@ class Restoration {
 
 }  // namespace
 
-uint64_t RestoreInHeirs(SimCluster& lost, SimCluster& heirs) {
-  return Restoration(lost, heirs).Run();
+uint64_t RestoreInHeirs(SimCluster& lost, SimCluster& heirs, Ledger* ledger) {
+  return Restoration(lost, heirs, ledger).Run();
 }
 
 }  // namespace cairn::sim

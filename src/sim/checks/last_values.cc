@@ -226,7 +226,8 @@ void LastValues::Apply(const log::Entry& batch, Offset from, Table& seen) {
 void LastValues::Compare(const std::string& who, int32_t partition, const Table& known,
                          const Table& seen) {
   for (const auto& [key, value] : known) {
-    if (open_.contains({partition, key})) continue;
+    if (open_.contains({partition, key}) || value.offset < deleted_before_[partition]) continue;
+    world_.coverage.Judged("last-value");
     const auto found = seen.find(key);
     if (found == seen.end()) {
       // The key's deletion is gone, too. It may have come after the reader began.

@@ -49,6 +49,8 @@ class LastValues {
   using Observer =
       std::function<void(int32_t partition, const std::string& key, const Value& value)>;
   void Observe(Observer observer) { observer_ = std::move(observer); }
+  // An administrator deletes the records before this offset, so their keys may have any state.
+  void AskedToDelete(int32_t partition, Offset before) { deleted_before_[partition] = before; }
   // Without the keys that are being written.
   Table Of(int32_t partition) const;
 
@@ -73,6 +75,7 @@ class LastValues {
   Observer observer_;
   std::map<std::pair<int32_t, std::string>, Offset> deleted_at_;  // the last time
   std::map<int32_t, Table> tables_;
+  std::map<int32_t, Offset> deleted_before_;
   std::set<std::pair<int32_t, std::string>> open_;
   uint64_t compared_ = 0;
 };

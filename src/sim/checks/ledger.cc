@@ -78,6 +78,7 @@ void Ledger::Compare(const std::string& who, const Place& place, Offset from, Of
       return cluster_.world().Find(base::StrCat(
           at(offset), " reads a second copy of a record of transaction ", *transaction));
     }
+    cluster_.world().coverage.Judged("committed-record");
     seen.insert(offset);
   }
   // Compaction may remove a record if a later one with its key may be committed.
@@ -135,7 +136,12 @@ void Ledger::CompareArchive() {
         ReadArchived(cluster_, place.first, place.second,
                      [&](const log::Entry& batch, Offset /*from*/) { batches.push_back(batch); });
     if (!read.ok()) return cluster_.world().Find(read.ToString());
-    Compare("the archive", place, Offset(), Offset(UINT64_MAX), batches);
+    const auto view = cluster_.Metadata();
+    const GroupId group =
+        view->metadata.FindTopic(place.first)->group(static_cast<size_t>(place.second));
+    cluster_.world().coverage.Judged("archived-transactions");
+    Compare("the archive", place, cluster_.history().MayBeginAt(group), Offset(UINT64_MAX),
+            batches);
   }
 }
 

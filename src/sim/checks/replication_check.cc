@@ -18,8 +18,8 @@ constexpr uint64_t kSentBytesSlack = 256 << 10;
 
 void ReplicationCheck::Start() {
   world_.After(kReplicationLookMs, [this] {
-    if (stopped_) return;
-    Look();
+    LookAtTraffic();
+    if (!stopped_) Look();
     Start();
   });
 }
@@ -90,6 +90,7 @@ void ReplicationCheck::LookAtLeader(Machine& leader, const consensus::RaftReplic
       follower.goal = status.high_watermark;
       follower.since_ms = world_.now_ms();
     }
+    if (offered) world_.coverage.Reached("leadership-offer");
     if (offered && world_.now_ms() - follower.since_ms >= kLacksForOfferMs) {
       return world_.Find(base::StrCat(Describe(key), ", and was offered leadership"));
     }
@@ -123,6 +124,7 @@ void ReplicationCheck::CheckInSyncLists(const Machine& leader, const Key& key) {
     const Machine& asked = cluster_.machine(*number);
     if (!leader.node().Hears(id)) out_of_touch_ms_[asked.name()] = world_.now_ms();
     if (!IsInTouch(asked) || asked.ended()) continue;
+    world_.coverage.Reached("lagging-in-sync-list");
     const auto lagging = asked.node().LaggingReplicas(group, leader.node().id());
     if (std::ranges::count(lagging, std::get<NodeId>(key)) > 0) continue;
     return world_.Find(base::StrCat(Describe(key), ", and ", asked.name(), " lists it as in sync"));
@@ -150,6 +152,7 @@ void ReplicationCheck::Judge(const cluster::ClusterReport& report,
   for (const auto& [key, leader] : lagging) {
     const auto view = report.groups.find(std::get<GroupId>(key));
     if (!Lags(key) || view == report.groups.end() || view->second.leader != leader) continue;
+    world_.coverage.Reached("lagging-may-stop");
     if (view->second.KeepsUp(std::get<NodeId>(key))) {
       return world_.Find(base::StrCat(Describe(key), ", and counts for may-stop"));
     }
@@ -159,20 +162,27 @@ void ReplicationCheck::Judge(const cluster::ClusterReport& report,
   }
 }
 
-void ReplicationCheck::CheckSentBytes() {
-  uint64_t sent = 0;
-  uint64_t stored = 0;
-  uint64_t loaded = 0;
-  for (size_t i = 0; i < cluster_.size(); ++i) {
-    Machine& machine = cluster_.machine(i);
-    if (!machine.up() || machine.boot_number() != 1) return;
-    if (machine.node().peer_counters().disconnects > 0) return;
+void ReplicationCheck::LookAtTraffic() {
+  traffic_ = {};
+  for (const size_t number : cluster_.InService()) {
+    const Machine& machine = cluster_.machine(number);
+    if (!machine.up() || machine.node().controller_replica() == nullptr) continue;
+    traffic_.connections.emplace_back(number, machine.boot_number(),
+                                      machine.node().peer_counters().disconnects);
     const consensus::RaftCounters& counters = machine.node().host().counters().raft;
-    sent += counters.sent_entry_bytes.value();
-    stored += counters.followed_entry_bytes.value();
-    loaded += counters.loaded_entry_bytes.value();
+    traffic_.sent += counters.sent_entry_bytes.value();
+    traffic_.stored += counters.followed_entry_bytes.value();
+    traffic_.loaded += counters.loaded_entry_bytes.value();
   }
-  const uint64_t lacked = stored - std::min(stored, loaded);
+  if (traffic_.connections != baseline_.connections) baseline_ = traffic_;
+}
+
+void ReplicationCheck::CheckSentBytes() {
+  LookAtTraffic();
+  const uint64_t sent = traffic_.sent - baseline_.sent;
+  const uint64_t stored = traffic_.stored - baseline_.stored;
+  const uint64_t lacked = stored - std::min(stored, traffic_.loaded - baseline_.loaded);
+  if (sent > kSentBytesSlack) world_.coverage.Judged("sent-bytes");
   if (sent <= lacked + lacked / 5 + kSentBytesSlack) return;
   world_.Find(base::StrCat("leaders sent ", sent, " bytes of entries; followers lacked ", lacked));
 }

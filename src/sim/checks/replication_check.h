@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include "sim/sim_cluster.h"
 
@@ -28,8 +29,8 @@ class ReplicationCheck {
   void Start();
   void Stop() { stopped_ = true; }
 
-  // A finding if no connection was lost, and leaders have still sent more than 1.2 times the
-  // entries that their followers stored.
+  // A finding if, since the last restart or lost connection, leaders have sent more than 1.2 times
+  // the entries that their followers stored.
   void CheckSentBytes();
 
   // How often a replica was found to lag, so that the claims about it were checked.
@@ -43,6 +44,15 @@ class ReplicationCheck {
     bool offered_lead = false;
   };
 
+  // Bytes of entries, added up over the running nodes.
+  struct Traffic {
+    std::vector<std::tuple<size_t, uint64_t, uint64_t>> connections;  // machine, start, disconnects
+    uint64_t sent = 0;
+    uint64_t stored = 0;
+    uint64_t loaded = 0;
+  };
+
+  void LookAtTraffic();
   bool IsDisturbed();
   // Notes the machines whose reports may be late or lost: a slow link, or a broken connection.
   void LookAtLinks();
@@ -58,6 +68,8 @@ class ReplicationCheck {
   SimCluster& cluster_;
   World& world_;
   bool stopped_ = false;
+  Traffic traffic_;
+  Traffic baseline_;           // after the last change of connections
   uint64_t disturbances_ = 0;  // starts and pauses of all machines, at the last look
   uint64_t lagging_seen_ = 0;
   std::map<std::string, uint64_t> disconnects_;     // by machine, at the last look

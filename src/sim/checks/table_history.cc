@@ -1,5 +1,7 @@
 #include "sim/checks/table_history.h"
 
+#include <algorithm>
+
 #include "base/strings.h"
 
 namespace cairn::sim {
@@ -13,7 +15,29 @@ std::optional<uint64_t> HashOfValue(const LastValues::Value& value) {
 
 void TableHistory::Written(const std::string& key, const LastValues::Value& value) {
   records_[value.offset] = {.key = key, .value_hash = HashOfValue(value)};
-  while (records_.contains(known_end_)) known_end_ = known_end_ + 1;
+  Advance();
+}
+
+void TableHistory::Transactional(const log::EntryHeader& batch) {
+  for (Offset at = batch.base_offset; at < batch.end_offset(); at = at + 1)
+    transactional_.insert(at);
+  if (batch.is_marker()) {
+    open_.erase(batch.producer_id);
+  } else {
+    open_.try_emplace(batch.producer_id, batch.base_offset);
+  }
+  Advance();
+}
+
+void TableHistory::Advance() {
+  while (records_.contains(known_end_) || transactional_.contains(known_end_))
+    known_end_ = known_end_ + 1;
+}
+
+Offset TableHistory::stable_end() const {
+  Offset end = known_end_;
+  for (const auto& [producer, first] : open_) end = std::min(end, first);
+  return end;
 }
 
 std::string TableHistory::Compare(const LastValues::Table& seen, Offset end,
@@ -24,7 +48,8 @@ std::string TableHistory::Compare(const LastValues::Table& seen, Offset end,
     last[record.key] = offset;
   }
   for (const auto& [key, value] : seen) {
-    if (!last.contains(key)) return base::StrCat(key, " was never written");
+    if (!last.contains(key) && !transactional_.contains(value.offset))
+      return base::StrCat(key, " was never written");
   }
   for (const auto& [key, offset] : last) {
     const std::optional<uint64_t> expected = records_.at(offset).value_hash;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/types.h"
@@ -15,8 +16,12 @@ namespace cairn::sim {
 class TableHistory {
  public:
   void Written(const std::string& key, const LastValues::Value& value);
-  // All records before this offset are acknowledged.
+  // A committed batch or marker of a transaction. The Ledger judges these.
+  void Transactional(const log::EntryHeader& batch);
+  // All records before this offset are acknowledged or transactional.
   Offset known_end() const { return known_end_; }
+  // The same, and none belongs to an open transaction.
+  Offset stable_end() const;
 
   // Compares `seen` with the table of the records before `end`, which is at most known_end(). A key
   // may be absent if its last record is a tombstone, or lies before `deleted_before`. Returns the
@@ -28,7 +33,11 @@ class TableHistory {
     std::string key;
     std::optional<uint64_t> value_hash;  // nullopt: a tombstone
   };
+  void Advance();
+
   std::map<Offset, Record> records_;
+  std::set<Offset> transactional_;
+  std::map<int64_t, Offset> open_;  // the start of each open transaction, by producer
   Offset known_end_;
 };
 

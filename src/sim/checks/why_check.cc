@@ -76,7 +76,9 @@ void WhyCheck::Look() {
 
 void WhyCheck::Judge(const std::string& key, int64_t since_ms, const std::string& asked,
                      const Answer& answer) {
-  if (stopped_ || !answer.ok() || !answer->waits.empty()) return;
+  if (stopped_ || !answer.ok()) return;
+  world_.coverage.Judged("why-during-fault");
+  if (!answer->waits.empty()) return;
   const auto known = since_ms_.find(key);
   if (known == since_ms_.end() || known->second != since_ms || !Hindrances().contains(key)) return;
   world_.Find(base::StrCat(asked, " says that all is as it should be, but for ",
@@ -215,6 +217,7 @@ std::string WhyCheck::Complaints() {
                                                 : "says " + WaitsOf(*answer);
     });
   }
+  if (complaint.empty()) world_.coverage.Judged("why-at-rest");
   return complaint;
 }
 

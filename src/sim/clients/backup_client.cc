@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "base/status_macros.h"
+#include "log/transaction_marker.h"
 
 namespace cairn::sim {
 namespace {
@@ -25,7 +26,8 @@ Result BackupClient::Block(Call call) {
   return *std::move(result);
 }
 
-// Behaves like a ConsumeStream with `sparse` and `stop_at_end`, which is reopened when it breaks.
+// Behaves like a ConsumeStream with `sparse`, `empty_batches` and `stop_at_end`, which is reopened
+// when it breaks.
 class BackupClient::BatchStream final : public Reader {
  public:
   BatchStream(BackupClient& client, uint64_t from) : client_(client), position_(from) {}
@@ -73,7 +75,8 @@ class BackupClient::BatchStream final : public Reader {
   }
 
   void Take(const broker::FetchResult& result) {
-    for (const log::Entry& entry : result.entries) {
+    for (const log::Entry& read : result.entries) {
+      const log::Entry entry = read.header.is_marker() ? log::TransactionGap(read.header) : read;
       const log::EntryHeader& header = entry.header;
       if (header.base_offset >= end_) {
         end_ = position_;
@@ -128,7 +131,8 @@ class BackupClient::BatchAppender final : public Writer {
 absl::StatusOr<Access> BackupClient::Connect() {
   absl::Status failure = absl::UnavailableError("no node has the partition");
   for (const int64_t end_ms = world_.now_ms() + kBackupConnectMs; world_.now_ms() < end_ms;) {
-    if (auto access = FindPartition(options_.topic, options_.partition, false)) {
+    if (auto access = FindPartition(options_.topic, options_.partition, false,
+                                    broker::Isolation::kCommitted)) {
       failure = Block<absl::Status>([&](auto done) { Barrier(*access, std::move(done)); });
       if (failure.ok() && IsValid(*access)) return *std::move(access);
     }

@@ -167,6 +167,7 @@ void ReaderFacts::Hears(const std::string& member, int64_t sent_ms) { heard_ms_[
 
 void ReaderFacts::Reads(const groups::Place& place, const std::string& member) {
   const auto [reader, is_new] = readers_.try_emplace(place, member);
+  world_.coverage.Judged("group-reader");
   if (is_new || reader->second == member) return;
   // One that is silent for too long is out, and finds out later.
   if (world_.now_ms() - heard_ms_[reader->second] < groups::kConsumerSessionMs) {

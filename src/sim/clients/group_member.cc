@@ -206,6 +206,7 @@ class LastReader final : public GroupCaller {
 
 void GroupFacts::Owns(int32_t generation, int32_t partition, const std::string& member) {
   const auto [owner, is_first] = owners_.try_emplace({generation, partition}, member);
+  world_.coverage.Judged("group-owner");
   if (is_first || owner->second == member) return;
   world_.Find(base::StrCat("partition ", partition, " has two owners in generation ", generation,
                            ": ", owner->second, " and ", member));
@@ -229,6 +230,7 @@ int64_t GroupFacts::Floor(int32_t partition) const {
 }
 
 void GroupFacts::Read(int32_t partition, int64_t offset, int64_t floor) {
+  if (floor >= 0) world_.coverage.Judged("group-offset");
   if (offset >= floor) return;
   world_.Find(base::StrCat("a group reads offset ", offset, " of partition ", partition, ", where ",
                            floor, " was committed before"));

@@ -15,13 +15,14 @@
 #include "base/uuid.h"
 #include "kafka/error_code.h"
 #include "sim/client.h"
+#include "sim/clients/kafka_batches.h"
 #include "sim/clients/kafka_connection.h"
 #include "sim/clients/kafka_counts.h"
 
 namespace cairn::sim {
 
-// Extends the name until the group is in the only partition of `__groups` that the simulator
-// creates.
+// Extends the name until the group is in the first partition of `__groups`. Most runs have no
+// other.
 std::string GroupInFirstPartition(std::string name);
 
 class KafkaClient : public Client {
@@ -71,6 +72,17 @@ class KafkaClient : public Client {
   template <typename Response, typename Request, typename Done>
   void Send(const Request& request, int16_t version, Done done) {
     connection_->Send<Response>(request, version, std::move(done));
+  }
+
+  // A Produce request for the target.
+  template <typename Done>
+  void SendBatch(const log::Batch& batch, int32_t timeout_ms, Done done) {
+    const std::string records = EncodeKafkaBatch(batch);
+    kafka::ProduceRequest request{.acks = -1, .timeout_ms = timeout_ms};
+    request.topics.push_back(
+        {.name = target_.topic,
+         .partitions = {{.partition = target_.partition, .records = kafka::Bytes{records}}}});
+    Send<kafka::ProduceResponse>(request, std::move(done));
   }
 
   // The client gives up its connection, on which the request arrives after `delay_ms`.

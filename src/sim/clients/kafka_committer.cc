@@ -64,6 +64,7 @@ class KafkaCommitter final : public KafkaClient {
             return Fail(base::StrCat("OffsetFetch returned ", partition.offset, " after offset ",
                                      acknowledged_, " was committed"));
           }
+          if (partition.offset >= 0) world_.coverage.Judged("kafka-offset");
           counts().offsets += partition.offset >= 0 ? 1 : 0;
           served_after_stop_ = workload_.stopped();
           ActIn(0, 600);

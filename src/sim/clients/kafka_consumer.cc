@@ -97,6 +97,7 @@ class KafkaReader : public KafkaClient {
     const Machine& machine = cluster_.machine(*number);
     if (machine.rack() != rack_) return Fail("a leader names a replica in another rack");
     ++counts().redirected;
+    world_.coverage.Reached("read-in-rack");
     GoTo(machine.host(), env::ParseHostPort(machine.address())->port);
   }
 
@@ -171,7 +172,7 @@ class KafkaConsumer final : public KafkaReader {
   bool ChooseTarget(const cluster::Metadata& metadata) {
     const auto index = static_cast<ptrdiff_t>(world_.dice.Below(metadata.topics.size()));
     const cluster::Topic& topic = std::next(metadata.topics.begin(), index)->second;
-    if (topic.name == broker::kGroupsTopic.name || topic.name == kTableTopic) return false;
+    if (HasOwnClients(topic.name)) return false;
     SetTarget(topic, topic.partitions.size());
     position_.reset();
     return true;
@@ -179,12 +180,13 @@ class KafkaConsumer final : public KafkaReader {
 
   void OnBatch(const log::Entry& batch) override {
     const log::EntryHeader& header = batch.header;
+    world_.coverage.Judged("kafka-fetch-order");
     if (header.base_offset > *position_) {
       return Fail(base::StrCat("a fetch at offset ", position_->value(), " skipped to offset ",
                                header.base_offset.value()));
     }
     cluster_.history().ReadBatch(target().group, header.base_offset, header.end_offset(),
-                                 batch.body());
+                                 header.is_marker() ? "" : batch.body());
   }
 
   void OnFetched(std::optional<Offset> /*high_watermark*/, bool progressed) override {

@@ -1,11 +1,17 @@
 // What the simulated Kafka clients have achieved, for each way to the cluster.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <string>
 
 namespace cairn::sim {
 
 enum class KafkaRoute : uint8_t { kDirect, kGateway };
+inline constexpr std::array kKafkaRoutes = {KafkaRoute::kDirect, KafkaRoute::kGateway};
+inline std::string NameOnRoute(const std::string& name, KafkaRoute route) {
+  return route == KafkaRoute::kDirect ? name : name + "-via-gateway";
+}
 
 struct KafkaCounts {
   uint64_t produced = 0;    // acknowledged batches

@@ -108,14 +108,10 @@ class KafkaProducer : public KafkaClient {
     one.sent = true;
     counts().pipelined += in_flight_ > 0 ? 1 : 0;
     ++in_flight_;
-    const std::string records = EncodeKafkaBatch(one.batch);
     // Some requests time out on the node while their batch is being replicated.
-    kafka::ProduceRequest request{.acks = -1, .timeout_ms = world_.Chance(200) ? 0 : 5'000};
-    request.topics.push_back(
-        {.name = target().topic,
-         .partitions = {{.partition = target().partition, .records = kafka::Bytes{records}}}});
+    const int32_t timeout_ms = world_.Chance(200) ? 0 : 5'000;
     // The batch stays in the deque until it is acknowledged, so the reference remains valid.
-    Send<kafka::ProduceResponse>(request, [this, &one](const kafka::ProduceResponse* response) {
+    SendBatch(one.batch, timeout_ms, [this, &one](const kafka::ProduceResponse* response) {
       --in_flight_;
       if (response == nullptr) {
         failed_ = true;
@@ -142,6 +138,7 @@ class KafkaProducer : public KafkaClient {
     OnStored(one.batch, *one.base, one.floor);
     for (; !window_.empty() && window_.front().base; window_.pop_front()) {
       const Outstanding& first = window_.front();
+      world_.coverage.Judged("kafka-produce-order");
       if (*first.base < stored_end_) {
         Fail(base::StrCat("sequence ", first.batch.base_sequence, " is stored at offset ",
                           first.base->value(), ", before its predecessor"));

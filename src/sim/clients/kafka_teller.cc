@@ -192,7 +192,10 @@ class KafkaTeller final : public KafkaClient {
     const bool has_cause =
         world_.now_ms() - began_ms_ >= kTransferTimeoutMs ||
         (doubtful_init_ms_ && world_.now_ms() - *doubtful_init_ms_ < 2 * kLatestRequestMs);
-    if (is_over && has_cause) return Restart();
+    if (is_over && has_cause) {
+      world_.coverage.Reached("producer-fenced");
+      return Restart();
+    }
     ExpectRetriable(kafka::FindApi(static_cast<int16_t>(api))->name, error);
     RouteFailed();
   }

@@ -32,6 +32,10 @@ class StreamReader final : public Client {
     request.set_topic(topic_);
     request.set_partition(partition_);
     request.set_as_batches(true);
+    // Every offset arrives: a transaction marker as an empty batch.
+    request.set_isolation(logapi::v1::ISOLATION_UNCOMMITTED);
+    request.set_sparse(true);
+    request.set_empty_batches(true);
     request.set_max_bytes(kResponseBytes);
     if (next_) {
       request.set_offset(next_->value());
@@ -73,6 +77,7 @@ class StreamReader final : public Client {
                                         next_->value(), " and was sent [", base.value(), ", ",
                                         end.value(), "), or other bytes"));
       }
+      if (next_) world_.coverage.Judged("stream-order");
       next_ = end;
       cluster_.history().ReadBatch(group_, base, end, batch.records());
       workload_.CountStreamed();

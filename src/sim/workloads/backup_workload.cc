@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "broker/compaction_settings.h"
 #include "cluster/plan/group_id.h"
+#include "sim/checks/ledger.h"
 #include "sim/clients/backup_client.h"
 
 namespace cairn::sim {
@@ -23,11 +24,11 @@ constexpr int64_t kAcknowledgedMs = 20'000;
 // After the last fault.
 constexpr int kFinalBackupTries = 10;
 
-// An empty partition that applies the batches that are written to it to a table.
+// An empty partition that collects the batches that are written to it.
 class TableInMemory final : public backup::PartitionClient {
  public:
-  TableInMemory(LastValues& values, uint64_t start, LastValues::Table& table)
-      : values_(values), start_(start), table_(table) {}
+  TableInMemory(uint64_t start, std::vector<log::Entry>& batches)
+      : start_(start), batches_(batches) {}
 
   absl::StatusOr<Range> Describe() override {
     return Range{.log_start = start_, .high_watermark = start_};
@@ -49,8 +50,8 @@ class TableInMemory final : public backup::PartitionClient {
         return absl::DataLossError(base::StrCat("offset ", offset, " follows ", end_));
       }
       end_ += batch.record_count;
-      owner_.values_.Apply(log::MakeBatchEntry(std::move(batch), Index(), Term(), Offset(offset)),
-                           Offset(), owner_.table_);
+      owner_.batches_.push_back(
+          log::MakeBatchEntry(std::move(batch), Index(), Term(), Offset(offset)));
       return absl::OkStatus();
     }
     absl::Status Flush() override { return absl::OkStatus(); }
@@ -61,9 +62,8 @@ class TableInMemory final : public backup::PartitionClient {
     uint64_t end_;
   };
 
-  LastValues& values_;
   const uint64_t start_;
-  LastValues::Table& table_;
+  std::vector<log::Entry>& batches_;
 };
 
 // Errors that say that the backup is damaged or differs from the partition. No fault excuses them.
@@ -80,26 +80,32 @@ cluster::Topic TableOf(const SimCluster& cluster) {
 
 }  // namespace
 
-BackupWorkload::BackupWorkload(SimCluster& cluster, Workload& workload, bool undisturbed)
-    : cluster_(cluster),
-      workload_(workload),
-      world_(cluster.world()),
-      undisturbed_(undisturbed),
-      cluster_id_(cluster.machine(0).node().cluster_id()),
-      table_(TableOf(cluster)),
+BackupWorkload::BackupWorkload(const RunParts& run)
+    : FeatureWorkload(run),
+      undisturbed_(options_.faults.empty() && !Runs(WorkloadKind::kRacks)),
       store_(world_.fabric) {
   store_.AnswerAtOnce(true);
   for (int32_t i = 0; i < kTablePartitions; ++i) partitions_[static_cast<size_t>(i)].number = i;
 }
 
-void BackupWorkload::Run(int64_t duration_ms) {
+void BackupWorkload::Start() {
+  cluster_id_ = cluster_.machine(0).node().cluster_id();
+  table_ = TableOf(cluster_);
+  cluster_.history().Observe([this](GroupId group, const log::EntryHeader& batch) {
+    for (Partition& partition : partitions_) {
+      if (batch.transactional() && group == GroupOf(partition))
+        partition.history.Transactional(batch);
+    }
+  });
   workload_.last_values().Observe(
       [this](int32_t partition, const std::string& key, const LastValues::Value& value) {
         partitions_[static_cast<size_t>(partition)].history.Written(key, value);
       });
-  workload_.StartTableWriters();
+  if (!Runs(WorkloadKind::kCompaction)) workload_.StartTableWriters();
   Administer();
-  const int64_t end_ms = world_.now_ms() + duration_ms;
+}
+
+void BackupWorkload::Drive(int64_t end_ms) {
   while (world_.now_ms() < end_ms && !world_.failed()) {
     if (world_.Chance(200)) ChangeTombstoneRetention();
     // A tombstone lasts about ten seconds.
@@ -124,6 +130,9 @@ void BackupWorkload::Finish() {
     }
     if (!missing.empty()) Find(partition, "after the last fault: " + missing);
   }
+  world_.coverage.Reached("backup-on-full-disks", counts_.on_full_disks);
+  world_.coverage.Reached("backup-full-copy", counts_.copied_anew);
+  world_.coverage.Reached("restore-refused", counts_.refused);
   const auto verified = backup::VerifyStore(store_, "", "", /*deep=*/true);
   if (!verified.ok()) return world_.Find("the backup: " + verified.status().ToString());
   for (const std::string& finding : verified->findings()) world_.Find("the backup: " + finding);
@@ -161,7 +170,10 @@ void BackupWorkload::Alter(const broker::TopicSettingsChange& change) {
 
 // Only between backups: a backup reads this setting once, when it starts.
 void BackupWorkload::ChangeTombstoneRetention() {
-  delete_retention_ms_ = world_.Between(500, kTableDeleteMs);
+  // The readers of the table rely on kTableDeleteMs.
+  delete_retention_ms_ = Runs(WorkloadKind::kCompaction)
+                             ? world_.Between(kTableDeleteMs, 2 * kTableDeleteMs)
+                             : world_.Between(500, kTableDeleteMs);
   broker::TopicSettingsChange change;
   change.kept["delete.retention.ms"] = base::StrCat(delete_retention_ms_);
   Alter(change);
@@ -178,6 +190,7 @@ void BackupWorkload::DeleteRecords(const Partition& partition) {
   const GroupId group = GroupOf(partition);
   world_.Note(base::StrCat("delete table ", partition.number, " before ", before.value()));
   cluster_.history().AskedToDelete(group, before);
+  workload_.last_values().AskedToDelete(partition.number, cluster_.history().MayBeginAt(group));
   cluster_.machine(*number).node().topics().DeleteRecords(
       {{.topic = cluster::TopicOf(group),
         .partition = PartitionId(partition.number),
@@ -218,7 +231,7 @@ void BackupWorkload::PlayRound(Partition& partition) {
 }
 
 absl::Status BackupWorkload::BackUp(Partition& partition, bool may_interrupt) {
-  const Offset acknowledged = partition.history.known_end();
+  const Offset acknowledged = partition.history.stable_end();
   partition.moments.push_back({.wall_ms = world_.clock.WallMs(), .acknowledged = acknowledged});
   const bool interrupts = may_interrupt && world_.Chance(300);
   const bool loses_answer = may_interrupt && world_.Chance(100);
@@ -279,14 +292,15 @@ void BackupWorkload::CheckPointInTime(const Partition& partition, Offset backup_
                 base::StrCat("a point-in-time restore ends at offset ", plan->end_offset, ", but ",
                              moment.acknowledged.value(), " had been acknowledged by then"));
   }
-  CheckRestore(partition, *plan, /*into_cluster=*/false);
+  if (CheckRestore(partition, *plan, /*into_cluster=*/false))
+    world_.coverage.Judged("backup-point-in-time");
 }
 
 bool BackupWorkload::CheckRestore(const Partition& partition, const backup::ChainPlan& plan,
                                   bool into_cluster) {
-  LastValues::Table seen;
+  std::vector<log::Entry> batches;
   const absl::Status status =
-      into_cluster ? RestoreIntoCluster(plan, seen) : RestoreInMemory(plan, seen);
+      into_cluster ? RestoreIntoCluster(plan, batches) : RestoreInMemory(plan, batches);
   if (!status.ok()) {
     world_.Note("restore: " + status.ToString());
     if (!into_cluster || IsWrongData(status)) Find(partition, "its restore: " + status.ToString());
@@ -297,8 +311,15 @@ bool BackupWorkload::CheckRestore(const Partition& partition, const backup::Chai
   if (!world_.RunUntil(kAcknowledgedMs, unknown) || world_.failed()) return false;
   ++counts_.compared;
   counts_.into_cluster += into_cluster ? 1 : 0;
-  const std::string difference =
-      partition.history.Compare(seen, end, cluster_.history().MayBeginAt(GroupOf(partition)));
+  const Offset start = cluster_.history().MayBeginAt(GroupOf(partition));
+  if (Runs(WorkloadKind::kTransactions)) {
+    world_.coverage.Judged("backup-transactions");
+    workload_.ledger().Compare("a restore", {table_.name, partition.number}, start, end, batches);
+  }
+  LastValues::Table seen;
+  for (const log::Entry& batch : batches) workload_.last_values().Apply(batch, Offset(), seen);
+  world_.coverage.Judged("backup-table");
+  const std::string difference = partition.history.Compare(seen, end, start);
   if (!difference.empty()) {
     Find(partition, base::StrCat("restored up to offset ", plan.end_offset, ", ", difference));
   }
@@ -306,19 +327,21 @@ bool BackupWorkload::CheckRestore(const Partition& partition, const backup::Chai
 }
 
 absl::Status BackupWorkload::RestoreInMemory(const backup::ChainPlan& plan,
-                                             LastValues::Table& seen) {
-  TableInMemory table(workload_.last_values(), plan.first_offset, seen);
+                                             std::vector<log::Entry>& batches) {
+  TableInMemory table(plan.first_offset, batches);
   backup::CopyProgress progress;
   return backup::RestorePartition(table, store_, {}, plan, progress).status();
 }
 
 absl::Status BackupWorkload::RestoreIntoCluster(const backup::ChainPlan& plan,
-                                                LastValues::Table& seen) {
+                                                std::vector<log::Entry>& batches) {
   const auto number = cluster_.AnyWorking();
   if (!number) return absl::UnavailableError("no node runs");
   const std::string name = base::StrCat("table-copy-", ++copies_);
   broker::TopicSettingsChange settings;
   settings.cleanup_policy = broker::kCleanupCompact;
+  // As `cairn restore` does. A marker has the time of a node whose clock may have jumped.
+  settings.kept["message.timestamp.after.max.ms"] = base::StrCat(INT64_MAX);
   cluster_.machine(*number).node().RestoreTopic(
       name, {.first_offsets = {Offset(plan.first_offset)}}, 0, settings,
       [](const absl::StatusOr<broker::TopicInfo>&) {});
@@ -332,13 +355,15 @@ absl::Status BackupWorkload::RestoreIntoCluster(const backup::ChainPlan& plan,
     for (const auto reader = copy->Read(plan.first_offset);;) {
       CAIRN_ASSIGN_OR_RETURN(std::optional<log::StoredBatch> stored, reader->Next());
       if (!stored) return absl::OkStatus();
-      workload_.last_values().Apply(log::MakeBatchEntry(std::move(stored->batch), Index(), Term(),
-                                                        Offset(stored->base_offset)),
-                                    Offset(), seen);
+      batches.push_back(log::MakeBatchEntry(std::move(stored->batch), Index(), Term(),
+                                            Offset(stored->base_offset)));
     }
   };
   absl::Status status = restore();
   if (const auto deleter = cluster_.AnyWorking()) {
+    const auto view = cluster_.Metadata();
+    if (const auto* topic = view->metadata.FindTopic(name))
+      cluster_.history().Deleted(topic->group(0));
     cluster_.machine(*deleter).node().DeleteTopic(name, [](const absl::Status&) {});
   }
   return status;
@@ -358,6 +383,10 @@ archive::ChainIdentity BackupWorkload::ChainOf(const Partition& partition) const
 std::string BackupWorkload::FolderOf(const Partition& partition) const {
   return archive::ChainFolder(cluster_id_, base::StrCat(table_.name, "~", table_.number.value()),
                               PartitionId(partition.number));
+}
+
+std::unique_ptr<FeatureWorkload> NewBackupWorkload(const RunParts& run) {
+  return std::make_unique<BackupWorkload>(run);
 }
 
 }  // namespace cairn::sim

@@ -1,8 +1,6 @@
 // BackupWorkload: backs up and restores the compacted topic while it is written, its settings
 // change, its oldest records are deleted and disks are full. Compares each restored table with
-// TableHistory.
-//
-// Run and Finish block by running the simulation.
+// TableHistory and the Ledger.
 #pragma once
 
 #include <array>
@@ -15,8 +13,8 @@
 #include "env/sim/sim_object_store.h"
 #include "sim/checks/last_values.h"
 #include "sim/checks/table_history.h"
-#include "sim/workload.h"
 #include "sim/workloads/backup_counts.h"
+#include "sim/workloads/feature_workload.h"
 
 namespace cairn::backup {
 struct ChainPlan;
@@ -24,17 +22,14 @@ struct ChainPlan;
 
 namespace cairn::sim {
 
-class BackupWorkload {
+class BackupWorkload final : public FeatureWorkload {
  public:
-  // The compacted topic exists. `undisturbed`: there are no faults but the full disks of this
-  // workload, so reads must not fail.
-  BackupWorkload(SimCluster& cluster, Workload& workload, bool undisturbed);
+  explicit BackupWorkload(const RunParts& run);
 
-  void Run(int64_t duration_ms);
+  void Start() override;
+  void Drive(int64_t end_ms) override;
   // After the last fault, each partition must be backed up and restored.
-  void Finish();
-
-  const BackupCounts& counts() const { return counts_; }
+  void Finish() override;
 
  private:
   struct Moment {
@@ -60,8 +55,8 @@ class BackupWorkload {
   void CheckPointInTime(const Partition& partition, Offset backup_end);
   // Returns false if faults kept the restore from finishing.
   bool CheckRestore(const Partition& partition, const backup::ChainPlan& plan, bool into_cluster);
-  absl::Status RestoreInMemory(const backup::ChainPlan& plan, LastValues::Table& seen);
-  absl::Status RestoreIntoCluster(const backup::ChainPlan& plan, LastValues::Table& seen);
+  absl::Status RestoreInMemory(const backup::ChainPlan& plan, std::vector<log::Entry>& batches);
+  absl::Status RestoreIntoCluster(const backup::ChainPlan& plan, std::vector<log::Entry>& batches);
   void Find(const Partition& partition, const std::string& what);
   GroupId GroupOf(const Partition& partition) const {
     return table_.group(static_cast<size_t>(partition.number));
@@ -69,18 +64,16 @@ class BackupWorkload {
   archive::ChainIdentity ChainOf(const Partition& partition) const;
   std::string FolderOf(const Partition& partition) const;
 
-  SimCluster& cluster_;
-  Workload& workload_;
-  World& world_;
+  // There are no faults but the full disks of this workload, so reads must not fail.
   const bool undisturbed_;
-  const base::Uuid cluster_id_;
-  const cluster::Topic table_;  // as it was created
+  base::Uuid cluster_id_;
+  cluster::Topic table_;  // as it was created
   env::SimObjectStore store_;
   std::array<Partition, kTablePartitions> partitions_;
   int64_t delete_retention_ms_ = kTableDeleteMs;  // the last value that was requested
   uint64_t copies_ = 0;                           // topics that restores have created
   bool finishing_ = false;
-  BackupCounts counts_;
+  BackupCounts& counts_ = result_.backups;
 };
 
 }  // namespace cairn::sim

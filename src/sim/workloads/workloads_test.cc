@@ -1,0 +1,63 @@
+// Workloads run together, and the seed chooses among them.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <set>
+#include <string>
+
+#include "sim/sim_run.h"
+
+namespace cairn::sim {
+namespace {
+
+SimOptions WithWorkloads(const std::string& names) {
+  return {.nodes = 3, .duration_ms = 18'000, .workloads = WorkloadSet::Parse(names).value()};
+}
+
+TEST(WorkloadsTest, AllRunTogetherAndAreJudged) {
+  const SimResult result = RunSim(WithWorkloads("all"));
+  EXPECT_EQ(result.finding, "");
+  EXPECT_GT(result.committed, 0U);
+  EXPECT_GT(result.backups.completed, 0U);
+  EXPECT_GT(result.coverage.TimesJudged("backup-transactions"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("restored-transactions"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("last-value"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("balance-at-rest"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("acl-denial"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("quota-rate"), 0U);
+}
+
+TEST(WorkloadsTest, SeedsChooseEveryCombinationAndKeepWhatIsGiven) {
+  std::set<std::string> combinations;
+  std::set<size_t> nodes;
+  for (uint64_t seed = 1; seed <= 2'000; ++seed) {
+    const SimOptions chosen = ChooseBySeed({.seed = seed, .nodes = 0, .workloads = {}});
+    combinations.insert(chosen.workloads.ToString());
+    nodes.insert(chosen.nodes);
+  }
+  EXPECT_EQ(combinations.size(), 1U << (kWorkloadKinds - 1));  // the clients always run
+  EXPECT_THAT(nodes, testing::ElementsAre(1, 2, 3, 4, 5, 6));
+  EXPECT_EQ(
+      ReplayCommand(ChooseBySeed(WithWorkloads("Quotas, ACLs"))),
+      "cairn sim --seed 1 --nodes 3 --hours 0.00500003 --faults none --workloads acls,quotas");
+  EXPECT_FALSE(WorkloadSet::Parse("acls,").ok());
+}
+
+TEST(WorkloadsTest, FindsANodeThatIgnoresAcls) {
+  SimOptions options = WithWorkloads("acls");
+  options.prepare = [](World& world) { world.uses_acls = false; };
+  EXPECT_THAT(RunSim(options).finding, testing::HasSubstr("denied"));
+}
+
+TEST(WorkloadsTest, FindsAClientThatEscapesItsQuota) {
+  SimOptions options = WithWorkloads("quotas");
+  options.prepare = [](World& world) {
+    world.kafka_proxy = [](std::string& frame) {
+      frame.at(frame.find("bulk")) = 'h';
+    };  // client id
+  };
+  EXPECT_THAT(RunSim(options).finding, testing::HasSubstr("exceed the quota"));
+}
+
+}  // namespace
+}  // namespace cairn::sim
