@@ -1,4 +1,5 @@
 """Copies a topic exactly once with confluent-kafka; ../README.md says how."""
+import signal
 import sys
 
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -14,6 +15,7 @@ consumer = Consumer({"bootstrap.servers": address, "group.id": target, "auto.off
                      "session.timeout.ms": 6000})
 consumer.subscribe([source])
 while True:
+    signal.alarm(TIMEOUT_S + 15)  # a watchdog, because send_offsets_to_transaction can ignore its timeout
     records = [record for record in consumer.consume(10, 0.1) if not record.error()]
     if not records:
         continue
