@@ -1,6 +1,7 @@
 # Installs the gRPC test clients into $scratch. Sourced, never run; sets `sources` and `API`.
 # shellcheck shell=bash disable=SC2154
 
+set -euo pipefail
 sources=$(cd "$(dirname "${BASH_SOURCE[0]}")/clients" && pwd)
 API=$(realpath "$sources/../../../api")
 export API
