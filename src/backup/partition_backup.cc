@@ -9,6 +9,7 @@
 #include "archive/chain_end.h"
 #include "archive/object_builder.h"
 #include "archive/object_names.h"
+#include "backup/batch_tail.h"
 #include "backup/prune_copies.h"
 #include "backup/store_verify.h"
 #include "backup/tombstone_watch.h"
@@ -115,6 +116,9 @@ class PartitionCopy {
       stored = reader->Next();
       if (!stored.ok()) return stored.status();
       if (!*stored) return absl::OkStatus();
+      if (const uint64_t kept = end_.log_start.value(); (*stored)->base_offset < kept) {
+        CAIRN_ASSIGN_OR_RETURN(*stored, BatchTail(**stored, kept));
+      }
       // Compaction may have removed that batch since, or some of its records. Replicas compact
       // separately, so a new leader may also have records that the backup's copy lacks.
       const bool is_gone = (*stored)->base_offset >= end;
@@ -147,7 +151,10 @@ class PartitionCopy {
         // whole.
         if (Offset(first) > end_.offset) CAIRN_RETURN_IF_ERROR(SkipTo(Offset(first)));
         if (Offset(first) < end_.offset) {
-          return Conflict(base::StrCat("ends within the batch at ", first));
+          if (end_.log_start != end_.offset)
+            return Conflict(base::StrCat("ends within the batch at ", first));
+          // The chain has skipped to the log start while an open transaction hid this batch.
+          CAIRN_ASSIGN_OR_RETURN(*stored, BatchTail(**stored, end));
         }
         objects.emplace(chain_, end_, Writer(), broker::ContinueProducers);
       }

@@ -11,12 +11,14 @@
 #include <vector>
 
 #include "archive/object_names.h"
+#include "backup/batch_tail.h"
 #include "backup/restore_plan.h"
 #include "base/crc32c.h"
 #include "env/sim/sim_clock.h"
 #include "env/sim/sim_executor.h"
 #include "env/sim/sim_object_store.h"
 #include "env/sim/sim_random.h"
+#include "log/compression.h"
 #include "log/records.h"
 
 namespace cairn::backup {
@@ -25,7 +27,8 @@ namespace {
 class ScriptedPartition final : public PartitionClient {
  public:
   absl::StatusOr<Range> Describe() override {
-    return Range{.log_start = log_start, .high_watermark = batches.back().end_offset()};
+    return Range{.log_start = log_start,
+                 .high_watermark = stable_end.value_or(batches.back().end_offset())};
   }
   std::unique_ptr<Reader> Read(uint64_t from) override {
     return std::make_unique<Cursor>(*this, from);
@@ -36,6 +39,7 @@ class ScriptedPartition final : public PartitionClient {
 
   std::vector<log::StoredBatch> batches;
   uint64_t log_start = 0;
+  std::optional<uint64_t> stable_end;  // while a transaction is open
   uint64_t deletions_before = 0;
   uint64_t fails_at = UINT64_MAX;  // reads of this offset and later ones
 
@@ -131,6 +135,32 @@ TEST_F(PartitionBackupTest, NoticesADroppedTombstoneWhenTheLogBeginsWithinTheNex
   const auto plan = PlanChain(store_, folder_, std::nullopt);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->first_offset, 1U) << "offset 3 may have deleted the key of offset 0";
+}
+
+TEST_F(PartitionBackupTest, ContinuesAfterADeletionBeyondAnOpenTransaction) {
+  partition_.batches = {BatchAt(0, 5)};
+  partition_.stable_end = partition_.log_start = 2;
+  ASSERT_TRUE(BackUp().ok());
+  partition_.stable_end.reset();
+  ASSERT_EQ(BackUp().status(), absl::OkStatus());
+  partition_.batches.push_back(BatchAt(5));
+  ASSERT_EQ(BackUp().status(), absl::OkStatus());
+  const auto plan = PlanChain(store_, folder_, std::nullopt);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->first_offset, 2U);
+  EXPECT_EQ(plan->end_offset, 6U);
+}
+
+TEST_F(PartitionBackupTest, TheTailOfABatchEqualsABatchThatBeganThere) {
+  for (const uint32_t removed : {0U, 3U}) {
+    log::StoredBatch whole = BatchAt(10, 200, removed);
+    whole.batch.codec = log::Codec::kZstd;
+    whole.batch.records = log::Compress(whole.batch.codec, whole.batch.records).value();
+    const log::StoredBatch tail = BatchTail(whole, 110).value();
+    EXPECT_EQ(tail.batch.records, BatchAt(110, 100, removed).batch.records);
+    EXPECT_EQ(tail.batch.removed, removed);
+    EXPECT_EQ(tail.end_offset(), 210U);
+  }
 }
 
 // The parameters: whether the first run is interrupted; whether the second writes a base.
