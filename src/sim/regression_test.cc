@@ -217,5 +217,20 @@ TEST_F(RegressionTest, ARestartedNodeIsInformedOnlyWhenItHasCaughtUp) {
   EXPECT_EQ(restarted.node().metadata()->metadata.acls.rules, 600U);
 }
 
+TEST_F(RegressionTest, AControllerWithAReadErrorLetsClientsRetry) {
+  const cluster::AllocateProducerIds command{.count = 1};
+  On(1).SetReadErrors(1'000);
+  bool stuck = false;
+  world_.on_note = [&stuck](std::string_view note) {
+    stuck = stuck || note.starts_with("m0: cluster metadata stuck");
+  };
+  On(1).node().commands().Run(command, [](const auto&) {});
+  EXPECT_TRUE(RunUntil([&] { return stuck; }));
+  world_.on_note = nullptr;
+  EXPECT_EQ(Run(command).code(), absl::StatusCode::kUnavailable);
+  On(1).SetReadErrors(0);
+  EXPECT_TRUE(Within(5, [&] { return Run(command).ok(); }));
+}
+
 }  // namespace
 }  // namespace cairn::sim

@@ -122,7 +122,8 @@ std::shared_ptr<const MetadataView> Controller::view() const {
 // ---- commands ----
 
 void Controller::Propose(const Command& command, Done done) {
-  if (!stuck_.ok()) return done(stuck_, applied_);
+  if (IsForGood(stuck_)) return done(stuck_, applied_);
+  if (!stuck_.ok()) return done(absl::UnavailableError(stuck_.message()), applied_);
   const std::string encoded = Encode(command);
   // A command that cannot be decoded would stay in the log for ever and stop every node there.
   if (const auto readable = DecodeCommand(encoded); !readable.ok()) {
