@@ -369,8 +369,13 @@ bool Faults::LoseNow(Fault fault) {
       machine.Wipe();
       operators_->ForgetFlags(number);
       // The one that knows nothing may be the first that is back.
-      if (world_.Chance(500)) ClusterCrash();
-      Restart(number, 100, 4'000);
+      if (world_.Chance(700)) {
+        for (const size_t other : cluster_.InService()) {
+          PowerCut(other);
+          Restart(other, 2'000, 6'000);
+        }
+      }
+      Restart(number, 100, 1'000);
       return true;
     case Fault::kCopy:
       return operators_->Copy(number);

@@ -202,11 +202,21 @@ class Run {
       if (!cluster_.machine(i).up()) continue;
       result_.compacted += cluster_.machine(i).node().compaction().removed_records;
     }
+    if (options_.faults.Has(Fault::kClock)) ConfirmLoneClock();
     Phase(&FeatureWorkload::Rest);
     world_.Expect(kWellMs, "not every node says that all is well", [this] {
       faults_.LookAfterEnded();
       return why_.Complaints();
     });
+  }
+
+  // A node without peers cannot tell a corrected clock from a wrong one, and asks its operator.
+  void ConfirmLoneClock() {
+    const std::vector<size_t> machines = cluster_.InService();
+    if (world_.failed() || machines.size() != 1) return;
+    world_.fabric.RunFor(2 * kSecond);  // it looks at its clock every second
+    cluster::Node& node = cluster_.machine(machines.front()).node();
+    node.clock_desk().ConfirmClock(node.id(), [](const absl::Status& /*confirmed*/) {});
   }
 
   const SimOptions options_;

@@ -26,8 +26,8 @@ class BalanceCheck {
   void OnFilled(const Machine& machine) { filled_ms_[machine.name()] = world_.now_ms(); }
   // What a rule still has to do; empty when nothing. All machines must be up.
   std::string Unbalanced();
-  // From now on, any change of replicas or preferred leaders is a finding.
-  void ExpectRest() { rests_ = true; }
+  // At rest, any change of replicas or preferred leaders is a finding.
+  void ExpectRest(bool rests) { rests_ = rests; }
 
   uint64_t moves() const { return moves_; }  // for balance
 

@@ -54,6 +54,18 @@ class RackWorkload final : public FeatureWorkload {
     RunFor(healed_ms_ + kSlowDiskJudgedMs - world_.now_ms());
     // Ends the hold of the operator's moves.
     cluster_.OrderAndWait(cluster::ChangeSettings{{}, {}, {}, {}, {}, false});
+    ExpectBalanced();
+    if (world_.failed()) return;
+    balance_.ExpectRest(true);
+    RunFor(options_.rest_ms);
+    world_.coverage.Judged("balance-at-rest");
+    result_.moves = balance_.moves();
+    if (owns_disks_) FreeDisks();
+    checked_ = true;
+  }
+
+ private:
+  void ExpectBalanced() {
     world_.Expect(
         kBalanceMs, "the cluster is not balanced",
         [this] {
@@ -61,15 +73,7 @@ class RackWorkload final : public FeatureWorkload {
           return unsettled.empty() ? balance_.Unbalanced() : unsettled;
         },
         kRackLookMs);
-    if (world_.failed()) return;
-    balance_.ExpectRest();
-    RunFor(options_.rest_ms);
-    world_.coverage.Judged("balance-at-rest");
-    result_.moves = balance_.moves();
-    checked_ = true;
   }
-
- private:
   void RunFor(int64_t ms) {
     world_.RunUntil(ms, [] { return std::string("not over"); });
   }
@@ -92,6 +96,13 @@ class RackWorkload final : public FeatureWorkload {
     machine.SetOtherBytes(kDiskBytes / 100 *
                           kOtherPercent[world_.dice.Below(kOtherPercent.size())]);
     machine.SetDiskSize(kDiskBytes);
+  }
+
+  // Until then, `cairn cluster why` rightly reports the full disks.
+  void FreeDisks() {
+    balance_.ExpectRest(false);
+    for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).SetOtherBytes(0);
+    ExpectBalanced();
   }
 
   void InjectLater() {
