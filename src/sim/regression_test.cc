@@ -172,10 +172,11 @@ TEST_F(RegressionTest, AReturningReplicaDoesNotLeadByAnObsoleteConfiguration) {
 // Its metadata may lack commands of the last term, which a plan would overwrite.
 TEST_F(RegressionTest, ANewControllerPlansNothingBeforeItsTermIsCommitted) {
   Join("d");
-  ASSERT_TRUE(Run(cluster::ChangeSettings{{}, 1'000, {}}).ok());
-  ASSERT_TRUE(RunUntil([&] { return InPlace(); }));
   const auto controller = On(2).node().controller_replica();
   On(4).Crash(false);
+  world_.fabric.RunFor(10 * kSecond);
+  // With this grace time, the next plan declares the node dead.
+  ASSERT_TRUE(Run(cluster::ChangeSettings{{}, 1, {}}).ok());
   ASSERT_TRUE(On(1).node().controller_replica()->Transfer(NodeId(2)).ok());
   ASSERT_TRUE(StepUntil([&] { return controller->is_leader(); }));
   for (const int32_t node : {1, 3}) On(node).SetHangs(true);
