@@ -15,5 +15,7 @@ if(BUILD_TESTING)
   foreach(server ceph minio seaweedfs)
     add_test(NAME s3/Gateway.${server} COMMAND s3_gateway_test ${PROJECT_SOURCE_DIR}/tests/archive/s3_server ${server})
     set_tests_properties(s3/Gateway.${server} PROPERTIES LABELS "s3;long" TIMEOUT 600 SKIP_RETURN_CODE 77 PROCESSORS ${CAIRN_SLOTS_WAITING})
+    # Two that start together would choose the same free ports.
+    set_tests_properties(s3/Gateway.${server} PROPERTIES RESOURCE_LOCK s3-gateway-ports)
   endforeach()
 endif()
