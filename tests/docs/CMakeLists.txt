@@ -12,7 +12,7 @@ cairn_script_test(docs/ops/three-machines-and-their-monitoring
 # scripts/test guides runs the commands of Kafka, too.
 cairn_script_test(docs/from-kafka
   COMMAND tests/docs/from_kafka_test $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
-# It compiles the client library, as whoever fetches it does. scripts/test guides has the other languages, which need
+# It compiles the client library, as a project with FetchContent does. scripts/test guides has the other languages, which need
 # packages from elsewhere. The page on transactions continues the same project, and also needs Maven.
 cairn_script_test(docs/clients-cpp
   COMMAND tests/docs/run docs/clients.md docs/clients/cpp.md docs/transactions.md $<TARGET_FILE_DIR:cairn> LABELS docs slow TIMEOUT 1800)

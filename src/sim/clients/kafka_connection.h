@@ -41,11 +41,11 @@ class KafkaConnection : public std::enable_shared_from_this<KafkaConnection> {
     kafka::Encode(request, version, body);
     SendFrame(
         Request::kApi, version, std::move(body),
-        [this, version, done](std::optional<std::string_view> bytes) {
-          if (!bytes) return done(nullptr);
+        [this, version, then = std::move(done)](std::optional<std::string_view> bytes) {
+          if (!bytes) return then(nullptr);
           Response response;
           const absl::Status decoded = kafka::Decode(*bytes, version, response);
-          if (decoded.ok()) return done(&response);
+          if (decoded.ok()) return then(&response);
           world_.Find(base::StrCat(client_id_, ": a malformed response: ", decoded.ToString()));
         });
   }

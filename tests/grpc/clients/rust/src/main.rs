@@ -14,6 +14,7 @@ mod log {
 mod health {
     tonic::include_proto!("grpc.health.v1");
 }
+#[allow(dead_code)] // generated; the client reads only some of the messages
 mod details {
     tonic::include_proto!("cairn.status");
 }
