@@ -35,8 +35,8 @@ void Tenants::ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(abs
   // Between two commands, nobody may have more permissions than before or after the change. So
   // denials are added first and removed last.
   const auto allows = [](const security::AclRule& rule) { return !rule.deny; };
-  std::ranges::stable_partition(change.add, allows);
-  std::ranges::stable_partition(change.remove, std::not_fn(allows));
+  std::stable_partition(change.add.begin(), change.add.end(), allows);
+  std::stable_partition(change.remove.begin(), change.remove.end(), std::not_fn(allows));
   const bool fits = std::max(change.add.size(), change.remove.size()) <= kMaxAclsPerCommand;
   const bool adds_denials = !change.add.empty() && change.add.back().deny;
   cluster::ChangeAcls step;
