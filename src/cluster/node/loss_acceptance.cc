@@ -116,11 +116,11 @@ void LossAcceptance::Announce(const std::map<NodeId, ReplicaEnds>& ends,
       if (ends.contains(voter)) accepted[voter].replicas.push_back(decision.end);
     }
   }
-  using Result = absl::StatusOr<std::vector<LossDecision>>;
-  const base::Gather<Result> round(std::move(done), std::move(decisions));
+  using Decisions = absl::StatusOr<std::vector<LossDecision>>;
+  const base::Gather<Decisions> round(std::move(done), std::move(decisions));
   for (auto& [node, of_node] : accepted) {
     core_.CallNode<calls::AcceptEnds>(node, std::move(of_node),
-                                      round.Part([](Result& result, const absl::Status& status) {
+                                      round.Part([](Decisions& result, const absl::Status& status) {
                                         if (!status.ok()) result = status;
                                       }));
   }

@@ -167,14 +167,14 @@ class KafkaTeller final : public KafkaClient {
   // `error_of` gives the error of a response, and `done` takes a response without one.
   template <typename Response, typename Request, typename ErrorOf, typename Done>
   void Call(const Request& request, int16_t version, ErrorOf error_of, Done done) {
-    const bool is_init = Request::kApi == kafka::ApiKey::kInitProducerId;
+    static constexpr bool kIsInit = Request::kApi == kafka::ApiKey::kInitProducerId;
     if (!workload_.stopped() && world_.Chance(60)) {
-      if (is_init) doubtful_init_ms_ = world_.now_ms();
+      if (kIsInit) doubtful_init_ms_ = world_.now_ms();
       SendLate(request, version, world_.Between(0, world_.Chance(900) ? 1'500 : kLatestRequestMs));
       return ActIn(0, 20);
     }
-    Send<Response>(request, version, [this, is_init, error_of, done](const Response* response) {
-      if (response == nullptr && is_init) doubtful_init_ms_ = world_.now_ms();
+    Send<Response>(request, version, [this, error_of, done](const Response* response) {
+      if (response == nullptr && kIsInit) doubtful_init_ms_ = world_.now_ms();
       if (response == nullptr) return RouteFailed();
       if (const int16_t error = error_of(*response); error != 0)
         return OnError(Request::kApi, error);
