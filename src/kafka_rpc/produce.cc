@@ -187,20 +187,26 @@ class Production : public std::enable_shared_from_this<Production> {
     }
     missing_.fetch_add(1, std::memory_order_relaxed);
     if (!target.leads.leads_here) call_->refused().BeginPassing(target.group);
-    target.partition->Produce(
-        std::move(batch), std::nullopt,
-        [self = shared_from_this(), place, target](absl::StatusOr<broker::ProduceResult> result) {
-          if (result.ok()) {
-            place.told->base_offset = static_cast<int64_t>(result->base_offset.value());
-            place.told->log_start = self->LogStart(target);
-            if (target.append_time) place.told->append_time_ms = result->timestamp_ms;
-            place.outcome->known.store(true, std::memory_order_release);
-          } else {
-            self->RefuseStored(target.group, result.status(), place);
-          }
-          if (!target.leads.leads_here) self->call_->refused().EndPassing(target.group);
-          self->CountDown();
-        });
+    const bool is_first = batch.producer_id != log::kNoProducerId && batch.base_sequence == 0;
+    if (is_first) call_->refused().BeginFirstBatch(target.group);
+    target.partition->Produce(std::move(batch), std::nullopt,
+                              [self = shared_from_this(), place, target,
+                               is_first](absl::StatusOr<broker::ProduceResult> result) {
+                                if (result.ok()) {
+                                  place.told->base_offset =
+                                      static_cast<int64_t>(result->base_offset.value());
+                                  place.told->log_start = self->LogStart(target);
+                                  if (target.append_time)
+                                    place.told->append_time_ms = result->timestamp_ms;
+                                  place.outcome->known.store(true, std::memory_order_release);
+                                } else {
+                                  self->RefuseStored(target.group, result.status(), place);
+                                }
+                                if (!target.leads.leads_here)
+                                  self->call_->refused().EndPassing(target.group);
+                                if (is_first) self->call_->refused().EndFirstBatch(target.group);
+                                self->CountDown();
+                              });
   }
 
   void RefuseStored(GroupId group, const absl::Status& why, Place place) {

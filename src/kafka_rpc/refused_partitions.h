@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "base/mutex.h"
 #include "base/types.h"
@@ -35,7 +36,17 @@ class RefusedPartitions {
   }
   bool Has(GroupId partition) const {
     const base::MutexLock lock(mutex_);
-    return partitions_.size() >= kMaxRefused || partitions_.contains(partition);
+    return partitions_.size() >= kMaxRefused || partitions_.contains(partition) ||
+           first_batches_.contains(partition);
+  }
+  // A producer's first batch has no outcome yet. It may still be refused, so Has is true meanwhile.
+  void BeginFirstBatch(GroupId partition) {
+    const base::MutexLock lock(mutex_);
+    first_batches_.insert(partition);
+  }
+  void EndFirstBatch(GroupId partition) {
+    const base::MutexLock lock(mutex_);
+    first_batches_.erase(first_batches_.find(partition));
   }
 
   // The batch came to a node that does not lead. True: it is to be passed on.
@@ -119,6 +130,7 @@ class RefusedPartitions {
 
   mutable base::Mutex mutex_;
   std::map<GroupId, Refusals> partitions_ CAIRN_GUARDED_BY(mutex_);
+  std::multiset<GroupId> first_batches_ CAIRN_GUARDED_BY(mutex_);  // of unanswered requests
 };
 
 }  // namespace cairn::kafka_rpc

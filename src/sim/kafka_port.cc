@@ -53,6 +53,7 @@ void KafkaPort::Observer::OnRefused(const kafka_rpc::RefusedPart& refused) {
   if (refused.code == static_cast<int16_t>(kafka::ErrorCode::kInvalidTransactionState)) return;
   // The client knows whether it has the permission.
   if (refused.code == static_cast<int16_t>(kafka::ErrorCode::kTopicNotPermitted)) return;
+  if (refused.client_id == kInvalidClient) return;
   world_.Find(base::StrCat(refused.client_id, ": ", refused.about,
                            " was rejected permanently: ", refused.why));
 }

@@ -25,6 +25,8 @@ namespace cairn::sim {
 // connecting to kGatewayPort of a random machine.
 inline constexpr std::string_view kGatewayHost = "gateway";
 inline constexpr uint16_t kGatewayPort = 9092;
+// The client id with which a test sends invalid requests on purpose.
+inline constexpr std::string_view kInvalidClient = "invalid";
 
 class KafkaPort {
  public:

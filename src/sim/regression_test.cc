@@ -5,9 +5,13 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "cluster/plan/command.h"
 #include "sim/balance_testing.h"
+#include "sim/clients/kafka_batches.h"
+#include "sim/clients/kafka_connection.h"
+#include "sim/kafka_port.h"
 
 namespace cairn::sim {
 namespace {
@@ -231,6 +235,35 @@ TEST_F(RegressionTest, AControllerWithAReadErrorLetsClientsRetry) {
   EXPECT_EQ(Run(command).code(), absl::StatusCode::kUnavailable);
   On(1).SetReadErrors(0);
   EXPECT_TRUE(Within(5, [&] { return Run(command).ok(); }));
+}
+
+// The node reads the second request before the partition has rejected the first for its timestamp.
+TEST_F(RegressionTest, APipelinedBatchDoesNotOvertakeARejectedFirstBatch) {
+  ASSERT_NO_FATAL_FAILURE(CreatePartition(3));
+  const auto network = world_.network.AddHost("client", world_.fabric);
+  const auto connection = std::make_shared<KafkaConnection>(world_, std::string(kInvalidClient));
+  connection->Open(*network, leader_->address());
+  std::vector<int16_t> errors;
+  const auto send = [&](int32_t sequence) {
+    log::Batch batch = OneRecord(base::StrCat("batch-", sequence));
+    batch.producer_id = 7;
+    batch.producer_epoch = 0;
+    batch.base_sequence = sequence;
+    if (sequence == 0) batch.base_timestamp_ms = batch.max_timestamp_ms = 2 * world_.clock.WallMs();
+    const std::string records = EncodeKafkaBatch(batch);
+    kafka::ProduceRequest request{.acks = -1, .timeout_ms = 5'000};
+    request.topics.push_back({.name = "t", .partitions = {{.records = kafka::Bytes{records}}}});
+    connection->Send<kafka::ProduceResponse>(
+        request, 9, [&](const kafka::ProduceResponse* response) {
+          ASSERT_NE(response, nullptr);
+          errors.push_back(response->topics.at(0).partitions.at(0).error);
+        });
+  };
+  send(0);
+  send(1);
+  ASSERT_TRUE(RunUntil([&] { return errors.size() == 2; }));
+  ASSERT_NE(errors[0], 0);
+  EXPECT_NE(errors[1], 0);
 }
 
 }  // namespace
