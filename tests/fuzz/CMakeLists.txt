@@ -38,11 +38,11 @@ find_package(yaml-cpp REQUIRED CONFIG)
 set(server ${PROJECT_SOURCE_DIR}/src/server)
 set(monitoring ${PROJECT_SOURCE_DIR}/src/monitoring)
 set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
-add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc
+add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc ${server}/super_user_list.cc
                ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
                ${PROJECT_SOURCE_DIR}/src/otel/options.cc ${decoding}/registry_http.cc)
 find_package(CURL 7.88 REQUIRED)
-target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::gossip yaml-cpp cairn::json absl::strings CURL::libcurl)
+target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::security cairn::gossip yaml-cpp cairn::json absl::strings CURL::libcurl)
 
 # Without Protobuf's part, which is not instrumented either.
 add_executable(fuzz_decoding fuzz_decoding.cc ${decoding}/avro_schema.cc ${decoding}/cbor.cc
