@@ -212,6 +212,8 @@ void ReplicaHost::Close(GroupId group, const absl::Status& reason,
     if (it != replicas_.end()) {
       hosted = std::move(it->second);
       replicas_.erase(it);
+      while (!closing_.empty() && closing_.front().expired()) closing_.pop_front();
+      closing_.emplace_back(hosted);
     }
   }
   env::Executor& on = opener(group);
@@ -359,7 +361,14 @@ void ReplicaHost::HandOver() {
 }
 
 void ReplicaHost::DropWaiting() {
-  for (const auto& hosted : All()) {
+  auto replicas = All();
+  {
+    const base::MutexLock lock(mutex_);
+    for (const auto& closing : closing_) {
+      if (auto hosted = closing.lock()) replicas.push_back(std::move(hosted));
+    }
+  }
+  for (const auto& hosted : replicas) {
     if (hosted->partition != nullptr) hosted->partition->DropWaiting();
   }
 }

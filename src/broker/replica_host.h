@@ -203,6 +203,7 @@ class ReplicaHost {
 
   mutable base::Mutex mutex_;
   absl::flat_hash_map<GroupId, std::shared_ptr<HostedReplica>> replicas_ CAIRN_GUARDED_BY(mutex_);
+  std::deque<std::weak_ptr<HostedReplica>> closing_ CAIRN_GUARDED_BY(mutex_);  // for DropWaiting
 };
 
 }  // namespace cairn::broker

@@ -47,6 +47,7 @@ void RaftReplica::Start() {
 void RaftReplica::DropWaiting() {
   const auto reads = std::exchange(reads_, {});
   const auto outboxes = std::exchange(outboxes_, {});
+  const auto stopped = std::exchange(stopped_, nullptr);
 }
 
 void RaftReplica::StartCore(const CoreState& state) {
