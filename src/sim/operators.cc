@@ -239,6 +239,11 @@ void Operators::Restore() {
 
 void Operators::InsertOldVolume() {
   if (!old_volume_) return MakeOldVolume();
+  // A node without a cluster ID cannot tell the two clusters apart, and may join either.
+  for (const size_t other : cluster_.InService()) {
+    if (cluster_.machine(other).works() && cluster_.machine(other).node().cluster_id().is_nil())
+      return;
+  }
   Machine& machine = cluster_.Add({});
   machine.Insert({.fs = old_volume_->fs->KillImage(), .store = old_volume_->store->Copy()});
   TellWhereOthersAre(cluster_.size() - 1);
