@@ -2,13 +2,12 @@
 #pragma once
 
 #include <algorithm>
+#include <boost/algorithm/hex.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
-#include "base/strings.h"
 
 namespace cairn::base {
 
@@ -17,7 +16,8 @@ inline std::optional<std::string> BytesOfHex(std::string_view digits) {
   if (digits.size() % 2 != 0 || !std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) {
     return std::nullopt;
   }
-  return absl::HexStringToBytes(AbslView(digits));
+  // Abseil has no decoder that Debian 12 provides and Debian 13 does not deprecate.
+  return boost::algorithm::unhex(std::string(digits));
 }
 
 }  // namespace cairn::base

@@ -60,7 +60,7 @@ absl::StatusOr<RecordFilter> RecordFilter::Make(std::string_view text, std::stri
     options.set_case_sensitive(false);
     options.set_literal(true);
     options.set_log_errors(false);
-    filter.pattern_ = std::make_unique<RE2>(text, options);
+    filter.pattern_ = std::make_unique<RE2>(std::string(text), options);
     if (!filter.pattern_->ok()) return absl::InvalidArgumentError(filter.pattern_->error());
   }
   return filter;

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <string>
 
-#include "absl/strings/escaping.h"
+#include "base/hex.h"
 #include "env/temporary_directory_testing.h"
 #include "log/v1/log.pb.h"
 
@@ -171,30 +171,30 @@ TEST_F(RecordDecoderTest, ShowsLogicalTypesAndAmbiguousBranchesOfAvro) {
   };
   for (const Case& one : cases) {
     Put("orders.avsc", one.schema);
-    EXPECT_EQ(Value(absl::HexStringToBytes(one.hex)).json, one.json) << one.schema;
+    EXPECT_EQ(Value(base::BytesOfHex(one.hex).value()).json, one.json) << one.schema;
   }
 }
 
 TEST_F(RecordDecoderTest, AcceptsAvroAsItsToolsWriteIt) {
   Put("orders.avsc", "/* names */ {\"type\":\"string\",\"doc\":\"http://x\"} // all\n");
-  EXPECT_EQ(Value(absl::HexStringToBytes("0241")).json, R"("A")");
-  EXPECT_EQ(Value(absl::HexStringToBytes("c301c70345637248018f0241")).json, R"("A")");
-  EXPECT_THAT(Value(absl::HexStringToBytes("c301000345637248018f0241")).note,
+  EXPECT_EQ(Value(base::BytesOfHex("0241").value()).json, R"("A")");
+  EXPECT_EQ(Value(base::BytesOfHex("c301c70345637248018f0241").value()).json, R"("A")");
+  EXPECT_THAT(Value(base::BytesOfHex("c301000345637248018f0241").value()).note,
               HasSubstr("another Avro schema"));
-  Put("orders.avsc", absl::HexStringToBytes("fffe220069006e0074002200"));  // "int" in UTF-16
+  Put("orders.avsc", base::BytesOfHex("fffe220069006e0074002200").value());  // "int" in UTF-16
   EXPECT_EQ(Value("\x0e").json, "7");
   Put("orders.avsc", kOrder);
-  EXPECT_EQ(Value(absl::HexStringToBytes("c30109e3527dd3c69330") + kOrderBytes).json, kOrderJson);
+  EXPECT_EQ(Value(base::BytesOfHex("c30109e3527dd3c69330").value() + kOrderBytes).json, kOrderJson);
 }
 
 TEST_F(RecordDecoderTest, SaysWhenAPrefixIsAGuess) {
   Put("orders.avsc", R"({"type":"record","name":"R","fields":[{"name":"sensor","type":"int"},
       {"name":"samples","type":{"type":"array","items":"int"}}]})");
-  const DecodedRecord plain = Value(absl::HexStringToBytes("00082818000000"));
+  const DecodedRecord plain = Value(base::BytesOfHex("00082818000000").value());
   EXPECT_EQ(plain.json, R"({"sensor":0,"samples":[20,12,0,0]})");
   EXPECT_EQ(plain.note, "");
   Put("orders.avsc", R"({"type":"fixed","name":"F","size":6})");
-  EXPECT_THAT(Value(absl::HexStringToBytes("000000000207")).note,
+  EXPECT_THAT(Value(base::BytesOfHex("000000000207").value()).note,
               HasSubstr("wrong if it was written with registry schema 2"));
 }
 
@@ -206,7 +206,7 @@ TEST_F(RecordDecoderTest, LooksForAMessageInTheFileThatDeclaresTheNamedOne) {
                                                             &files));
   Put("ids/3.desc", files.SerializeAsString());
   Put("ids/3.message", "Order");
-  EXPECT_EQ(Value(absl::HexStringToBytes("0000000003000807")).json, R"({"id":7})");
+  EXPECT_EQ(Value(base::BytesOfHex("0000000003000807").value()).json, R"({"id":7})");
 }
 
 // The file that declares `message`, after the files that it imports.

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
+#include "base/hex.h"
 #include "base/json.h"
 #include "decoding/record_decoder.h"
 
@@ -32,7 +32,7 @@ class SchemaRegistryTest : public testing::Test {
   }
   DecodedRecord Decode(int id, const std::string& hex) {
     return RecordDecoder({.registry = registry_}, "orders")
-        .Value(absl::HexStringToBytes(absl::StrFormat("00%08x%s", id, hex)));
+        .Value(base::BytesOfHex(absl::StrFormat("00%08x%s", id, hex)).value());
   }
 
   std::map<std::string, std::string> bodies_;

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "absl/strings/escaping.h"
+#include "base/hex.h"
 
 namespace cairn::decoding {
 namespace {
@@ -13,7 +13,7 @@ using Decoder = absl::Status(ByteReader&, JsonText&);
 
 // Decodes all of the hexadecimal bytes, and returns the JSON or the error.
 std::string Read(Decoder decode, const char* hex) {
-  const std::string bytes = absl::HexStringToBytes(hex);
+  const std::string bytes = base::BytesOfHex(hex).value();
   ByteReader reader(bytes);
   JsonText json;
   const absl::Status status = decode(reader, json);
