@@ -17,6 +17,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr env::Polling kSpreadPolling{.interval_ns = 2'000'000, .timeout_ns = 2'000'000'000};
+constexpr env::Polling kFoundingPolling{.interval_ns = 2'000'000, .timeout_ns = 2'000'000'000};
 
 bool AddsPartitions(const Command& command) {
   return std::holds_alternative<CreateTopic>(command) ||
@@ -41,12 +42,18 @@ std::vector<ReplicaMove> MovesOf(const Metadata& metadata, const Reassign& comma
 
 Commands::Commands(NodeCore& core) : core_(core) {
   core.peers.Serve<calls::RunCommand>(core.scope, [this](NodeId, Command command, auto respond) {
-    RunHere(std::move(command),
-            [then = std::move(respond)](const absl::StatusOr<CommandResult>& result,
-                                        Offset applied) mutable {
-              if (!result.ok()) return then(result.status());
-              then(CommandResponse{*result, applied});
-            });
+    Controller::Done done = [then = std::move(respond)](const absl::StatusOr<CommandResult>& result,
+                                                        Offset applied) mutable {
+      if (!result.ok()) return then(result.status());
+      then(CommandResponse{*result, applied});
+    };
+    // A client that starts together with the first node must not overtake InitCluster.
+    core_.scope.WaitUntil(
+        kFoundingPolling,
+        [this] { return core_.stopping || !core_.metadata()->metadata.cluster_id.is_nil(); },
+        [this, command = std::move(command), done = std::move(done)](bool /*founded*/) mutable {
+          RunHere(std::move(command), std::move(done));
+        });
   });
 }
 

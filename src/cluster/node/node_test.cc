@@ -64,6 +64,7 @@ class NodeTest : public ::testing::Test {
     dependencies.network = &network_;
     dependencies.dialer = &dialer_;
     dependencies.open_store = env::OpenLmdbStore;
+    dependencies.events = events_;
     NodeOptions node;
     node.broker = options;
     node.description = {.name = "n", .rpc_address = "127.0.0.1:1", .rack = "", .version = "0"};
@@ -144,8 +145,29 @@ class NodeTest : public ::testing::Test {
   env::EventLoop network_{"network"};
   consensus::PlainDialer dialer_{network_};
   broker::BrokerOptions options_;
+  EventSink events_;
   std::unique_ptr<Node> broker_;
 };
+
+TEST_F(NodeTest, CreatesATopicThatIsRequestedWhileTheClusterIsFounded) {
+  Close();
+  std::promise<void> opened;
+  std::promise<absl::Status> created;
+  bool asked = false;
+  // The event comes when the node leads, but has not proposed anything yet.
+  events_ = [&](EventLevel, const std::string& event, const EventFields&) {
+    if (event != "controller" || std::exchange(asked, true)) return;
+    opened.get_future().wait();
+    broker_->CreateTopic("early", 1, 1, {}, [&](const absl::StatusOr<TopicInfo>& topic) {
+      created.set_value(topic.status());
+    });
+  };
+  options_.data_dir = directory_.Join("founded");
+  broker_ = OpenNode(options_).value();
+  opened.set_value();
+  EXPECT_EQ(created.get_future().get(), absl::OkStatus());
+  Close();
+}
 
 TEST_F(NodeTest, WhatWasAcknowledgedIsReadInOrderAndSurvivesARestart) {
   auto partition = Find();
