@@ -224,9 +224,11 @@ bool Client::Fetch(const Access& access, Offset from, Offset& next) {
     world_.Find(base::StrCat(machine.name(), ": the high watermark of group ", access.group.value(),
                              " went back"));
   }
-  // The records are in the archive, or on another node, which is asked for them.
+  // The records are in the archive, or on another node, which is asked for them until a new replica
+  // here has caught up.
   const auto hosted = machine.node().host().Find(access.group);
-  const bool elsewhere = world_.archives || hosted == nullptr || hosted->partition == nullptr;
+  const bool elsewhere = world_.archives || hosted == nullptr || hosted->partition == nullptr ||
+                         hosted->partition->high_watermark() < result->high_watermark;
   if (elsewhere && result->entries.empty()) {
     next = from;
     return true;
