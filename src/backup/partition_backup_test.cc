@@ -151,6 +151,18 @@ TEST_F(PartitionBackupTest, ContinuesAfterADeletionBeyondAnOpenTransaction) {
   EXPECT_EQ(plan->end_offset, 6U);
 }
 
+TEST_F(PartitionBackupTest, AMarkerFromTheFutureDoesNotEndAPointInTimeRestore) {
+  log::StoredBatch marker = BatchAt(1, 1, 1);
+  marker.batch.base_timestamp_ms = marker.batch.max_timestamp_ms = clock_.WallMs() + 86'400'000;
+  partition_.batches = {BatchAt(0), marker, BatchAt(2)};
+  const int64_t then_ms = PassASecond();
+  partition_.batches.push_back(BatchAt(3));
+  ASSERT_TRUE(BackUp().ok());
+  const auto plan = PlanChain(store_, folder_, then_ms);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->end_offset, 3U);
+}
+
 TEST_F(PartitionBackupTest, TheTailOfABatchEqualsABatchThatBeganThere) {
   for (const uint32_t removed : {0U, 3U}) {
     log::StoredBatch whole = BatchAt(10, 200, removed);

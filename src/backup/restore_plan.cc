@@ -103,9 +103,11 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
   ObjectPart part;
   const auto tail = archive::CheckObject(content, [&](const log::EntryHeader& header, auto) {
     if (end || header.kind != log::EntryKind::kBatch) return;
+    // It has no record, and its time may come from the wrong clock of a node.
+    if (header.is_transaction_gap()) return;
     if (header.max_timestamp_ms > until_ms) {
       end = header.base_offset.value();
-      part.gap_follows = header.hollow() && !header.hidden();
+      part.gap_follows = header.hollow();
     } else {
       part.records += RestoredRecords(header);
       part.has_gaps = part.has_gaps || (header.removed > 0 && !header.hidden());
