@@ -158,13 +158,15 @@ void Workload::Stop() { stopped_ = true; }
 void Workload::NoteProduce(GroupId group, bool answered) {
   if (answered) return void(vain_.erase(group));
   const int64_t now_ms = cluster_.world().now_ms();
-  vain_.try_emplace(group, Vain{.since_ms = now_ms, .last_ms = now_ms}).first->second.last_ms =
-      now_ms;
+  Vain& vain = vain_.try_emplace(group, Vain{.since_ms = now_ms}).first->second;
+  vain.last_ms = now_ms;
+  vain.committed = cluster_.history().Shown(group);
 }
 
 bool Workload::TakesNothing(GroupId group) const {
   const auto vain = vain_.find(group);
-  if (vain == vain_.end()) return false;
+  // Kafka clients do not note their attempts, but may have written since.
+  if (vain == vain_.end() || cluster_.history().Shown(group) > vain->second.committed) return false;
   const int64_t now_ms = cluster_.world().now_ms();
   return now_ms - vain->second.since_ms >= kInVainMs &&
          now_ms - vain->second.last_ms <= kStillTriedMs;

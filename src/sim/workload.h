@@ -85,7 +85,8 @@ class Workload {
   std::map<KafkaRoute, KafkaCounts> kafka_;
   struct Vain {
     int64_t since_ms;
-    int64_t last_ms;
+    int64_t last_ms = 0;
+    Offset committed = Offset();  // at the last attempt
   };
   std::map<GroupId, Vain> vain_;  // tries since the last answer
   std::vector<std::shared_ptr<Client>> clients_;
