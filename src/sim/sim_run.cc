@@ -109,10 +109,19 @@ class Run {
     why_.Stop();
     replication_.Stop();
     faults_.Heal();
+    ReplaceRemovedNodes();
     Phase(&FeatureWorkload::Stop);
     Phase(&FeatureWorkload::Finish);
     Settle();
     Phase(&FeatureWorkload::Check);
+  }
+
+  // A drain that began during the faults can finish in any later phase.
+  void ReplaceRemovedNodes() {
+    world_.After(1'000, [this] {
+      faults_.LookAfterEnded();
+      ReplaceRemovedNodes();
+    });
   }
 
   void Form() {
