@@ -14,7 +14,7 @@
 #include "cluster/node/node.h"
 #include "cluster/plan/cluster_report.h"
 #include "http/health_routes.h"
-#include "rpc/log_ranges.h"
+#include "rpc/admin/log_ranges.h"
 
 namespace cairn::console {
 

@@ -27,7 +27,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
 }
 
 // Calls MERGED(Name) for each API whose answers a node reads from other nodes to merge them
-// (kafka_rpc/merge_answers.h), and PLAIN(Name) for each other API.
+// (kafka_rpc/gateway/merge_answers.h), and PLAIN(Name) for each other API.
 // clang-format off
 #define CAIRN_KAFKA_APIS(PLAIN, MERGED) \
   PLAIN(AddOffsetsToTxn) \

@@ -20,10 +20,10 @@
 #include "kafka/error_code.h"
 #include "kafka/messages.h"
 #include "kafka_rpc/client_identity.h"
-#include "kafka_rpc/gateway.h"
+#include "kafka_rpc/gateway/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
-#include "kafka_rpc/refused_partitions.h"
-#include "kafka_rpc/verified_partitions.h"
+#include "kafka_rpc/records/refused_partitions.h"
+#include "kafka_rpc/transactions/verified_partitions.h"
 
 namespace cairn::kafka_rpc {
 

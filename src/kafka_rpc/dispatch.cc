@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "kafka_rpc/gateway/pass_on.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/pass_on.h"
 #include "kafka_rpc/repeats.h"
 #include "kafka_rpc/served.h"
 

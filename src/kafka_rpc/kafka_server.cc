@@ -3,7 +3,7 @@
 #include <latch>
 #include <utility>
 
-#include "kafka_rpc/connections.h"
+#include "kafka_rpc/connection/connections.h"
 #include "kafka_rpc/limits.h"
 
 namespace cairn::kafka_rpc {

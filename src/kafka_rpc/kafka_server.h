@@ -23,9 +23,9 @@
 #include "env/worker_pool.h"
 #include "groups/coordinators.h"
 #include "kafka_rpc/client_identity.h"
-#include "kafka_rpc/connections.h"
+#include "kafka_rpc/connection/connections.h"
+#include "kafka_rpc/gateway/passed_calls.h"
 #include "kafka_rpc/kafka_observer.h"
-#include "kafka_rpc/passed_calls.h"
 #include "kafka_rpc/services.h"
 #include "port/client_loops.h"
 

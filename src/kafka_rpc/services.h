@@ -8,9 +8,9 @@
 #include "env/worker_pool.h"
 #include "groups/coordinators.h"
 #include "kafka_rpc/call.h"
-#include "kafka_rpc/gateway.h"
+#include "kafka_rpc/gateway/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
-#include "kafka_rpc/topic_ids.h"
+#include "kafka_rpc/topics/topic_ids.h"
 #include "transactions/transaction_service.h"
 
 namespace cairn::kafka_rpc {

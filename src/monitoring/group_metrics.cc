@@ -17,7 +17,7 @@
 #include "groups/groups_topic.h"
 #include "groups/lag.h"
 #include "monitoring/group_offsets.h"
-#include "rpc/log_ranges.h"
+#include "rpc/admin/log_ranges.h"
 
 namespace cairn::monitoring {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "cluster/node/node.h"
 #include "groups/group_records.h"
-#include "rpc/log_ranges.h"
+#include "rpc/admin/log_ranges.h"
 
 namespace cairn::monitoring {
 

@@ -5,9 +5,9 @@
 #include "base/strings.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/plan/drain_warnings.h"
+#include "rpc/admin/describe_archive.h"
 #include "rpc/admin_service.h"
 #include "rpc/cluster_codec.h"
-#include "rpc/describe_archive.h"
 #include "rpc/unary_call.h"
 
 namespace cairn::rpc {

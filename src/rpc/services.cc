@@ -5,12 +5,12 @@
 #include "rpc/admin_service.h"
 #include "rpc/call_throttle.h"
 #include "rpc/groups/groups_service.h"
-#include "rpc/health_service.h"
 #include "rpc/limits.h"
 #include "rpc/log_service.h"
-#include "rpc/reflection_service.h"
 #include "rpc/service_context.h"
-#include "rpc/transactions_service.h"
+#include "rpc/standard/health_service.h"
+#include "rpc/standard/reflection_service.h"
+#include "rpc/transactions/transactions_service.h"
 
 namespace cairn::rpc {
 

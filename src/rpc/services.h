@@ -15,7 +15,7 @@
 #include "env/executor.h"
 #include "groups/group_client.h"
 #include "rpc/client_identities.h"
-#include "rpc/connect_calls.h"
+#include "rpc/connect/connect_calls.h"
 #include "rpc/consumer_positions.h"
 #include "rpc/rpc_observer.h"
 #include "rpc/server_call.h"

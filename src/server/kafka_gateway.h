@@ -1,5 +1,5 @@
 // The server's parts for Kafka's clients that reach the cluster through one address
-// (kafka_rpc/gateway.h).
+// (kafka_rpc/gateway/gateway.h).
 #pragma once
 
 #include <atomic>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kafka/error_code.h"
-#include "kafka_rpc/node_throttles.h"
+#include "kafka_rpc/cluster/node_throttles.h"
 #include "sim/balance_testing.h"
 #include "sim/clients/kafka_connection.h"
 

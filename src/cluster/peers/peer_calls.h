@@ -78,7 +78,8 @@ using Read = PeerCall<19, ReadRequest, Legacy<ReadAnswer, Encode, DecodeReadAnsw
 using Probe = PeerCall<20, std::string, NoPayload, 10'000>;
 // The nodes that the sender does not reach, to the controller.
 using Reach = PeerCall<21, ReachReport, NoPayload, 5'000>;
-// A Kafka request that a gateway forwards (kafka_rpc/passed_calls.h). Callers set the timeout.
+// A Kafka request that a gateway forwards (kafka_rpc/gateway/passed_calls.h). Callers set the
+// timeout.
 using Kafka = PeerCall<22, std::string, std::string, 0>;
 // How far the sender's compacted logs are clean, to their leaders.
 using Clean = PeerCall<23, CleanReport, CleanAnswer, 10'000>;

@@ -8,8 +8,8 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_errors.h"
+#include "rpc/admin/partition_places.h"
 #include "rpc/groups/group_codec.h"
-#include "rpc/partition_places.h"
 
 namespace cairn::rpc {
 namespace {

@@ -1,0 +1,431 @@
+#include "kafka_rpc/connection/connection.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "base/strings.h"
+#include "kafka/big_endian.h"
+#include "kafka_rpc/limits.h"
+#include "kafka_rpc/throttling.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+constexpr int16_t kProduce = static_cast<int16_t>(kafka::ApiKey::kProduce);
+
+// What is served before anybody knows who asks.
+bool IsOfLogin(int16_t api) {
+  const auto key = static_cast<kafka::ApiKey>(api);
+  return key == kafka::ApiKey::kApiVersions || key == kafka::ApiKey::kSaslHandshake ||
+         key == kafka::ApiKey::kSaslAuthenticate;
+}
+
+bool AwaitsAcls(const Services& services) {
+  return services.guards.access != nullptr && services.guards.access->awaits_acls();
+}
+
+// True once the node can answer Metadata and check logins.
+bool KnowsItsCluster(const Services& services) {
+  const auto view = services.node.metadata();
+  const bool has_first_topic = view->metadata.next_topic != cluster::TopicNumber(1);
+  const auto& logins = services.guards.logins;
+  return has_first_topic && view->metadata.FindNode(services.node.id()) != nullptr &&
+         (logins == nullptr || logins->users().complete()) && !AwaitsAcls(services);
+}
+
+// How long so many bytes may take.
+int64_t AllowedNs(size_t bytes) {
+  return kStalledNs + static_cast<int64_t>(bytes) / kMinBytesPerSecond * 1'000'000'000;
+}
+
+}  // namespace
+
+Connection::Connection(const Context& context, std::unique_ptr<env::Connection> socket,
+                       ClientIdentity client, std::shared_ptr<void> place)
+    : context_(context),
+      socket_(std::move(socket)),
+      client_(std::make_shared<const ClientIdentity>(std::move(client))),
+      place_(std::move(place)),
+      login_(context.services.guards.logins, client_->address()),
+      fetch_waits_(std::make_shared<FetchWaits>(context.loop)) {}
+
+void Connection::Start(std::string received, int64_t opened_ns) {
+  origin = context_.services.transactions.NewOrigin(opened_ns);
+  buffer_ = std::move(received);
+  end_ = buffer_.size();
+  started_ns_ = read_ns_ = now_ns();
+  Advance();
+}
+
+// ---- requests ----
+
+void Connection::Advance() {
+  // A request that is answered at once leads back here.
+  if (reading_ || std::exchange(advancing_, true)) return;
+  Step step = Step::kTaken;
+  while (step == Step::kTaken && socket_ != nullptr) step = TakeRequest();
+  advancing_ = false;
+  if (step == Step::kNeedsMore && socket_ != nullptr) ReadMore();
+}
+
+Connection::Step Connection::TakeRequest() {
+  if (draining_ || checks_token_ || IsPaused()) return Step::kWaits;
+  if (login_.takes_bare_tokens()) return TakeToken();
+  constexpr size_t kBeginning = kafka::kLengthBytes + kafka::kFixedHeaderBytes;
+  const std::string_view bytes = unread();
+  // Behind TLS nobody has looked at the first bytes yet.
+  if (first_ && !bytes.empty() && bytes[0] != 0) {
+    const bool is_method = bytes[0] >= 'A' && bytes[0] <= 'Z';
+    if (is_method && context_.on_http) {
+      HandOverToHttp();
+      return Step::kWaits;
+    }
+    Refuse("the client does not use the Kafka protocol");
+    return Step::kWaits;
+  }
+  if (bytes.size() < kafka::kLengthBytes) return Need(kBeginning);
+  const int64_t length = kafka::DecodeLength(bytes);
+  const size_t limit = client_->has_to_log_in() ? kMaxLoginFrameBytes
+                       : first_                 ? kMaxFirstFrameBytes
+                                                : kMaxFrameBytes;
+  if (length < static_cast<int64_t>(kafka::kFixedHeaderBytes) ||
+      length > static_cast<int64_t>(limit)) {
+    Refuse(base::StrCat("a request of ", length, " bytes; from ", kafka::kFixedHeaderBytes, " to ",
+                        limit, " are allowed"));
+    return Step::kWaits;
+  }
+  if (bytes.size() < kBeginning) return Need(kBeginning);
+  const size_t frame_bytes = kafka::kLengthBytes + static_cast<size_t>(length);
+  const auto api = kafka::LoadBigEndian<int16_t>(bytes.data() + kafka::kLengthBytes);
+  if (WaitsForNode(api) || !MayBegin(api, frame_bytes) || !TakeMemory(frame_bytes)) {
+    return Step::kWaits;
+  }
+  if (bytes.size() < frame_bytes) return Need(frame_bytes);
+  first_ = false;
+  Begin(TakeFrame(frame_bytes));
+  return Step::kTaken;
+}
+
+bool Connection::WaitsForNode(int16_t api) {
+  if (node_started_ || api == static_cast<int16_t>(kafka::ApiKey::kApiVersions)) return false;
+  node_started_ = KnowsItsCluster(context_.services) || now_ns() - started_ns_ > kNodeStartNs;
+  if (node_started_) return false;
+  if (!std::exchange(polls_node_, true)) {
+    context_.loop.PostAfter(kNodeStartPollNs, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->polls_node_ = false;
+      self->Advance();
+    });
+  }
+  return true;
+}
+
+bool Connection::IsPaused() {
+  if (paused_until_ns_ == 0) return false;
+  const int64_t left_ns = paused_until_ns_ - now_ns();
+  if (left_ns <= 0) {
+    paused_until_ns_ = 0;
+    return false;
+  }
+  if (!std::exchange(awaits_pause_, true)) {
+    context_.loop.PostAfter(left_ns, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->awaits_pause_ = false;
+      self->read_ns_ = self->now_ns();
+      self->Advance();
+    });
+  }
+  return true;
+}
+
+bool Connection::MayBegin(int16_t api, size_t frame_bytes) const {
+  if (answer_bytes_ > kMaxUnwrittenBytes) return false;
+  if (unanswered_.empty()) return true;
+  const Call& last = *unanswered_.back();
+  return api == kProduce && last.header().key == kProduce && !last.holds_next() &&
+         unanswered_.size() < kMaxUnansweredProduces &&
+         unanswered_bytes_ + frame_bytes <= kMaxUnansweredBytes;
+}
+
+bool Connection::TakeMemory(size_t frame_bytes) {
+  if (waits_for_memory_) return false;
+  if (share_.size_bytes() > 0) return true;
+  share_ = context_.budget->Take(
+      frame_bytes, [self = shared_from_this()](base::RequestBudget::Share share) mutable {
+        env::Executor& loop = self->context_.loop;
+        loop.Post([self = std::move(self), share = std::move(share)]() mutable {
+          if (self->socket_ == nullptr) return;
+          self->waits_for_memory_ = false;
+          self->share_ = std::move(share);
+          self->frame_began_ns_ = self->now_ns();
+          self->Advance();
+        });
+      });
+  frame_began_ns_ = now_ns();
+  waits_for_memory_ = share_.size_bytes() == 0;
+  return !waits_for_memory_;
+}
+
+// A long frame takes the buffer with it, which was made for it; short ones are copied.
+std::string Connection::TakeFrame(size_t frame_bytes) {
+  std::string frame;
+  if (begin_ == 0 && end_ == frame_bytes && frame_bytes > kReadBytes) {
+    frame = std::exchange(buffer_, {});
+    frame.resize(frame_bytes);
+    end_ = 0;
+  } else {
+    frame = unread().substr(0, frame_bytes);
+    begin_ += frame_bytes;
+  }
+  return frame;
+}
+
+void Connection::Begin(std::string frame) {
+  const size_t frame_bytes = frame.size();
+  const auto call = std::make_shared<Call>(std::move(frame), std::exchange(share_, {}),
+                                           shared_from_this(), client_, context_.loop, now_ns());
+  if (const absl::Status read = call->ReadHeader(); !read.ok()) {
+    return Refuse(base::StrCat("invalid request header: ", base::StdView(read.message())));
+  }
+  if (!IsOfLogin(call->header().key)) {
+    if (!AdmitsRequest()) return;
+    Charge(context_.services, *call, cluster::QuotaKey::kRequestPercentage, 1);
+    if (call->header().key == kProduce) {
+      Charge(context_.services, *call, cluster::QuotaKey::kProducerByteRate, frame_bytes);
+    }
+    paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
+  }
+  unanswered_.push_back(call);
+  unanswered_bytes_ += frame_bytes;
+  Dispatch(context_.services, call);
+}
+
+bool Connection::AdmitsRequest() {
+  const Services& services = context_.services;
+  if (client_->has_to_log_in()) {
+    Refuse(
+        "the client sent a request before it authenticated; it needs a user name and "
+        "password (SASL), or a certificate");
+  } else if (token_ && !services.guards.logins->Check(*token_).ok()) {
+    Refuse("the client's token has expired, and it has not authenticated again");
+  } else if (AwaitsAcls(services)) {
+    // Clients take an authorization error as final, but they reconnect.
+    Refuse("the node has not loaded the cluster's ACLs yet");
+  }
+  return socket_ != nullptr && AdmitsUser();
+}
+
+bool Connection::AdmitsUser() {
+  const absl::Status admitted =
+      users_.Admit(context_.services.guards.admit_user, client_->subject(), client_->principals());
+  if (!admitted.ok()) Refuse(base::StdView(admitted.message()));
+  return admitted.ok();
+}
+
+Connection::Step Connection::TakeToken() {
+  const std::string_view bytes = unread();
+  if (bytes.size() < kafka::kLengthBytes) return Need(kafka::kLengthBytes);
+  const int64_t length = kafka::DecodeLength(bytes);
+  if (length < 0 || length > static_cast<int64_t>(security::kMaxSaslTokenBytes)) {
+    Refuse(base::StrCat("a login with a token of ", length, " bytes"));
+    return Step::kWaits;
+  }
+  const size_t end = kafka::kLengthBytes + static_cast<size_t>(length);
+  if (bytes.size() < end) return Need(end);
+  const std::string token(bytes.substr(kafka::kLengthBytes, end - kafka::kLengthBytes));
+  begin_ += end;
+  checks_token_ = true;
+  const auto exchange = login_.exchange();
+  exchange->Take(token, [self = shared_from_this(),
+                         exchange](absl::StatusOr<security::SaslExchange::Step> step) {
+    self->context_.loop.Post([self, step = std::move(step)] { self->OnTokenChecked(step); });
+  });
+  return Step::kWaits;
+}
+
+void Connection::OnTokenChecked(const absl::StatusOr<security::SaslExchange::Step>& step) {
+  if (socket_ == nullptr) return;
+  checks_token_ = false;
+  // There is no answer that says what is wrong.
+  if (!step.ok()) return Refuse(base::StdView(step.status().message()));
+  if (step->login) LogIn(*step->login);
+  std::string answer;
+  kafka::AppendBigEndian(answer, static_cast<int32_t>(step->token.size()));
+  answer += step->token;
+  answer_bytes_ += answer.size();
+  answers_.emplace_back(std::move(answer));
+  WriteAnswers();
+  Advance();
+}
+
+void Connection::LogIn(const security::Login& login) {
+  const bool by_token = login.expires_ms != 0;
+  if (token_ && (!by_token || login.user != token_->user)) {
+    return Refuse("the client authenticated again as another user, or with another mechanism");
+  }
+  login_.End(by_token ? SaslLogin::Again::kAllowed : SaslLogin::Again::kNever);
+  client_ = std::make_shared<const ClientIdentity>(client_->WithUser(login.user, login.principals));
+  if (!AdmitsUser()) return;
+  if (by_token) {
+    token_ = login;
+    return;
+  }
+  logged_in_ = login_.users().Watch(
+      login, client_->address(),
+      [weak = weak_from_this(), &loop = context_.loop](const absl::Status& why) {
+        loop.Post([weak, why] {
+          if (const auto self = weak.lock()) self->Refuse(base::StdView(why.message()));
+        });
+      });
+}
+
+void Connection::ReadMore() {
+  if (begin_ > 0) {
+    buffer_.erase(0, begin_);
+    end_ -= begin_;
+    begin_ = 0;
+  }
+  // A long frame gets a buffer of its size, so that nothing of the next one is in it.
+  const size_t wanted = std::max(needed_bytes_, kReadBytes);
+  if (buffer_.size() < wanted) buffer_.resize(wanted);
+  reading_ = true;
+  socket_->Read(
+      std::span<char>(buffer_).subspan(end_),
+      [self = shared_from_this()](const absl::StatusOr<size_t>& read) { self->OnRead(read); });
+}
+
+void Connection::OnRead(const absl::StatusOr<size_t>& read) {
+  reading_ = false;
+  if (socket_ == nullptr) return;
+  if (absl::IsUnauthenticated(read.status())) return Refuse(base::StdView(read.status().message()));
+  if (!read.ok() || *read == 0) return Close();
+  read_ns_ = now_ns();
+  if (first_ && end_ == 0) started_ns_ = read_ns_;
+  end_ += *read;
+  Advance();
+}
+
+// ---- answers ----
+
+void Connection::OnAnswered(const std::shared_ptr<Call>& call) {
+  if (socket_ == nullptr) return;
+  paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
+  const kafka::RequestHeader& header = call->header();
+  context_.services.observer.OnRequest({.api = header.key,
+                                        .version = header.version,
+                                        .client_id = header.client_id.value_or(""),
+                                        .peer = client_->address(),
+                                        .subject = client_->subject(),
+                                        .duration_ns = now_ns() - call->start_ns()});
+  while (!unanswered_.empty() && unanswered_.front()->answered()) {
+    unanswered_bytes_ -= unanswered_.front()->size_bytes();
+    for (env::Slice& slice : unanswered_.front()->TakeAnswer()) {
+      answer_bytes_ += slice.size();
+      answers_.push_back(std::move(slice));
+    }
+    unanswered_.pop_front();
+  }
+  WriteAnswers();
+  CloseWhenDrained();
+  Advance();
+}
+
+void Connection::WriteAnswers() {
+  if (socket_ == nullptr || writing_ || answers_.empty()) return;
+  writing_ = true;
+  writing_bytes_ = answer_bytes_;
+  write_began_ns_ = now_ns();
+  socket_->Write(std::exchange(answers_, {}),
+                 [self = shared_from_this()](const absl::Status& written) {
+                   self->writing_ = false;
+                   if (self->socket_ == nullptr) return;
+                   if (!written.ok()) return self->Close();
+                   self->answer_bytes_ -= self->writing_bytes_;
+                   self->WriteAnswers();
+                   self->CloseWhenDrained();
+                   self->Advance();
+                 });
+}
+
+// ---- the end ----
+
+template <typename Do>
+void Connection::ForEachUnanswered(Do what) {
+  if (unanswered_.empty()) return;
+  // An answer changes what is walked through.
+  for (const auto& call : std::deque<std::shared_ptr<Call>>(unanswered_)) what(*call);
+}
+
+void Connection::Look(int64_t now) {
+  ForEachUnanswered([now](Call& call) { call.Look(now); });
+  if (socket_ == nullptr) return;
+  if (polls_node_) return;
+  if (first_ && end_ == 0) {
+    if (now - started_ns_ > kIdleNs) Close();
+  } else if (first_) {
+    if (now - started_ns_ > kFirstRequestNs) Refuse("no first request in time");
+  } else if (client_->has_to_log_in() && now - started_ns_ > kLoginNs) {
+    Refuse("no login in time");
+  } else if (writing_) {
+    if (now - write_began_ns_ > AllowedNs(writing_bytes_)) Refuse("the client does not read");
+  } else if (share_.size_bytes() > 0) {
+    // Whoever waits for the memory of a frame that does not come would wait for ever.
+    if (now - frame_began_ns_ > AllowedNs(share_.size_bytes()) &&
+        context_.budget->short_of_bytes()) {
+      Refuse("timed out reading a request while other requests wait for its memory");
+    } else if (now - read_ns_ > kIdleNs) {
+      Refuse("timed out reading a request");
+    }
+  } else if (unanswered_.empty() && !waits_for_memory_ && now - read_ns_ > kIdleNs) {
+    Close();
+  }
+}
+
+void Connection::Drain() {
+  draining_ = true;
+  ForEachUnanswered([](Call& call) { call.Drain(); });
+  CloseWhenDrained();
+}
+
+void Connection::CloseWhenDrained() {
+  if (draining_ && unanswered_.empty() && !writing_ && answers_.empty()) Close();
+}
+
+void Connection::Refuse(std::string_view why) {
+  if (socket_ == nullptr) return;
+  if (!why.empty()) context_.services.observer.OnClosed(client_->address(), why);
+  Close();
+}
+
+void Connection::HandOverToHttp() {
+  const auto self = shared_from_this();
+  // This may be a callback of the socket's.
+  context_.loop.Post(
+      [this, self, socket = std::move(socket_), received = std::string(unread())]() mutable {
+        context_.on_http(std::move(socket), std::move(received), client_->subject(),
+                         client_->principals());
+      });
+  place_.reset();
+  context_.on_closed(*self);
+}
+
+void Connection::Close() {
+  if (socket_ == nullptr) return;
+  const auto self = shared_from_this();
+  socket_->Close();
+  // This may be a callback of the socket's.
+  context_.loop.Post([socket = std::move(socket_)] {});
+  for (const auto& call : std::exchange(unanswered_, {})) call->Abandon();
+  fetch_waits_->Stop();
+  answers_.clear();
+  share_.Release();
+  place_.reset();
+  logged_in_.reset();
+  users_.Release();
+  context_.on_closed(*self);
+}
+
+}  // namespace cairn::kafka_rpc

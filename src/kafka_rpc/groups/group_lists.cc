@@ -1,0 +1,102 @@
+// What tools ask about consumer groups: which there are, who is in them, and to delete them.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "kafka_rpc/groups/group_rights.h"
+#include "kafka_rpc/handlers.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+using groups::Coordinator;
+using kafka::DescribeGroupsResponse;
+using kafka::ErrorCode;
+using kafka::ListGroupsRequest;
+using kafka::ListGroupsResponse;
+
+DescribeGroupsResponse::Group Show(const Coordinator::Description& of) {
+  DescribeGroupsResponse::Group told{.group = of.group.id,
+                                     .state = of.state,
+                                     .protocol_type = of.group.protocol_type,
+                                     .protocol = of.group.protocol};
+  for (const groups::GroupMember& member : of.group.members) {
+    auto& shown = told.members.emplace_back();
+    shown.member = member.id;
+    if (!member.instance.empty()) shown.instance = member.instance;
+    shown.client_id = member.client_id;
+    shown.host = member.client_host;
+    for (const groups::GroupProtocol& protocol : member.protocols) {
+      if (protocol.name == of.group.protocol) shown.metadata = {protocol.metadata};
+    }
+    shown.assignment = {member.assignment};
+  }
+  return told;
+}
+
+// Whether somebody who asked for these wants this one; for none: all. In any letter case.
+bool IsAmong(std::string_view one, const std::vector<std::string_view>& asked) {
+  return asked.empty() || std::any_of(asked.begin(), asked.end(), [&](std::string_view wanted) {
+           return absl::EqualsIgnoreCase(base::AbslView(one), base::AbslView(wanted));
+         });
+}
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeGroupsRequest& request) {
+  const Reply<DescribeGroupsResponse> reply(call);
+  for (const std::string_view group : request.groups) {
+    services.groups.With(
+        group, reply.Part([group](auto& draft, Coordinator* coordinator, ErrorCode error) {
+          if (!MaySeeGroup(*draft.call, group)) error = ErrorCode::kGroupNotPermitted;
+          auto& rows = draft.response.groups;
+          if (coordinator == nullptr || error != ErrorCode::kNone) {
+            return rows.push_back({.error = Code(error), .group = group});
+          }
+          rows.push_back(Show(draft.Keep(coordinator->Describe(std::string(group)))));
+        }));
+  }
+}
+
+void Handle(const Services& services, const CallPtr& call, ListGroupsRequest request) {
+  const Reply<ListGroupsResponse> reply(call);
+  const auto add = [&filter = reply->Keep(std::move(request))](Draft<ListGroupsResponse>& draft,
+                                                               Coordinator* coordinator,
+                                                               ErrorCode error) {
+    if (coordinator == nullptr) return void(draft.response.error = Code(error));
+    for (const Coordinator::Description& one : draft.Keep(coordinator->List())) {
+      const std::string_view type = one.coordinator_assigns ? "Consumer" : "Classic";
+      if (!IsAmong(one.state, filter.states) || !IsAmong(type, filter.types) ||
+          !draft.call->client().May(security::Action::kDescribe, "group:" + one.group.id)) {
+        continue;
+      }
+      draft.response.groups.push_back({.group = one.group.id,
+                                       .protocol_type = one.group.protocol_type,
+                                       .state = one.state,
+                                       .type = type});
+    }
+  };
+  for (const int32_t partition : services.groups.LedPartitions()) {
+    services.groups.WithPartition(partition, reply.Part(add));
+  }
+}
+
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DeleteGroupsRequest& request) {
+  const Reply<kafka::DeleteGroupsResponse> reply(call);
+  for (const std::string_view group : request.groups) {
+    const auto done = reply.Part([group](auto& draft, ErrorCode error) {
+      draft.response.results.push_back({.group = group, .error = Code(error)});
+    });
+    services.groups.With(group, [done, call, group](Coordinator* coordinator, ErrorCode error) {
+      if (!MayGroup(*call, security::Action::kDelete, group)) error = ErrorCode::kGroupNotPermitted;
+      if (coordinator == nullptr || error != ErrorCode::kNone) return done(error);
+      coordinator->Forget(std::string(group), {}, done);
+    });
+  }
+}
+
+}  // namespace cairn::kafka_rpc

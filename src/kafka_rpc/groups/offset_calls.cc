@@ -1,0 +1,309 @@
+// The offsets that consumer groups remember: to store, read and forget them.
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/topic.h"
+#include "groups/limits.h"
+#include "kafka/subscription.h"
+#include "kafka_rpc/groups/group_rights.h"
+#include "kafka_rpc/handlers.h"
+#include "kafka_rpc/transactions/transactional_requests.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+using groups::Coordinator;
+using groups::GroupTable;
+using kafka::ErrorCode;
+using kafka::OffsetCommitRequest;
+using kafka::OffsetCommitResponse;
+using kafka::OffsetDeleteRequest;
+using kafka::OffsetDeleteResponse;
+using kafka::OffsetFetchRequest;
+using kafka::OffsetFetchResponse;
+
+const cluster::Topic* FindTopic(const cluster::MetadataView& view, std::string_view name,
+                                int32_t partition) {
+  const cluster::Topic* topic = view.metadata.FindTopic(name);
+  const bool known = topic != nullptr && partition >= 0 &&
+                     static_cast<size_t>(partition) < topic->partitions.size();
+  return known ? topic : nullptr;
+}
+
+// Members whose coordinator assigns say which epoch they are in. Others may say so, too: of them it
+// means nothing here.
+ErrorCode CheckEpoch(const Coordinator& coordinator, const OffsetFetchRequest::Group& asked) {
+  if (asked.member_epoch < 0 || !asked.member) return ErrorCode::kNone;
+  const groups::ConsumerGroup* group = coordinator.FindConsumers(std::string(asked.group));
+  if (group == nullptr) return ErrorCode::kNone;
+  return group->MayCommit({.member = std::string(*asked.member), .generation = asked.member_epoch});
+}
+
+// Without an offset: -1, and no error.
+OffsetFetchResponse::Partition CommittedOffsetOf(const cluster::MetadataView& view,
+                                                 const GroupTable::Entry* entry,
+                                                 std::string_view topic, int32_t partition) {
+  OffsetFetchResponse::Partition row{.partition = partition, .metadata = ""};
+  const cluster::Topic* known = FindTopic(view, topic, partition);
+  if (entry == nullptr || known == nullptr) return row;
+  const auto offset = entry->offsets.find({std::string(topic), partition});
+  // A topic that was created again begins without offsets.
+  if (offset == entry->offsets.end() || known->id != offset->second.topic_id) return row;
+  row.offset = offset->second.offset;
+  row.leader_epoch = offset->second.epoch;
+  row.metadata = offset->second.metadata;
+  return row;
+}
+
+// The result borrows from `entry`, which is null for a group without offsets.
+OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, const Call& call,
+                                          const OffsetFetchRequest::Group& asked,
+                                          const GroupTable::Entry* entry, ErrorCode error) {
+  const auto may_see = [&](std::string_view topic) {
+    return call.client().May(security::Action::kDescribe, topic);
+  };
+  OffsetFetchResponse::Group group;
+  group.group = asked.group;
+  group.error = Code(error);
+  if (asked.topics) {
+    for (const OffsetFetchRequest::Topic& topic : *asked.topics) {
+      auto& row = group.topics.emplace_back();
+      row.name = topic.name;
+      const bool hidden = !may_see(topic.name);
+      for (const int32_t partition : topic.partitions) {
+        auto& one = row.partitions.emplace_back(
+            CommittedOffsetOf(view, hidden ? nullptr : entry, topic.name, partition));
+        if (hidden) one.error = Code(ErrorCode::kTopicNotPermitted);
+        if (call.header().version < 2 && !hidden) one.error = Code(error);
+      }
+    }
+  } else if (entry != nullptr) {
+    for (const auto& [at, offset] : entry->offsets) {
+      const OffsetFetchResponse::Partition found =
+          CommittedOffsetOf(view, entry, at.first, at.second);
+      if (found.offset < 0 || !may_see(at.first)) continue;  // -1: the topic is gone
+      if (group.topics.empty() || group.topics.back().name != at.first) {
+        group.topics.emplace_back().name = at.first;
+      }
+      group.topics.back().partitions.push_back(found);
+    }
+  }
+  return group;
+}
+
+// Replaces the offsets that an open transaction may still change by an error that clients retry.
+void HidePending(const Call& call, const OffsetFetchRequest::Group& asked,
+                 const GroupTable::Entry& entry, OffsetFetchResponse::Group& group) {
+  for (const auto& [id, producer] : entry.producers) {
+    for (const auto& [place, offset] : producer.pending) {
+      if (!call.client().May(security::Action::kDescribe, place.first)) continue;
+      auto topic = std::ranges::find(group.topics, place.first, &OffsetFetchResponse::Topic::name);
+      if (topic == group.topics.end()) {
+        if (asked.topics) continue;
+        topic = group.topics.insert(topic, {.name = place.first});
+      }
+      const OffsetFetchResponse::Partition unstable{
+          .partition = place.second, .metadata = "", .error = Code(ErrorCode::kUnstableOffsets)};
+      const auto row = std::ranges::find(topic->partitions, place.second,
+                                         &OffsetFetchResponse::Partition::partition);
+      if (row != topic->partitions.end()) {
+        *row = unstable;
+      } else if (!asked.topics) {
+        topic->partitions.push_back(unstable);
+      }
+    }
+  }
+}
+
+// Before version 8, a request has one group, and its answer is at the top of the response.
+void FlattenOffsets(Draft<OffsetFetchResponse>& draft) {
+  if (draft.call->header().version >= 8) return;
+  draft.response.topics = std::move(draft.response.groups.front().topics);
+  draft.response.error = draft.response.groups.front().error;
+}
+
+// What may be committed; the response has the errors of the rest.
+template <typename Request, typename Response>
+std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& call,
+                                          const Request& request, Response& response) {
+  const auto view = services.node.metadata();
+  std::vector<groups::CommittedOffset> offsets;
+  for (const auto& topic : request.topics) {
+    const bool allowed = call.client().Check(security::Action::kConsume, topic.name);
+    auto& told = response.topics.emplace_back();
+    told.name = topic.name;
+    for (const auto& partition : topic.partitions) {
+      const cluster::Topic* known = FindTopic(*view, topic.name, partition.partition);
+      const std::string_view metadata = partition.metadata.value_or("");
+      ErrorCode error = ErrorCode::kNone;
+      if (!allowed) {
+        error = ErrorCode::kTopicNotPermitted;
+      } else if (known == nullptr) {
+        error = ErrorCode::kUnknownTopicOrPartition;
+      } else if (metadata.size() > groups::kMaxOffsetMetadataBytes) {
+        error = ErrorCode::kOffsetMetadataTooLarge;
+      } else {
+        offsets.push_back({.topic = std::string(topic.name),
+                           .topic_id = known->id,
+                           .partition = partition.partition,
+                           .offset = partition.offset,
+                           .epoch = partition.leader_epoch,
+                           .metadata = std::string(metadata)});
+      }
+      told.partitions.push_back({.partition = partition.partition, .error = Code(error)});
+    }
+  }
+  return offsets;
+}
+
+// For all that had no error of its own.
+template <typename Response>
+void SetErrors(Response& response, ErrorCode error) {
+  // As in Kafka, a denied transactional id takes precedence over the errors of the partitions.
+  const bool overrides = error == ErrorCode::kTransactionNotPermitted;
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      if (overrides || partition.error == 0) partition.error = Code(error);
+    }
+  }
+}
+
+// The topics that the group's consumers read.
+std::set<std::string, std::less<>> TopicsOf(const groups::GroupRecord& group) {
+  std::set<std::string, std::less<>> topics;
+  if (group.protocol_type != kafka::kConsumerProtocol) return topics;
+  for (const groups::GroupMember& member : group.members) {
+    for (const groups::GroupProtocol& protocol : member.protocols) {
+      for (std::string& topic : kafka::SubscribedTopics(protocol.metadata))
+        topics.insert(std::move(topic));
+    }
+  }
+  return topics;
+}
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call, const OffsetCommitRequest& request) {
+  const auto response = std::make_shared<OffsetCommitResponse>();  // shared with the answer
+  std::vector<groups::CommittedOffset> offsets = Sift(services, *call, request, *response);
+  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+    SetErrors(*response, ErrorCode::kGroupNotPermitted);
+    return call->Answer(*response);
+  }
+  const auto answer = [call, response](ErrorCode error) {
+    SetErrors(*response, error);
+    call->Answer(*response);
+  };
+  groups::MemberRef who{.member = std::string(request.member),
+                        .instance = std::string(request.instance.value_or("")),
+                        .generation = request.generation};
+  const std::string group(request.group);
+  services.groups.With(group, [answer, group, who = std::move(who), offsets = std::move(offsets)](
+                                  Coordinator* coordinator, ErrorCode error) mutable {
+    if (coordinator == nullptr) return answer(error);
+    coordinator->Sift(group, offsets);
+    coordinator->Commit(group, who, std::move(offsets), answer);
+  });
+}
+
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::TxnOffsetCommitRequest& request) {
+  kafka::TxnOffsetCommitResponse response;
+  std::vector<groups::CommittedOffset> offsets = Sift(services, *call, request, response);
+  auto answer = [call, response = std::move(response)](ErrorCode error) mutable {
+    if (ClosesConnection(*call, error)) return;
+    SetErrors(response, TransactionErrorFor(*call, error));
+    call->Answer(response);
+  };
+  if (!MayTransact(*call, request.transaction)) return answer(ErrorCode::kTransactionNotPermitted);
+  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+    return answer(ErrorCode::kGroupNotPermitted);
+  }
+  if (request.group.empty()) return answer(ErrorCode::kInvalidGroupId);
+  // From version 5 on, the request adds its group, and the epoch tells a late copy.
+  const bool adds = call->header().version >= 5;
+  services.transactions.CommitOffsets(
+      {.operation = adds ? transactions::Operation::kAdd : transactions::Operation::kVerify,
+       .id = std::string(request.transaction),
+       .producer = {request.producer, request.epoch},
+       .groups = {std::string(request.group)},
+       .origin = adds ? transactions::Origin() : call->origin()},
+      {.member = std::string(request.member),
+       .instance = std::string(request.instance.value_or("")),
+       .generation = request.generation},
+      std::move(offsets), std::move(answer));
+}
+
+void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest request) {
+  if (call->header().version < 8) {
+    request.groups = {{.group = request.group, .topics = std::move(request.topics)}};
+  }
+  const Reply<OffsetFetchResponse> reply(call, FlattenOffsets);
+  const auto& asked_groups = reply->Keep(std::move(request.groups));
+  reply->response.groups.resize(asked_groups.size());
+  for (size_t i = 0; i < asked_groups.size(); ++i) {
+    const OffsetFetchRequest::Group& asked = asked_groups[i];
+    const auto done = reply.Part([&services, &asked, i, stable = request.stable](
+                                     auto& draft, const GroupTable::Entry* entry, ErrorCode error) {
+      const auto view = services.node.metadata();
+      if (entry != nullptr) entry = &draft.Keep(*entry);
+      OffsetFetchResponse::Group& group = draft.response.groups[i];
+      group = OffsetsOfGroup(*view, *draft.call, asked, entry, error);
+      if (stable && entry != nullptr) HidePending(*draft.call, asked, *entry, group);
+    });
+    services.groups.With(asked.group,
+                         [call, &asked, done](Coordinator* coordinator, ErrorCode error) {
+                           if (!MaySeeGroup(*call, asked.group))
+                             error = ErrorCode::kGroupNotPermitted;
+                           if (coordinator != nullptr && error == ErrorCode::kNone)
+                             error = CheckEpoch(*coordinator, asked);
+                           if (coordinator == nullptr || error != ErrorCode::kNone)
+                             return done(nullptr, error);
+                           coordinator->ReadOffsets(std::string(asked.group), done);
+                         });
+  }
+}
+
+void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest request) {
+  if (!MayGroup(*call, security::Action::kDelete, request.group)) {
+    return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
+  }
+  const std::string group(request.group);
+  services.groups.With(group, [call, group, request = std::move(request)](Coordinator* coordinator,
+                                                                          ErrorCode error) {
+    const auto response = std::make_shared<OffsetDeleteResponse>();  // shared with the answer
+    if (coordinator == nullptr) {
+      response->error = Code(error);
+      return call->Answer(*response);
+    }
+    const auto subscribed = TopicsOf(coordinator->Describe(group).group);
+    std::vector<groups::GoneRecord::Offset> offsets;
+    for (const OffsetDeleteRequest::Topic& topic : request.topics) {
+      auto& told = response->topics.emplace_back();
+      told.name = topic.name;
+      const bool permitted = call->client().Check(security::Action::kConsume, topic.name);
+      // The name is copied for each partition, so its length must be bounded.
+      const bool too_long = topic.name.size() > broker::kMaxTopicNameBytes;
+      const ErrorCode may = !permitted                        ? ErrorCode::kTopicNotPermitted
+                            : too_long                        ? ErrorCode::kUnknownTopicOrPartition
+                            : subscribed.contains(topic.name) ? ErrorCode::kSubscribedTo
+                                                              : ErrorCode::kNone;
+      for (const OffsetDeleteRequest::Partition& partition : topic.partitions) {
+        told.partitions.push_back({.partition = partition.partition, .error = Code(may)});
+        if (may == ErrorCode::kNone)
+          offsets.push_back({std::string(topic.name), partition.partition});
+      }
+    }
+    if (offsets.empty()) return call->Answer(*response);
+    coordinator->Forget(group, std::move(offsets), [call, response](ErrorCode failed) {
+      response->error = Code(failed);
+      call->Answer(*response);
+    });
+  });
+}
+
+}  // namespace cairn::kafka_rpc

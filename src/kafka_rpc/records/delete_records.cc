@@ -1,0 +1,103 @@
+// DeleteRecords: leaders delete the records of partitions before an offset.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/strings.h"
+#include "cluster/plan/group_id.h"
+#include "kafka_rpc/handlers.h"
+#include "kafka_rpc/records/target.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+using kafka::DeleteRecordsRequest;
+using kafka::DeleteRecordsResponse;
+using kafka::ErrorCode;
+
+constexpr int64_t kAllCommitted = -1;
+
+// One running request. Belongs to the call's loop.
+class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
+ public:
+  RecordDeletion(const Services& services, CallPtr call, DeleteRecordsRequest request)
+      : services_(services), call_(std::move(call)), request_(std::move(request)) {}
+
+  void Start() {
+    response_.topics.reserve(request_.topics.size());
+    TargetFinder finder(services_, call_->client(), security::Action::kDelete);
+    for (const DeleteRecordsRequest::Topic& topic : request_.topics) {
+      finder.SetTopic(topic.name);
+      DeleteRecordsResponse::Topic& told = response_.topics.emplace_back();
+      told.name = topic.name;
+      // The rows must not move: `accepted_` points to them.
+      told.partitions.resize(topic.partitions.size());
+      for (size_t i = 0; i < topic.partitions.size(); ++i) {
+        told.partitions[i].partition = topic.partitions[i].partition;
+        told.partitions[i].error =
+            Code(Accept(finder, topic.name, topic.partitions[i], told.partitions[i]));
+      }
+    }
+    services_.node.topics().DeleteRecords(places_,
+                                          [self = shared_from_this()](const absl::Status& status) {
+                                            env::Executor& loop = self->call_->loop();
+                                            loop.Post([self, status] { self->Answer(status); });
+                                          });
+  }
+
+ private:
+  struct Accepted {
+    std::shared_ptr<broker::Partition> partition;  // shared with its readers
+    DeleteRecordsResponse::Partition* told;
+  };
+
+  ErrorCode Accept(const TargetFinder& finder, std::string_view topic,
+                   const DeleteRecordsRequest::Partition& asked,
+                   DeleteRecordsResponse::Partition& told) {
+    Target target = finder.Find(asked.partition);
+    if (target.error != ErrorCode::kNone) return target.error;
+    const auto info = services_.node.DescribeTopic(topic);
+    if (!info.ok()) return CodeOf(info.status());
+    if (const absl::Status may = broker::CheckMayDeleteRecords(*info); !may.ok()) {
+      const ErrorCode code =
+          absl::IsFailedPrecondition(may) ? ErrorCode::kPolicyViolation : ErrorCode::kInvalidTopic;
+      call_->NoteRefused(topic, {code, std::string(base::StdView(may.message()))});
+      return code;
+    }
+    const Offset end = target.partition->high_watermark();
+    const bool is_within = asked.offset >= 0 && Offset(static_cast<uint64_t>(asked.offset)) <= end;
+    if (asked.offset != kAllCommitted && !is_within) return ErrorCode::kOffsetOutOfRange;
+    if (places_.size() >= cluster::kMaxDeletionsAtOnce) return ErrorCode::kRequestTimedOut;
+    places_.push_back({.topic = cluster::TopicOf(target.group),
+                       .partition = PartitionId(asked.partition),
+                       .before = is_within ? Offset(static_cast<uint64_t>(asked.offset)) : end});
+    accepted_.push_back({std::move(target.partition), &told});
+    return ErrorCode::kNone;
+  }
+
+  void Answer(const absl::Status& status) {
+    for (const Accepted& one : accepted_) {
+      one.told->error = Code(CodeOf(status));
+      if (status.ok())
+        one.told->log_start = static_cast<int64_t>(one.partition->log_start().value());
+    }
+    call_->Answer(response_);
+  }
+
+  const Services& services_;
+  const CallPtr call_;
+  const DeleteRecordsRequest request_;
+  DeleteRecordsResponse response_;
+  std::vector<cluster::DeleteRecords::Place> places_;
+  std::vector<Accepted> accepted_;  // one for each of these places
+};
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call, kafka::DeleteRecordsRequest request) {
+  std::make_shared<RecordDeletion>(services, call, std::move(request))->Start();
+}
+
+}  // namespace cairn::kafka_rpc

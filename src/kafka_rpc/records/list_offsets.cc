@@ -1,0 +1,260 @@
+// ListOffsets and OffsetForLeaderEpoch find offsets by time and by epoch. Both may read the disk,
+// so workers answer them.
+#include <algorithm>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/status_macros.h"
+#include "kafka_rpc/handlers.h"
+#include "kafka_rpc/records/target.h"
+#include "log/records.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+using kafka::ErrorCode;
+using kafka::ListOffsetsRequest;
+using kafka::ListOffsetsResponse;
+using kafka::OffsetForLeaderEpochRequest;
+using kafka::OffsetForLeaderEpochResponse;
+
+// Special values of the timestamp.
+constexpr int64_t kLatest = -1;
+constexpr int64_t kEarliest = -2;
+constexpr int64_t kLargestTime = -3;
+constexpr int64_t kEarliestLocal = -4;  // the first record on the local disk
+
+// The longest step of the search for the largest time, about 35 years.
+constexpr int64_t kMaxTimeStep = int64_t{1} << 40;
+
+// Puts the first record of a read into `out`. Sets nothing when there is no record.
+absl::Status TellFirstRecord(const broker::FetchResult& fetched,
+                             ListOffsetsResponse::Partition& out) {
+  if (fetched.entries.empty()) return absl::OkStatus();
+  const Offset found = fetched.from;
+  const log::Entry& entry = fetched.entries.front();
+  std::string scratch;
+  CAIRN_ASSIGN_OR_RETURN(const std::string_view records, log::UncompressedRecords(entry, scratch));
+  log::RecordsReader reader(records, entry.header.base_timestamp_ms);
+  log::RecordView record;
+  do {
+    CAIRN_ASSIGN_OR_RETURN(const bool more, reader.Next(record));
+    if (!more) return absl::DataLossError("a batch has fewer records than its header declares");
+  } while (entry.header.base_offset + reader.offset_delta() < found);
+  out.offset = static_cast<int64_t>((entry.header.base_offset + reader.offset_delta()).value());
+  out.timestamp = record.timestamp_ms;
+  out.leader_epoch = entry.header.term.value();
+  return absl::OkStatus();
+}
+
+// Returns the local log, or null.
+std::shared_ptr<const log::Log> LogOf(cluster::Node& node, GroupId group) {
+  const auto hosted = node.host().Find(group);
+  return hosted == nullptr || hosted->replica == nullptr ? nullptr : hosted->replica->log();
+}
+
+// The largest time of all records; nullopt when there is none.
+//
+// The log knows the largest time of its segments, so two searches are usually enough. If that
+// record is not committed yet, or the archive has a later one, the time is slightly off, and
+// doubling steps find the right one.
+absl::StatusOr<std::optional<int64_t>> FindLargestTime(broker::Partition& partition,
+                                                       int64_t largest_on_disk_ms) {
+  int64_t reached = -1;  // a record at or after this time exists
+  int64_t beyond = std::numeric_limits<int64_t>::max() - 1;  // none is
+  int64_t next = std::clamp<int64_t>(largest_on_disk_ms, 0, beyond - 1);
+  for (int64_t step = 1; beyond - reached > 1; step = std::min(step * 2, kMaxTimeStep)) {
+    CAIRN_ASSIGN_OR_RETURN(const Offset found, partition.Find(broker::LogPlace::Time(next)));
+    const bool is_reached = found < partition.high_watermark();
+    (is_reached ? reached : beyond) = next;
+    const int64_t middle = reached + (beyond - reached) / 2;
+    next = is_reached ? std::min(reached + step, middle) : std::max(beyond - step, middle);
+  }
+  return reached < 0 ? std::nullopt : std::optional(reached);
+}
+
+Offset DiskStart(cluster::Node& node, const Target& target) {
+  const auto hosted = node.host().Find(target.group);
+  return hosted == nullptr || hosted->partition == nullptr ? target.partition->log_start()
+                                                           : hosted->partition->log_start();
+}
+
+// Sets `time_ms` when the answer needs a read of the first record at that time.
+ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
+                                          const ListOffsetsRequest::Partition& asked,
+                                          const Target& target, int16_t version,
+                                          std::optional<int64_t>& time_ms) {
+  ListOffsetsResponse::Partition out;
+  out.partition = asked.partition;
+  if (target.error != ErrorCode::kNone) {
+    // A new leader does not know yet which entries were committed before its term.
+    const bool soon = target.error == ErrorCode::kNotLeader && target.leads.leads_here;
+    out.error = Code(soon && version >= 5 ? ErrorCode::kOffsetNotAvailable : target.error);
+    return out;
+  }
+  if (asked.timestamp == kLatest) {
+    out.offset = static_cast<int64_t>(target.partition->high_watermark().value());
+    out.leader_epoch = target.leads.term.value();
+  } else if (asked.timestamp == kEarliest) {
+    if (const auto start = target.partition->Find(broker::LogPlace::Start()); start.ok()) {
+      out.offset = static_cast<int64_t>(start->value());
+    } else {
+      out.error = Code(version >= 5 ? ErrorCode::kOffsetNotAvailable : ErrorCode::kNotLeader);
+    }
+  } else if (asked.timestamp == kEarliestLocal) {
+    out.offset = static_cast<int64_t>(DiskStart(node, target).value());
+  } else if (asked.timestamp == kLargestTime) {
+    const auto log = LogOf(node, target.group);
+    const auto largest =
+        FindLargestTime(*target.partition, log == nullptr ? 0 : log->newest_timestamp_ms());
+    out.error = Code(CodeOfRead(largest.status()));
+    time_ms = largest.value_or(std::nullopt);
+  } else if (asked.timestamp < 0) {
+    out.error = Code(ErrorCode::kInvalidRequest);
+  } else {
+    time_ms = asked.timestamp;
+  }
+  return out;
+}
+
+// Finds the last term up to `epoch` that has records, and the offset after them. If the disk has no
+// such record any more, the answer is `epoch` itself, ending where the later terms begin.
+absl::Status FindEnd(const log::Log& log, Term epoch, Offset high_watermark,
+                     OffsetForLeaderEpochResponse::Partition& out) {
+  CAIRN_ASSIGN_OR_RETURN(const auto terms, log.Terms());
+  out.leader_epoch = epoch.value();
+  out.end_offset = static_cast<int64_t>(high_watermark.value());
+  for (const log::TermStart& start : terms) {
+    if (start.term > epoch) {
+      out.end_offset = static_cast<int64_t>(std::min(start.first_offset, high_watermark).value());
+      break;
+    }
+    out.leader_epoch = start.term.value();
+    out.end_offset = static_cast<int64_t>(high_watermark.value());
+  }
+  return absl::OkStatus();
+}
+
+OffsetForLeaderEpochResponse::Partition FindEpochEnd(
+    cluster::Node& node, const OffsetForLeaderEpochRequest::Partition& asked,
+    const Target& target) {
+  OffsetForLeaderEpochResponse::Partition out;
+  out.partition = asked.partition;
+  out.error = Code(target.error);
+  if (target.error != ErrorCode::kNone) return out;
+  // The end of a later term is not known.
+  if (asked.leader_epoch < 0 || asked.leader_epoch > target.leads.term.value()) return out;
+  const auto log = LogOf(node, target.group);
+  if (log == nullptr) {
+    out.error = Code(ErrorCode::kNotLeader);
+    return out;
+  }
+  out.error = Code(
+      CodeOfRead(FindEnd(*log, Term(asked.leader_epoch), target.partition->high_watermark(), out)));
+  return out;
+}
+
+// A request for topics and partitions, and its answer, which borrows the names.
+template <typename Request, typename Response>
+struct Listing {
+  const Services& services;
+  const CallPtr call;
+  const Request request;
+  Response response = {};
+
+  // Calls `answer` for each partition.
+  template <typename Each>
+  void Fill(Each answer) {
+    TargetFinder finder(services, call->client(), security::Action::kConsume, IsolationOf(request),
+                        security::AclOperation::kDescribe);
+    for (const auto& topic : request.topics) {
+      finder.SetTopic(topic.name);
+      auto& told = response.topics.emplace_back();
+      told.name = topic.name;
+      for (const auto& partition : topic.partitions) {
+        told.partitions.push_back(
+            answer(partition, finder.Find(partition.partition, partition.current_epoch)));
+      }
+    }
+  }
+};
+
+// One ListOffsets request. It reads the records that are requested by time one after the other.
+class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
+ public:
+  OffsetListing(const Services& services, CallPtr call, ListOffsetsRequest request)
+      : listing_{services, std::move(call), std::move(request)} {}
+
+  // On a worker.
+  void Start() {
+    listing_.Fill([this](const ListOffsetsRequest::Partition& asked, const Target& target) {
+      std::optional<int64_t> time_ms;
+      const auto& topics = listing_.response.topics;
+      auto out = FindOffset(listing_.services.node, asked, target, listing_.call->header().version,
+                            time_ms);
+      if (time_ms) {
+        timed_.push_back(
+            {target.partition, *time_ms, topics.size() - 1, topics.back().partitions.size()});
+      }
+      return out;
+    });
+    ReadNext();
+  }
+
+ private:
+  struct Timed {
+    std::shared_ptr<broker::Partition> partition;
+    int64_t time_ms;
+    size_t topic;  // indexes into the response
+    size_t place;
+  };
+
+  void ReadNext() {
+    if (next_ == timed_.size()) return listing_.call->Answer(listing_.response);
+    const Timed& one = timed_[next_++];
+    one.partition->Read(
+        broker::LogPlace::Time(one.time_ms), 1, {}, listing_.services.workers,
+        [self = shared_from_this(), &one](const absl::StatusOr<broker::FetchResult>& fetched) {
+          auto& out = self->listing_.response.topics[one.topic].partitions[one.place];
+          out.error =
+              Code(CodeOfRead(fetched.ok() ? TellFirstRecord(*fetched, out) : fetched.status()));
+          // Post the next read: an error may arrive within the call, and thousands of them would
+          // overflow the stack.
+          self->listing_.call->loop().Post([self] { self->ReadNext(); });
+        });
+  }
+
+  Listing<ListOffsetsRequest, ListOffsetsResponse> listing_;
+  std::vector<Timed> timed_;
+  size_t next_ = 0;
+};
+
+void ListOnWorker(const Services& services, const CallPtr& call, env::Workers::Job job) {
+  if (!services.workers.Submit(std::move(job)))
+    call->Refuse("too many requests are waiting for the disk");
+}
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call, kafka::ListOffsetsRequest request) {
+  const auto listing = std::make_shared<OffsetListing>(services, call, std::move(request));
+  ListOnWorker(services, call, [listing] { listing->Start(); });
+}
+
+void Handle(const Services& services, const CallPtr& call,
+            kafka::OffsetForLeaderEpochRequest request) {
+  ListOnWorker(services, call, [&services, call, request = std::move(request)]() mutable {
+    Listing<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> listing{services, call,
+                                                                               std::move(request)};
+    listing.Fill([&](const OffsetForLeaderEpochRequest::Partition& asked, const Target& target) {
+      return FindEpochEnd(services.node, asked, target);
+    });
+    call->Answer(listing.response);
+  });
+}
+
+}  // namespace cairn::kafka_rpc

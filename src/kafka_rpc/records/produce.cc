@@ -1,0 +1,413 @@
+// Produce: batches to the partitions that this node leads, and of clients that do not find the
+// leader to those of other nodes.
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/strings.h"
+#include "broker/batch_rules.h"
+#include "env/host_port.h"
+#include "env/scope.h"
+#include "groups/groups_topic.h"
+#include "kafka/record_batch.h"
+#include "kafka_rpc/handlers.h"
+#include "kafka_rpc/limits.h"
+#include "kafka_rpc/records/target.h"
+#include "kafka_rpc/transactions/transactional_requests.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+using kafka::ErrorCode;
+using kafka::ProduceRequest;
+using kafka::ProduceResponse;
+
+// From this version on, a transactional batch adds its partition to the transaction.
+constexpr int16_t kFirstVersionThatAdds = 12;
+
+size_t CountPartitions(const ProduceRequest& request) {
+  size_t count = 0;
+  for (const ProduceRequest::Topic& topic : request.topics) count += topic.partitions.size();
+  return count;
+}
+
+// What the producer did before was wrong, or is forgotten; its batch may be fine.
+bool IsAboutProducer(ErrorCode code) {
+  return code == ErrorCode::kOutOfOrderSequence || code == ErrorCode::kDuplicateSequence ||
+         code == ErrorCode::kInvalidProducerEpoch || code == ErrorCode::kUnknownProducer;
+}
+
+// One request on its way. Each partition's answer comes on its shard's thread, to a place of its
+// own; the last one ends it, or the client's time.
+class Production : public std::enable_shared_from_this<Production> {
+ public:
+  Production(const Services& services, CallPtr call, ProduceRequest request)
+      : services_(services),
+        call_(std::move(call)),
+        request_(std::move(request)),
+        outcomes_(CountPartitions(request_)) {
+    for (const ProduceRequest::Topic& topic : request_.topics) {
+      ProduceResponse::Topic& told = response_.topics.emplace_back();
+      told.name = topic.name;
+      told.partitions.resize(topic.partitions.size());
+    }
+  }
+
+  // What is not stored in the client's time may be stored later. On the loop.
+  void ExpireInTime() {
+    if (request_.acks == 0) return;
+    const int64_t timeout_ns = std::max(request_.timeout_ms, 0) * int64_t{1'000'000};
+    call_->OnExpiry(call_->start_ns() + timeout_ns,
+                    [self = shared_from_this()] { self->Expire(); });
+  }
+
+  // The loop, or a worker.
+  void Run() {
+    TargetFinder finder(services_, call_->client(), security::Action::kProduce);
+    size_t place = 0;
+    for (size_t i = 0; i < request_.topics.size(); ++i) {
+      const ProduceRequest::Topic& topic = request_.topics[i];
+      finder.SetTopic(topic.name);
+      for (size_t j = 0; j < topic.partitions.size(); ++j) {
+        Append(finder, topic.partitions[j],
+               {&response_.topics[i].partitions[j], &outcomes_[place++], topic.name});
+      }
+    }
+    CountDown();
+  }
+
+  // The coordinator has confirmed that the batches belong to this transaction. Before Run.
+  void SetTransaction(const transactions::Request& verified, int64_t number) {
+    transaction_ = number;
+    producer_ = {verified.producer.id, verified.producer.epoch};
+    in_transaction_.insert(verified.partitions.begin(), verified.partitions.end());
+  }
+
+  // The same error for all partitions.
+  void RefuseAll(ErrorCode code, std::string_view why) {
+    for (ProduceResponse::Topic& topic : response_.topics) {
+      call_->NoteRefused(topic.name, {code, std::string(why)});
+      for (ProduceResponse::Partition& partition : topic.partitions) {
+        partition.error = Code(code);
+        partition.error_text = why;
+      }
+    }
+    for (size_t i = 0; i < request_.topics.size(); ++i) {
+      for (size_t j = 0; j < request_.topics[i].partitions.size(); ++j) {
+        response_.topics[i].partitions[j].partition = request_.topics[i].partitions[j].partition;
+      }
+    }
+    failed_ = true;
+    CountDown();
+  }
+
+ private:
+  struct Outcome {
+    std::string text;  // what error_text borrows
+    std::atomic<bool> known{false};
+  };
+  struct Place {
+    ProduceResponse::Partition* told;
+    Outcome* outcome;
+    std::string_view topic;
+  };
+
+  void Append(const TargetFinder& finder, const ProduceRequest::Partition& from, Place place) {
+    place.told->partition = from.partition;
+    const Target target = finder.Find(from.partition);
+    log::Batch batch;
+    const std::string_view records = from.records ? from.records->view : std::string_view();
+    if (target.error == ErrorCode::kNotLeader && target.leads.leader.value() != 0 &&
+        !kafka::DecodeBatch(records, batch) &&
+        call_->refused().PassesOn(target.group, batch, services_.clock.MonotonicNs())) {
+      return Store(target, std::move(batch), place);
+    }
+    if (target.error != ErrorCode::kNone) {
+      if (target.partition != nullptr) call_->refused().Add(target.group);
+      if (target.error == ErrorCode::kNotLeader && target.leads.leader.value() == 0) {
+        call_->refused().StopPassing(target.group, services_.clock.MonotonicNs());
+      }
+      place.told->current_leader = target.CurrentLeader();
+      if (place.told->current_leader) AddEndpoint(target.leads.leader);
+      return Refuse(place, {target.error, ""});
+    }
+    // Also when the producer is refused: it looks at this before it begins a new epoch.
+    place.told->log_start = LogStart(target);
+    if (auto refusal = kafka::DecodeBatch(records, batch))
+      return Refuse(place, *std::move(refusal));
+    // Who has written to a topic of that name goes on counting when it is made anew.
+    // With KIP-890, each transaction begins at sequence 0.
+    const bool begins_at_0 = transaction_ != 0 && call_->header().version >= kFirstVersionThatAdds;
+    batch.may_begin_anywhere = !begins_at_0 && !call_->refused().Has(target.group);
+    Store(target, std::move(batch), place);
+  }
+
+  // The address of a leader that the answer names: clients may not know the node yet. By Run's
+  // thread.
+  void AddEndpoint(NodeId node) {
+    if (!response_.node_endpoints) response_.node_endpoints.emplace();
+    auto& endpoints = *response_.node_endpoints;
+    if (std::ranges::find(endpoints, node.value(), &kafka::NodeEndpoint::id) != endpoints.end()) {
+      return;
+    }
+    auto address = env::ParseHostPort(services_.node.AddressOf(node));
+    if (!address.ok()) return;
+    const env::HostPort& kept = addresses_.emplace_back(*std::move(address));
+    endpoints.push_back({.id = node.value(), .host = kept.host, .port = kept.port});
+  }
+
+  // Clients of a gateway are not told where the log of another node begins.
+  int64_t LogStart(const Target& target) const {
+    if (services_.gateway != nullptr && !target.leads.serves_here) return kafka::kNoOffset;
+    return static_cast<int64_t>(target.partition->log_start().value());
+  }
+
+  void Store(const Target& target, log::Batch batch, Place place) {
+    if (batch.transaction.role != log::TransactionRole::kNone) {
+      if (!request_.transaction) {
+        return Refuse(place, {ErrorCode::kTransactionNotPermitted,
+                              "a transactional batch needs a transactional id"});
+      }
+      if (!in_transaction_.contains(target.group)) {  // its topic was created meanwhile
+        call_->refused().StopPassing(target.group, services_.clock.MonotonicNs());
+        return Refuse(place, {ErrorCode::kNotEnoughReplicas, "the partition is new; try again"});
+      }
+      if (producer_ != kafka::BatchProducer{batch.producer_id, batch.producer_epoch}) {
+        return Refuse(place, {ErrorCode::kInvalidRecord,
+                              "the batches of a request have different producers"});
+      }
+      batch.transaction.number = transaction_;
+    }
+    missing_.fetch_add(1, std::memory_order_relaxed);
+    if (!target.leads.leads_here) call_->refused().BeginPassing(target.group);
+    const bool is_first = batch.producer_id != log::kNoProducerId && batch.base_sequence == 0;
+    if (is_first) call_->refused().BeginFirstBatch(target.group);
+    target.partition->Produce(std::move(batch), std::nullopt,
+                              [self = shared_from_this(), place, target,
+                               is_first](absl::StatusOr<broker::ProduceResult> result) {
+                                if (result.ok()) {
+                                  place.told->base_offset =
+                                      static_cast<int64_t>(result->base_offset.value());
+                                  place.told->log_start = self->LogStart(target);
+                                  if (target.append_time)
+                                    place.told->append_time_ms = result->timestamp_ms;
+                                  place.outcome->known.store(true, std::memory_order_release);
+                                } else {
+                                  self->RefuseStored(target.group, result.status(), place);
+                                }
+                                if (!target.leads.leads_here)
+                                  self->call_->refused().EndPassing(target.group);
+                                if (is_first) self->call_->refused().EndFirstBatch(target.group);
+                                self->CountDown();
+                              });
+  }
+
+  void RefuseStored(GroupId group, const absl::Status& why, Place place) {
+    RefusedPartitions& refused = call_->refused();
+    const int64_t now_ns = services_.clock.MonotonicNs();
+    ErrorCode code = CodeOf(why);
+    if (code == ErrorCode::kNotEnoughReplicas) call_->verified().Clear();
+    if (code == ErrorCode::kNotLeader || code == ErrorCode::kNotEnoughReplicas) {
+      refused.StopPassing(group, now_ns);
+    } else if (code == ErrorCode::kOutOfOrderSequence && refused.IsBehindRefused(group, now_ns)) {
+      code = ErrorCode::kNotLeader;  // the batches before it are on their way again
+    }
+    refused.Add(group);
+    Refuse(place, {code, std::string(base::StdView(why.message()))});
+  }
+
+  void Refuse(Place place, kafka::Refusal refusal) {
+    if (kafka::IsForGood(refusal.code)) {
+      call_->NoteRefused(base::StrCat(place.topic, "/", place.told->partition), refusal);
+    }
+    if (!IsAboutProducer(refusal.code)) place.told->log_start = kafka::kNoOffset;
+    place.told->error = Code(refusal.code);
+    place.outcome->text = std::move(refusal.why);
+    if (!place.outcome->text.empty()) place.told->error_text = place.outcome->text;
+    place.outcome->known.store(true, std::memory_order_release);
+    failed_.store(true, std::memory_order_relaxed);
+  }
+
+  void CountDown() {
+    // What the others have written is seen by whoever comes last.
+    if (missing_.fetch_sub(1, std::memory_order_acq_rel) != 1 || ended_.exchange(true)) return;
+    if (request_.acks != 0) return call_->Answer(response_);
+    // All that a client hears which wants no answers is that the connection ends.
+    if (failed_) return call_->Refuse(FirstError());
+    call_->AnswerNothing();
+  }
+
+  void Expire() {
+    if (ended_.exchange(true)) return;
+    ProduceResponse response;
+    const Outcome* outcome = outcomes_.data();
+    for (size_t i = 0; i < request_.topics.size(); ++i) {
+      ProduceResponse::Topic& told = response.topics.emplace_back();
+      told.name = request_.topics[i].name;
+      for (size_t j = 0; j < request_.topics[i].partitions.size(); ++j, ++outcome) {
+        if (outcome->known.load(std::memory_order_acquire)) {
+          told.partitions.push_back(response_.topics[i].partitions[j]);
+        } else {
+          told.partitions.push_back({.partition = request_.topics[i].partitions[j].partition,
+                                     .error = Code(ErrorCode::kRequestTimedOut)});
+        }
+      }
+    }
+    call_->Answer(response);
+  }
+
+  std::string FirstError() const {
+    for (const ProduceResponse::Topic& topic : response_.topics) {
+      for (const ProduceResponse::Partition& partition : topic.partitions) {
+        if (partition.error == 0) continue;
+        return base::StrCat("Produce with acks 0 to ", topic.name, "/", partition.partition,
+                            ": error ", partition.error, " ", partition.error_text.value_or(""));
+      }
+    }
+    return "Produce with acks 0 failed";
+  }
+
+  const Services& services_;
+  const CallPtr call_;
+  const ProduceRequest request_;
+  ProduceResponse response_;
+  std::deque<env::HostPort> addresses_;  // what the response borrows
+  std::vector<Outcome> outcomes_;        // of all partitions, in the order of the request
+  std::atomic<size_t> missing_{1};       // answers; one is Run's
+  std::atomic<bool> failed_{false};
+  std::atomic<bool> ended_{false};
+  int64_t transaction_ = 0;  // its number
+  kafka::BatchProducer producer_;
+  std::set<GroupId> in_transaction_;
+};
+
+// Whether the node compresses what it stores in this topic.
+bool IsCompressedByNode(const Services& services, std::string_view name) {
+  const auto view = services.node.metadata();
+  const cluster::Topic* const topic = view->metadata.FindTopic(name);
+  return topic != nullptr && broker::BatchRulesOf(topic->settings).codec.has_value();
+}
+
+// Whether checking the batches takes longer than a loop has.
+bool TakesLong(const Services& services, const ProduceRequest& request) {
+  constexpr size_t kCodecAt = 22;
+  constexpr char kCodecBits = 7;
+  size_t plain_bytes = 0;
+  size_t packed_bytes = 0;
+  for (const ProduceRequest::Topic& topic : request.topics) {
+    for (const ProduceRequest::Partition& partition : topic.partitions) {
+      const std::string_view records = partition.records ? partition.records->view : "";
+      const bool packed = records.size() > kCodecAt && (records[kCodecAt] & kCodecBits) != 0;
+      (packed ? packed_bytes : plain_bytes) += records.size();
+    }
+  }
+  if (plain_bytes > kMaxPlainBytesOnLoop || packed_bytes > kMaxPackedBytesOnLoop) return true;
+  return plain_bytes > kMaxPackedBytesOnLoop &&
+         std::ranges::any_of(request.topics, [&](const ProduceRequest::Topic& topic) {
+           return IsCompressedByNode(services, topic.name);
+         });
+}
+
+// What to ask the coordinator before the transactional batches of a request are stored. Leaves out
+// the partitions that will be refused anyway.
+transactions::Request VerificationOf(const Services& services, const Call& call,
+                                     const ProduceRequest& request) {
+  const bool adds = call.header().version >= kFirstVersionThatAdds;
+  transactions::Request verify{
+      .operation = adds ? transactions::Operation::kAdd : transactions::Operation::kVerify,
+      .id = std::string(*request.transaction)};
+  const auto view = services.node.metadata();
+  for (const ProduceRequest::Topic& topic : request.topics) {
+    const cluster::Topic* const known = view->metadata.FindTopic(topic.name);
+    if (known == nullptr || !call.client().May(security::Action::kProduce, topic.name) ||
+        !groups::CheckMayWrite(services.node, topic.name).ok()) {
+      continue;
+    }
+    for (const ProduceRequest::Partition& partition : topic.partitions) {
+      const auto number = static_cast<size_t>(partition.partition);
+      const auto producer =
+          kafka::TransactionalProducerOf(partition.records ? partition.records->view : "");
+      if (!producer || number >= known->partitions.size()) continue;
+      verify.producer = {producer->id, producer->epoch};
+      verify.partitions.push_back(known->group(number));
+    }
+  }
+  return verify;
+}
+
+// The requests after this one wait until its batches are handed over, so that they keep their
+// order.
+void RunInOrder(const Services& services, const CallPtr& call,
+                const std::shared_ptr<Production>& production, bool takes_long) {
+  if (!takes_long) {
+    production->Run();
+    return call->AllowNext();
+  }
+  call->HoldNext();
+  const bool queued = services.workers.Submit([call, production] {
+    production->Run();
+    call->loop().Post([call] { call->AllowNext(); });
+  });
+  if (queued) return;
+  call->AllowNext();
+  production->RefuseAll(ErrorCode::kRequestTimedOut, "the node is overloaded; try again");
+}
+
+void VerifyAndRun(const Services& services, const CallPtr& call,
+                  const std::shared_ptr<Production>& production,
+                  const transactions::Request& verify, bool takes_long) {
+  if (const int64_t number = call->verified().Find(verify); number != 0) {
+    production->SetTransaction(verify, number);
+    return RunInOrder(services, call, production, takes_long);
+  }
+  call->HoldNext();
+  services.transactions.Ask(
+      verify, env::On(call->loop(), [&services, call, production, verify,
+                                     takes_long](const transactions::Answer& answer) {
+        if (answer.error == ErrorCode::kNone) {
+          if (verify.operation == transactions::Operation::kAdd)
+            call->verified().Add(verify, answer.number);
+          production->SetTransaction(verify, answer.number);
+          return RunInOrder(services, call, production, takes_long);
+        }
+        // The batches behind these get an error that the client retries.
+        for (const GroupId partition : verify.partitions) {
+          call->refused().StopPassing(partition, services.clock.MonotonicNs());
+        }
+        production->RefuseAll(TransactionErrorFor(*call, answer.error),
+                              "the transaction coordinator has not confirmed these partitions");
+        call->AllowNext();
+      }));
+}
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest request) {
+  const bool may_transact = !request.transaction || MayTransact(*call, *request.transaction);
+  std::optional<transactions::Request> verify;
+  if (request.transaction && may_transact) verify = VerificationOf(services, *call, request);
+  const int16_t acks = request.acks;
+  const bool takes_long = TakesLong(services, request);
+  const auto production = std::make_shared<Production>(services, call, std::move(request));
+  if (!may_transact) {
+    return production->RefuseAll(ErrorCode::kTransactionNotPermitted,
+                                 "no permission to produce with this transactional id");
+  }
+  // One acknowledgement is as good as all: the leader waits for a majority.
+  if (acks < -1 || acks > 1) {
+    return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
+  }
+  production->ExpireInTime();
+  if (!verify || verify->partitions.empty())
+    return RunInOrder(services, call, production, takes_long);
+  VerifyAndRun(services, call, production, *verify, takes_long);
+}
+
+}  // namespace cairn::kafka_rpc

@@ -1,0 +1,69 @@
+// InitProducerId: ids that make retries recognisable.
+#include "base/strings.h"
+#include "kafka_rpc/handlers.h"
+#include "kafka_rpc/transactions/transactional_requests.h"
+
+namespace cairn::kafka_rpc {
+
+using kafka::ErrorCode;
+using kafka::InitProducerIdResponse;
+
+namespace {
+
+void Refuse(const CallPtr& call, ErrorCode code) {
+  InitProducerIdResponse response;
+  response.error = Code(code);
+  call->Answer(response);
+}
+
+void InitTransactional(const Services& services, const CallPtr& call,
+                       const kafka::InitProducerIdRequest& request) {
+  transactions::Request init{.operation = transactions::Operation::kInit,
+                             .id = std::string(*request.transaction),
+                             .producer = {request.producer_id, request.producer_epoch},
+                             .timeout_ms = request.transaction_ms};
+  // A late copy would fence the running producer. With a producer id, the epoch tells one.
+  if (request.producer_id < 0) init.origin = call->origin();
+  AskCoordinator(
+      services, call, std::move(init),
+      [call, id = *request.transaction,
+       longest_ms =
+           services.transactions.options().max_timeout_ms](const transactions::Answer& answer) {
+        if (answer.error == ErrorCode::kInvalidTransactionTimeout) {
+          call->NoteRefused(
+              id, {answer.error, base::StrCat("transaction.timeout.ms must be 1 to ", longest_ms,
+                                              "; see --transaction-max-timeout-ms")});
+        }
+        call->Answer(InitProducerIdResponse{.error = Code(answer.error),
+                                            .producer_id = answer.producer.id,
+                                            .producer_epoch = answer.producer.epoch});
+      });
+}
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call, kafka::InitProducerIdRequest request) {
+  if (request.transaction) return InitTransactional(services, call, request);
+  const bool queued = services.workers.Submit([&services, call] {
+    if (!call->client().MayProduceSomewhere()) {
+      return Refuse(call, ErrorCode::kClusterNotPermitted);
+    }
+    // Always a new one, whatever the client had: its old sequences then mean nothing.
+    services.node.AllocateProducerId([call](const absl::StatusOr<int64_t>& id) {
+      if (!id.ok()) {
+        // What passes has to be the one code after which all clients ask again: with others some
+        // give their producer up.
+        const ErrorCode code = CodeOf(id.status());
+        const bool passes = code == ErrorCode::kNotLeader || code == ErrorCode::kRequestTimedOut;
+        return Refuse(call, passes ? ErrorCode::kCoordinatorLoading : code);
+      }
+      InitProducerIdResponse response;
+      response.producer_id = *id;
+      response.producer_epoch = 0;
+      call->Answer(response);
+    });
+  });
+  if (!queued) Refuse(call, ErrorCode::kCoordinatorLoading);
+}
+
+}  // namespace cairn::kafka_rpc

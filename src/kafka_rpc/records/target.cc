@@ -1,0 +1,63 @@
+#include "kafka_rpc/records/target.h"
+
+#include "broker/batch_rules.h"
+#include "groups/groups_topic.h"
+
+namespace cairn::kafka_rpc {
+
+using kafka::ErrorCode;
+
+kafka::Tagged<kafka::CurrentLeader> Target::CurrentLeader() const {
+  if (error != ErrorCode::kNotLeader || leads.leader.value() == 0) return {};
+  return kafka::CurrentLeader{.id = leads.leader.value(), .epoch = leads.term.value()};
+}
+
+ErrorCode CheckLeads(const Services& services, const cluster::GroupLeadership& leads,
+                     int32_t epoch) {
+  if (services.gateway != nullptr) {
+    return leads.leader.value() != 0 ? ErrorCode::kNone : ErrorCode::kNotLeader;
+  }
+  if (!leads.serves_here) return ErrorCode::kNotLeader;
+  if (epoch == kafka::kNoEpoch || epoch == leads.term.value()) return ErrorCode::kNone;
+  return epoch < leads.term.value() ? ErrorCode::kFencedLeaderEpoch
+                                    : ErrorCode::kUnknownLeaderEpoch;
+}
+
+ErrorCode CodeOfRead(const absl::Status& status) {
+  return absl::IsInternal(status) ? ErrorCode::kStorageError : kafka::CodeOf(status);
+}
+
+void TargetFinder::SetTopic(std::string_view name) {
+  name_ = name;
+  refusal_ = client_.Check(action_, name, acl_) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
+  if (refusal_ == ErrorCode::kNone && action_ == security::Action::kProduce &&
+      !groups::CheckMayWrite(services_.node, name).ok()) {
+    refusal_ = ErrorCode::kInvalidTopic;
+  }
+}
+
+Target TargetFinder::Find(int32_t partition, int32_t epoch) const {
+  Target target;
+  if (refusal_ != ErrorCode::kNone) {
+    target.error = refusal_;
+    return target;
+  }
+  auto found = services_.node.FindPartition(
+      name_, PartitionId(partition),
+      services_.gateway != nullptr ? cluster::ReadsFrom::kLeader : cluster::ReadsFrom::kAnyReplica,
+      isolation_);
+  const auto view = services_.node.metadata();
+  const cluster::Topic* topic = view->metadata.FindTopic(name_);
+  if (!found.ok() || topic == nullptr) {
+    target.error = found.ok() ? ErrorCode::kUnknownTopicOrPartition : kafka::CodeOf(found.status());
+    return target;
+  }
+  target.partition = *std::move(found);
+  target.group = topic->group(static_cast<size_t>(partition));
+  target.append_time = broker::UsesAppendTime(topic->settings);
+  target.leads = services_.node.LeadershipOf(target.group);
+  target.error = CheckLeads(services_, target.leads, epoch);
+  return target;
+}
+
+}  // namespace cairn::kafka_rpc

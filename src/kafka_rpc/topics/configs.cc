@@ -1,0 +1,368 @@
+// DescribeConfigs, AlterConfigs and IncrementalAlterConfigs: the settings of topics, and what a
+// node was started with.
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "base/strings.h"
+#include "broker/internal_topic.h"
+#include "broker/topic_configs.h"
+#include "kafka_rpc/cluster/node_throttles.h"
+#include "kafka_rpc/handlers.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+using kafka::ConfigOperation;
+using kafka::ConfigSource;
+using kafka::ConfigType;
+using kafka::DescribeConfigsRequest;
+using kafka::DescribeConfigsResponse;
+using kafka::ErrorCode;
+using kafka::Refusal;
+using kafka::ResourceKind;
+
+// Resources that one request changes, as with topics that one request makes.
+constexpr size_t kMaxAltered = 1000;
+
+Refusal UnknownKind(int8_t kind) {
+  return {ErrorCode::kInvalidRequest,
+          base::StrCat("resources of type ", int{kind}, " have no settings in cairn")};
+}
+
+// ---- describe ----
+
+// One answer. What the response borrows lives in it.
+class ConfigsAnswer {
+ public:
+  ConfigsAnswer(const Services& services, const Call& call, const DescribeConfigsRequest& request)
+      : services_(services), call_(call), request_(request) {
+    for (const DescribeConfigsRequest::Resource& resource : request.resources) {
+      response_.results.push_back({.kind = resource.kind, .name = resource.name});
+      if (auto refusal = Describe(resource, response_.results.back())) {
+        call.NoteRefused(resource.name, *refusal);
+        response_.results.back().error = Code(refusal->code);
+        response_.results.back().error_text = Keep(std::move(refusal->why));
+      }
+    }
+  }
+
+  const DescribeConfigsResponse& response() const { return response_; }
+
+ private:
+  // Most topics have the same names and values, which are stored once.
+  std::string_view Keep(std::string text) { return *texts_.insert(std::move(text)).first; }
+
+  std::optional<Refusal> Describe(const DescribeConfigsRequest::Resource& resource,
+                                  DescribeConfigsResponse::Result& told) {
+    switch (static_cast<ResourceKind>(resource.kind)) {
+      case ResourceKind::kTopic:
+        return DescribeTopic(resource, told);
+      case ResourceKind::kNode:
+        return DescribeNode(resource, told);
+      case ResourceKind::kGroup:
+        return std::nullopt;  // groups have none
+    }
+    return UnknownKind(resource.kind);
+  }
+
+  std::optional<Refusal> DescribeTopic(const DescribeConfigsRequest::Resource& resource,
+                                       DescribeConfigsResponse::Result& told) {
+    if (!call_.client().Check(security::Action::kDescribe, resource.name,
+                              security::AclOperation::kDescribeConfigs)) {
+      return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to describe this topic"};
+    }
+    const auto topic = services_.node.DescribeTopic(resource.name);
+    if (!topic.ok()) {
+      return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
+    }
+    for (broker::TopicConfig& config :
+         broker::ConfigsOf(*topic, services_.node.broker_options().default_settings)) {
+      if (!IsWanted(resource, config.name)) continue;
+      DescribeConfigsResponse::Config& row = told.configs.emplace_back();
+      row.name = Keep(std::move(config.name));
+      row.value = Keep(std::move(config.value));
+      row.source = static_cast<int8_t>(config.own ? ConfigSource::kTopic : ConfigSource::kDefault);
+      row.type = static_cast<int8_t>(config.type);
+      if (!request_.with_synonyms) continue;
+      if (config.own) {
+        row.synonyms.push_back({row.name, row.value, static_cast<int8_t>(ConfigSource::kTopic)});
+      }
+      if (config.default_value) {
+        row.synonyms.push_back({row.name, Keep(*std::move(config.default_value)),
+                                static_cast<int8_t>(ConfigSource::kDefault)});
+      }
+    }
+    return std::nullopt;
+  }
+
+  std::optional<Refusal> DescribeNode(const DescribeConfigsRequest::Resource& resource,
+                                      DescribeConfigsResponse::Result& told) {
+    if (!call_.client().Check(security::Action::kDescribe, security::kNoTopic,
+                              security::AclOperation::kDescribeConfigs)) {
+      return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to describe the cluster"};
+    }
+    if (resource.name.empty()) return std::nullopt;  // what is set for all nodes: nothing
+    // Every broker that a client of a gateway knows is at the address of this node.
+    const std::string self = services_.gateway != nullptr && IsBrokerId(resource.name)
+                                 ? std::string(resource.name)
+                                 : base::StrCat(services_.node.id().value());
+    if (resource.name != self) {
+      return Refusal{
+          ErrorCode::kInvalidRequest,
+          base::StrCat("this is node ", self, "; send the request to node ", resource.name)};
+    }
+    const broker::BrokerOptions& options = services_.node.broker_options();
+    const auto view = services_.node.metadata();
+    const cluster::ClusterSettings& cluster = view->metadata.settings;
+    const auto add = [&](std::string_view name, std::string value, ConfigType type) {
+      if (!IsWanted(resource, name)) return;
+      told.configs.push_back({.name = name,
+                              .value = Keep(std::move(value)),
+                              .read_only = true,
+                              .source = static_cast<int8_t>(ConfigSource::kNode),
+                              .type = static_cast<int8_t>(type)});
+    };
+    add("broker.id", self, ConfigType::kInt32);
+    add("node.id", self, ConfigType::kInt32);
+    add("log.dirs", options.data_dir, ConfigType::kText);
+    add("num.partitions", base::StrCat(options.default_partitions), ConfigType::kInt32);
+    add("default.replication.factor", base::StrCat(cluster.default_replication_factor),
+        ConfigType::kInt32);
+    add("auto.create.topics.enable", services_.auto_create ? "true" : "false", ConfigType::kBool);
+    add("offsets.retention.minutes",
+        base::StrCat(services_.groups.options().offsets_retention_ms / 60'000), ConfigType::kInt32);
+    DescribeThrottles(view->metadata, resource, told);
+    // Kafka has other names for what a node gives its topics.
+    constexpr std::pair<std::string_view, std::string_view> kOfTopics[] = {
+        {"log.cleanup.policy", "cleanup.policy"},
+        {"log.retention.bytes", "retention.bytes"},
+        {"log.retention.ms", "retention.ms"},
+        {"log.segment.bytes", "segment.bytes"},
+        {"message.max.bytes", "max.message.bytes"},
+        {"min.insync.replicas", "min.insync.replicas"},
+        {"compression.type", "compression.type"},
+        {"log.message.timestamp.type", "message.timestamp.type"},
+    };
+    const broker::TopicInfo usual{.replication_factor = cluster.default_replication_factor,
+                                  .settings = options.default_settings};
+    for (broker::TopicConfig& config : broker::ConfigsOf(usual, options.default_settings)) {
+      for (const auto& [name, of_topic] : kOfTopics) {
+        if (of_topic == config.name) add(name, std::move(config.value), config.type);
+      }
+    }
+    return std::nullopt;
+  }
+
+  void DescribeThrottles(const cluster::Metadata& metadata,
+                         const DescribeConfigsRequest::Resource& resource,
+                         DescribeConfigsResponse::Result& told) {
+    int32_t id = 0;
+    if (!absl::SimpleAtoi(base::AbslView(resource.name), &id)) return;
+    const cluster::NodeInfo* const node = metadata.FindNode(NodeId(id));
+    for (const NodeThrottle& throttle : kNodeThrottles) {
+      if (node == nullptr || node->*throttle.value == 0 || !IsWanted(resource, throttle.name))
+        continue;
+      told.configs.push_back({.name = throttle.name,
+                              .value = Keep(base::StrCat(node->*throttle.value)),
+                              .source = static_cast<int8_t>(ConfigSource::kDynamicNode),
+                              .type = static_cast<int8_t>(ConfigType::kInt64)});
+    }
+  }
+
+  bool IsBrokerId(std::string_view name) const {
+    int32_t id = 0;
+    if (!absl::SimpleAtoi(base::AbslView(name), &id) || name != base::StrCat(id)) return false;
+    return id == Gateway::kNodeId ||
+           services_.node.metadata()->metadata.FindNode(NodeId(id)) != nullptr;
+  }
+
+  // Of no names all: so do the clients that cannot say null.
+  static bool IsWanted(const DescribeConfigsRequest::Resource& resource, std::string_view name) {
+    return !resource.names || resource.names->empty() ||
+           std::ranges::find(*resource.names, name) != resource.names->end();
+  }
+
+  const Services& services_;
+  const Call& call_;
+  const DescribeConfigsRequest& request_;
+  DescribeConfigsResponse response_;
+  std::set<std::string> texts_;
+};
+
+// ---- alter ----
+
+struct Edit {
+  std::string_view name;
+  ConfigOperation operation = ConfigOperation::kSet;
+  std::optional<std::string_view> value;
+};
+
+// What one resource is to become. All of it or nothing.
+struct Wanted {
+  int8_t kind = 0;
+  std::string_view name;
+  std::vector<Edit> edits;
+  bool resets_others = false;  // settings that are not named get their defaults
+};
+
+std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change) {
+  if (edit.operation == ConfigOperation::kDelete) {
+    change.Reset(edit.name);
+    return std::nullopt;
+  }
+  if (!edit.value) {
+    return Refusal{ErrorCode::kInvalidRequest, base::StrCat(edit.name, " has no value")};
+  }
+  switch (edit.operation) {
+    case ConfigOperation::kAppend:
+      return change.Append(edit.name, *edit.value);
+    case ConfigOperation::kSubtract:
+      return change.Subtract(edit.name, *edit.value);
+    case ConfigOperation::kSet:
+      return change.Set(edit.name, *edit.value);
+    case ConfigOperation::kDelete:
+      break;
+  }
+  return Refusal{ErrorCode::kInvalidRequest,
+                 base::StrCat("unknown operation ", static_cast<int>(edit.operation))};
+}
+
+std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call, const Wanted& one,
+                                     std::optional<cluster::ConfigureNode>& planned) {
+  Refusal not_permitted{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
+  const bool may_throttle = call.client().May(security::Action::kCluster, security::kNoTopic,
+                                              security::AclOperation::kAlterConfigs);
+  if (!may_throttle && !call.client().Check(security::Action::kAlter, security::kNoTopic,
+                                            security::AclOperation::kAlterConfigs)) {
+    return not_permitted;
+  }
+  const auto view = services.node.metadata();
+  ThrottleChange change(view->metadata, one.name, one.resets_others);
+  for (const Edit& edit : one.edits) {
+    if (edit.operation == ConfigOperation::kDelete) {
+      change.Delete(edit.name);
+      continue;
+    }
+    const bool sets = edit.operation == ConfigOperation::kSet && edit.value;
+    if (auto refusal = change.Set(edit.name, sets ? *edit.value : "")) return refusal;
+  }
+  planned = change.command();
+  if (planned && !call.client().Check(security::Action::kCluster, security::kNoTopic,
+                                      security::AclOperation::kAlterConfigs)) {
+    return not_permitted;
+  }
+  return std::nullopt;
+}
+
+// Checks the edits, and sets `planned` if they change a topic, or `throttles` for a node.
+std::optional<Refusal> PlanEdits(const Services& services, const Call& call, const Wanted& one,
+                                 std::optional<broker::TopicSettingsChange>& planned,
+                                 std::optional<cluster::ConfigureNode>& throttles) {
+  std::set<std::string_view> names;
+  for (const Edit& edit : one.edits) {
+    if (names.insert(edit.name).second) continue;
+    return Refusal{ErrorCode::kInvalidRequest, base::StrCat(edit.name, " is named twice")};
+  }
+  const auto kind = static_cast<ResourceKind>(one.kind);
+  if (kind == ResourceKind::kNode) return PlanNodeEdits(services, call, one, throttles);
+  if (kind != ResourceKind::kTopic) return UnknownKind(one.kind);
+  if (!call.client().Check(security::Action::kAlter, one.name,
+                           security::AclOperation::kAlterConfigs)) {
+    return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
+  }
+  const auto topic = services.node.DescribeTopic(one.name);
+  if (!topic.ok()) {
+    return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
+  }
+  broker::TopicConfigChange change({.replicas = topic->replication_factor,
+                                    .has_archive = services.node.archive_reads() != nullptr},
+                                   topic->settings);
+  for (const Edit& edit : one.edits) {
+    if (auto refusal = Take(edit, change)) return refusal;
+  }
+  if (one.resets_others) change.ResetOthers();
+  const broker::TopicSettingsChange filled =
+      FillResets(change.change(), services.node.broker_options().default_settings);
+  if (auto refusal = broker::CheckConfigs(broker::Apply(topic->settings, filled))) return refusal;
+  if (const absl::Status may = broker::CheckMayAlter(*topic, filled); !may.ok()) {
+    return Refusal{CodeOf(may), std::string(base::StdView(may.message()))};
+  }
+  planned = change.change();
+  return std::nullopt;
+}
+
+template <typename Response>
+void AlterResources(const Services& services, const CallPtr& call,
+                    const std::vector<Wanted>& wanted, bool validate_only) {
+  const Reply<Response> reply(call);
+  auto& rows = reply->response.results;
+  for (const Wanted& one : wanted) rows.push_back({.kind = one.kind, .name = one.name});
+  std::set<std::pair<int8_t, std::string_view>> seen;
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    kafka::AlteredResource& row = rows[i];
+    std::optional<broker::TopicSettingsChange> planned;
+    std::optional<cluster::ConfigureNode> throttles;
+    if (i >= kMaxAltered) {
+      reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many resources in one request"});
+    } else if (!seen.insert({row.kind, row.name}).second) {
+      reply->Refuse(row, {ErrorCode::kInvalidRequest, "the resource is named twice"});
+    } else if (auto refusal = PlanEdits(services, *call, wanted[i], planned, throttles)) {
+      reply->Refuse(row, *std::move(refusal));
+    } else if (throttles && !validate_only) {
+      services.node.commands().Run(*throttles, reply.Part([&row](auto& draft, const auto& result) {
+        if (!result.ok()) draft.Refuse(row, result.status());
+      }));
+    } else if (planned && !validate_only) {
+      services.node.AlterTopic(
+          std::string(row.name), *std::move(planned), std::nullopt,
+          reply.Part([&row](auto& draft, const absl::StatusOr<broker::TopicInfo>& altered) {
+            if (!altered.ok()) draft.Refuse(row, altered.status());
+          }));
+    }
+  }
+}
+
+}  // namespace
+
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeConfigsRequest& request) {
+  call->Answer(ConfigsAnswer(services, *call, request).response());
+}
+
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::AlterConfigsRequest& request) {
+  std::vector<Wanted> wanted;
+  for (const auto& resource : request.resources) {
+    Wanted& one = wanted.emplace_back();
+    one.kind = resource.kind;
+    one.name = resource.name;
+    one.resets_others = true;
+    for (const auto& config : resource.configs) {
+      one.edits.push_back({config.name, ConfigOperation::kSet, config.value});
+    }
+  }
+  AlterResources<kafka::AlterConfigsResponse>(services, call, wanted, request.validate_only);
+}
+
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::IncrementalAlterConfigsRequest& request) {
+  std::vector<Wanted> wanted;
+  for (const auto& resource : request.resources) {
+    Wanted& one = wanted.emplace_back();
+    one.kind = resource.kind;
+    one.name = resource.name;
+    for (const auto& config : resource.configs) {
+      one.edits.push_back(
+          {config.name, static_cast<ConfigOperation>(config.operation), config.value});
+    }
+  }
+  AlterResources<kafka::IncrementalAlterConfigsResponse>(services, call, wanted,
+                                                         request.validate_only);
+}
+
+}  // namespace cairn::kafka_rpc
