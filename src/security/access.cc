@@ -154,7 +154,7 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
   if (!IsNamed(caller)) {
     return IdentityError("no identity: present a certificate with a common name");
   }
-  const std::string subject = caller.subject.empty() ? kAnonymous : caller.subject;
+  const std::string subject = DisplayName(caller);
   return base::MakeError(
       absl::StatusCode::kPermissionDenied,
       base::StrCat(subject, " not permitted to ", ToString(action), " to ", object.topic),

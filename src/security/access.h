@@ -16,8 +16,8 @@
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "security/acl/acl_enforcer.h"
+#include "security/caller.h"
 #include "security/casbin/enforcer.h"
-#include "security/principals.h"
 #include "security/super_users.h"
 
 namespace cairn::security {
@@ -30,13 +30,6 @@ std::optional<Action> ParseAction(std::string_view name);
 
 // The object of a request that is about no topic.
 inline constexpr std::string_view kNoTopic = "*";
-
-// Who asks.
-struct Caller {
-  std::string subject;  // the common name of a certificate; "": none was shown
-  std::string address;  // "host:port"
-  Principals principals = nullptr;
-};
 
 // The object of a request.
 struct Object {
@@ -145,7 +138,9 @@ class Access {
                         const Object& object, bool words);
   // By the policy or the ACL rules, for a caller that has a subject or needs none.
   Verdict Decide(const Caller& caller, Action action, const Object& object, bool words) const;
-  bool IsNamed(const Caller& caller) const { return !caller.subject.empty() || admits_anonymous(); }
+  bool IsNamed(const Caller& caller) const {
+    return acl_options_ ? HasIdentity(caller) || admits_anonymous() : !caller.subject.empty();
+  }
 
   // ---- in access_acls.cc ----
   Verdict DecideByAcls(const Caller& caller, Action action, const Object& object, bool words) const;

@@ -33,15 +33,6 @@ AclOperation AclOperationOf(Action action, const Object& object) {
   return kUsualOperations[static_cast<size_t>(action)];
 }
 
-std::vector<std::string> AllPrincipalsOf(const Caller& caller) {
-  std::vector<std::string> all = {"User:" + (caller.subject.empty() ? kAnonymous : caller.subject),
-                                  "User:*"};
-  if (caller.principals != nullptr) {
-    all.insert(all.end(), caller.principals->begin(), caller.principals->end());
-  }
-  return all;
-}
-
 // Only rules for all hosts apply to a caller without an IP address.
 std::string AclHostOf(const Caller& caller) {
   const auto address = env::ParseHostPort(caller.address);
@@ -65,8 +56,7 @@ bool Access::SetAcls(const AclTable& table) {
 
 Access::Verdict Access::DecideByAcls(const Caller& caller, Action action, const Object& object,
                                      bool words) const {
-  if (acl_options()->super_users.Contains(caller.subject.empty() ? kAnonymous : caller.subject,
-                                          caller.principals)) {
+  if (acl_options()->super_users.Contains(caller)) {
     return {.allowed = true, .rule = words ? "allowed: a super user" : ""};
   }
   const std::vector<std::string> principals = AllPrincipalsOf(caller);

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "security/principals.h"
+#include "security/caller.h"
 
 namespace cairn::security {
 
@@ -27,6 +27,9 @@ class SuperUsers {
            (others != nullptr && std::ranges::any_of(*others, [this](const std::string& other) {
               return principals_.contains(other);
             }));
+  }
+  bool Contains(const Caller& caller) const {
+    return Contains(DisplayName(caller), caller.principals);
   }
   const std::set<std::string>& principals() const { return principals_; }
 
