@@ -10,7 +10,27 @@
 namespace cairn::apps {
 namespace {
 
-// The resource types and names that `words` has.
+// Splits each list at its commas.
+std::vector<std::string> SplitNames(const std::vector<std::string>& lists) {
+  std::vector<std::string> names;
+  for (const std::string& list : lists) {
+    const size_t before = names.size();
+    std::string name;
+    for (size_t i = 0; i <= list.size(); ++i) {
+      if (i < list.size() && list[i] != ',') {
+        if (list.compare(i, 2, "\\,") == 0) ++i;
+        name += list[i];
+        continue;
+      }
+      if (!base::Trim(name).empty()) names.emplace_back(base::Trim(name));
+      name.clear();
+    }
+    if (names.size() == before) names.emplace_back();  // an unset variable must cause an error
+  }
+  return names;
+}
+
+// The resource types and names that `words` has. They borrow from it.
 absl::StatusOr<std::vector<security::AclText>> ResourcesOf(const AclWords& words) {
   std::vector<security::AclText> resources;
   for (const auto& [type, names] :
@@ -34,9 +54,15 @@ absl::StatusOr<std::vector<security::AclText>> ResourcesOf(const AclWords& words
 
 }  // namespace
 
-absl::StatusOr<std::vector<security::AclRule>> RulesOf(const AclWords& words) {
+absl::StatusOr<std::vector<security::AclRule>> RulesOf(AclWords words) {
+  if (!words.literal) {
+    for (auto* const names : {&words.topics, &words.groups, &words.transactions, &words.hosts}) {
+      *names = SplitNames(*names);
+    }
+  }
   CAIRN_ASSIGN_OR_RETURN(const std::vector<security::AclText> resources, ResourcesOf(words));
-  const std::string principal = security::PrincipalOf(words.principal);
+  const std::string principal = words.literal ? security::Principal::Literal(words.principal).text()
+                                              : security::Principal::Parse(words.principal).text();
   const std::vector<std::string> hosts =
       words.hosts.empty() ? std::vector<std::string>{"*"} : words.hosts;
   const std::string operations = absl::AsciiStrToLower(words.operations);

@@ -11,7 +11,7 @@
 
 namespace cairn::apps {
 
-// A name that ends with * is a prefix.
+// A name that ends with * is a prefix. Commas separate names, and "\," is a comma within one.
 struct AclWords {
   std::string principal;   // "shop", "*", "User:shop" or "Group:billing"
   std::string operations;  // separated by commas; "produce" and "consume" mean write and read
@@ -21,10 +21,12 @@ struct AclWords {
   bool cluster = false;
   std::vector<std::string> hosts = {};
   bool deny = false;
+  // Takes the principal and the names as they are, to name a rule that was stored that way.
+  bool literal = false;
 };
 
 // One rule for each operation, resource and host. Errors: INVALID_ARGUMENT.
-absl::StatusOr<std::vector<security::AclRule>> RulesOf(const AclWords& words);
+absl::StatusOr<std::vector<security::AclRule>> RulesOf(AclWords words);
 
 Acl ToApi(const security::AclRule& rule);
 // Errors: INVALID_ARGUMENT for a rule of a later release.

@@ -26,6 +26,17 @@ TEST(AclWordsTest, MakeOneRuleForEachOperationAndResource) {
                            "deny User:* describe-configs on group *"));
 }
 
+TEST(AclWordsTest, AreReadAsPeopleTypeThem) {
+  AclWords words{.principal = "user: bulk", .operations = "read", .groups = {R"(a, b\,c,)"}};
+  EXPECT_THAT(
+      TextsOfRules(RulesOf(words)),
+      testing::ElementsAre("allow User:bulk read on group a", "allow User:bulk read on group b,c"));
+  words.literal = true;
+  EXPECT_THAT(TextsOfRules(RulesOf(words)),
+              testing::ElementsAre(R"(allow User:user: bulk read on group a, b\,c,)"));
+  EXPECT_FALSE(RulesOf({.principal = "a", .operations = "read", .topics = {"t", " "}}).ok());
+}
+
 TEST(AclWordsTest, RejectPatternsAndRulesWithoutAResource) {
   EXPECT_FALSE(RulesOf({.principal = "a", .operations = "read", .topics = {"*-orders"}}).ok());
   EXPECT_FALSE(RulesOf({.principal = "a", .operations = "read"}).ok());

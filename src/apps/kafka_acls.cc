@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "base/items.h"
 #include "base/strings.h"
+#include "security/caller.h"
 
 namespace cairn::apps {
 namespace {
@@ -72,14 +73,6 @@ std::optional<Resource> ParseResource(std::string_view line) {
   return Resource{std::string(*kind), std::string(*name), *pattern == "PREFIXED"};
 }
 
-// The subject of a certificate is its common name here.
-std::string SubjectOf(std::string_view principal) {
-  for (const std::string_view part : base::ItemsOf(principal, ",")) {
-    if (part.starts_with("CN=")) return std::string(part.substr(3));
-  }
-  return std::string(principal);
-}
-
 // Casbin reads a row as CSV, and keyMatch takes * for a pattern.
 bool IsPlain(std::string_view text) {
   return !text.empty() && std::ranges::none_of(text, [](char c) {
@@ -100,11 +93,12 @@ class Translation {
     if (!principal || !host || !operation || !permission) return "not a rule";
     if (*permission != "ALLOW") return "the model does not support deny rules";
     if (*host != "*") return "the model does not support host restrictions";
-    constexpr std::string_view kUser = "User:";
-    if (!principal->starts_with(kUser)) return "only User principals are supported";
-    const std::string_view user = principal->substr(kUser.size());
-    if (user == "*") return "the model does not support the wildcard principal";
-    const std::string subject = SubjectOf(user);
+    const auto user = security::Principal::FromText(*principal);
+    if (!user || user->type() != security::Principal::Type::kUser)
+      return "only User principals are supported";
+    if (user == security::Principal::AnyUser())
+      return "the model does not support the wildcard principal";
+    const std::string subject = CallerNamed(*user).subject;
     if (!IsPlain(subject)) return "the user's name cannot be written in a policy";
     return TakeRights(subject, resource, *operation);
   }

@@ -14,7 +14,8 @@ namespace cairn::console {
 inline int64_t ChargeRead(cluster::ClientQuotas& quotas, const http::Request& request,
                           size_t bytes) {
   constexpr int64_t kMaxReadPauseNs = 5'000'000'000;
-  return std::min(quotas.Charge(cluster::QuotaKey::kConsumerByteRate, {.user = request.subject},
+  return std::min(quotas.Charge(cluster::QuotaKey::kConsumerByteRate,
+                                {.user = request.subject, .principals = request.principals},
                                 static_cast<double>(bytes)),
                   kMaxReadPauseNs);
 }

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "security/principals.h"
+#include "security/principal.h"
 
 namespace cairn::http {
 

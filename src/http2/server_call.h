@@ -17,7 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "env/slice.h"
-#include "security/principals.h"
+#include "security/principal.h"
 
 namespace cairn::http2 {
 

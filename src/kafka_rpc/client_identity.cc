@@ -4,7 +4,7 @@ namespace cairn::kafka_rpc {
 
 ClientIdentity::ClientIdentity(Guards guards, const security::TlsConnection& connection)
     : guards_(std::move(guards)),
-      caller_{.subject = connection.peer() ? connection.peer()->common_name : "",
+      caller_{.subject = connection.peer() ? guards_.tls->Get()->SubjectOf(*connection.peer()) : "",
               .address = connection.peer_address(),
               .principals = connection.peer() ? connection.peer()->principals() : nullptr} {}
 

@@ -13,7 +13,9 @@
 namespace cairn::kafka_rpc {
 
 inline cluster::QuotaClient QuotaClientOf(const Call& call) {
-  return {.user = call.client().subject(), .client_id = call.header().client_id.value_or("")};
+  return {.user = call.client().subject(),
+          .client_id = call.header().client_id.value_or(""),
+          .principals = call.client().principals()};
 }
 
 // Call it before the call is answered. Any thread.

@@ -113,13 +113,17 @@ absl::StatusOr<security::Login> Jwt::LoginFor(const Issuer& trusted, int64_t now
     return IdentityError("the token is not valid yet; check the clocks", login.user);
   }
   if (trusted.groups_claim.empty()) return login;
-  std::vector<std::string> groups = TextsOf(FindClaim(claims, trusted.groups_claim));
+  const std::vector<std::string> groups = TextsOf(FindClaim(claims, trusted.groups_claim));
   if (groups.size() > kMaxTokenGroups) {
     return IdentityError(base::StrCat("the token has more than ", kMaxTokenGroups, " groups"),
                          login.user);
   }
-  for (std::string& group : groups) group = base::StrCat("Group:", trusted.prefix, group);
-  login.principals = std::make_shared<const std::vector<std::string>>(std::move(groups));
+  std::vector<security::Principal> principals;
+  principals.reserve(groups.size());
+  for (const std::string& group : groups) {
+    principals.push_back(security::Principal::Group(trusted.prefix + group));
+  }
+  login.principals = PrincipalsOf(principals);
   return login;
 }
 

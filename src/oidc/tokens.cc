@@ -164,7 +164,7 @@ absl::Status Tokens::CheckNames(const Issuer& issuer, const security::Login& log
     if (prefix.empty()) continue;
     bool borrows = login.user.starts_with(prefix);
     if (login.principals != nullptr) {
-      const std::string of_groups = "Group:" + prefix;
+      const std::string of_groups = security::Principal::Group(prefix).text();
       for (const std::string& group : *login.principals) borrows |= group.starts_with(of_groups);
     }
     if (borrows) {

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
-#include "security/principals.h"
+#include "security/principal.h"
 
 namespace cairn::port {
 

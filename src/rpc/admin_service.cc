@@ -102,7 +102,8 @@ bool MayAlter(const ServiceContext& context, UnaryCall& call,
 // The caller's next change of topics waits until the debt is paid (call_throttle.h).
 void ChargeMutations(const ServiceContext& context, UnaryCall& call, int32_t partitions) {
   context.node.tenants().client_quotas().Charge(
-      cluster::QuotaKey::kControllerMutationRate, {.user = call.report().guard().Subject()},
+      cluster::QuotaKey::kControllerMutationRate,
+      {.user = call.report().guard().Subject(), .principals = call.report().guard().principals()},
       std::clamp(partitions, 1, broker::kMaxPartitionsPerTopic));
 }
 

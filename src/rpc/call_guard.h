@@ -55,6 +55,9 @@ class CallGuard {
 
   // For logs, also of a certificate that is refused: "" when none was shown.
   std::string Subject() const;
+  security::Principals principals() const {
+    return caller_ == nullptr ? nullptr : caller_->principals();
+  }
   uint64_t security_version() const { return security_.version(); }
 
  private:

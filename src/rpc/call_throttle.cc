@@ -13,8 +13,10 @@ http2::Throttle ThrottleBy(cluster::ClientQuotas& quotas) {
     const auto caller = call.caller();
     const absl::StatusOr<std::string> user = caller == nullptr ? std::string() : caller->Subject();
     if (!user.ok()) return 0;  // the service rejects the call
+    const cluster::QuotaClient client{
+        .user = *user, .principals = caller == nullptr ? nullptr : caller->principals()};
     const auto charge = [&](QuotaKey key, size_t amount) {
-      return quotas.Charge(key, {.user = *user}, static_cast<double>(amount));
+      return quotas.Charge(key, client, static_cast<double>(amount));
     };
     const std::string_view method = call.method().substr(call.method().rfind('/') + 1);
     int64_t pause_ns = 0;

@@ -110,9 +110,10 @@ ClientIdentities::CheckedCertificate ClientIdentities::Check(std::string_view pe
     if (const auto found = checked_.find(pem); found != checked_.end()) return found->second;
   }
   auto checked = std::make_shared<Checked>();
-  auto certificate = tls_->Get()->clients->CheckPeer(pem);
+  const auto identity = tls_->Get();
+  const auto certificate = identity->clients->CheckPeer(pem);
   if (certificate.ok()) {
-    checked->subject = std::move(certificate->common_name);
+    checked->subject = identity->SubjectOf(*certificate);
     checked->not_after_s = certificate->not_after_s;
     checked->principals = certificate->principals();
   } else {

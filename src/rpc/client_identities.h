@@ -39,7 +39,7 @@ class ClientIdentities {
   void LogIn(std::string_view authorization, const std::string& address,
              std::function<void(std::shared_ptr<const Caller>)> done) const;
 
-  // The common name of the certificate `pem`, behind which may stand those that were sent with it.
+  // The user name of the certificate `pem`, behind which may stand those that were sent with it.
   // Of "", none was shown: "" where none is demanded. Errors: UNAUTHENTICATED.
   absl::StatusOr<std::string> SubjectOf(std::string_view pem) const;
   security::Principals PrincipalsOf(std::string_view pem) const;

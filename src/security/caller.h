@@ -4,15 +4,20 @@
 #include <string>
 #include <vector>
 
-#include "security/principals.h"
+#include "security/principal.h"
 
 namespace cairn::security {
 
 struct Caller {
-  std::string subject;  // a user, or the common name of a certificate; "": there is neither
+  std::string subject;  // a user, or as TlsIdentity::SubjectOf; "": there is neither
   std::string address;  // "host:port"
   Principals principals = nullptr;
 };
+
+// A client that authenticates as `principal`, for questions about another client's permissions.
+// A certificate's full name brings its common name and its other spelling. `others` are further
+// principals of the client.
+Caller CallerNamed(const Principal& principal, const std::vector<Principal>& others = {});
 
 // Whether ACL rules can name the caller other than as anonymous.
 bool HasIdentity(const Caller& caller);

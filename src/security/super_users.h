@@ -7,23 +7,22 @@
 #include <vector>
 
 #include "security/caller.h"
+#include "security/principal.h"
 
 namespace cairn::security {
-
-// "shop" and "User:shop" are both "User:shop"; "Group:billing" stays.
-inline std::string PrincipalOf(const std::string& name) {
-  return name.starts_with("User:") || name.starts_with("Group:") ? name : "User:" + name;
-}
 
 class SuperUsers {
  public:
   SuperUsers() = default;
+  // A name counts as Principal::Parse reads it, and also literally, as earlier releases read it.
   explicit SuperUsers(const std::vector<std::string>& names) {
-    for (const std::string& name : names) principals_.insert(PrincipalOf(name));
+    for (const std::string& name : names) {
+      principals_.insert({Principal::Parse(name).text(), Principal::Literal(name).text()});
+    }
   }
 
   bool Contains(const std::string& subject, const Principals& others = nullptr) const {
-    return principals_.contains("User:" + subject) ||
+    return principals_.contains(Principal::User(subject).text()) ||
            (others != nullptr && std::ranges::any_of(*others, [this](const std::string& other) {
               return principals_.contains(other);
             }));

@@ -80,7 +80,7 @@ void Port::ServeHttp(Connection connection, std::string first_bytes) {
                    [this, identity](std::unique_ptr<security::TlsConnection> secured) {
                      guards_.tls->Watch(*secured, security::PeerKind::kClient, identity);
                      const auto& peer = secured->peer();
-                     std::string subject = peer ? peer->common_name : "";
+                     std::string subject = peer ? identity->SubjectOf(*peer) : "";
                      security::Principals principals = peer ? peer->principals() : nullptr;
                      protocols_.http.Serve(std::move(secured), "", std::move(subject),
                                            std::move(principals));

@@ -52,7 +52,8 @@ absl::Status Server::Impl::OpenSecurity() {
                  .peer = config_.peer_tls,
                  .nodes = {.names = config_.peer_names},
                  .http_without_certificate = config_.health_without_certificate,
-                 .passwords = config_.has_logins()};
+                 .passwords = config_.has_logins(),
+                 .acl_rules = config_.acl_rules};
   options.passwords = config_.has_logins();
   if (config_.acl_rules) {
     options.acls = {.super_users = security::SuperUsers(config_.super_users),

@@ -38,7 +38,7 @@ port::AdmitUser Server::Impl::AdmitUser() {
       return absl::ResourceExhaustedError(base::StrCat(
           "no connection is free for user ", user, ": the last ones are reserved for super users"));
     }
-    return node_->tenants().client_quotas().Connect(user);
+    return node_->tenants().client_quotas().Connect(user, principals);
   };
 }
 

@@ -5,16 +5,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "base/strings.h"
+#include "security/principal.h"
 
 namespace cairn::server {
 namespace {
 
-std::string_view WithoutPrincipalType(std::string_view name) {
-  for (const std::string_view type : {"User:", "Group:"}) {
-    if (name.starts_with(type)) return name.substr(type.size());
-  }
-  return name;
-}
+using security::Principal;
 
 // "OU=Platform", but not a name in Base64, which only ends with "=".
 bool BeginsWithAttribute(std::string_view text) {
@@ -29,12 +25,12 @@ bool BeginsWithAttribute(std::string_view text) {
 }
 
 bool IsDistinguishedName(std::string_view name) {
-  return BeginsWithAttribute(WithoutPrincipalType(name));
+  return BeginsWithAttribute(base::Trim(Principal::WithoutType(name)));
 }
 
 bool EndsSuperUser(std::string_view name, char letter, std::string_view rest) {
   if (letter == ';')
-    return rest.empty() || WithoutPrincipalType(rest) != rest || BeginsWithAttribute(rest);
+    return rest.empty() || Principal::WithoutType(rest) != rest || BeginsWithAttribute(rest);
   return letter == '\n' ||
          (letter == ',' && !(IsDistinguishedName(name) && BeginsWithAttribute(rest)));
 }

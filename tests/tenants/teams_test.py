@@ -99,6 +99,20 @@ class AclTest(unittest.TestCase):
             self.assertEqual(done.returncode, status, done.stderr)
         wait_until(lambda: teams.shop.run("consume", "shop-exactly") == "shop-writer\n", "the record is committed")
 
+    def test_a_mistyped_denial_takes_effect_or_is_rejected(self):
+        teams.manage("acl", "allow", "*", "read", "--topics", "typed-*")
+        await_decision(True, "User:bulk", "typed-b", "consume")
+        teams.manage("acl", "deny", "user: bulk", "read", "--topics", "typed-a, typed-b")
+        await_decision(False, "User:bulk", "typed-b", "consume")
+        teams.admin.fails("acl", "deny", "shop,bulk", "read", "--topics", "typed-c", saying="one principal")
+        rule = {"resource": "topic", "name": "typed-c", "principal": "user:bulk", "operation": "read", "deny": True}
+        status, body = teams.http("admin", "cairn.v1.Admin/ChangeAcls", {"add": [rule]})
+        self.assertEqual((status, "would match no client" in body), (400, True), body)
+        quota = {"entity": {"user": "User:bulk"}, "limits": {"connections": 1}}
+        status, body = teams.http("admin", "cairn.v1.Admin/SetQuota", quota)
+        self.assertEqual((status, "would match no client" in body), (400, True), body)
+        self.assertNotIn("typed-c", teams.manage("acl", "list"))
+
     def test_the_output_of_kafka_acls_is_applied_unchanged(self):
         listed = ("Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=moved-, patternType=PREFIXED)`: \r\n"
                   " \t(principal=User:mover, host=*, operation=READ, permissionType=ALLOW)\r\n")

@@ -97,12 +97,13 @@ absl::StatusOr<PolicyAnswer> Decide(const AclFlags& flags) {
   Admin admin(std::move(client));
   CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, FindAcls(admin));
   if (acls.in_use) {
-    return AskAcls(
-        acls,
-        {.subject = flags.subject,
-         .address = env::FormatHostPort(flags.host, 1),
-         .principals = std::make_shared<const std::vector<std::string>>(flags.principals)},
-        flags.object, action);
+    std::vector<security::Principal> others;
+    others.reserve(flags.principals.size());
+    for (const std::string& typed : flags.principals)
+      others.push_back(security::Principal::Parse(typed));
+    security::Caller caller = CallerNamed(security::Principal::Parse(flags.subject), others);
+    caller.address = env::FormatHostPort(flags.host, 1);
+    return AskAcls(acls, caller, flags.object, action);
   }
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, FindTexts(admin));
   return AskPolicy(texts, flags.subject, flags.object, action);
@@ -188,7 +189,10 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
       "policy. Exits with status 3 if the action is denied");
   auto flags = std::make_shared<AclFlags>();
   const auto names = security::ActionNames();
-  check->add_option("SUBJECT", flags->subject, "User name, or common name of a client certificate")
+  check
+      ->add_option(
+          "SUBJECT", flags->subject,
+          "User name, or common name of a client certificate. With ACL rules, any principal")
       ->required();
   check->add_option("OBJECT", flags->object, "Topic name, group:NAME, or * for the cluster")
       ->required();

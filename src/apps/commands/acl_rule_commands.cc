@@ -13,6 +13,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "security/caller.h"
 
 namespace cairn::apps {
 namespace {
@@ -68,17 +69,26 @@ absl::Status AddRules(Admin& admin, const AclRuleFlags& flags) {
 }
 
 // A mistyped rule must not look like a revoked permission, so each rule has to exist.
-absl::Status RemoveRules(Admin& admin, const AclRuleFlags& flags) {
-  AclWords words = flags.words;
-  words.deny = flags.permission == "deny";
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> rules, RulesOf(words));
-  CAIRN_ASSIGN_OR_RETURN(const AclsInfo info, admin.ListAcls());
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> stored, FromApi(info.acls));
+absl::StatusOr<std::vector<AclRule>> FindRules(const AclWords& words,
+                                               const std::vector<AclRule>& stored) {
+  CAIRN_ASSIGN_OR_RETURN(std::vector<AclRule> rules, RulesOf(words));
   for (const AclRule& rule : rules) {
     if (std::ranges::find(stored, rule) != stored.end()) continue;
     return absl::NotFoundError(base::StrCat("there is no rule \"", Describe(rule),
                                             "\", so nothing was removed; see `cairn acl list`"));
   }
+  return rules;
+}
+
+absl::Status RemoveRules(Admin& admin, const AclRuleFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo info, admin.ListAcls());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> stored, FromApi(info.acls));
+  AclWords words = flags.words;
+  words.deny = flags.permission == "deny";
+  // Earlier releases and other clients store the words literally.
+  words.literal = true;
+  words.literal = FindRules(words, stored).ok();
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> rules, FindRules(words, stored));
   CAIRN_ASSIGN_OR_RETURN(const bool in_use, admin.ChangeAcls({}, AllToApi(rules)));
   PrintAclRules(rules, "removed: ", in_use, flags.client.output);
   return absl::OkStatus();
@@ -87,10 +97,12 @@ absl::Status RemoveRules(Admin& admin, const AclRuleFlags& flags) {
 absl::Status ListRules(Admin& admin, const AclRuleFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const AclsInfo info, admin.ListAcls());
   CAIRN_ASSIGN_OR_RETURN(std::vector<AclRule> rules, FromApi(info.acls));
-  const std::string principal = security::PrincipalOf(flags.words.principal);
+  const std::vector<std::string> principals =
+      AllPrincipalsOf(security::CallerNamed(security::Principal::Parse(flags.words.principal),
+                                            {security::Principal::Literal(flags.words.principal)}));
   std::erase_if(rules, [&](const AclRule& rule) {
-    return (!flags.words.principal.empty() && rule.principal != principal &&
-            rule.principal != "User:*") ||
+    return (!flags.words.principal.empty() &&
+            std::ranges::count(principals, rule.principal) == 0) ||
            (!flags.topic.empty() &&
             (rule.resource != security::AclResource::kTopic || !rule.Covers(flags.topic)));
   });
@@ -101,7 +113,8 @@ absl::Status ListRules(Admin& admin, const AclRuleFlags& flags) {
 void AddRuleWords(CLI::App& command, AclWords& words) {
   command
       .add_option("PRINCIPAL", words.principal,
-                  "A user name, * for all users, or Group:NAME for a group of a token")
+                  "A user name, a certificate's full name, * for all users, or Group:NAME for a "
+                  "group of a token")
       ->required();
   command
       .add_option("OPERATIONS", words.operations,
@@ -111,8 +124,9 @@ void AddRuleWords(CLI::App& command, AclWords& words) {
   const auto add_names = [&command](const char* flag, std::vector<std::string>& names,
                                     const char* what) {
     command
-        .add_option(flag, names,
-                    base::StrCat(what, ", or a prefix that ends with *. May be repeated"))
+        .add_option(
+            flag, names,
+            base::StrCat(what, ", or a prefix that ends with *. Comma-separated, or repeated"))
         ->type_name("NAME")
         ->allow_extra_args(false);
   };

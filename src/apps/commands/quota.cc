@@ -3,7 +3,9 @@
 #include "cluster/plan/quota.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
+#include <cstdint>
 #include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -19,6 +21,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "security/principal.h"
 
 namespace cairn::apps {
 namespace {
@@ -45,11 +48,20 @@ struct QuotaFlags {
   ClientFlags client;
 };
 
+enum class UserName : uint8_t { kParsed, kLiteral };
+
 bool CountsBytes(std::string_view key) { return key.find("byte") != std::string_view::npos; }
 
-absl::StatusOr<QuotaEntity> EntityOf(QuotaEntity typed) {
+absl::StatusOr<QuotaEntity> EntityOf(QuotaEntity typed, UserName user = UserName::kParsed) {
   if (!typed.user && !typed.client_id && !typed.topics && !typed.groups) {
     return absl::InvalidArgumentError("specify --user, --client-id, --topics or --groups");
+  }
+  if (typed.user && user == UserName::kParsed) {
+    const auto principal = security::Principal::Parse(*typed.user);
+    if (principal.type() != security::Principal::Type::kUser) {
+      return absl::InvalidArgumentError("quotas apply to users, not to the groups of tokens");
+    }
+    typed.user = principal.name();
   }
   for (std::optional<std::string>* const name : {&typed.user, &typed.client_id}) {
     if (*name == "") return absl::InvalidArgumentError("the name is empty; '*' sets the default");
@@ -81,8 +93,14 @@ std::string TextOf(const QuotaEntity& entity) {
 }
 
 absl::Status RemoveQuotas(Admin& admin, const QuotaFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const QuotaEntity entity, EntityOf(flags.entity));
   CAIRN_ASSIGN_OR_RETURN(const std::vector<QuotaInfo> quotas, admin.ListQuotas());
+  // Earlier releases stored the user as it was typed.
+  const bool literal =
+      flags.entity.user && std::ranges::any_of(quotas, [&](const QuotaInfo& quota) {
+        return quota.entity.user == flags.entity.user;
+      });
+  CAIRN_ASSIGN_OR_RETURN(const QuotaEntity entity,
+                         EntityOf(flags.entity, literal ? UserName::kLiteral : UserName::kParsed));
   const bool all = flags.removed == decltype(flags.removed){};
   std::map<std::string, std::optional<double>> limits;
   for (const QuotaInfo& quota : quotas) {
@@ -134,7 +152,9 @@ absl::Status ListQuotas(Admin& admin, const QuotaFlags& flags) {
 }
 
 void AddEntityFlags(CLI::App& command, QuotaEntity& entity) {
-  command.add_option("--user", entity.user, "The user; * sets the default for each user")
+  command
+      .add_option("--user", entity.user,
+                  "The user, or a certificate's full name; * sets the default for each user")
       ->type_name("NAME");
   command
       .add_option("--client-id", entity.client_id,

@@ -32,6 +32,15 @@ Tenants::Tenants(NodeCore& core, Commands& commands) : core_(core), commands_(co
 }
 
 void Tenants::ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done) {
+  const auto view = core_.metadata();
+  for (const security::AclRule& rule : change.add) {
+    absl::Status checked = CheckNewRule(rule, view->metadata.users);
+    if (!checked.ok()) return done(std::move(checked));
+  }
+  CommitAcls(std::move(change), std::move(done));
+}
+
+void Tenants::CommitAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done) {
   // Between two commands, nobody may have more permissions than before or after the change. So
   // denials are added first and removed last.
   const auto allows = [](const security::AclRule& rule) { return !rule.deny; };
@@ -50,7 +59,7 @@ void Tenants::ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(abs
   commands_.Run(std::move(step), [this, rest = std::move(change), then = std::move(done)](
                                      const absl::StatusOr<CommandResult>& result) mutable {
     if (!result.ok() || (rest.add.empty() && rest.remove.empty())) return then(result.status());
-    ChangeAcls(std::move(rest), std::move(then));
+    CommitAcls(std::move(rest), std::move(then));
   });
 }
 

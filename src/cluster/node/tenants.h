@@ -27,7 +27,7 @@ class Tenants {
   QuotaCounters& counters() { return core_.quota_counters; }
 
   // Runs a change of any size, as several commands. After an error, the earlier ones stay in
-  // effect. `done` as of Commands::Run.
+  // effect. `done` as of Commands::Run. Errors: also those of CheckNewRule, before any change.
   void ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done);
 
   // The usage of all quotas on prefixes, including those on partitions.
@@ -47,6 +47,7 @@ class Tenants {
   std::string Trouble() const;
 
  private:
+  void CommitAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done);
   void MeasureUsage();
 
   NodeCore& core_;

@@ -31,6 +31,16 @@ std::string Describe(const QuotaEntity& entity) {
   return base::JoinItems(parts, " with ");
 }
 
+absl::Status CheckNewQuota(const QuotaEntity& entity, const security::UserTable& users) {
+  if (!entity.user || entity.user->empty()) return absl::OkStatus();
+  if (security::Principal::FromText(*entity.user)) {
+    return absl::InvalidArgumentError(
+        base::StrCat("the quota for \"", base::Printable(*entity.user),
+                     "\" would match no client: quotas apply to users, named without a type"));
+  }
+  return CheckNewPrincipal(security::Principal::User(*entity.user).text(), users);
+}
+
 std::optional<double> FindLimit(const QuotaTable& table, const QuotaEntity& entity, QuotaKey key) {
   const auto limits = table.find(entity);
   if (limits == table.end()) return std::nullopt;

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/shared_map.h"
+#include "security/principal.h"
 
 namespace cairn::cluster {
 
@@ -59,6 +60,10 @@ struct QuotaEntity {
 };
 // "user bulk", "topics bulk-*".
 std::string Describe(const QuotaEntity& entity);
+
+// Checks that a client can be the entity's user. Call it before a limit is proposed, and not when a
+// command is applied. Errors: as security::CheckNewPrincipal.
+absl::Status CheckNewQuota(const QuotaEntity& entity, const security::UserTable& users);
 
 using QuotaLimits = std::map<QuotaKey, double>;
 using QuotaTable = base::SharedMap<QuotaEntity, QuotaLimits>;

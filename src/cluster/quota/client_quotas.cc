@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <utility>
-
-#include "security/principals.h"
+#include <vector>
 
 namespace cairn::cluster {
 namespace {
@@ -13,6 +12,21 @@ constexpr double kNsPerSecond = 1e9;
 // Each request counts as 0.1 ms of a thread's time.
 constexpr double kRequestsPerPercent = 100;
 constexpr double kMutationBurstSeconds = 10;
+
+// The user names of a client, from the most specific one.
+std::vector<std::string> QuotaUsersOf(std::string_view user, const security::Principals& others) {
+  std::vector<std::string> names;
+  if (others != nullptr) {
+    for (const std::string& text : *others) {
+      const auto other = security::Principal::FromText(text);
+      if (other && other->type() == security::Principal::Type::kUser && other->name() != user) {
+        names.push_back(other->name());
+      }
+    }
+  }
+  names.emplace_back(user.empty() ? security::kAnonymous : user);
+  return names;
+}
 
 }  // namespace
 
@@ -37,9 +51,12 @@ void ClientQuotas::SetTable(const QuotaTable& table) {
 std::optional<ClientQuotas::Rate> ClientQuotas::RateOf(QuotaKey key,
                                                        const QuotaClient& client) const {
   using Names = std::array<std::optional<std::string>, 3>;
-  const std::string user(client.user.empty() ? security::kAnonymous : client.user);
+  const std::vector<std::string> users = QuotaUsersOf(client.user, client.principals);
   const std::string client_id(client.client_id.substr(0, kMaxQuotaNameBytes + 1));
-  for (const auto& by_user : Names{user, "", std::nullopt}) {
+  for (size_t i = 0; i < users.size() + 2; ++i) {
+    const std::string& user = users[std::min(i, users.size() - 1)];
+    std::optional<std::string> by_user;
+    if (i <= users.size()) by_user = i < users.size() ? user : "";
     for (const auto& by_id : Names{client_id, "", std::nullopt}) {
       const auto limit = FindLimit(table_, {.user = by_user, .client_id = by_id}, key);
       if (!limit) continue;
@@ -96,23 +113,33 @@ std::optional<double> ClientQuotas::BurstOf(QuotaKey key, const QuotaClient& cli
   return rate ? std::optional(rate->burst) : std::nullopt;
 }
 
-absl::StatusOr<std::shared_ptr<void>> ClientQuotas::Connect(const std::string& user) {
+// A connection counts under each name, because a quota may be set for any of them later.
+absl::StatusOr<std::shared_ptr<void>> ClientQuotas::Connect(
+    const std::string& user, const security::Principals& principals) {
+  const std::vector<std::string> names = QuotaUsersOf(user, principals);
+  std::string limited;
   std::optional<double> limit;
   {
     const base::MutexLock lock(mutex_);
-    limit = FindLimit(table_, {.user = user}, QuotaKey::kConnections);
+    for (size_t i = 0; !limit && i < names.size(); ++i) {
+      limited = names[i];
+      limit = FindLimit(table_, {.user = limited}, QuotaKey::kConnections);
+    }
     if (!limit) limit = FindLimit(table_, {.user = ""}, QuotaKey::kConnections);
   }
   const base::MutexLock lock(connections_->mutex);
-  size_t& count = connections_->by_user[user];
-  if (limit && static_cast<double>(count) >= *limit) {
+  const auto count = connections_->by_user.find(limited);
+  if (limit && count != connections_->by_user.end() &&
+      static_cast<double>(count->second) >= *limit) {
     counters_.AddRejection(QuotaKey::kConnections);
-    return QuotaExceeded({.user = user}, QuotaKey::kConnections, *limit);
+    return QuotaExceeded({.user = limited}, QuotaKey::kConnections, *limit);
   }
-  ++count;
-  return std::shared_ptr<void>(nullptr, [connections = connections_, user](void* /*unused*/) {
+  for (const std::string& name : names) ++connections_->by_user[name];
+  return std::shared_ptr<void>(nullptr, [connections = connections_, names](void* /*unused*/) {
     const base::MutexLock leaving(connections->mutex);
-    if (--connections->by_user[user] == 0) connections->by_user.erase(user);
+    for (const std::string& name : names) {
+      if (--connections->by_user[name] == 0) connections->by_user.erase(name);
+    }
   });
 }
 

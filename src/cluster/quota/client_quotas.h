@@ -19,6 +19,7 @@
 #include "cluster/plan/quota.h"
 #include "cluster/quota/quota_counters.h"
 #include "env/clock.h"
+#include "security/principal.h"
 
 namespace cairn::cluster {
 
@@ -30,6 +31,8 @@ inline constexpr size_t kMaxTokenBuckets = 100'000;
 struct QuotaClient {
   std::string_view user;  // "": the client has not authenticated
   std::string_view client_id = {};
+  // A quota for the full name of a certificate takes precedence over one for its common name.
+  security::Principals principals = nullptr;
 };
 
 class ClientQuotas {
@@ -51,7 +54,8 @@ class ClientQuotas {
 
   // Counts a connection of the user until the result is destroyed, which may be after this object.
   // Errors: QuotaExceeded.
-  absl::StatusOr<std::shared_ptr<void>> Connect(const std::string& user);
+  absl::StatusOr<std::shared_ptr<void>> Connect(const std::string& user,
+                                                const security::Principals& principals = nullptr);
   size_t ConnectionsOf(const std::string& user) const;
 
  private:

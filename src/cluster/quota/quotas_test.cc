@@ -60,6 +60,25 @@ TEST_F(QuotasTest, AUsersClientsShareABucketAndADefaultGivesEachUserItsOwn) {
   EXPECT_EQ(clients_.Charge(kRate, {"a", "two"}, 100), kOneSecondNs);
 }
 
+TEST_F(QuotasTest, TheFullNameOfACertificateTakesPrecedenceOverItsCommonName) {
+  const auto full = PrincipalsOf({security::Principal::User("CN=bulk,O=Example")});
+  double limit = 0;
+  for (const char* const user : {"", "bulk", "CN=bulk,O=Example"}) {
+    Set({.user = user}, kRate, ++limit);
+    EXPECT_EQ(clients_.BurstOf(kRate, {"bulk", "c", full}), limit) << user;
+  }
+  EXPECT_EQ(clients_.BurstOf(kRate, {"bulk"}), 2);
+  EXPECT_EQ(clients_.BurstOf(kRate, {"a", "c", PrincipalsOf({security::Principal::Group("bulk")})}),
+            1);
+
+  auto first = clients_.Connect("bulk", full).value();
+  Set({.user = "CN=bulk,O=Example"}, QuotaKey::kConnections, 1);
+  EXPECT_TRUE(absl::IsResourceExhausted(clients_.Connect("bulk", full).status()));
+  EXPECT_TRUE(clients_.Connect("bulk").ok());
+  first.reset();
+  EXPECT_EQ(clients_.ConnectionsOf("CN=bulk,O=Example"), 0u);
+}
+
 TEST_F(QuotasTest, NewClientIdsDoNotEscapeAFullTableOfBuckets) {
   Set({.client_id = ""}, kRate, 1);
   for (size_t i = 0; i <= kMaxTokenBuckets; ++i) clients_.Charge(kRate, {"a", base::StrCat(i)}, 2);

@@ -42,7 +42,7 @@ kafka::AclRule ToWire(const AclRule& rule) {
           .permission = rule.deny ? kAclDeny : kAclAllow};
 }
 
-absl::StatusOr<AclRule> FromWire(const kafka::AclRule& wire) {
+absl::StatusOr<AclRule> FromWire(const kafka::AclRule& wire, const security::UserTable& users) {
   if ((wire.pattern != kAclLiteral && wire.pattern != kAclPrefixed) ||
       (wire.permission != kAclDeny && wire.permission != kAclAllow)) {
     return absl::InvalidArgumentError("an ACL is LITERAL or PREFIXED, and ALLOW or DENY");
@@ -54,7 +54,7 @@ absl::StatusOr<AclRule> FromWire(const kafka::AclRule& wire) {
                .host = std::string(wire.host),
                .operation = security::AclOperation{wire.operation},
                .deny = wire.permission == kAclDeny};
-  CAIRN_RETURN_IF_ERROR(Validate(rule));
+  CAIRN_RETURN_IF_ERROR(CheckNewRule(rule, users));
   return rule;
 }
 
@@ -154,7 +154,7 @@ void Handle(const Services& services, const CallPtr& call,
   reply->response.results.resize(request.creations.size());
   cluster::ChangeAcls change;
   for (size_t i = 0; i < request.creations.size(); ++i) {
-    auto rule = FromWire(request.creations[i]);
+    auto rule = FromWire(request.creations[i], services.node.metadata()->metadata.users);
     auto refusal = RefuseAclCall(services, *call, "CreateAcls", rule.ok() ? Describe(*rule) : "");
     if (!refusal && !rule.ok()) refusal = RefusalOfChange(rule.status());
     if (refusal) {

@@ -69,7 +69,8 @@ DescribeClientQuotasResponse::Entry QuotaEntryOf(const cluster::QuotaEntity& ent
   return entry;
 }
 
-absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest::Entry& entry) {
+absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest::Entry& entry,
+                                                  const security::UserTable& users) {
   cluster::SetQuota command;
   for (const auto& [type, name] : entry.entity) {
     auto& part = type == kUserEntity ? command.entity.user : command.entity.client_id;
@@ -87,7 +88,9 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest
           "controller_mutation_rate, each at most once; `cairn quota set` has further quotas");
     }
     std::optional<double>& limit = command.limits[*key];
-    if (!operation.remove) limit = std::bit_cast<double>(operation.value);
+    if (operation.remove) continue;
+    CAIRN_RETURN_IF_ERROR(CheckNewQuota(command.entity, users));
+    limit = std::bit_cast<double>(operation.value);
   }
   CAIRN_RETURN_IF_ERROR(Validate(command));
   return command;
@@ -125,9 +128,10 @@ void Handle(const Services& services, const CallPtr& call,
   for (size_t i = 0; i < request.entries.size(); ++i) {
     AlterClientQuotasResponse::Entry& row = reply->response.entries[i];
     row.entity = request.entries[i].entity;
-    auto command = i < cluster::kMaxQuotas
-                       ? ReadQuotaChange(request.entries[i])
-                       : absl::InvalidArgumentError("too many quotas in one request");
+    auto command =
+        i < cluster::kMaxQuotas
+            ? ReadQuotaChange(request.entries[i], services.node.metadata()->metadata.users)
+            : absl::InvalidArgumentError("too many quotas in one request");
     if (!call->client().CheckCluster("SetQuota", command.ok() ? Describe(command->entity) : "")) {
       row.error = Code(ErrorCode::kClusterNotPermitted);
     } else if (!command.ok()) {

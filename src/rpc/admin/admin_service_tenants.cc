@@ -46,7 +46,8 @@ absl::StatusOr<cluster::ChangeAcls> ReadAclChange(const v1::ChangeAclsRequest& r
   return change;
 }
 
-absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& request) {
+absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& request,
+                                                  const security::UserTable& users) {
   cluster::SetQuota command{.entity = api::ReadQuotaEntity<cluster::QuotaEntity>(request.entity())};
   for (const std::string& name : request.remove()) {
     CAIRN_ASSIGN_OR_RETURN(const cluster::QuotaKey key, cluster::ParseQuotaKey(name));
@@ -57,6 +58,7 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& req
     command.limits[key] = limit.second;
   }
   CAIRN_RETURN_IF_ERROR(Validate(command));
+  if (!request.limits().empty()) CAIRN_RETURN_IF_ERROR(CheckNewQuota(command.entity, users));
   return command;
 }
 
@@ -130,7 +132,7 @@ void AdminService::ListQuotas(UnaryCall* call, const v1::ListQuotasRequest* /*re
 
 void AdminService::SetQuota(UnaryCall* call, const v1::SetQuotaRequest* request,
                             v1::SetQuotaResponse* /*response*/) {
-  auto command = ReadQuotaChange(*request);
+  auto command = ReadQuotaChange(*request, context_.node.metadata()->metadata.users);
   if (!call->May(security::Action::kCluster, command.ok() ? Describe(command->entity) : "")) return;
   if (!command.ok()) return call->End(command.status());
   context_.node.commands().Run(

@@ -1,5 +1,6 @@
 #include "security/acl/acl_rule.h"
 
+#include <algorithm>
 #include <array>
 #include <span>
 
@@ -106,6 +107,22 @@ absl::Status Validate(const AclRule& rule) {
   return absl::InvalidArgumentError(
       "the host must be *, an IP address or a range such as 10.2.0.0/16; host names are not "
       "supported");
+}
+
+absl::Status CheckNewRule(const AclRule& rule, const UserTable& users) {
+  CAIRN_RETURN_IF_ERROR(Validate(rule));
+  CAIRN_RETURN_IF_ERROR(CheckNewPrincipal(rule.principal, users));
+  const bool every_name = !rule.prefixed && rule.name == "*";
+  if (rule.resource != AclResource::kTopic || every_name) return absl::OkStatus();
+  const auto wrong = std::ranges::find_if_not(rule.name, [](char letter) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(letter)) || letter == '.' ||
+           letter == '_' || letter == '-';
+  });
+  if (wrong == rule.name.end()) return absl::OkStatus();
+  return absl::InvalidArgumentError(base::StrCat(
+      "the name \"", rule.name, "\" would match no topic: ",
+      *wrong == '*' ? "* matches all topics only as the whole literal name; use a prefixed rule"
+                    : "topic names have only letters, digits, '.', '_' and '-'"));
 }
 
 std::string Describe(const AclRule& rule) {

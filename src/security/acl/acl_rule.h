@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "security/principal.h"
 
 namespace cairn::security {
 
@@ -72,8 +73,13 @@ struct AclRule {
   }
 };
 
-// Errors: INVALID_ARGUMENT naming the field.
+// Checks what every stored rule must meet. Errors: INVALID_ARGUMENT naming the field.
 absl::Status Validate(const AclRule& rule);
+
+// Also checks that the rule can match a request. Call it before a rule is proposed, and not when a
+// command is applied: earlier releases have stored such rules. `users` as in CheckNewPrincipal.
+// Errors: INVALID_ARGUMENT with the cause.
+absl::Status CheckNewRule(const AclRule& rule, const UserTable& users);
 
 // "allow User:shop read on topic shop-* from 10.2.0.0/16".
 std::string Describe(const AclRule& rule);

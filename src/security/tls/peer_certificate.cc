@@ -32,18 +32,6 @@ std::string SerialOf(X509* certificate) {
   return serial;
 }
 
-std::string DistinguishedNameOf(X509* certificate) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
-  constexpr unsigned long kWithUtf8 = XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB;
-  if (text == nullptr ||
-      X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0, kWithUtf8) <= 0) {
-    return "";
-  }
-  char* bytes = nullptr;
-  const long size = BIO_get_mem_data(text.get(), &bytes);
-  return {bytes, static_cast<size_t>(size)};
-}
-
 }  // namespace
 
 PeerCertificate DescribeCertificate(X509* certificate) {
@@ -56,7 +44,7 @@ PeerCertificate DescribeCertificate(X509* certificate) {
   result.may_be_client = (usage & (XKU_SSL_CLIENT | XKU_ANYEKU)) != 0;
   result.not_after_s = SecondsOf(X509_get0_notAfter(certificate));
   result.serial = SerialOf(certificate);
-  result.distinguished_name = DistinguishedNameOf(certificate);
+  result.distinguished_name = DistinguishedName::Of(X509_get_subject_name(certificate));
   return result;
 }
 

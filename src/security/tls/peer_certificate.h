@@ -5,7 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "security/principals.h"
+#include "security/principal.h"
+#include "security/tls/distinguished_name.h"
 
 typedef struct x509_st X509;
 
@@ -19,14 +20,12 @@ struct PeerCertificate {
   bool has_usage = false;
   bool may_be_server = true;
   bool may_be_client = true;
-  int64_t not_after_s = 0;              // since 1970
-  std::string serial;                   // hexadecimal
-  std::string distinguished_name = {};  // RFC 2253: "CN=shop,O=Example"
+  int64_t not_after_s = 0;  // since 1970
+  std::string serial;       // hexadecimal
+  DistinguishedName distinguished_name = {};
 
-  // The name by which Kafka's ACLs know the certificate.
-  Principals principals() const {
-    return std::make_shared<const std::vector<std::string>>(1, "User:" + distinguished_name);
-  }
+  // The full name, by which ACL rules and quotas also know the certificate.
+  Principals principals() const { return PrincipalsOf(distinguished_name); }
 
   friend bool operator==(const PeerCertificate&, const PeerCertificate&) = default;
 };

@@ -20,6 +20,7 @@ absl::StatusOr<TlsIdentityTexts> ReadTlsIdentity(env::FileSystem& fs,
 absl::StatusOr<std::shared_ptr<const TlsIdentity>> TlsIdentity::Make(const TlsIdentityFiles& files,
                                                                      TlsIdentityTexts texts) {
   const auto identity = std::make_shared<TlsIdentity>();
+  identity->acl_rules = files.acl_rules;
   if (!files.server.certificate.empty()) {
     CAIRN_ASSIGN_OR_RETURN(
         identity->clients,

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -23,6 +24,7 @@ struct TlsIdentityFiles {
   NodeRule nodes;
   bool http_without_certificate = false;  // clients of HTTP need none; who shows one has a name
   bool passwords = false;                 // no client needs one: it may show a password instead
+  bool acl_rules = false;  // a certificate without a common name is known by its full name
 
   bool any() const { return !server.certificate.empty() || !peer.certificate.empty(); }
 };
@@ -51,7 +53,14 @@ struct TlsIdentity {
   // Of `peer`.
   std::shared_ptr<const TlsContext> accept_peer;
   std::shared_ptr<const TlsContext> dial_peer;
+  bool acl_rules = false;  // as in TlsIdentityFiles
 
+  // The user name of a client with this certificate; "" if it has none. Casbin policies know only
+  // common names, and a wildcard in one must not admit other certificates.
+  const std::string& SubjectOf(const PeerCertificate& client) const {
+    return client.common_name.empty() && acl_rules ? client.distinguished_name.text
+                                                   : client.common_name;
+  }
   // Whether clients have to show who they are.
   bool demands_clients() const { return !texts.authorities.empty(); }
   // Whether a connection that was let in by `credential` would be let in now, by authorities and

@@ -18,7 +18,7 @@
 #include "base/mutex.h"
 #include "env/random.h"
 #include "security/open_connections.h"
-#include "security/principals.h"
+#include "security/principal.h"
 #include "security/users/user.h"
 
 namespace cairn::security {
