@@ -43,22 +43,6 @@ inline constexpr int32_t kComesBack = -2;  // a static member that leaves for a 
 inline constexpr std::string_view kUniform = "uniform";
 inline constexpr std::string_view kByRange = "range";
 
-struct KnownTopic {
-  base::Uuid id;
-  int32_t partitions = 0;
-
-  friend bool operator==(const KnownTopic&, const KnownTopic&) = default;
-};
-
-// The existing topics.
-class TopicCatalog {
- public:
-  virtual ~TopicCatalog() = default;
-  virtual std::optional<KnownTopic> Find(std::string_view name) const = 0;
-  // Changes whenever a topic may have changed.
-  virtual int64_t version() const = 0;
-};
-
 std::vector<ConsumerRecord::Topic> ByTopic(const Places& places);
 
 class ConsumerGroup;
@@ -95,7 +79,7 @@ struct ConsumerAnswer {
 };
 using ConsumerDone = absl::AnyInvocable<void(const ConsumerAnswer& answer)>;
 
-class ConsumerGroup {
+class ConsumerGroup final : public AnyGroup {
  public:
   struct Member {
     ConsumerRecord stored;  // without the partitions
@@ -124,15 +108,16 @@ class ConsumerGroup {
   // `done` is called once, at once or later.
   void Beat(ConsumerBeat beat, int64_t now_ns, ConsumerDone done);
   // Removes a member at an operator's request, by its id or by its instance alone.
-  ErrorCode Leave(const MemberRef& who, int64_t now_ns);
+  ErrorCode Leave(const MemberRef& who, int64_t now_ns) override;
   // Checks whether the member may store and read offsets.
   ErrorCode MayCommit(const MemberRef& who) const;
+  ErrorCode MayCommit(const MemberRef& who, int64_t /*now_ns*/) override { return MayCommit(who); }
 
   // ---- members of the classic protocol ----
   // `new_id` becomes the id of a member that has none.
   void Join(JoinRequest request, const std::string& new_id, int64_t now_ns, JoinDone done);
-  void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done);
-  ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns);
+  void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done) override;
+  ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns) override;
 
   // Converts the members of a classic group for the second constructor. Returns nullopt if they are
   // not plain consumers, whose assignments the coordinator could compute.
@@ -142,26 +127,23 @@ class ConsumerGroup {
   void MarkAllChanged();
   // Returns the equivalent classic group if only classic members are left and all have their
   // target.
-  std::optional<GroupRecord> Downgrade() const;
+  std::optional<GroupRecord> Downgrade() const override;
 
-  // Drops members that are silent or late. Call it at next_look_ns().
-  void Look(int64_t now_ns);
-  int64_t next_look_ns() const { return next_look_ns_; }
-  // Answers all waiting requests with `error`.
-  void Dismiss(ErrorCode error);
+  void Look(int64_t now_ns) override;
+  int64_t next_look_ns() const override { return next_look_ns_; }
+  void Dismiss(ErrorCode error) override;
 
-  const std::string& id() const { return id_; }
+  GroupKind kind() const override { return GroupKind::kConsumer; }
+  const std::string& id() const override { return id_; }
   int32_t epoch() const { return epoch_; }
-  // Kafka's name of the state.
-  std::string_view state_name() const;
-  bool has_members() const { return !members_.empty(); }
-  bool is_unused() const { return members_.empty() && epoch_ == 0; }
+  std::string_view state_name() const override;
+  bool has_members() const override { return !members_.empty(); }
+  bool is_unused() const override { return members_.empty() && epoch_ == 0; }
   const std::string& assignor() const { return assignor_; }
   const std::map<std::string, Member>& members() const { return members_; }
   // The names of the subscribed topics.
   std::map<base::Uuid, std::string> TopicNames() const;
-  // The group as a record of the classic protocol.
-  GroupRecord Record(int64_t now_ms) const;
+  GroupRecord Record(int64_t now_ms) const override;
 
  private:
   ErrorCode Admit(const ConsumerBeat& beat, Member*& member);

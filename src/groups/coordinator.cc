@@ -67,7 +67,7 @@ void Coordinator::End(ErrorCode error) {
   scope_.Stop();
   for (const auto& [id, live] : live_) {
     dependencies_.executor.Cancel(live->timer);
-    std::visit([&](auto& group) { group.Dismiss(error); }, live->group);
+    live->group->Dismiss(error);
   }
   log_.End();
   for (Task& task : std::exchange(waiting_, {})) task(nullptr, error);
@@ -81,9 +81,7 @@ ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who)
     const bool as_member = who.generation >= 0 || !who.member.empty();
     return as_member ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
   }
-  auto* const classic = As<Group>(live);
-  return classic != nullptr ? classic->MayCommit(who, now_ns())
-                            : As<ConsumerGroup>(live)->MayCommit(who);
+  return live->group->MayCommit(who, now_ns());
 }
 
 bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const {
@@ -152,13 +150,9 @@ void Coordinator::ReadOffsets(const std::string& group, Read read) {
 
 Coordinator::Description Coordinator::Describe(const std::string& group) const {
   if (const auto live = FindLive(group); live != nullptr) {
-    return std::visit(
-        [&](const auto& one) {
-          return Description{.state = std::string(one.state_name()),
-                             .coordinator_assigns = As<ConsumerGroup>(live) != nullptr,
-                             .group = one.Record(dependencies_.clock.WallMs())};
-        },
-        live->group);
+    return {.state = std::string(live->group->state_name()),
+            .coordinator_assigns = live->group->kind() == GroupKind::kConsumer,
+            .group = live->group->Record(dependencies_.clock.WallMs())};
   }
   Description description{.group = {.id = group}};
   if (table_.Find(group) != nullptr) description.state = ToString(GroupState::kEmpty);
@@ -166,7 +160,7 @@ Coordinator::Description Coordinator::Describe(const std::string& group) const {
 }
 
 const ConsumerGroup* Coordinator::FindConsumers(const std::string& group) const {
-  const auto* consumers = As<ConsumerGroup>(FindLive(group));
+  const auto* consumers = ConsumersOf(FindLive(group));
   return consumers != nullptr && consumers->has_members() ? consumers : nullptr;
 }
 
@@ -184,7 +178,8 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
   const std::shared_ptr<Live> live = FindLive(group);
   const bool whole = offsets.empty();
   if (live == nullptr && table_.Find(group) == nullptr) return done(ErrorCode::kUnknownGroup);
-  if (whole && live != nullptr && live->has_members()) return done(ErrorCode::kNonEmptyGroup);
+  if (whole && live != nullptr && live->group->has_members())
+    return done(ErrorCode::kNonEmptyGroup);
   if (const auto* entry = table_.Find(group); whole && entry && entry->pending_bytes() > 0) {
     return done(ErrorCode::kNonEmptyGroup);
   }
@@ -202,7 +197,7 @@ void Coordinator::Expire() {
   std::vector<std::string> gone;
   for (const auto& [id, entry] : table_.entries()) {
     const auto live = FindLive(id);
-    if (live != nullptr && live->has_members()) continue;
+    if (live != nullptr && live->group->has_members()) continue;
     int64_t used_ms = entry.committed_ms;
     if (const auto stored = Decode(entry.stored); stored.ok()) {
       used_ms = std::max(used_ms, std::get<GroupRecord>(*stored).stored_ms);

@@ -14,7 +14,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "broker/partition.h"
@@ -26,7 +25,6 @@
 #include "groups/consumer_group.h"
 #include "groups/group.h"
 #include "groups/group_table.h"
-#include "groups/shared_topics.h"
 
 namespace cairn::groups {
 
@@ -112,16 +110,7 @@ class Coordinator final : public GroupStore,
  private:
   enum class State : uint8_t { kLoading, kReady, kEnded };
   struct Live {
-    template <typename Kind, typename... Arguments>
-    explicit Live(std::in_place_type_t<Kind> kind, Arguments&&... arguments)
-        : group(kind, std::forward<Arguments>(arguments)...) {}
-
-    bool has_members() const {
-      return std::visit([](const auto& one) { return one.has_members(); }, group);
-    }
-
-    std::variant<Group, ConsumerGroup> group;
-    SharedTopics topics;  // of members that assign among themselves
+    std::unique_ptr<AnyGroup> group;
     env::Executor::TimerId timer = 0;
     int64_t timer_ns = kNever;
   };
@@ -130,25 +119,23 @@ class Coordinator final : public GroupStore,
   void OnLost(const absl::Status& why);
 
   void OpenStored(const std::string& group, const GroupTable::Entry& entry);
-  // Returns the group as `Kind`, and creates it if needed. An empty group takes the kind of its
+  // Returns the group of this kind, and creates it if needed. An empty group takes the kind of its
   // next member. Returns null and an error for a group of the other kind, or when there are too
   // many groups.
-  template <typename Kind>
-  std::shared_ptr<Live> Open(const std::string& group, ErrorCode& error);
+  std::shared_ptr<Live> Open(const std::string& group, GroupKind kind, ErrorCode& error);
+  // Replaces any group with the same id.
+  std::shared_ptr<Live> Install(std::unique_ptr<AnyGroup> group);
   // Convert a group that has members. Upgrade returns an error if that is not possible. Downgrade
   // does nothing before the group is ready for it.
-  ErrorCode Upgrade(const std::shared_ptr<Live>& classic);
-  void Downgrade(const std::shared_ptr<Live>& consumers);
+  ErrorCode Upgrade(AnyGroup& classic);
+  void Downgrade(const AnyGroup& mixed);
   // True if a member may join a KIP-848 group.
   bool HasRoomForConsumer(const std::string& group) const;
   std::string NewMemberId();
   std::shared_ptr<Live> FindLive(const std::string& group) const;
-  template <typename Kind>
-  static Kind* As(const std::shared_ptr<Live>& live) {
-    return live == nullptr ? nullptr : std::get_if<Kind>(&live->group);
-  }
+  // For the requests of KIP-848 groups. Null for no group, or one of another kind.
+  static ConsumerGroup* ConsumersOf(const std::shared_ptr<Live>& live);
   void Schedule(const std::shared_ptr<Live>& live);
-  void LookAtTopics(const std::shared_ptr<Live>& live);
   ErrorCode MayCommit(const std::string& group, const MemberRef& who);
   // True if the group has room for these offsets, in a record of this size.
   bool HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const;

@@ -1,4 +1,5 @@
 // What members of groups ask of the coordinator, and what becomes of the silent.
+#include <memory>
 #include <utility>
 
 #include "base/strings.h"
@@ -21,48 +22,49 @@ void Coordinator::OpenStored(const std::string& group, const GroupTable::Entry& 
   // They could be read when they were applied.
   GroupRecord stored{.id = group};
   if (!entry.stored.empty()) stored = std::get<GroupRecord>(*Decode(entry.stored));
-  std::shared_ptr<Live>& live = live_[group];
   if (entry.consumers.empty()) {
-    live = std::make_shared<Live>(std::in_place_type<Group>, stored, options_.group, *this,
-                                  dependencies_.random, now_ns());
-  } else {
-    std::vector<ConsumerRecord> members;
-    members.reserve(entry.consumers.size());
-    for (const auto& [id, consumer] : entry.consumers) {
-      members.push_back(std::get<ConsumerRecord>(*Decode(consumer)));
-    }
-    live = std::make_shared<Live>(std::in_place_type<ConsumerGroup>, group, stored.generation,
-                                  members, options_.group, dependencies_.topics, *this, now_ns());
+    Install(std::make_unique<Group>(stored, options_.group, *this, dependencies_.random, now_ns()));
+    return;
   }
-  Schedule(live);
+  std::vector<ConsumerRecord> members;
+  members.reserve(entry.consumers.size());
+  for (const auto& [id, consumer] : entry.consumers) {
+    members.push_back(std::get<ConsumerRecord>(*Decode(consumer)));
+  }
+  Install(std::make_unique<ConsumerGroup>(group, stored.generation, members, options_.group,
+                                          dependencies_.topics, *this, now_ns()));
 }
 
-template <typename Kind>
-std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, ErrorCode& error) {
+std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, GroupKind kind,
+                                                     ErrorCode& error) {
   std::shared_ptr<Live> known = FindLive(group);
-  if (As<Kind>(known) != nullptr) return known;
+  if (known != nullptr && known->group->kind() == kind) return known;
   error = ErrorCode::kInconsistentProtocol;
-  if (known != nullptr && known->has_members()) return nullptr;
+  if (known != nullptr && known->group->has_members()) return nullptr;
   error = ErrorCode::kGroupFull;
   if (known == nullptr && live_.size() >= table_.entries().size() + kMaxNewGroups) return nullptr;
   if (known == nullptr && !IsWithinQuota(group)) return nullptr;
   error = ErrorCode::kNone;
-  int32_t generation = 0;
-  if (known != nullptr) {
-    dependencies_.executor.Cancel(known->timer);
-    generation = std::visit([](const auto& one) { return one.Record(0).generation; }, known->group);
+  const int32_t generation = known == nullptr ? 0 : known->group->Record(0).generation;
+  if (kind == GroupKind::kClassic) {
+    return Install(std::make_unique<Group>(GroupRecord{.id = group, .generation = generation},
+                                           options_.group, *this, dependencies_.random, now_ns()));
   }
-  std::shared_ptr<Live>& live = live_[group];
-  if constexpr (std::is_same_v<Kind, Group>) {
-    live = std::make_shared<Live>(std::in_place_type<Group>,
-                                  GroupRecord{.id = group, .generation = generation},
-                                  options_.group, *this, dependencies_.random, now_ns());
-  } else {
-    live = std::make_shared<Live>(std::in_place_type<ConsumerGroup>, group, generation,
-                                  options_.group, dependencies_.topics, *this);
-  }
+  return Install(std::make_unique<ConsumerGroup>(group, generation, options_.group,
+                                                 dependencies_.topics, *this));
+}
+
+std::shared_ptr<Coordinator::Live> Coordinator::Install(std::unique_ptr<AnyGroup> group) {
+  std::shared_ptr<Live>& live = live_[group->id()];
+  if (live != nullptr) dependencies_.executor.Cancel(live->timer);
+  live = std::make_shared<Live>(Live{.group = std::move(group)});
   Schedule(live);
   return live;
+}
+
+ConsumerGroup* Coordinator::ConsumersOf(const std::shared_ptr<Live>& live) {
+  const bool is_one = live != nullptr && live->group->kind() == GroupKind::kConsumer;
+  return is_one ? static_cast<ConsumerGroup*>(live->group.get()) : nullptr;
 }
 
 std::shared_ptr<Coordinator::Live> Coordinator::FindLive(const std::string& group) const {
@@ -72,8 +74,7 @@ std::shared_ptr<Coordinator::Live> Coordinator::FindLive(const std::string& grou
 
 // A group's next look comes later with each sign of life: its timer finds that out when it ends.
 void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
-  const int64_t next_ns =
-      std::visit([](const auto& group) { return group.next_look_ns(); }, live->group);
+  const int64_t next_ns = live->group->next_look_ns();
   if (next_ns >= live->timer_ns) return;
   dependencies_.executor.Cancel(live->timer);
   live->timer_ns = next_ns;
@@ -81,16 +82,13 @@ void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
       dependencies_.executor.PostAfter(next_ns - now_ns(), [self = shared_from_this(), live] {
         live->timer_ns = kNever;
         if (self->ended()) return;
-        std::visit(
-            [&](auto& group) {
-              group.Look(self->now_ns());
-              self->Schedule(live);
-              // Its first member never came back.
-              if (group.is_unused() && self->table_.Find(group.id()) == nullptr) {
-                self->live_.erase(group.id());
-              }
-            },
-            live->group);
+        AnyGroup& group = *live->group;
+        group.Look(self->now_ns());
+        self->Schedule(live);
+        // Its first member never came back.
+        if (group.is_unused() && self->table_.Find(group.id()) == nullptr) {
+          self->live_.erase(group.id());
+        }
       });
 }
 
@@ -103,55 +101,43 @@ void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone d
   if (FindLive(group) == nullptr && !request.who.member.empty()) {
     return done({.error = ErrorCode::kUnknownMember, .member = request.who.member});
   }
-  if (const auto mixed = FindLive(group); As<ConsumerGroup>(mixed) != nullptr &&
-                                          mixed->has_members() &&
-                                          dependencies_.may_mix_protocols()) {
-    if (!As<ConsumerGroup>(mixed)->members().contains(request.who.member) &&
-        !HasRoomForConsumer(group)) {
+  const std::shared_ptr<Live> mixed = FindLive(group);
+  ConsumerGroup* const consumers = ConsumersOf(mixed);
+  if (consumers != nullptr && consumers->has_members() && dependencies_.may_mix_protocols()) {
+    if (!consumers->members().contains(request.who.member) && !HasRoomForConsumer(group)) {
       return done({.error = ErrorCode::kGroupFull, .member = request.who.member});
     }
     const std::string new_id =
         base::StrCat(request.who.instance.empty() ? request.client_id : request.who.instance, "-",
                      NewMemberId());
-    As<ConsumerGroup>(mixed)->Join(std::move(request), new_id, now_ns(), std::move(done));
+    consumers->Join(std::move(request), new_id, now_ns(), std::move(done));
     return Schedule(mixed);
   }
   ErrorCode error = ErrorCode::kNone;
-  const std::shared_ptr<Live> live = Open<Group>(group, error);
+  const std::shared_ptr<Live> live = Open(group, GroupKind::kClassic, error);
   if (live == nullptr) return done({.error = error, .member = request.who.member});
-  As<Group>(live)->Join(std::move(request), now_ns(), std::move(done));
+  static_cast<Group&>(*live->group).Join(std::move(request), now_ns(), std::move(done));
   Schedule(live);
 }
 
 void Coordinator::Sync(const std::string& group, const SyncRequest& request, SyncDone done) {
   const std::shared_ptr<Live> live = FindLive(group);
   if (live == nullptr) return done({.error = ErrorCode::kUnknownMember});
-  if (As<Group>(live) != nullptr) LookAtTopics(live);
-  std::visit([&](auto& one) { one.Sync(request, now_ns(), std::move(done)); }, live->group);
-  Schedule(live);
-}
-
-void Coordinator::LookAtTopics(const std::shared_ptr<Live>& live) {
-  Group& group = *As<Group>(live);
-  if (live->topics.generation() != group.generation()) {
-    live->topics.Note(group.Record(0), dependencies_.topics);
-  }
-  if (!live->topics.HaveChanged(dependencies_.topics)) return;
-  group.ShareAnew(now_ns());
+  live->group->WatchTopics(dependencies_.topics, now_ns());
+  live->group->Sync(request, now_ns(), std::move(done));
   Schedule(live);
 }
 
 void Coordinator::Sift(const std::string& group, std::vector<CommittedOffset>& offsets) const {
-  if (const auto live = FindLive(group); As<Group>(live) != nullptr) live->topics.Sift(offsets);
+  if (const auto live = FindLive(group); live != nullptr) live->group->RemoveStaleOffsets(offsets);
 }
 
 ErrorCode Coordinator::Heartbeat(const std::string& group, const MemberRef& who) {
-  if (const auto mixed = FindLive(group); As<ConsumerGroup>(mixed) != nullptr) Downgrade(mixed);
+  if (const auto mixed = FindLive(group); mixed != nullptr) Downgrade(*mixed->group);
   const std::shared_ptr<Live> live = FindLive(group);
   if (live == nullptr) return ErrorCode::kUnknownMember;
-  if (As<Group>(live) != nullptr) LookAtTopics(live);
-  const ErrorCode error =
-      std::visit([&](auto& one) { return one.Heartbeat(who, now_ns()); }, live->group);
+  live->group->WatchTopics(dependencies_.topics, now_ns());
+  const ErrorCode error = live->group->Heartbeat(who, now_ns());
   Schedule(live);
   return error;
 }
@@ -159,8 +145,7 @@ ErrorCode Coordinator::Heartbeat(const std::string& group, const MemberRef& who)
 ErrorCode Coordinator::Leave(const std::string& group, const MemberRef& who) {
   const std::shared_ptr<Live> live = FindLive(group);
   if (live == nullptr) return ErrorCode::kUnknownMember;
-  const ErrorCode error =
-      std::visit([&](auto& one) { return one.Leave(who, now_ns()); }, live->group);
+  const ErrorCode error = live->group->Leave(who, now_ns());
   Schedule(live);
   return error;
 }
@@ -195,12 +180,15 @@ void Coordinator::Beat(const std::string& group, ConsumerBeat beat, ConsumerDone
     if (log_.read_only()) return refuse(ErrorCode::kCoordinatorLoading);
     if (!HasRoomForConsumer(group)) return refuse(ErrorCode::kGroupFull);
     ErrorCode error = ErrorCode::kNone;
-    if (As<Group>(live) != nullptr && live->has_members()) error = Upgrade(live);
+    if (live != nullptr && live->group->kind() == GroupKind::kClassic &&
+        live->group->has_members()) {
+      error = Upgrade(*live->group);
+    }
     if (error != ErrorCode::kNone) return refuse(error);
-    live = Open<ConsumerGroup>(group, error);
+    live = Open(group, GroupKind::kConsumer, error);
     if (live == nullptr) return refuse(error);
   }
-  auto* const consumers = As<ConsumerGroup>(live);
+  ConsumerGroup* const consumers = ConsumersOf(live);
   if (consumers == nullptr) return refuse(ErrorCode::kUnknownMember);
   consumers->Beat(std::move(beat), now_ns(), std::move(done));
   Schedule(live);
@@ -220,26 +208,23 @@ void Coordinator::Keep(const ConsumerGroup& group, const std::vector<AnyRecord>&
 
 // The members are stored with the first answer of the new group. Until then the log has the classic
 // group, which is still true.
-ErrorCode Coordinator::Upgrade(const std::shared_ptr<Live>& classic) {
-  const GroupRecord group = As<Group>(classic)->Record(0);
+ErrorCode Coordinator::Upgrade(AnyGroup& classic) {
+  const GroupRecord group = classic.Record(0);
   const auto members = ConsumerGroup::Upgrade(group, dependencies_.topics);
   if (!members || !dependencies_.may_mix_protocols()) return ErrorCode::kInconsistentProtocol;
   size_t bytes = 0;
   for (const ConsumerRecord& member : *members) bytes += Encode(member).size();
   if (bytes > kMaxConsumerBytes || !HasRoomFor(bytes)) return ErrorCode::kGroupFull;
-  dependencies_.executor.Cancel(classic->timer);
-  As<Group>(classic)->Dismiss(ErrorCode::kRebalanceInProgress);
-  const auto live =
-      std::make_shared<Live>(std::in_place_type<ConsumerGroup>, group.id, group.generation,
-                             *members, options_.group, dependencies_.topics, *this, now_ns());
-  As<ConsumerGroup>(live)->MarkAllChanged();
-  live_[group.id] = live;
-  Schedule(live);
+  classic.Dismiss(ErrorCode::kRebalanceInProgress);
+  auto upgraded = std::make_unique<ConsumerGroup>(
+      group.id, group.generation, *members, options_.group, dependencies_.topics, *this, now_ns());
+  upgraded->MarkAllChanged();
+  Install(std::move(upgraded));
   return ErrorCode::kNone;
 }
 
-void Coordinator::Downgrade(const std::shared_ptr<Live>& consumers) {
-  const std::optional<GroupRecord> group = As<ConsumerGroup>(consumers)->Downgrade();
+void Coordinator::Downgrade(const AnyGroup& mixed) {
+  const std::optional<GroupRecord> group = mixed.Downgrade();
   if (!group) return;
   // One write is one batch, so the next coordinator finds either kind of group complete.
   std::vector<std::string> records = {Encode(*group)};
@@ -247,14 +232,14 @@ void Coordinator::Downgrade(const std::shared_ptr<Live>& consumers) {
   for (const GroupMember& member : group->members) {
     records.push_back(Encode(ConsumerGoneRecord{.group = group->id, .id = member.id}));
   }
-  dependencies_.executor.Cancel(consumers->timer);
-  const auto live = std::make_shared<Live>(std::in_place_type<Group>, *group, options_.group, *this,
-                                           dependencies_.random, now_ns());
-  live_[group->id] = live;
+  auto downgraded =
+      std::make_unique<Group>(*group, options_.group, *this, dependencies_.random, now_ns());
+  Group& classic = *downgraded;
+  const std::shared_ptr<Live> live = Install(std::move(downgraded));
   // A write that fails ends the coordinator.
   Write(std::move(records), [](ErrorCode /*error*/) {});
   // The members elect a leader, and use their own assignor again.
-  As<Group>(live)->ShareAnew(now_ns());
+  classic.ShareAnew(now_ns());
   Schedule(live);
 }
 

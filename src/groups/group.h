@@ -13,7 +13,6 @@
 #pragma once
 
 #include <cstdint>
-#include <limits>
 #include <map>
 #include <string>
 #include <string_view>
@@ -22,16 +21,12 @@
 
 #include "absl/functional/any_invocable.h"
 #include "env/random.h"
+#include "groups/any_group.h"
 #include "groups/group_records.h"
+#include "groups/shared_topics.h"
 #include "kafka/error_code.h"
 
 namespace cairn::groups {
-
-using kafka::ErrorCode;
-
-inline constexpr int64_t kNsPerMs = 1'000'000;
-// Of Group::next_look_ns().
-inline constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 
 class Group;
 
@@ -46,104 +41,6 @@ enum class GroupState : uint8_t { kEmpty, kPreparing, kCompleting, kStable };
 // Kafka's name of the state.
 std::string_view ToString(GroupState state);
 
-// The sender of a request: a member's id and, for a static member, its instance.
-struct MemberRef {
-  std::string member;
-  std::string instance;  // "": a dynamic member
-  int32_t generation = -1;
-
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("member", self.member);
-    v("instance", self.instance);
-    v("generation", self.generation);
-  }
-};
-
-struct JoinRequest {
-  MemberRef who;  // without an id: a new member
-  std::string client_id;
-  std::string client_host;
-  std::string protocol_type;
-  std::vector<GroupProtocol> protocols;  // in the member's order of preference
-  int32_t session_ms = 0;
-  int32_t rebalance_ms = 0;
-  bool joins_twice = false;         // a new member is given its id, and joins again with it
-  bool may_skip_assigning = false;  // as leader, it can be told not to assign anew
-
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("who", self.who);
-    v("client_id", self.client_id);
-    v("client_host", self.client_host);
-    v("protocol_type", self.protocol_type);
-    v("protocols", self.protocols);
-    v("session_ms", self.session_ms);
-    v("rebalance_ms", self.rebalance_ms);
-    v("joins_twice", self.joins_twice);
-    v("may_skip_assigning", self.may_skip_assigning);
-  }
-};
-
-struct JoinAnswer {
-  struct Member {
-    std::string id;
-    std::string instance;
-    std::string metadata;
-
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("id", self.id);
-      v("instance", self.instance);
-      v("metadata", self.metadata);
-    }
-  };
-
-  ErrorCode error = ErrorCode::kNone;
-  int32_t generation = -1;
-  std::string protocol_type;
-  std::string protocol;
-  std::string leader;
-  std::string member;
-  bool skip_assigning = false;
-  std::vector<Member> members;  // for the leader
-
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("error", self.error);
-    v("generation", self.generation);
-    v("protocol_type", self.protocol_type);
-    v("protocol", self.protocol);
-    v("leader", self.leader);
-    v("member", self.member);
-    v("skip_assigning", self.skip_assigning);
-    v("members", self.members);
-  }
-};
-using JoinDone = absl::AnyInvocable<void(const JoinAnswer& answer)>;
-
-struct SyncRequest {
-  MemberRef who;
-  std::string protocol_type;                                     // "": not given
-  std::string protocol;                                          // "": not given
-  std::vector<std::pair<std::string, std::string>> assignments;  // from the leader, by member
-};
-struct SyncAnswer {
-  ErrorCode error = ErrorCode::kNone;
-  std::string protocol_type;
-  std::string protocol;
-  std::string assignment;
-
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("error", self.error);
-    v("protocol_type", self.protocol_type);
-    v("protocol", self.protocol);
-    v("assignment", self.assignment);
-  }
-};
-using SyncDone = absl::AnyInvocable<void(const SyncAnswer& answer)>;
-
 // How long the members of an empty group wait for each other, and the limit of members.
 struct GroupOptions {
   int64_t initial_delay_ms = 500;
@@ -151,7 +48,7 @@ struct GroupOptions {
   size_t max_record_bytes = 4 << 20;
 };
 
-class Group {
+class Group final : public AnyGroup {
  public:
   // The references outlive the group.
   Group(std::string id, const GroupOptions& options, GroupStore& store, env::Random& random);
@@ -161,34 +58,38 @@ class Group {
 
   // Each request is answered once, at once or later.
   void Join(JoinRequest request, int64_t now_ns, JoinDone done);
-  void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done);
-  ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns);
-  // Removes a member by its id, or by its instance alone.
-  ErrorCode Leave(const MemberRef& who, int64_t now_ns);
-  // Checks whether offsets may be stored for the group. Also renews the member's session.
-  ErrorCode MayCommit(const MemberRef& who, int64_t now_ns);
+  void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done) override;
+  ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns) override;
+  ErrorCode Leave(const MemberRef& who, int64_t now_ns) override;
+  // Also renews the member's session.
+  ErrorCode MayCommit(const MemberRef& who, int64_t now_ns) override;
+  void Dismiss(ErrorCode error) override;
 
   // Starts a rebalance, unless one is under way.
   void ShareAnew(int64_t now_ns) {
     if (state_ == GroupState::kStable) Prepare(now_ns);
   }
+  void WatchTopics(const TopicCatalog& catalog, int64_t now_ns) override {
+    if (shared_topics_.generation() != generation_) shared_topics_.Note(Record(0), catalog);
+    if (shared_topics_.HaveChanged(catalog)) ShareAnew(now_ns);
+  }
+  void RemoveStaleOffsets(std::vector<CommittedOffset>& offsets) const override {
+    shared_topics_.Sift(offsets);
+  }
 
-  // Drops members that are silent or late, and continues without them. Call it at next_look_ns().
-  void Look(int64_t now_ns);
-  int64_t next_look_ns() const { return next_look_ns_; }
+  void Look(int64_t now_ns) override;
+  int64_t next_look_ns() const override { return next_look_ns_; }
 
-  // Answers all waiting requests with `error`.
-  void Dismiss(ErrorCode error);
-
-  const std::string& id() const { return id_; }
+  GroupKind kind() const override { return GroupKind::kClassic; }
+  const std::string& id() const override { return id_; }
   GroupState state() const { return state_; }
   int32_t generation() const { return generation_; }
-  std::string_view state_name() const { return ToString(state_); }
-  bool has_members() const { return !members_.empty(); }
-  // True if the group never had a member and expects none.
-  bool is_unused() const { return members_.empty() && expected_ns_.empty() && generation_ == 0; }
-  // `now_ms` is stored as the time at which the group became empty.
-  GroupRecord Record(int64_t now_ms) const;
+  std::string_view state_name() const override { return ToString(state_); }
+  bool has_members() const override { return !members_.empty(); }
+  bool is_unused() const override {
+    return members_.empty() && expected_ns_.empty() && generation_ == 0;
+  }
+  GroupRecord Record(int64_t now_ms) const override;
   const std::string& protocol() const { return protocol_; }
 
  private:
@@ -247,6 +148,7 @@ class Group {
   bool initial_ = false;            // the group was empty until now
   bool newcomers_ = false;          // a member has joined since the last Look
   int64_t next_look_ns_ = 0;
+  SharedTopics shared_topics_;
 };
 
 }  // namespace cairn::groups

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/uuid.h"
-#include "groups/consumer_group.h"
 #include "groups/group_records.h"
+#include "groups/topic_catalog.h"
 
 namespace cairn::groups {
 

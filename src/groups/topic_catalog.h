@@ -1,0 +1,28 @@
+// TopicCatalog: what groups know of the cluster's topics.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/uuid.h"
+
+namespace cairn::groups {
+
+struct KnownTopic {
+  base::Uuid id;
+  int32_t partitions = 0;
+
+  friend bool operator==(const KnownTopic&, const KnownTopic&) = default;
+};
+
+// The existing topics.
+class TopicCatalog {
+ public:
+  virtual ~TopicCatalog() = default;
+  virtual std::optional<KnownTopic> Find(std::string_view name) const = 0;
+  // Changes whenever a topic may have changed.
+  virtual int64_t version() const = 0;
+};
+
+}  // namespace cairn::groups
