@@ -1,5 +1,5 @@
 cairn_layer(cluster
-  SOURCES archive/archive_reads.cc archive/archive_service.cc node/node.cc node/node_core.cc node/node_partition.cc
+  SOURCES archive/archive_reads.cc archive/archive_service.cc coordination/coordinator_router.cc node/node.cc node/node_core.cc node/node_partition.cc
           node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
           peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc

@@ -1,40 +1,17 @@
 #include "groups/call_desk.h"
 
-#include <memory>
+#include <algorithm>
+#include <type_traits>
 #include <utility>
+#include <variant>
 
-#include "base/gather.h"
-#include "base/strings.h"
+#include "groups/group_calls.h"
 
 namespace cairn::groups {
 namespace {
 
-// Returns a callback that encodes an answer and passes its bytes to `done`.
-template <typename Answer>
-auto Encoding(CallDone done) {
-  return [done = std::move(done)](const Answer& answer) mutable { done(EncodeFields(answer)); };
-}
-
-// Reads the call, finds its group's coordinator, and has `work` ask it.
-template <typename Call, typename Work>
-void AtCoordinator(Coordinators& coordinators, std::string_view fields, CallDone done, Work work) {
-  auto call = DecodeFields<Call>(fields);
-  if (!call.ok()) return done(call.status());
-  const std::string group = call->group;
-  coordinators.With(group, [call = *std::move(call), done = std::move(done), work](
-                               Coordinator* coordinator, ErrorCode error) mutable {
-    auto reply = Encoding<typename Call::Answer>(std::move(done));
-    if (coordinator == nullptr) {
-      typename Call::Answer nobody;
-      nobody.error = error;
-      return reply(nobody);
-    }
-    work(*coordinator, std::move(call), std::move(reply));
-  });
-}
-
-auto AsOutcome(absl::AnyInvocable<void(const Outcome&)> reply) {
-  return [reply = std::move(reply)](ErrorCode error) mutable { reply({error}); };
+auto AsOutcome(absl::AnyInvocable<void(absl::StatusOr<Outcome>)> respond) {
+  return [then = std::move(respond)](ErrorCode error) mutable { then(Outcome{error}); };
 }
 
 OffsetsAnswer OffsetsOf(const GroupTable::Entry* entry, ErrorCode error) {
@@ -82,102 +59,122 @@ FoundOffset FindOffset(const cluster::Node& node, const FindOffsetsCall::Place& 
   return found;
 }
 
+// ---- at the group's coordinator ----
+
+void AnswerCall(Coordinator& coordinator, JoinCall call, AnswerDone<JoinCall> respond) {
+  coordinator.Join(call.group, std::move(call.join), std::move(respond));
+}
+
+void AnswerCall(Coordinator& coordinator, SyncCall call, AnswerDone<SyncCall> respond) {
+  SyncRequest sync{.who = std::move(call.who)};
+  for (SyncCall::Share& share : call.shares) {
+    sync.assignments.emplace_back(std::move(share.member), std::move(share.assignment));
+  }
+  coordinator.Sync(call.group, sync, std::move(respond));
+}
+
+void AnswerCall(Coordinator& coordinator, const HeartbeatCall& call,
+                AnswerDone<HeartbeatCall> respond) {
+  respond(Outcome{coordinator.Heartbeat(call.group, call.who)});
+}
+
+void AnswerCall(Coordinator& coordinator, const LeaveCall& call, AnswerDone<LeaveCall> respond) {
+  respond(Outcome{coordinator.Leave(call.group, call.who)});
+}
+
+void AnswerCall(Coordinator& coordinator, CommitCall call, AnswerDone<CommitCall> respond) {
+  coordinator.Commit(call.group, call.who, std::move(call.offsets), AsOutcome(std::move(respond)));
+}
+
+void AnswerCall(Coordinator& coordinator, CommitPendingCall call,
+                AnswerDone<CommitPendingCall> respond) {
+  coordinator.CommitPending(call.who, std::move(call.record), AsOutcome(std::move(respond)));
+}
+
+void AnswerCall(Coordinator& coordinator, EndTransactionCall call,
+                AnswerDone<EndTransactionCall> respond) {
+  coordinator.EndTransaction(std::move(call.record), AsOutcome(std::move(respond)));
+}
+
+void AnswerCall(Coordinator& coordinator, const ReadOffsetsCall& call,
+                AnswerDone<ReadOffsetsCall> respond) {
+  coordinator.ReadOffsets(call.group, [then = std::move(respond)](const GroupTable::Entry* entry,
+                                                                  ErrorCode error) mutable {
+    then(OffsetsOf(entry, error));
+  });
+}
+
+void AnswerCall(Coordinator& coordinator, const DescribeCall& call,
+                AnswerDone<DescribeCall> respond) {
+  Coordinator::Description description = coordinator.Describe(call.group);
+  respond(
+      DescribeAnswer{.state = std::move(description.state), .group = std::move(description.group)});
+}
+
+void AnswerCall(Coordinator& coordinator, const DeleteCall& call, AnswerDone<DeleteCall> respond) {
+  coordinator.Forget(call.group, {}, AsOutcome(std::move(respond)));
+}
+
+// ---- at the node ----
+
+template <typename Call>
+void ServeAtNode(Coordinators& coordinators, Call call, AnswerDone<Call> respond) {
+  coordinators.Serve<GroupMethod<Call>>(
+      std::move(call), std::move(respond),
+      [](Coordinator& coordinator, Call&& asked, AnswerDone<Call>&& then) {
+        AnswerCall(coordinator, std::move(asked), std::move(then));
+      });
+}
+
+void ServeAtNode(Coordinators& coordinators, ListCall /*call*/, AnswerDone<ListCall> respond) {
+  coordinators.ServeAll<ListMethod>(
+      {}, std::move(respond),
+      [](const Coordinator& coordinator, int32_t /*partition*/, const auto& then) {
+        ListAnswer answer;
+        for (Coordinator::Description& one : coordinator.List()) {
+          answer.groups.push_back({.id = std::move(one.group.id),
+                                   .state = std::move(one.state),
+                                   .protocol_type = std::move(one.group.protocol_type),
+                                   .members = static_cast<int32_t>(one.group.members.size())});
+        }
+        then(std::move(answer));
+      });
+}
+
+void ServeAtNode(Coordinators& coordinators, FindOffsetsCall call,
+                 AnswerDone<FindOffsetsCall> respond) {
+  coordinators.reader().Post(
+      [&node = coordinators.node(), asked = std::move(call), then = std::move(respond)]() mutable {
+        FoundOffsets answer;
+        for (const FindOffsetsCall::Place& place : asked.places) {
+          answer.found.push_back(FindOffset(node, place, asked.timestamp_ms));
+        }
+        then(std::move(answer));
+      });
+}
+
+template <typename Call>
+void ServeGroupCall(cluster::Peers& peers, const std::function<Coordinators*()>& find) {
+  peers.Serve<GroupMethod<Call>>([find](NodeId /*from*/, Call call, AnswerDone<Call> respond) {
+    Coordinators* const coordinators = find();
+    if (coordinators == nullptr) return respond(absl::UnavailableError("this node is starting"));
+    ServeAtNode(*coordinators, std::move(call), std::move(respond));
+  });
+}
+
+// Every call that a CallRoute accepts has a handler, or this does not compile.
+template <typename... Calls>
+void ServeRoutedCalls(cluster::Peers& peers, const std::function<Coordinators*()>& find,
+                      std::type_identity<std::variant<PendingCall<Calls>...>> /*calls*/) {
+  (ServeGroupCall<Calls>(peers, find), ...);
+}
+
 }  // namespace
 
-void CallDesk::Answer(std::string_view call, CallDone done) {
-  const uint8_t kind = call.empty() ? 0 : static_cast<uint8_t>(call.front());
-  const std::string_view fields = call.substr(call.empty() ? 0 : 1);
-  const auto at = [&]<typename Call>(const Call& /*kind*/, auto work) {
-    AtCoordinator<Call>(coordinators_, fields, std::move(done), work);
-  };
-  switch (static_cast<CallKind>(kind)) {
-    case CallKind::kJoin:
-      return at(JoinCall(), [](Coordinator& coordinator, JoinCall&& one, auto reply) {
-        coordinator.Join(one.group, std::move(one.join), std::move(reply));
-      });
-    case CallKind::kSync:
-      return at(SyncCall(), [](Coordinator& coordinator, SyncCall&& one, auto reply) {
-        SyncRequest sync{.who = std::move(one.who)};
-        for (SyncCall::Share& share : one.shares) {
-          sync.assignments.emplace_back(std::move(share.member), std::move(share.assignment));
-        }
-        coordinator.Sync(one.group, sync, std::move(reply));
-      });
-    case CallKind::kHeartbeat:
-      return at(HeartbeatCall(),
-                [](Coordinator& coordinator, const HeartbeatCall& one, auto reply) {
-                  reply({coordinator.Heartbeat(one.group, one.who)});
-                });
-    case CallKind::kLeave:
-      return at(LeaveCall(), [](Coordinator& coordinator, const LeaveCall& one, auto reply) {
-        reply({coordinator.Leave(one.group, one.who)});
-      });
-    case CallKind::kCommit:
-      return at(CommitCall(), [](Coordinator& coordinator, CommitCall&& one, auto reply) {
-        coordinator.Commit(one.group, one.who, std::move(one.offsets), AsOutcome(std::move(reply)));
-      });
-    case CallKind::kCommitPending:
-      return at(
-          CommitPendingCall(), [](Coordinator& coordinator, CommitPendingCall&& one, auto reply) {
-            coordinator.CommitPending(one.who, std::move(one.record), AsOutcome(std::move(reply)));
-          });
-    case CallKind::kEndTransaction:
-      return at(EndTransactionCall(),
-                [](Coordinator& coordinator, EndTransactionCall&& one, auto reply) {
-                  coordinator.EndTransaction(std::move(one.record), AsOutcome(std::move(reply)));
-                });
-    case CallKind::kReadOffsets:
-      return at(ReadOffsetsCall(),
-                [](Coordinator& coordinator, const ReadOffsetsCall& one, auto reply) {
-                  coordinator.ReadOffsets(one.group,
-                                          [reply = std::move(reply)](const GroupTable::Entry* entry,
-                                                                     ErrorCode error) mutable {
-                                            reply(OffsetsOf(entry, error));
-                                          });
-                });
-    case CallKind::kDescribe:
-      return at(DescribeCall(), [](Coordinator& coordinator, const DescribeCall& one, auto reply) {
-        Coordinator::Description description = coordinator.Describe(one.group);
-        reply({.state = std::move(description.state), .group = std::move(description.group)});
-      });
-    case CallKind::kDelete:
-      return at(DeleteCall(), [](Coordinator& coordinator, const DeleteCall& one, auto reply) {
-        coordinator.Forget(one.group, {}, AsOutcome(std::move(reply)));
-      });
-    case CallKind::kList:
-      return List(std::move(done));
-    case CallKind::kFindOffsets:
-      return FindOffsets(fields, std::move(done));
-  }
-  done(absl::UnimplementedError(base::StrCat("a call of kind ", kind, " about groups")));
-}
-
-void CallDesk::List(CallDone done) {
-  const base::Gather<ListAnswer> answer(Encoding<ListAnswer>(std::move(done)));
-  const auto add = [](ListAnswer& all, Coordinator* coordinator, ErrorCode error) {
-    if (coordinator == nullptr) return void(all.error = error);
-    for (Coordinator::Description& one : coordinator->List()) {
-      all.groups.push_back({.id = std::move(one.group.id),
-                            .state = std::move(one.state),
-                            .protocol_type = std::move(one.group.protocol_type),
-                            .members = static_cast<int32_t>(one.group.members.size())});
-    }
-  };
-  for (const int32_t partition : coordinators_.LedPartitions()) {
-    coordinators_.WithPartition(partition, answer.Part(add));
-  }
-}
-
-void CallDesk::FindOffsets(std::string_view fields, CallDone done) {
-  auto call = DecodeFields<FindOffsetsCall>(fields);
-  if (!call.ok()) return done(call.status());
-  reader_.Post([&node = node_, call = *std::move(call), done = std::move(done)]() mutable {
-    FoundOffsets answer;
-    for (const FindOffsetsCall::Place& place : call.places) {
-      answer.found.push_back(FindOffset(node, place, call.timestamp_ms));
-    }
-    done(EncodeFields(answer));
-  });
+void ServeGroupCalls(cluster::Peers& peers, const std::function<Coordinators*()>& find) {
+  ServeRoutedCalls(peers, find, std::type_identity<AnyPendingCall>());
+  ServeGroupCall<ListCall>(peers, find);
+  ServeGroupCall<FindOffsetsCall>(peers, find);
 }
 
 }  // namespace cairn::groups

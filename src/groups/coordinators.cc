@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/plan/features.h"
+#include "groups/group_errors.h"
 #include "groups/groups_topic.h"
 
 namespace cairn::groups {
@@ -31,8 +32,8 @@ cluster::StorageQuotas::GroupMeter MeterOf(const GroupTable& table) {
   return [&table](std::string_view prefix) { return table.BytesWithPrefix(prefix); };
 }
 
-CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::Dependencies& from,
-                                                            const CoordinatorOptions& options) {
+Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& from,
+                                           const CoordinatorOptions& options) {
   auto create = [from, options, topics = NodeTopics(from.node)](
                     std::shared_ptr<broker::Partition> log, Term term, auto on_failure) {
     const auto may_mix = [&node = from.node] {
@@ -55,11 +56,11 @@ CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::
                                   .on_full = [&tenants] { tenants.NoteFullCoordinator(); }},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});
   };
-  return {.topic = kGroupsTopic,
-          .settings = GroupsTopicSettings(),
-          .node = from.node,
-          .executor = from.executor,
-          .clock = from.clock,
+  return {.routing = {.topic = kGroupsTopic,
+                      .settings = GroupsTopicSettings(),
+                      .node = from.node,
+                      .executor = from.executor,
+                      .explain = Unanswered},
           .create = std::move(create),
           .on_failure = from.on_failure};
 }
@@ -67,7 +68,9 @@ CoordinatedTopic<Coordinator>::Definition DefineGroupsTopic(const Coordinators::
 }  // namespace
 
 Coordinators::Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options)
-    : CoordinatedTopic(DefineGroupsTopic(dependencies, options)), options_(options) {
+    : CoordinatedTopic(DefineGroupsTopic(dependencies, options)),
+      options_(options),
+      reader_(dependencies.reader) {
   cluster::StorageQuotas& quotas = dependencies.node.tenants().storage_quotas();
   measure_groups_ = std::make_shared<const std::function<void()>>([this, &quotas] {
     for (const int32_t partition : LedPartitions()) {

@@ -6,13 +6,15 @@
 #include <functional>
 #include <memory>
 
-#include "groups/coordinated_topic.h"
+#include "cluster/coordination/coordinated_topic.h"
 #include "groups/coordinator.h"
 
 namespace cairn::groups {
 
+using cluster::CoordinatorAddress;
+
 // Thread-safe.
-class Coordinators : public CoordinatedTopic<Coordinator> {
+class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
  public:
   // All of it outlives the coordinators.
   struct Dependencies {
@@ -28,9 +30,12 @@ class Coordinators : public CoordinatedTopic<Coordinator> {
   Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options);
 
   const CoordinatorOptions& options() const { return options_; }
+  cluster::Node& node() const { return routing_.node; }
+  env::Executor& reader() const { return reader_; }
 
  private:
   const CoordinatorOptions options_;
+  env::Executor& reader_;
   std::shared_ptr<const std::function<void()>> measure_groups_;  // the node holds it weakly
 };
 

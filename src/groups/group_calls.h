@@ -1,20 +1,24 @@
-// The calls to the coordinator of a consumer group, as bytes. They come from the node that a client
+// The calls to the coordinator of a consumer group. They come from the node that a client
 // has called, which may be another node. See docs/formats/peer.md.
 //
-// A call is a type byte and its fields, listed like those of Kafka's messages (kafka/fields.h).
-// Fields of later versions travel as tags, which older nodes skip.
+// A call travels as a type byte and its fields, listed like those of Kafka's messages
+// (kafka/fields.h). Fields of later versions travel as tags, which older nodes skip.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <string>
-#include <string_view>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "groups/group.h"
+#include "cluster/peers/peer_call.h"
+#include "groups/any_group.h"
 #include "groups/group_records.h"
-#include "kafka/field_codec.h"
+#include "kafka/fields.h"
 
 namespace cairn::groups {
 
@@ -301,44 +305,51 @@ struct FindOffsetsCall {
   }
 };
 
-// ---- bytes ----
+// ---- routing ----
 
-using kafka::DecodeFields;
-using kafka::EncodeFields;
+inline constexpr uint16_t kGroupsMethod = 15;
 
+// The PeerCall of one of the requests above.
 template <typename Call>
-std::string EncodeCall(const Call& call) {
-  return static_cast<char>(Call::kKind) + EncodeFields(call);
-}
-
-using CallDone = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
-
-// The route to a group's coordinator.
-class CallRoute {
- public:
-  virtual ~CallRoute() = default;
-  // `done` runs on any thread, possibly within the call. Errors: UNAVAILABLE with reason NOT_LEADER
-  // when a retry may help; UNIMPLEMENTED, with a message for users, when the coordinator's node is
-  // too old.
-  virtual void Carry(const std::string& group, std::string call, int64_t timeout_ns,
-                     CallDone done) = 0;
+struct GroupMethod
+    : cluster::PeerCallOfKind<cluster::PeerCall<kGroupsMethod, Call, typename Call::Answer, 10'000>,
+                              static_cast<uint8_t>(Call::kKind)> {
+  static const std::string& KeyOf(const Call& call) { return call.group; }
+};
+struct ListMethod : GroupMethod<ListCall> {
+  static void Merge(ListAnswer& all, ListAnswer one) {
+    std::ranges::move(one.groups, std::back_inserter(all.groups));
+  }
 };
 
 template <typename Call>
 using AnswerDone = absl::AnyInvocable<void(absl::StatusOr<typename Call::Answer>)>;
 
-// Returns a callback that decodes the answer for `done`.
+// A call about one group, and the callback for its answer.
 template <typename Call>
-CallDone Decoding(AnswerDone<Call> done) {
-  return [done = std::move(done)](const absl::StatusOr<std::string>& bytes) mutable {
-    if (!bytes.ok()) return done(bytes.status());
-    done(DecodeFields<typename Call::Answer>(*bytes));
-  };
-}
+struct PendingCall {
+  Call call;
+  AnswerDone<Call> done;
+};
+using AnyPendingCall =
+    std::variant<PendingCall<JoinCall>, PendingCall<SyncCall>, PendingCall<HeartbeatCall>,
+                 PendingCall<LeaveCall>, PendingCall<CommitCall>, PendingCall<CommitPendingCall>,
+                 PendingCall<EndTransactionCall>, PendingCall<ReadOffsetsCall>,
+                 PendingCall<DescribeCall>, PendingCall<DeleteCall>>;
+
+// The route to a group's coordinator.
+class CallRoute {
+ public:
+  virtual ~CallRoute() = default;
+  // The callback runs on any thread, possibly within the call. A missing coordinator is an error
+  // code in the answer. Errors: UNAVAILABLE with reason NOT_LEADER when a retry may help;
+  // UNIMPLEMENTED, with a message for users, when the coordinator's node is too old.
+  virtual void Carry(AnyPendingCall pending, int64_t timeout_ns) = 0;
+};
 
 template <typename Call>
-void Ask(CallRoute& route, const Call& call, int64_t timeout_ns, AnswerDone<Call> done) {
-  route.Carry(call.group, EncodeCall(call), timeout_ns, Decoding<Call>(std::move(done)));
+void Ask(CallRoute& route, Call call, int64_t timeout_ns, AnswerDone<Call> done) {
+  route.Carry(PendingCall<Call>{std::move(call), std::move(done)}, timeout_ns);
 }
 
 }  // namespace cairn::groups

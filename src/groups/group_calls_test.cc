@@ -6,6 +6,14 @@
 namespace cairn::groups {
 namespace {
 
+using kafka::DecodeFields;
+using kafka::EncodeFields;
+
+template <typename Call>
+std::string EncodeCall(Call call) {
+  return GroupMethod<Call>::EncodeRequest(std::move(call));
+}
+
 TEST(GroupCallsTest, ACallSaysWhichItIsAndReadsAsItWasWritten) {
   const JoinCall call{.group = "billing",
                       .join = {.who = {.member = "a-1", .instance = "a", .generation = 7},
@@ -18,7 +26,7 @@ TEST(GroupCallsTest, ACallSaysWhichItIsAndReadsAsItWasWritten) {
                                .joins_twice = true}};
   const std::string bytes = EncodeCall(call);
   EXPECT_EQ(bytes.front(), 1);
-  const auto read = DecodeFields<JoinCall>(std::string_view(bytes).substr(1));
+  const auto read = GroupMethod<JoinCall>::DecodeRequest(std::string(bytes));
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_EQ(read->group, "billing");
   EXPECT_EQ(read->join.who.member, "a-1");

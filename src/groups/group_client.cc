@@ -1,13 +1,12 @@
 #include "groups/group_client.h"
 
 #include <memory>
-#include <set>
 #include <utility>
+#include <variant>
 
 #include "base/error_info.h"
 #include "base/gather.h"
 #include "base/strings.h"
-#include "cluster/peers/peer_calls.h"
 #include "groups/group_errors.h"
 
 namespace cairn::groups {
@@ -34,43 +33,27 @@ std::shared_ptr<MemberSession> GroupClient::NewMember(MemberOptions options) {
       std::move(options));
 }
 
-void GroupClient::CarryTo(NodeId node, std::string call, int64_t timeout_ns, CallDone done) {
-  node_.CallPeer<cluster::calls::Groups>(
-      node, std::move(call),
-      [name = node_.metadata()->metadata.NodeText(node),
-       done = std::move(done)](absl::StatusOr<std::string> answer) mutable {
-        if (!answer.ok()) return done(Unanswered(name, answer.status()));
-        done(std::move(answer));
+void GroupClient::Carry(AnyPendingCall pending, int64_t timeout_ns) {
+  std::visit(
+      [&]<typename Request>(PendingCall<Request>& one) {
+        coordinators_.Call<GroupMethod<Request>>(std::move(one.call), std::move(one.done),
+                                                 timeout_ns);
       },
-      timeout_ns);
-}
-
-void GroupClient::Carry(const std::string& group, std::string call, int64_t timeout_ns,
-                        CallDone done) {
-  coordinators_.Locate(group, [this, group, call = std::move(call), timeout_ns,
-                               done = std::move(done)](const CoordinatorAddress& found) mutable {
-    if (found.error != ErrorCode::kNone) return done(StatusOf(found.error, group));
-    CarryTo(found.node, std::move(call), timeout_ns, std::move(done));
-  });
+      pending);
 }
 
 void GroupClient::List(ListDone done) {
-  using Groups = std::map<std::string, ListedGroup>;
-  if (!coordinators_.exists()) return done(Groups());
-  const std::set<NodeId> leaders = coordinators_.Leaders();
-  if (leaders.contains(NodeId())) {
-    return done(TryAgain("some consumer groups currently have no coordinator; try again"));
-  }
-  const base::Gather<absl::StatusOr<Groups>> groups(std::move(done), Groups());
-  const auto add = [](absl::StatusOr<Groups>& all, absl::StatusOr<ListAnswer> answer) {
-    if (!all.ok()) return;
-    const absl::Status status = answer.ok() ? StatusOf(answer->error, "") : answer.status();
-    if (!status.ok()) return void(all = status);
-    for (ListedGroup& one : answer->groups) all->emplace(one.id, std::move(one));
-  };
-  for (const NodeId leader : leaders) {
-    CarryTo(leader, EncodeCall(ListCall()), kCallNs, Decoding<ListCall>(groups.Part(add)));
-  }
+  coordinators_.CallAll<ListMethod>(
+      {}, {}, [then = std::move(done)](ListAnswer all, const absl::Status& unanswered) mutable {
+        if (!unanswered.ok()) return then(unanswered);
+        if (all.error == ErrorCode::kCoordinatorNotAvailable) {
+          return then(TryAgain("some consumer groups currently have no coordinator; try again"));
+        }
+        if (all.error != ErrorCode::kNone) return then(StatusOf(all.error, ""));
+        std::map<std::string, ListedGroup> groups;
+        for (ListedGroup& one : all.groups) groups.emplace(one.id, std::move(one));
+        then(std::move(groups));
+      });
 }
 
 void GroupClient::FindOffsets(const std::vector<FindOffsetsCall::Place>& places,
@@ -113,7 +96,8 @@ void GroupClient::FindOffsets(const std::vector<FindOffsetsCall::Place>& places,
                                     " cannot report its end offset yet; try again"));
       }
     };
-    CarryTo(leader, EncodeCall(part.call), kCallNs, Decoding<FindOffsetsCall>(offsets.Part(add)));
+    coordinators_.CallNode<GroupMethod<FindOffsetsCall>>(leader, std::move(part.call),
+                                                         offsets.Part(add));
   }
 }
 

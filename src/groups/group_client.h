@@ -1,6 +1,6 @@
 // GroupClient: asks whoever coordinates consumer groups, on this node or on another.
 //
-// Sits between the services of clients, which have checked what the caller may, and the CallDesk of
+// Sits between the services of clients, which have checked what the caller may, and call_desk.h on
 // the coordinator's node.
 #pragma once
 
@@ -34,8 +34,7 @@ class GroupClient final : public CallRoute {
   std::shared_ptr<MemberSession> NewMember(MemberOptions options);
 
   // Makes the topic of groups when there is none.
-  void Carry(const std::string& group, std::string call, int64_t timeout_ns,
-             CallDone done) override;
+  void Carry(AnyPendingCall pending, int64_t timeout_ns) override;
 
   // All groups, by their names. Errors: UNAVAILABLE with NOT_LEADER while some have no coordinator:
   // a list without them would say that they are gone.
@@ -49,8 +48,6 @@ class GroupClient final : public CallRoute {
                    OffsetsDone done);
 
  private:
-  void CarryTo(NodeId node, std::string call, int64_t timeout_ns, CallDone done);
-
   cluster::Node& node_;
   Coordinators& coordinators_;
   env::Executor& executor_;

@@ -9,6 +9,7 @@
 #include "env/sim/sim_clock.h"
 #include "env/sim/sim_executor.h"
 #include "env/sim/sim_random.h"
+#include "groups/group.h"
 #include "kafka/assignor.h"
 
 namespace cairn::groups {
@@ -25,44 +26,14 @@ class MemoryRoute final : public CallRoute, public GroupStore {
  public:
   MemoryRoute(env::SimClock& clock, env::SimExecutor& executor) : clock_(clock) { Look(executor); }
 
-  void Carry(const std::string& /*group*/, std::string call, int64_t /*timeout_ns*/,
-             CallDone done) override {
-    const std::string_view fields = std::string_view(call).substr(1);
-    ++calls[static_cast<CallKind>(call[0])];
-    if (!refusal.ok()) return done(refusal);
-    const auto reply = [&done](const auto& answer) { done(EncodeFields(answer)); };
-    switch (static_cast<CallKind>(call[0])) {
-      case CallKind::kJoin: {
-        auto one = DecodeFields<JoinCall>(fields).value();
-        return group_.Join(std::move(one.join), now(),
-                           [done = std::move(done)](const JoinAnswer& answer) mutable {
-                             done(EncodeFields(answer));
-                           });
-      }
-      case CallKind::kSync: {
-        const auto one = DecodeFields<SyncCall>(fields).value();
-        SyncRequest sync{.who = one.who};
-        for (const auto& share : one.shares)
-          sync.assignments.emplace_back(share.member, share.assignment);
-        return group_.Sync(sync, now(), [done = std::move(done)](const SyncAnswer& answer) mutable {
-          done(EncodeFields(answer));
-        });
-      }
-      case CallKind::kHeartbeat:
-        return reply(Outcome{group_.Heartbeat(DecodeFields<HeartbeatCall>(fields)->who, now())});
-      case CallKind::kLeave:
-        return reply(Outcome{group_.Leave(DecodeFields<LeaveCall>(fields)->who, now())});
-      case CallKind::kCommit: {
-        const auto one = DecodeFields<CommitCall>(fields).value();
-        const ErrorCode error = group_.MayCommit(one.who, now());
-        if (error == ErrorCode::kNone) offsets = one.offsets;
-        return reply(Outcome{error});
-      }
-      case CallKind::kReadOffsets:
-        return reply(OffsetsAnswer{.offsets = offsets});
-      default:
-        FAIL() << "no member asks this";
-    }
+  void Carry(AnyPendingCall pending, int64_t /*timeout_ns*/) override {
+    std::visit(
+        [this](auto& one) {
+          ++calls[one.call.kKind];
+          if (!refusal.ok()) return one.done(refusal);
+          Answer(one);
+        },
+        pending);
   }
   void Keep(const Group& /*group*/, absl::AnyInvocable<void(ErrorCode error)> done) override {
     done(ErrorCode::kNone);
@@ -75,6 +46,31 @@ class MemoryRoute final : public CallRoute, public GroupStore {
   std::vector<CommittedOffset> offsets;
 
  private:
+  void Answer(PendingCall<JoinCall>& one) {
+    group_.Join(std::move(one.call.join), now(), std::move(one.done));
+  }
+  void Answer(PendingCall<SyncCall>& one) {
+    SyncRequest sync{.who = one.call.who};
+    for (const auto& share : one.call.shares) {
+      sync.assignments.emplace_back(share.member, share.assignment);
+    }
+    group_.Sync(sync, now(), std::move(one.done));
+  }
+  void Answer(PendingCall<HeartbeatCall>& one) {
+    one.done(Outcome{group_.Heartbeat(one.call.who, now())});
+  }
+  void Answer(PendingCall<LeaveCall>& one) { one.done(Outcome{group_.Leave(one.call.who, now())}); }
+  void Answer(PendingCall<CommitCall>& one) {
+    const ErrorCode error = group_.MayCommit(one.call.who, now());
+    if (error == ErrorCode::kNone) offsets = one.call.offsets;
+    one.done(Outcome{error});
+  }
+  void Answer(PendingCall<ReadOffsetsCall>& one) { one.done(OffsetsAnswer{.offsets = offsets}); }
+  template <typename Call>
+  void Answer(PendingCall<Call>& /*one*/) {
+    FAIL() << "no member asks this";
+  }
+
   int64_t now() const { return clock_.MonotonicNs(); }
   void Look(env::SimExecutor& executor) {
     executor.PostAfter(10 * kNsPerMs, [this, &executor] {

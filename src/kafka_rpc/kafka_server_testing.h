@@ -24,6 +24,7 @@
 #include "env/raw_client_testing.h"
 #include "env/temporary_directory_testing.h"
 #include "groups/call_desk.h"
+#include "groups/group_client.h"
 #include "kafka/messages.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/kafka_server.h"
@@ -242,12 +243,9 @@ class KafkaServerTest : public testing::Test {
   class GroupRoute final : public groups::CallRoute {
    public:
     explicit GroupRoute(KafkaServerTest& test) : test_(test) {}
-    void Carry(const std::string& group, std::string call, int64_t /*timeout_ns*/,
-               groups::CallDone done) override {
-      test_.groups_->Locate(group, [this, bytes = std::move(call),
-                                    then = std::move(done)](const auto& /*found*/) mutable {
-        test_.desk_->Answer(bytes, std::move(then));
-      });
+    void Carry(groups::AnyPendingCall pending, int64_t timeout_ns) override {
+      groups::GroupClient(*test_.node_, *test_.groups_, test_.groups_loop_)
+          .Carry(std::move(pending), timeout_ns);
     }
 
    private:
@@ -266,8 +264,8 @@ class KafkaServerTest : public testing::Test {
                                                  ADD_FAILURE() << partition << " " << why;
                                                }},
         groups::CoordinatorOptions{.group = {.initial_delay_ms = 0}});
-    desk_ = std::make_unique<groups::CallDesk>(*node_, *groups_, disk_);
     if (transactions_ == nullptr) {
+      groups::ServeGroupCalls(node_->peers(), [this] { return groups_.get(); });
       transactions_ = std::make_unique<transactions::TransactionService>(
           transactions::TransactionService::Dependencies{.node = *node_,
                                                          .groups = group_route_,
@@ -289,7 +287,6 @@ class KafkaServerTest : public testing::Test {
   }
 
   GroupRoute group_route_{*this};
-  std::unique_ptr<groups::CallDesk> desk_;
   env::TemporaryDirectory directory_;
   std::unique_ptr<env::FileSystem> fs_ = env::NewPosixFileSystem();
   std::unique_ptr<env::Listener> listener_;

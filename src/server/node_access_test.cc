@@ -8,6 +8,7 @@
 
 #include "cluster/peers/peer_calls.h"
 #include "consensus/peer/peer_transport.h"
+#include "groups/group_calls.h"
 #include "server/access_table_testing.h"
 #include "server/secure_dialer.h"
 #include "server/secure_testing.h"
@@ -32,7 +33,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Inquiry", cluster::calls::Inquire::kMethod},
     {"Farewell", cluster::calls::Farewell::kMethod},
     {"Shortage", cluster::calls::Shortage::kMethod},
-    {"Groups", cluster::calls::Groups::kMethod},
+    {"Groups", groups::kGroupsMethod},
     {"Clock", cluster::calls::Clock::kMethod},
     {"ConfirmClock", cluster::calls::ConfirmClock::kMethod},
     {"Room", cluster::calls::Room::kMethod},

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "cluster/peers/peer_calls.h"
 #include "env/posix.h"
+#include "groups/call_desk.h"
 #include "monitoring/node_events.h"
 
 namespace cairn::server {
@@ -27,7 +27,6 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
                          }},
                     {.group = {.initial_delay_ms = config.group_initial_delay_ms},
                      .offsets_retention_ms = config.group_offsets_retention_ms}),
-      desk_(node, coordinators_, reader),
       client_(node, coordinators_, loop),
       transactions_({.node = node,
                      .groups = client_,
@@ -48,10 +47,9 @@ void ServerGroups::Stop() {
 }
 
 void ServerGroups::AddMethods(cluster::Peers& peers, const std::atomic<ServerGroups*>& here) {
-  peers.Serve<cluster::calls::Groups>([&here](NodeId, const std::string& call, auto respond) {
-    ServerGroups* const groups = here;
-    if (groups == nullptr) return respond(absl::UnavailableError("this node is starting"));
-    groups->desk_.Answer(call, std::move(respond));
+  groups::ServeGroupCalls(peers, [&here] {
+    ServerGroups* const started = here;
+    return started == nullptr ? nullptr : &started->coordinators_;
   });
 }
 

@@ -5,7 +5,6 @@
 #include <atomic>
 
 #include "env/event_loop.h"
-#include "groups/call_desk.h"
 #include "groups/coordinators.h"
 #include "groups/group_client.h"
 #include "monitoring/logger.h"
@@ -35,7 +34,6 @@ class ServerGroups {
  private:
   // In dependency order.
   groups::Coordinators coordinators_;
-  groups::CallDesk desk_;
   groups::GroupClient client_;
   transactions::TransactionService transactions_;
 };

@@ -88,7 +88,6 @@ class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents 
 
 HttpPort::HttpPort(const Dependencies& dependencies)
     : loop_(dependencies.loop),
-      desk_(dependencies.node, dependencies.groups, dependencies.reader),
       groups_(dependencies.node, dependencies.groups, dependencies.loop),
       readers_(dependencies.reader),
       context_{.broker = dependencies.node,

@@ -10,7 +10,6 @@
 
 #include "cluster/node/node.h"
 #include "env/worker_pool.h"
-#include "groups/call_desk.h"
 #include "groups/coordinators.h"
 #include "groups/group_client.h"
 #include "http2/connections.h"
@@ -34,7 +33,6 @@ class HttpPort {
 
   // Serves a client from which `received` was read already.
   void Serve(std::unique_ptr<env::Connection> socket, const std::string& received);
-  groups::CallDesk& group_calls() { return desk_; }
   groups::GroupClient& group_client() { return groups_; }
 
   // The process is gone: its calls end silently. At this point the network has forgotten the
@@ -52,7 +50,6 @@ class HttpPort {
   };
 
   MachineExecutor& loop_;
-  groups::CallDesk desk_;
   groups::GroupClient groups_;
   Observer observer_;
   env::ExecutorWorkers readers_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/peers/peer_calls.h"
+#include "groups/call_desk.h"
 #include "sim/kafka_port.h"
 
 namespace cairn::sim {
@@ -176,9 +177,7 @@ void Machine::Boot() {
     peers.Serve<cluster::calls::Kafka>([this](NodeId, std::string request, auto respond) {
       boot_->kafka->AnswerPassed(std::move(request), std::move(respond));
     });
-    peers.Serve<cluster::calls::Groups>([this](NodeId, const std::string& call, auto respond) {
-      boot_->http->group_calls().Answer(call, std::move(respond));
-    });
+    groups::ServeGroupCalls(peers, [this] { return boot_->groups.get(); });
   };
   if (world_.uses_acls) {
     boot_->access.UseAcls({});

@@ -1,8 +1,10 @@
 // The requests to a transaction coordinator, from the node that a client has called.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -113,9 +115,16 @@ struct ClockReading {
   }
 };
 
-using RequestCall = cluster::PeerCall<40, Request, Answer, 15'000>;
+struct RequestCall : cluster::PeerCall<40, Request, Answer, 15'000> {
+  static const std::string& KeyOf(const Request& request) { return request.id; }
+};
 // To a node, about the partitions that it coordinates.
-using ListCall = cluster::PeerCall<41, ListRequest, ListAnswer, 10'000>;
+struct ListCall : cluster::PeerCall<41, ListRequest, ListAnswer, 10'000> {
+  static void Merge(ListAnswer& all, ListAnswer one) {
+    std::ranges::move(one.transactions, std::back_inserter(all.transactions));
+    all.partitions.insert(all.partitions.end(), one.partitions.begin(), one.partitions.end());
+  }
+};
 using ClockCall = cluster::PeerCall<42, cluster::NoPayload, ClockReading, 5'000>;
 
 }  // namespace cairn::transactions

@@ -79,7 +79,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
   TransactionCoordinator(const Dependencies& dependencies, const TransactionOptions& options,
                          std::shared_ptr<broker::Partition> partition, NewCoordinator self);
 
-  // ---- as groups::CoordinatedTopic requires ----
+  // ---- as cluster::CoordinatedTopic requires ----
   void Start();
   void End();
   bool ended() const { return scope_.stopped(); }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/escaped_name.h"
-#include "base/gather.h"
 #include "base/strings.h"
 #include "cluster/plan/features.h"
 #include "groups/group_errors.h"
@@ -22,10 +21,14 @@ constexpr int64_t kStartEveryNs = 500'000'000;
 constexpr int64_t kGroupCallNs = 10'000'000'000;
 constexpr int64_t kLogEveryNs = 1'000'000'000;
 
-void MergeLists(ListAnswer& all, ListAnswer one) {
-  if (one.error != ErrorCode::kNone) all.error = one.error;
-  std::ranges::move(one.transactions, std::back_inserter(all.transactions));
-  all.partitions.insert(all.partitions.end(), one.partitions.begin(), one.partitions.end());
+// A request without an answer may still arrive, so its retry must not use the same connection.
+cluster::PeerDone<RequestCall> AnswerOrRetry(const Request& request,
+                                             TransactionService::Done done) {
+  const ErrorCode unanswered = request.origin.connection != 0 ? ErrorCode::kNetworkException
+                                                              : ErrorCode::kCoordinatorNotAvailable;
+  return [unanswered, then = std::move(done)](const absl::StatusOr<Answer>& answer) mutable {
+    then(answer.value_or(Answer{.error = unanswered}));
+  };
 }
 
 }  // namespace
@@ -40,7 +43,6 @@ TransactionService::TransactionService(Dependencies dependencies, const Transact
           dependencies_.events)) {
   ServePeers();
   scope_.Every(kStartEveryNs, [this] {
-    if (!enabled()) return true;
     for (const int32_t partition : topic_.LedPartitions()) {
       topic_.WithPartition(partition, [](TransactionCoordinator* /*started*/, ErrorCode) {});
     }
@@ -56,7 +58,7 @@ void TransactionService::Stop() {
   topic_.Stop();
 }
 
-groups::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService::Define() {
+cluster::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService::Define() {
   cluster::Node& node = dependencies_.node;
   const auto create = [this, &node](std::shared_ptr<broker::Partition> log, Term term,
                                     auto on_failure) {
@@ -69,11 +71,16 @@ groups::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService:
                                              .on_failure = std::move(on_failure)},
         options_, std::move(log), NewCoordinator{node.id().value(), term.value()});
   };
-  return {.topic = kTransactionsTopic,
-          .settings = groups::GroupsTopicSettings(),
-          .node = node,
-          .executor = dependencies_.executor,
-          .clock = node.clock(),
+  const auto on_disabled = [this](const absl::Status& why) {
+    Log(cluster::EventLevel::kWarn, "cannot enable transactions",
+        {{"error", std::string(why.message())}});
+  };
+  return {.routing = {.topic = kTransactionsTopic,
+                      .settings = groups::GroupsTopicSettings(),
+                      .node = node,
+                      .executor = dependencies_.executor,
+                      .feature = cluster::feature::kTransactions,
+                      .on_disabled = on_disabled},
           .create = create,
           .on_failure = [this](int32_t partition, const absl::Status& why) {
             if (!dependencies_.events) return;
@@ -87,15 +94,12 @@ groups::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService:
 void TransactionService::ServePeers() {
   cluster::Node& node = dependencies_.node;
   node.peers().Serve<RequestCall>(scope_, [this, &node](NodeId, Request request, auto respond) {
-    if (!enabled()) return respond(Answer{.error = ErrorCode::kNotCoordinator});
     // This process has replaced the one whose clock was read.
     if (request.origin.clock != node.run()) request.origin.opened_ns = INT64_MIN;
-    const std::string id = request.id;
-    topic_.With(id, [asked = std::move(request), then = std::move(respond)](
-                        TransactionCoordinator* coordinator, ErrorCode error) mutable {
-      if (coordinator == nullptr) return then(Answer{.error = error});
-      coordinator->Handle(std::move(asked), std::move(then));
-    });
+    topic_.Serve<RequestCall>(std::move(request), std::move(respond),
+                              [](TransactionCoordinator& coordinator, Request&& asked, auto then) {
+                                coordinator.Handle(std::move(asked), std::move(then));
+                              });
   });
   node.peers().Serve<ListCall>(scope_, [this](NodeId, const ListRequest& request, auto respond) {
     ListHere(request, std::move(respond));
@@ -105,44 +109,8 @@ void TransactionService::ServePeers() {
   });
 }
 
-// ---- finding the coordinator ----
-
-bool TransactionService::enabled() const {
-  const auto view = dependencies_.node.metadata();
-  return cluster::UsesTransactions(view->metadata);
-}
-
 bool TransactionService::Coordinates(std::string_view id) const {
   return topic_.LeaderOf(id) == dependencies_.node.id();
-}
-
-void TransactionService::Locate(std::string_view id,
-                                absl::AnyInvocable<void(groups::CoordinatorAddress)> done) {
-  if (enabled()) return topic_.Locate(id, std::move(done));
-  const auto view = dependencies_.node.metadata();
-  const cluster::Topic* const existing = view->metadata.FindTopic(kTransactionsTopic.name);
-  absl::Status possible = Require(view->metadata, cluster::feature::kTransactions);
-  if (existing != nullptr &&
-      !std::cmp_equal(existing->partitions.size(), kTransactionsTopic.partitions)) {
-    possible = absl::AlreadyExistsError(
-        base::StrCat("a user's topic has the name ", kTransactionsTopic.name, "; delete it"));
-  }
-  auto locate = [this, stopped = scope_.stop_flag(), key = std::string(id),
-                 then = std::move(done)](const absl::Status& status) mutable {
-    if (status.ok() && !*stopped) return topic_.Locate(key, std::move(then));
-    if (!*stopped) {
-      Log(cluster::EventLevel::kWarn, "cannot enable transactions",
-          {{"error", std::string(status.message())}});
-    }
-    then({.error = ErrorCode::kCoordinatorNotAvailable});
-  };
-  if (!possible.ok()) return locate(possible);
-  // From then on, no node of an earlier version can join or return.
-  dependencies_.node.commands().Run(
-      cluster::SetFeatureLevel{cluster::feature::kTransactions.level},
-      [then = std::move(locate)](const absl::StatusOr<cluster::CommandResult>& result) mutable {
-        then(result.status());
-      });
 }
 
 // ---- requests ----
@@ -154,42 +122,40 @@ Origin TransactionService::NewOrigin(int64_t opened_ns) {
 
 void TransactionService::Ask(Request request, Done done) {
   // An operator's typo must not raise the data format.
-  if (request.operation == Operation::kFence && !enabled())
+  if (request.operation == Operation::kFence && !topic_.exists())
     return done({.error = ErrorCode::kUnknownTransaction});
   if (!dependencies_.orders_connections) request.origin = {};
+  if (request.origin.connection == 0) {
+    auto then = AnswerOrRetry(request, std::move(done));
+    return topic_.Call<RequestCall>(std::move(request), std::move(then));
+  }
   const std::string id = request.id;
   Locate(id, [this, asked = std::move(request),
-              then = std::move(done)](const groups::CoordinatorAddress& found) mutable {
+              then = std::move(done)](const cluster::CoordinatorAddress& found) mutable {
     if (found.error != ErrorCode::kNone) return then({.error = found.error});
-    cluster::Node& node = dependencies_.node;
-    if (asked.origin.connection == 0 || found.node == node.id()) {
+    if (found.node == dependencies_.node.id())
       return Send(found.node, std::move(asked), std::move(then));
-    }
-    node.CallPeer<ClockCall>(
-        found.node, {},
-        [this, &node, to = found.node, asked = std::move(asked),
-         then = std::move(then)](const absl::StatusOr<ClockReading>& reading) mutable {
-          if (!reading.ok()) return then({.error = ErrorCode::kCoordinatorNotAvailable});
-          Origin& origin = asked.origin;
-          origin.clock = reading->process;
-          origin.opened_ns = OpenedOnOtherClock(reading->monotonic_ns,
-                                                node.clock().MonotonicNs() - origin.opened_ns);
-          Send(to, std::move(asked), std::move(then));
-        },
-        ClockCall::kTimeoutNs);
+    SendWithClock(found.node, std::move(asked), std::move(then));
   });
 }
 
-void TransactionService::Send(NodeId node, Request request, Done done) {
-  // A request without an answer may still arrive, so its retry must not use the same connection.
-  const ErrorCode unanswered = request.origin.connection != 0 ? ErrorCode::kNetworkException
-                                                              : ErrorCode::kCoordinatorNotAvailable;
-  dependencies_.node.CallPeer<RequestCall>(
-      node, std::move(request),
-      [unanswered, then = std::move(done)](const absl::StatusOr<Answer>& answer) mutable {
-        then(answer.value_or(Answer{.error = unanswered}));
-      },
-      RequestCall::kTimeoutNs);
+void TransactionService::SendWithClock(NodeId to, Request request, Done done) {
+  topic_.CallNode<ClockCall>(
+      to, {},
+      [this, to, asked = std::move(request),
+       then = std::move(done)](const absl::StatusOr<ClockReading>& reading) mutable {
+        if (!reading.ok()) return then({.error = ErrorCode::kCoordinatorNotAvailable});
+        Origin& origin = asked.origin;
+        origin.clock = reading->process;
+        origin.opened_ns = OpenedOnOtherClock(
+            reading->monotonic_ns, dependencies_.node.clock().MonotonicNs() - origin.opened_ns);
+        Send(to, std::move(asked), std::move(then));
+      });
+}
+
+void TransactionService::Send(NodeId to, Request request, Done done) {
+  auto then = AnswerOrRetry(request, std::move(done));
+  topic_.CallNode<RequestCall>(to, std::move(request), std::move(then));
 }
 
 void TransactionService::CommitOffsets(Request request, groups::MemberRef who,
@@ -207,7 +173,7 @@ void TransactionService::CommitOffsets(Request request, groups::MemberRef who,
     if (added.error != ErrorCode::kNone) return then(added.error);
     call.record.number = added.number;
     call.record.ticket = added.ticket;
-    groups::Ask(route, call, kGroupCallNs,
+    groups::Ask(route, std::move(call), kGroupCallNs,
                 [then = std::move(then)](const absl::StatusOr<groups::Outcome>& stored) mutable {
                   then(stored.ok() ? stored->error : ErrorCode::kCoordinatorNotAvailable);
                 });
@@ -217,55 +183,40 @@ void TransactionService::CommitOffsets(Request request, groups::MemberRef who,
 // ---- lists ----
 
 void TransactionService::ListHere(const ListRequest& request, ListDone done) {
-  const base::Gather<ListAnswer> all([then = std::move(done)](ListAnswer&& answer) mutable {
+  auto sorted = [then = std::move(done)](ListAnswer&& answer) mutable {
     std::ranges::sort(answer.transactions, {}, &Transaction::id);
     then(std::move(answer));
-  });
-  if (!enabled()) return;
-  for (const int32_t partition : topic_.LedPartitions()) {
-    ListRequest own = request;
-    std::erase_if(own.ids,
-                  [&](const auto& id) { return kTransactionsTopic.PartitionOf(id) != partition; });
-    if (own.ids.empty() && !request.ids.empty()) continue;
-    const auto add = all.Part([partition](ListAnswer& answer, ListAnswer one) {
-      one.partitions = {partition};
-      MergeLists(answer, std::move(one));
-    });
-    topic_.WithPartition(partition,
-                         [own, add](TransactionCoordinator* coordinator, ErrorCode error) {
-                           if (coordinator == nullptr) return add(ListAnswer{.error = error});
-                           coordinator->List(own, add);
-                         });
-  }
+  };
+  topic_.ServeAll<ListCall>(
+      request.ids, std::move(sorted),
+      [request](TransactionCoordinator& coordinator, int32_t partition, const auto& respond) {
+        ListRequest own = request;
+        std::erase_if(own.ids, [&](const auto& id) {
+          return kTransactionsTopic.PartitionOf(id) != partition;
+        });
+        coordinator.List(std::move(own), [partition, respond](ListAnswer one) {
+          one.partitions = {partition};
+          respond(std::move(one));
+        });
+      });
 }
 
 void TransactionService::List(const ListRequest& request, ListDone done) {
-  if (!enabled()) return done({});
-  std::set<NodeId> nodes = request.ids.empty() ? topic_.Leaders() : std::set<NodeId>();
+  if (!topic_.exists()) return done({});
   std::set<int32_t> needed;
-  for (const std::string& id : request.ids) {
-    nodes.insert(topic_.LeaderOf(id));
-    needed.insert(kTransactionsTopic.PartitionOf(id));
-  }
-  if (nodes.contains(NodeId())) return done({.error = ErrorCode::kCoordinatorNotAvailable});
+  for (const std::string& id : request.ids) needed.insert(kTransactionsTopic.PartitionOf(id));
   const size_t count = needed.empty() ? size_t{kTransactionsTopic.partitions} : needed.size();
-  const base::Gather<ListAnswer> all([count, then = std::move(done)](ListAnswer&& answer) mutable {
-    // A partition whose leader has just changed is missing, or is there twice.
-    const std::set<int32_t> answered(answer.partitions.begin(), answer.partitions.end());
-    if (answered.size() != count || answer.partitions.size() != count) {
-      answer.error = ErrorCode::kCoordinatorLoading;
-    }
-    std::ranges::sort(answer.transactions, {}, &Transaction::id);
-    then(std::move(answer));
-  });
-  for (const NodeId node : nodes) {
-    dependencies_.node.CallPeer<ListCall>(
-        node, request, all.Part([](ListAnswer& answer, absl::StatusOr<ListAnswer> one) {
-          MergeLists(answer, std::move(one).value_or(
-                                 ListAnswer{.error = ErrorCode::kCoordinatorNotAvailable}));
-        }),
-        ListCall::kTimeoutNs);
-  }
+  topic_.CallAll<ListCall>(
+      request.ids, request,
+      [count, then = std::move(done)](ListAnswer all, const absl::Status& unanswered) mutable {
+        // A partition whose leader has just changed is missing, or is there twice.
+        const std::set<int32_t> answered(all.partitions.begin(), all.partitions.end());
+        const bool complete = answered.size() == count && all.partitions.size() == count;
+        if (!unanswered.ok() || (!complete && all.error == ErrorCode::kNone))
+          all.error = ErrorCode::kCoordinatorLoading;
+        std::ranges::sort(all.transactions, {}, &Transaction::id);
+        then(std::move(all));
+      });
 }
 
 void TransactionService::AbortHanging(GroupId partition, int64_t producer,

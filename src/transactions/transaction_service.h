@@ -9,10 +9,11 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "cluster/coordination/coordinated_topic.h"
 #include "cluster/node/node.h"
-#include "groups/coordinated_topic.h"
 #include "groups/group_calls.h"
 #include "transactions/transaction_coordinator.h"
 
@@ -42,7 +43,9 @@ class TransactionService final : private CoordinatorPeers {
 
   // Finds the id's coordinator. The first call in a cluster commits the feature level and creates
   // the internal topic; while a node runs an older version, there is no coordinator.
-  void Locate(std::string_view id, absl::AnyInvocable<void(groups::CoordinatorAddress)> done);
+  void Locate(std::string_view id, absl::AnyInvocable<void(cluster::CoordinatorAddress)> done) {
+    topic_.Locate(id, std::move(done));
+  }
   bool Coordinates(std::string_view id) const;
 
   // A client connection of this node.
@@ -74,10 +77,11 @@ class TransactionService final : private CoordinatorPeers {
   void AllocateProducerId(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override;
   void Report(std::string_view event, const std::string& id, ProducerEpoch producer) override;
 
-  groups::CoordinatedTopic<TransactionCoordinator>::Definition Define();
+  cluster::CoordinatedTopic<TransactionCoordinator>::Definition Define();
   void ServePeers();
-  bool enabled() const;
-  void Send(NodeId node, Request request, Done done);
+  void Send(NodeId to, Request request, Done done);
+  // Sends a request whose origin has a time of this node's clock to another node.
+  void SendWithClock(NodeId to, Request request, Done done);
   // Logs at most one line a second.
   void Log(cluster::EventLevel level, std::string_view event, const cluster::EventFields& fields);
 
@@ -86,7 +90,7 @@ class TransactionService final : private CoordinatorPeers {
   TransactionCounters counters_;
   std::atomic<int64_t> connections_{0};
   std::atomic<int64_t> next_line_ns_{INT64_MIN};
-  groups::CoordinatedTopic<TransactionCoordinator> topic_;
+  cluster::CoordinatedTopic<TransactionCoordinator> topic_;
   const std::unique_ptr<HangingTransactions> hanging_;
   env::Scope scope_{dependencies_.executor};
 };

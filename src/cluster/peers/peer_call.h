@@ -51,6 +51,7 @@ template <uint16_t kNumber, typename RequestPayload, typename AnswerPayload, int
           PeerCallers kAllowed = PeerCallers::kMembers>
 struct PeerCall {
   static constexpr uint16_t kMethod = kNumber;
+  static constexpr uint8_t kKind = 0;  // the method has no kinds
   static constexpr int64_t kTimeoutNs = kTimeoutMs * 1'000'000;
   static constexpr PeerCallers kCallers = kAllowed;
   static constexpr bool kHasAnswer = !std::is_same_v<AnswerPayload, NoPayload>;
@@ -74,6 +75,19 @@ struct PeerCall {
       if (bytes.ok()) return PayloadCodec<AnswerPayload>::Read(*std::move(bytes));
     }
     return bytes.status();
+  }
+};
+
+// One of several calls that share a method number. The request's first byte is its kind, from 1.
+template <typename Shared, uint8_t kItsKind>
+struct PeerCallOfKind : Shared {
+  static constexpr uint8_t kKind = kItsKind;
+
+  static std::string EncodeRequest(typename Shared::Request&& request) {
+    return static_cast<char>(kKind) + Shared::EncodeRequest(std::move(request));
+  }
+  static absl::StatusOr<typename Shared::Request> DecodeRequest(std::string&& bytes) {
+    return Shared::DecodeRequest(std::move(bytes.erase(0, 1)));
   }
 };
 

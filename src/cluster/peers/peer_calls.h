@@ -64,8 +64,6 @@ using Farewell = PeerCall<12, NoPayload, NoPayload, 200>;
 using Greeting = PeerCall<13, NoPayload, std::string, 5'000, PeerCallers::kAnyone>;
 // The resources that the sender has run out of, to all nodes; empty once when the shortage ends.
 using Shortage = PeerCall<14, std::string, NoPayload, 5'000>;
-// A call about a consumer group (groups/group_calls.h), to its coordinator or a partition's leader.
-using Groups = PeerCall<15, std::string, std::string, 10'000>;
 // The receiver's wall clock.
 using Clock = PeerCall<16, NoPayload, Legacy<int64_t, EncodeWallMs, DecodeWallMs>, 5'000>;
 // An operator has confirmed the receiver's clock.
@@ -102,6 +100,6 @@ using ListEnds = PeerCall<32, NoPayload, ReplicaEnds, 5'000>;
 using AcceptEnds = PeerCall<33, ReplicaEnds, NoPayload, 5'000>;
 // Between new nodes that wait to form a cluster.
 using Form = PeerCall<34, FormRequest, FormAnswer, 2'000, PeerCallers::kAnyone>;
-// Methods 40 to 42 are declared in transactions/transaction_calls.h.
+// Method 15 is declared in groups/group_calls.h, and 40 to 42 in transactions/transaction_calls.h.
 
 }  // namespace cairn::cluster::calls

@@ -7,15 +7,15 @@
 
 namespace cairn::cluster {
 
-void Peers::Add(uint16_t method, Row row) {
+void Peers::Add(RowKey key, Row row) {
   const base::MutexLock lock(mutex_);
-  const bool added = rows_.emplace(method, std::move(row)).second;
+  const bool added = rows_.emplace(key, std::move(row)).second;
   CAIRN_CHECK(added, "one component answers a method");
 }
 
-const Peers::Row* Peers::Find(uint16_t method) const {
+const Peers::Row* Peers::Find(RowKey key) const {
   const base::MutexLock lock(mutex_);
-  const auto found = rows_.find(method);
+  const auto found = rows_.find(key);
   return found == rows_.end() ? nullptr : &found->second;
 }
 
@@ -34,7 +34,8 @@ absl::Status Peers::AsNoLeader(GroupId group, const absl::Status& unanswered) {
 
 void Peers::Answer(uint16_t method, NodeId from, std::string payload,
                    consensus::PeerResponder responder, bool is_member) const {
-  const Row* const row = Find(method);
+  const Row* row = Find({method, 0});
+  if (row == nullptr && !payload.empty()) row = Find({method, static_cast<uint8_t>(payload[0])});
   // Some components add their handlers only when this node becomes a member.
   if (!is_member && (row == nullptr || row->callers != PeerCallers::kAnyone)) {
     return responder.Respond(NotAMember());

@@ -58,7 +58,7 @@ class Peers {
   template <typename Method>
   void Serve(Handler<Method> handler) {
     const auto local = std::make_shared<const Handler<Method>>(std::move(handler));
-    Add(Method::kMethod,
+    Add({Method::kMethod, Method::kKind},
         {.callers = Method::kCallers,
          .local = local,
          .remote = [local](NodeId from, std::string payload, consensus::PeerResponder responder) {
@@ -105,7 +105,7 @@ class Peers {
       return transport_->Call(to, Method::kMethod, Method::EncodeRequest(std::move(request)),
                               timeout_ns, Decoding<Method>(std::move(done)));
     }
-    const Row* const row = Find(Method::kMethod);
+    const Row* const row = Find({Method::kMethod, Method::kKind});
     if (row == nullptr) return done(NotAMember());
     const auto& handler = *static_cast<const Handler<Method>*>(row->local.get());
     handler(to, std::move(request), std::move(done));
@@ -142,6 +142,7 @@ class Peers {
   }
 
  private:
+  using RowKey = std::pair<uint16_t, uint8_t>;  // the method and its kind
   struct Row {
     PeerCallers callers;
     std::shared_ptr<const void> local;  // the Handler; shared with `remote`
@@ -156,13 +157,13 @@ class Peers {
   }
   static absl::Status NotAMember();
   static absl::Status AsNoLeader(GroupId group, const absl::Status& unanswered);
-  void Add(uint16_t method, Row row);
-  const Row* Find(uint16_t method) const;  // rows are never removed
+  void Add(RowKey key, Row row);
+  const Row* Find(RowKey key) const;  // rows are never removed
 
   const Directory directory_;
   consensus::PeerTransport* transport_ = nullptr;
   mutable base::Mutex mutex_;
-  std::map<uint16_t, Row> rows_ CAIRN_GUARDED_BY(mutex_);
+  std::map<RowKey, Row> rows_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::cluster

@@ -60,9 +60,8 @@ void FetchLogRanges(cluster::Node& node, const std::set<TopicPartition>& partiti
         }
       }
     };
-    node.CallPeer<cluster::calls::Groups>(
-        leader, groups::EncodeCall(call),
-        groups::Decoding<groups::FindOffsetsCall>(ranges.Part(add)), kLogRangesTimeoutNs);
+    node.CallPeer<groups::GroupMethod<groups::FindOffsetsCall>>(leader, call, ranges.Part(add),
+                                                                kLogRangesTimeoutNs);
   }
 }
 

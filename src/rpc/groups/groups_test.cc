@@ -5,7 +5,7 @@
 
 #include "cairn/group_admin.h"
 #include "cairn/v1/groups.grpc.pb.h"
-#include "cluster/peers/peer_calls.h"
+#include "groups/group_calls.h"
 #include "groups/group_errors.h"
 #include "server/cluster_testing.h"
 #include "server/server_testing.h"
@@ -348,7 +348,7 @@ TEST_F(ClusterGroupsTest, AnyNodeHasMembersOfOneGroup) {
 // Answers like a version without groups for gRPC, which does not know the method.
 TEST_F(ClusterGroupsTest, ANodeThatIsTooOldIsNamed) {
   std::promise<absl::StatusOr<std::string>> answered;
-  NodeAt(0).CallPeer<cluster::calls::Groups>(
+  NodeAt(0).CallPeer<cluster::PeerCall<groups::kGroupsMethod, std::string, std::string, 0>>(
       NodeId(2), "\x7f",
       [&](absl::StatusOr<std::string> answer) { answered.set_value(std::move(answer)); },
       10'000'000'000);

@@ -1,0 +1,159 @@
+// CoordinatedTopic: an internal topic that stores keyed state. Runs a coordinator for each
+// partition that this node leads, and serves the calls that CoordinatorRouter sends.
+//
+// A Coordinator provides Start(), End(), ended(), term() and WhenReady(Task), and belongs to the
+// executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/gather.h"
+#include "cluster/coordination/coordinator_router.h"
+
+namespace cairn::cluster {
+
+// Thread-safe.
+template <typename Coordinator>
+class CoordinatedTopic : public CoordinatorRouter {
+ public:
+  using Task = absl::AnyInvocable<void(Coordinator* coordinator, kafka::ErrorCode error)>;
+  using OnFailure = std::function<void(const absl::Status& why)>;
+  // The coordinator calls `on_failure` when its log cannot be used.
+  using Create = std::function<std::shared_ptr<Coordinator>(std::shared_ptr<broker::Partition> log,
+                                                            Term term, OnFailure on_failure)>;
+
+  struct Definition {
+    Options routing;
+    Create create;
+    std::function<void(int32_t partition, const absl::Status& why)> on_failure;
+  };
+  explicit CoordinatedTopic(Definition definition)
+      : CoordinatorRouter(std::move(definition.routing)),
+        create_(std::move(definition.create)),
+        on_failure_(std::move(definition.on_failure)) {}
+
+  // Answers a Call: `work(coordinator, request, respond)` runs on the executor. Without the key's
+  // coordinator on this node, the answer has an error code.
+  template <typename Method, typename Work>
+  void Serve(typename Method::Request request, PeerDone<Method> respond, const Work& work) {
+    if (!exists()) return respond(Refusal<Method>(kafka::ErrorCode::kNotCoordinator));
+    const int32_t partition = routing_.topic.PartitionOf(Method::KeyOf(request));
+    WithPartition(partition, [work, asked = std::move(request), then = std::move(respond)](
+                                 Coordinator* coordinator, kafka::ErrorCode error) mutable {
+      if (coordinator == nullptr) return then(Refusal<Method>(error));
+      work(*coordinator, std::move(asked), std::move(then));
+    });
+  }
+
+  // Answers a CallAll: `work(coordinator, partition, respond)` runs on the executor for each of
+  // this node's coordinators that has one of `keys`; for none, for all.
+  template <typename Method, typename Work>
+  void ServeAll(std::span<const std::string> keys,
+                absl::AnyInvocable<void(typename Method::Answer&&)> done, const Work& work) {
+    const base::Gather<typename Method::Answer> all(std::move(done));
+    std::set<int32_t> wanted;
+    for (const std::string& key : keys) wanted.insert(routing_.topic.PartitionOf(key));
+    for (const int32_t partition : LedPartitions()) {
+      if (!keys.empty() && !wanted.contains(partition)) continue;
+      WithPartition(partition, [work, partition, respond = all.Part(&Add<Method>)](
+                                   Coordinator* coordinator, kafka::ErrorCode error) {
+        if (coordinator == nullptr) return respond(Refusal<Method>(error));
+        work(*coordinator, partition, respond);
+      });
+    }
+  }
+
+  // Runs `task` on the executor, with the loaded coordinator, or with null and an error.
+  void With(std::string_view key, Task task) {
+    WithPartition(routing_.topic.PartitionOf(key), std::move(task));
+  }
+  void WithPartition(int32_t partition, Task task) {
+    routing_.executor.Post(
+        [this, stopped = scope_.stop_flag(), partition, run = std::move(task)]() mutable {
+          kafka::ErrorCode error = kafka::ErrorCode::kNotCoordinator;
+          const auto coordinator = *stopped ? nullptr : Find(partition, error);
+          if (coordinator == nullptr) return run(nullptr, error);
+          coordinator->WhenReady(std::move(run));
+        });
+  }
+
+  // Ends all coordinators, which answer their waiting requests. Blocks; not on the executor.
+  void Stop() {
+    std::promise<void> stopped;
+    routing_.executor.Post([&] {
+      scope_.Stop();
+      for (const auto& [partition, coordinator] : std::exchange(coordinators_, {})) {
+        coordinator->End();
+      }
+      stopped.set_value();
+    });
+    stopped.get_future().wait();
+  }
+
+ private:
+  // How often the coordinators' leadership and the topic's settings are checked.
+  static constexpr int64_t kCheckNs = 1'000'000'000;
+  // How long an unusable partition is left alone. Clients retry many times a second.
+  static constexpr int64_t kFailedNs = 30'000'000'000;
+
+  // ---- on the executor ----
+
+  // Ends and forgets the partition's coordinator if its term of leadership is over.
+  void EndIfDeposed(int32_t partition, const GroupLeadership& leads) {
+    const auto found = coordinators_.find(partition);
+    if (found == coordinators_.end()) return;
+    const std::shared_ptr<Coordinator> coordinator = found->second;
+    if (!leads.serves_here || leads.term != coordinator->term()) coordinator->End();
+    if (coordinator->ended()) coordinators_.erase(partition);
+  }
+
+  std::shared_ptr<Coordinator> Find(int32_t partition, kafka::ErrorCode& error) {
+    const int64_t now_ns = routing_.node.clock().MonotonicNs();
+    if (now_ns >= next_settings_check_ns_) {
+      next_settings_check_ns_ = now_ns + kCheckNs;
+      RestoreSettings();
+    }
+    const GroupLeadership leads = LeadershipOf(partition);
+    EndIfDeposed(partition, leads);
+    if (!leads.serves_here) return nullptr;
+    if (coordinators_.contains(partition)) return coordinators_[partition];
+    if (now_ns < unusable_until_ns_[partition]) {
+      error = kafka::ErrorCode::kCoordinatorNotAvailable;
+      return nullptr;
+    }
+    auto log =
+        routing_.node.FindPartition(routing_.topic.name, PartitionId(partition), ReadsFrom::kHere);
+    if (!log.ok()) return nullptr;
+    const std::shared_ptr<Coordinator> coordinator = create_(
+        *std::move(log), leads.term, scope_.Guard([this, partition](const absl::Status& why) {
+          unusable_until_ns_[partition] = routing_.node.clock().MonotonicNs() + kFailedNs;
+          on_failure_(partition, why);
+        }));
+    coordinators_[partition] = coordinator;
+    coordinator->Start();
+    // Waiting clients must learn of a new leader even if no further request arrives.
+    scope_.Every(kCheckNs, [this, partition, weak = std::weak_ptr(coordinator)] {
+      EndIfDeposed(partition, LeadershipOf(partition));
+      const auto running = weak.lock();
+      return running != nullptr && !running->ended();
+    });
+    return coordinator;
+  }
+
+  const Create create_;
+  const std::function<void(int32_t partition, const absl::Status& why)> on_failure_;
+  std::map<int32_t, std::shared_ptr<Coordinator>> coordinators_;  // shared with their own tasks
+  std::map<int32_t, int64_t> unusable_until_ns_;
+  int64_t next_settings_check_ns_ = 0;
+};
+
+}  // namespace cairn::cluster
