@@ -1,8 +1,7 @@
-find_package(CURL 7.88 REQUIRED)
 cairn_layer(decoding JOINS monitoring
   SOURCES avro_schema.cc cbor.cc json_text.cc message_pack.cc protobuf_json.cc protobuf_schema.cc record_decoder.cc record_format.cc
           registry_http.cc schema_registry.cc value_text.cc
-  DEPENDS cairn::env cairn::api cairn::json absl::strings absl::time CURL::libcurl)
+  DEPENDS cairn::env cairn::api cairn::json absl::strings absl::time cairn::env_http)
 cairn_test(decoding
-  SOURCES record_decoder_test.cc schema_registry_test.cc self_described_test.cc
+  SOURCES record_decoder_test.cc registry_http_test.cc schema_registry_test.cc self_described_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})

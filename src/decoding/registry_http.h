@@ -1,4 +1,4 @@
-// HTTP requests to a schema registry, with libcurl.
+// HTTP requests to a schema registry.
 #pragma once
 
 #include <cstdint>

@@ -10,6 +10,10 @@ if(CAIRN_SANITIZE MATCHES thread)
   target_compile_definitions(cairn_env PUBLIC BOOST_ASIO_DISABLE_FENCED_BLOCK)
 endif()
 
+# libcurl stops here (scripts/check-layers).
+find_package(CURL 7.88 REQUIRED)
+cairn_layer(env_http COLD http_client.cc DEPENDS cairn::env CURL::libcurl)
+
 # The simulated machine, for tests and `cairn sim`.
 cairn_layer(env_sim
   SOURCES sim/sim_core.cc sim/sim_crash.cc sim/sim_datagram.cc sim/sim_executor.cc sim/sim_file.cc sim/sim_file_data.cc
@@ -22,12 +26,12 @@ if(BUILD_TESTING)
 endif()
 
 cairn_test(env
-  SOURCES datagram_test.cc event_loop_test.cc file_system_test.cc files_test.cc host_port_test.cc
+  SOURCES datagram_test.cc event_loop_test.cc file_system_test.cc files_test.cc host_port_test.cc http_client_test.cc
           key_value_store_test.cc limited_file_system_test.cc missing_mount_test.cc network_test.cc new_name_test.cc
           list_all_test.cc object_store_test.cc overlay_file_system_test.cc scope_test.cc
           posix_file_system_test.cc posix_file_test.cc sync_pool_test.cc system_test.cc task_thread_test.cc
           sim/sim_crash_test.cc sim/sim_executor_test.cc sim/sim_fault_test.cc sim/sim_network_test.cc
-  DEPENDS cairn::env_testing)
+  DEPENDS cairn::env_http cairn::env_testing)
 cairn_benchmark(event_loop_bench event_loop_bench.cc cairn::env)
 cairn_benchmark(sim_file_system_bench sim/sim_file_system_bench.cc cairn::env_sim)
 cairn_benchmark(sync_bench sync_bench.cc cairn::env_testing)

@@ -7,9 +7,9 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/http_client.h"
 #include "env/text_file.h"
 #include "oidc/jwt.h"
-#include "s3/http_transfer.h"
 #include "security/users/token_verifier.h"
 
 namespace cairn::oidc {
@@ -21,7 +21,7 @@ constexpr long kHttpOk = 200;
 absl::StatusOr<std::string> Get(env::FileSystem& fs, const Issuer& issuer, const std::string& url,
                                 const std::atomic<bool>& stop) {
   CAIRN_ASSIGN_OR_RETURN(const std::string origin, SecureOriginOf(url));
-  s3::HttpRequest request{.method = "GET", .url = url, .max_answer_bytes = kMaxKeySetBytes};
+  env::HttpRequest request{.url = url, .max_answer_bytes = kMaxKeySetBytes};
   if (!issuer.token_file.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const std::string text,
                            env::ReadTextFile(fs, issuer.token_file, security::kMaxTokenBytes));
@@ -30,10 +30,10 @@ absl::StatusOr<std::string> Get(env::FileSystem& fs, const Issuer& issuer, const
     }
     request.headers["authorization"] = base::StrCat("Bearer ", base::Trim(text));
   }
-  s3::HttpTransfer transfer({.ca_file = issuer.ca_file,
-                             .silence_s = kSilenceS,
-                             .bypass_proxy = origin.starts_with("http://")});
-  auto answer = transfer.Send(request, stop);
+  env::HttpClient client({.ca_file = issuer.ca_file,
+                          .silence_s = kSilenceS,
+                          .bypass_proxy = origin.starts_with("http://")});
+  auto answer = client.Send(request, stop);
   if (answer.ok() && answer->status == kHttpOk) return std::move(answer->body);
   return absl::UnavailableError(
       answer.ok()

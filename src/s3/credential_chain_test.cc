@@ -11,12 +11,16 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/scripted_server_testing.h"
 #include "env/sim/sim_clock.h"
 #include "env/sim/sim_file_system.h"
-#include "s3/scripted_server_testing.h"
 
 namespace cairn::s3 {
 namespace {
+
+using env::Answer;
+using env::Error;
+using env::ScriptedServer;
 
 class CredentialChainTest : public testing::Test {
  protected:

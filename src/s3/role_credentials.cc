@@ -8,18 +8,21 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/http_client.h"
 #include "s3/answers.h"
 #include "s3/bucket_url.h"
-#include "s3/http_transfer.h"
 #include "s3/refusal.h"
 
 namespace cairn::s3 {
 namespace {
 
+using env::HttpAnswer;
+using env::HttpRequest;
+
 constexpr size_t kMaxRoleAnswerBytes = 1 << 20;
 
 // These services are on the local link, where a proxy cannot reach them.
-HttpTransfer::Options LocalService() {
+env::HttpClient::Options LocalService() {
   return {.connect_timeout_ms = 1'000, .silence_s = 2, .bypass_proxy = true};
 }
 
@@ -82,7 +85,7 @@ absl::StatusOr<ExpiringCredentials> AssumeRoleWithWebIdentity(const WebIdentity&
   HttpRequest request = RoleRequest("POST", identity.endpoint);
   request.headers["content-type"] = "application/x-www-form-urlencoded";
   request.content = &form;
-  HttpTransfer transfer({.ca_file = identity.ca_file, .silence_s = 10});
+  env::HttpClient transfer({.ca_file = identity.ca_file, .silence_s = 10});
   CAIRN_ASSIGN_OR_RETURN(const std::string xml, BodyOf(transfer.Send(request, stop)));
   return ReadCredentialFields([&xml](const char* name) { return ElementText(xml, name); });
 }
@@ -92,7 +95,7 @@ absl::StatusOr<ExpiringCredentials> FetchContainerCredentials(const std::string&
                                                               const std::atomic<bool>& stop) {
   HttpRequest request = RoleRequest("GET", url);
   if (!authorization.empty()) request.headers["authorization"] = authorization;
-  HttpTransfer transfer(LocalService());
+  env::HttpClient transfer(LocalService());
   CAIRN_ASSIGN_OR_RETURN(const std::string json, BodyOf(transfer.Send(request, stop)));
   return ParseCredentialsJson(json);
 }
@@ -100,7 +103,7 @@ absl::StatusOr<ExpiringCredentials> FetchContainerCredentials(const std::string&
 absl::StatusOr<ExpiringCredentials> FetchInstanceCredentials(std::string endpoint,
                                                              const std::atomic<bool>& stop) {
   while (endpoint.ends_with('/')) endpoint.pop_back();
-  HttpTransfer transfer(LocalService());
+  env::HttpClient transfer(LocalService());
   const std::vector<env::Slice> nothing;
   HttpRequest login = RoleRequest("PUT", endpoint + "/latest/api/token");
   login.headers["x-aws-ec2-metadata-token-ttl-seconds"] = "60";

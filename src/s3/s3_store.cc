@@ -37,13 +37,14 @@ constexpr int kMaxEmptyPages = 10'000;
 // "PUT s3://bucket/a: 403 InvalidAccessKeyId: the key is unknown".
 absl::Status ToStatus(const Refusal& refusal, const std::string& what, const HttpAnswer& answer,
                       const ErrorAnswer& error) {
+  const std::string region = BucketRegionOf(answer);
   const bool elsewhere =
-      !answer.bucket_region.empty() && (error.code == "PermanentRedirect" || answer.status == 301 ||
-                                        error.code == "AuthorizationHeaderMalformed");
-  return {refusal.code, base::StrCat(what, ": ", answer.status, error.code.empty() ? "" : " ",
-                                     error.code, error.message.empty() ? "" : ": ", error.message,
-                                     elsewhere ? "; the bucket is in the region " : "",
-                                     elsewhere ? answer.bucket_region : "")};
+      !region.empty() && (error.code == "PermanentRedirect" || answer.status == 301 ||
+                          error.code == "AuthorizationHeaderMalformed");
+  return {refusal.code,
+          base::StrCat(what, ": ", answer.status, error.code.empty() ? "" : " ", error.code,
+                       error.message.empty() ? "" : ": ", error.message,
+                       elsewhere ? "; the bucket is in the region " : "", elsewhere ? region : "")};
 }
 
 }  // namespace
@@ -124,15 +125,15 @@ void S3Store::Put(std::string name, std::vector<env::Slice> content, PutMode mod
         CAIRN_RETURN_IF_ERROR(env::ValidateObjectName(name));
         HttpRequest request{.method = "PUT",
                             .url = UrlOf(KeyOf(name)),
+                            .headers = {{kContentSha256Header, Sha256Hex(content)}},
                             .content = &content,
-                            .content_sha256 = Sha256Hex(content),
                             .max_answer_bytes = kMaxErrorBytes};
         if (mode == PutMode::kCreate) request.headers["if-none-match"] = "*";
         // Buckets with a default retention (Object Lock) refuse an upload without it.
         if (const auto md5 = Md5Base64(content)) request.headers["content-md5"] = *md5;
         CAIRN_ASSIGN_OR_RETURN(const HttpAnswer answer,
                                Ask(request, Named("PUT", name), options_.write_patience_ms));
-        return PutResult{.versioned = answer.versioned};
+        return PutResult{.versioned = IsVersioned(answer)};
       },
       std::move(done));
 }

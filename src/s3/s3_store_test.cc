@@ -13,7 +13,7 @@
 #include "env/event_loop.h"
 #include "env/object_store_testing.h"
 #include "env/posix.h"
-#include "s3/scripted_server_testing.h"
+#include "env/scripted_server_testing.h"
 
 namespace cairn::env {
 // It runs against real servers: s3_gateway_test.
@@ -22,6 +22,10 @@ GTEST_ALLOW_UNINSTANTIATED_PARAMETERIZED_TEST(ObjectStoreTest);
 
 namespace cairn::s3 {
 namespace {
+
+using env::Answer;
+using env::Error;
+using env::ScriptedServer;
 
 using testing::ElementsAre;
 using testing::HasSubstr;

@@ -41,8 +41,7 @@ set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
 add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc ${server}/super_user_list.cc
                ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
                ${PROJECT_SOURCE_DIR}/src/otel/options.cc ${decoding}/registry_http.cc)
-find_package(CURL 7.88 REQUIRED)
-target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::security cairn::gossip yaml-cpp cairn::json absl::strings CURL::libcurl)
+target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::security cairn::gossip yaml-cpp cairn::json absl::strings cairn::env_http)
 
 # Without Protobuf's part, which is not instrumented either.
 add_executable(fuzz_decoding fuzz_decoding.cc ${decoding}/avro_schema.cc ${decoding}/cbor.cc

@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "base/strings.h"
 
-namespace cairn::s3 {
+namespace cairn::env {
 
 inline std::string Answer(std::string_view status, std::string_view body,
                           std::string_view headers = "") {
@@ -89,4 +89,4 @@ class ScriptedServer {
   std::thread thread_;
 };
 
-}  // namespace cairn::s3
+}  // namespace cairn::env
