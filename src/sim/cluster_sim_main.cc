@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/planted_faults_testing.h"
+#include "sim/checks/planted_faults_testing.h"
 #include "sim/sim_run.h"
 
 namespace cairn::sim {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "sim/operators.h"
+#include "sim/operators/operators.h"
 
 namespace cairn::sim {
 namespace {

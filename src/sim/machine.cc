@@ -5,7 +5,7 @@
 
 #include "cluster/peers/peer_calls.h"
 #include "groups/call_desk.h"
-#include "sim/kafka_port.h"
+#include "sim/ports/kafka_port.h"
 
 namespace cairn::sim {
 namespace {

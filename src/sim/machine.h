@@ -31,8 +31,8 @@
 #include "env/sim/sim_key_value_store.h"
 #include "groups/coordinators.h"
 #include "security/access.h"
-#include "sim/http_port.h"
 #include "sim/machine_executor.h"
+#include "sim/ports/http_port.h"
 #include "sim/world.h"
 #include "transactions/transaction_service.h"
 

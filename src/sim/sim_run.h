@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/checks/coverage.h"
 #include "sim/clients/kafka_counts.h"
-#include "sim/coverage.h"
 #include "sim/faults.h"
 #include "sim/workloads/backup_counts.h"
 #include "sim/workloads/workload_set.h"

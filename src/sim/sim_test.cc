@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "sim/planted_faults_testing.h"
+#include "sim/checks/planted_faults_testing.h"
 #include "sim/sim_cluster.h"
 #include "sim/sim_run.h"
 

@@ -17,7 +17,7 @@
 #include "env/sim/sim_network.h"
 #include "env/sim/sim_object_store.h"
 #include "env/sim/sim_random.h"
-#include "sim/coverage.h"
+#include "sim/checks/coverage.h"
 #include "telemetry/tracer.h"
 
 namespace cairn::log {

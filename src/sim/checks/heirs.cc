@@ -19,7 +19,7 @@
 #include "env/waiting.h"
 #include "log/records.h"
 #include "sim/checks/last_values.h"
-#include "sim/restored_topic.h"
+#include "sim/operators/restored_topic.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "broker/internal_topic.h"
 #include "kafka_rpc/served.h"
-#include "sim/kafka_port.h"
+#include "sim/ports/kafka_port.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {

@@ -1,4 +1,4 @@
-#include "sim/restored_topic.h"
+#include "sim/operators/restored_topic.h"
 
 #include <algorithm>
 #include <utility>

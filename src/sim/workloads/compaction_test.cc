@@ -11,7 +11,7 @@
 
 #include "cluster/peers/peer_calls.h"
 #include "sim/checks/last_values.h"
-#include "sim/planted_faults_testing.h"
+#include "sim/checks/planted_faults_testing.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

@@ -1,4 +1,4 @@
-#include "sim/kafka_port.h"
+#include "sim/ports/kafka_port.h"
 
 #include <optional>
 #include <span>

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "sim/planted_faults_testing.h"
+#include "sim/checks/planted_faults_testing.h"
 #include "sim/sim_run.h"
 
 namespace cairn::sim {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "cluster/plan/command.h"
-#include "sim/balance_testing.h"
 #include "sim/clients/kafka_batches.h"
 #include "sim/clients/kafka_connection.h"
-#include "sim/kafka_port.h"
+#include "sim/ports/kafka_port.h"
+#include "sim/scenarios/balancing/balance_testing.h"
 
 namespace cairn::sim {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "kafka/error_code.h"
 #include "kafka_rpc/cluster/node_throttles.h"
-#include "sim/balance_testing.h"
 #include "sim/clients/kafka_connection.h"
+#include "sim/scenarios/balancing/balance_testing.h"
 
 namespace cairn::sim {
 namespace {

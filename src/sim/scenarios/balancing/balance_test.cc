@@ -5,8 +5,8 @@
 #include <optional>
 #include <vector>
 
-#include "sim/balance_testing.h"
-#include "sim/planted_faults_testing.h"
+#include "sim/checks/planted_faults_testing.h"
+#include "sim/scenarios/balancing/balance_testing.h"
 #include "sim/sim_run.h"
 
 namespace cairn::sim {

@@ -3,7 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "sim/planted_faults_testing.h"
+#include "sim/checks/planted_faults_testing.h"
 #include "sim/sim_run.h"
 
 namespace cairn::sim {

@@ -1,4 +1,4 @@
-#include "sim/http_port.h"
+#include "sim/ports/http_port.h"
 
 #include <array>
 #include <utility>

@@ -12,9 +12,9 @@
 
 #include "cluster/plan/stop_check.h"
 #include "log/records.h"
+#include "sim/checks/planted_faults_testing.h"
 #include "sim/checks/replication_check.h"
 #include "sim/clients/kafka_connection.h"
-#include "sim/planted_faults_testing.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

@@ -1,4 +1,4 @@
-#include "sim/operators.h"
+#include "sim/operators/operators.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "cluster/plan/command.h"
 #include "env/random_uuid.h"
-#include "sim/restored_topic.h"
+#include "sim/operators/restored_topic.h"
 #include "sim/workload.h"
 
 namespace cairn::sim {
