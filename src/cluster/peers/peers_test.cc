@@ -79,6 +79,21 @@ TEST_F(PeersTest, ANewCallIsOneDeclarationAndOneHandler) {
   EXPECT_TRUE(absl::IsInvalidArgument(Receive(60, NodeId(2), true, "x").status()));
 }
 
+TEST_F(PeersTest, CallsThatShareAMethodDifferInTheirFirstByte) {
+  using Echo = PeerCallOfKind<PeerCall<61, std::string, std::string, 1'000>, 1>;
+  using Ping = PeerCallOfKind<PeerCall<61, NoPayload, std::string, 1'000>, 2>;
+  peers_.Serve<Echo>([](NodeId, const std::string& text, auto respond) { respond(text); });
+  peers_.Serve<Ping>([](NodeId, NoPayload, auto respond) { respond(std::string("pong")); });
+  EXPECT_EQ(Echo::EncodeRequest("text"), "\1text");
+  EXPECT_EQ(Receive(61, NodeId(2), true, "\1text").value(), "text");
+  EXPECT_EQ(Receive(61, NodeId(2), true, "\2").value(), "pong");
+  EXPECT_TRUE(absl::IsUnimplemented(Receive(61, NodeId(2), true, "\3").status()));
+  EXPECT_TRUE(absl::IsUnimplemented(Receive(61, NodeId(2), true, "").status()));
+  Ping::Result local;
+  peers_.Call<Ping>(kSelf, {}, [&](auto answer) { local = std::move(answer); });
+  EXPECT_EQ(local.value(), "pong");
+}
+
 TEST_F(PeersTest, AnOlderNodeSkipsFieldsThatItDoesNotKnow) {
   const auto answer = OldIncrement::DecodeResult(
       Receive(60, NodeId(2), true, OldIncrement::EncodeRequest({Offset(1)})));
