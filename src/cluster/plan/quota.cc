@@ -33,6 +33,10 @@ std::string Describe(const QuotaEntity& entity) {
 
 absl::Status CheckNewQuota(const QuotaEntity& entity, const security::UserTable& users) {
   if (!entity.user || entity.user->empty()) return absl::OkStatus();
+  if (entity.user->size() > kMaxQuotaNameBytes) {
+    return absl::InvalidArgumentError(
+        base::StrCat("user must be at most ", kMaxQuotaNameBytes, " bytes of printable UTF-8"));
+  }
   if (security::Principal::FromText(*entity.user)) {
     return absl::InvalidArgumentError(
         base::StrCat("the quota for \"", base::Printable(*entity.user),

@@ -5,6 +5,7 @@
 #include "cluster/quota/client_quotas.h"
 #include "cluster/quota/storage_quotas.h"
 #include "env/sim/sim_clock.h"
+#include "security/users/user.h"
 
 namespace cairn::cluster {
 namespace {
@@ -61,14 +62,15 @@ TEST_F(QuotasTest, AUsersClientsShareABucketAndADefaultGivesEachUserItsOwn) {
 }
 
 TEST_F(QuotasTest, TheFullNameOfACertificateTakesPrecedenceOverItsCommonName) {
-  const auto full = PrincipalsOf({security::Principal::User("CN=bulk,O=Example")});
+  const auto full = security::PrincipalsOf({security::Principal::User("CN=bulk,O=Example")});
   double limit = 0;
   for (const char* const user : {"", "bulk", "CN=bulk,O=Example"}) {
     Set({.user = user}, kRate, ++limit);
     EXPECT_EQ(clients_.BurstOf(kRate, {"bulk", "c", full}), limit) << user;
   }
   EXPECT_EQ(clients_.BurstOf(kRate, {"bulk"}), 2);
-  EXPECT_EQ(clients_.BurstOf(kRate, {"a", "c", PrincipalsOf({security::Principal::Group("bulk")})}),
+  EXPECT_EQ(clients_.BurstOf(
+                kRate, {"a", "c", security::PrincipalsOf({security::Principal::Group("bulk")})}),
             1);
 
   auto first = clients_.Connect("bulk", full).value();
@@ -77,6 +79,16 @@ TEST_F(QuotasTest, TheFullNameOfACertificateTakesPrecedenceOverItsCommonName) {
   EXPECT_TRUE(clients_.Connect("bulk").ok());
   first.reset();
   EXPECT_EQ(clients_.ConnectionsOf("CN=bulk,O=Example"), 0u);
+}
+
+TEST_F(QuotasTest, ANewQuotaMustNameAPossibleUser) {
+  for (const char* const user : {"", "bulk", "CN=bulk,O=Example"}) {
+    EXPECT_EQ(CheckNewQuota({.user = user}, {}), absl::OkStatus());
+  }
+  for (const std::string& user : std::vector<std::string>{
+           "User:bulk", "Group:a", "bu*", std::string(kMaxQuotaNameBytes + 1, 'a')}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(CheckNewQuota({.user = user}, {}))) << user;
+  }
 }
 
 TEST_F(QuotasTest, NewClientIdsDoNotEscapeAFullTableOfBuckets) {
