@@ -2,6 +2,9 @@
 cairn_script_test(tenants/acls-and-quotas-on-three-nodes
   COMMAND env PYTHONPATH=tests/mirror tests/docs/own_network python3 -B tests/tenants/teams_test.py $<TARGET_FILE:cairn>
   LABELS tenants cluster TIMEOUT 900)
+cairn_script_test(tenants/names-of-certificates
+  COMMAND env PYTHONPATH=tests/mirror tests/docs/own_network python3 -B tests/tenants/certificates_test.py $<TARGET_FILE:cairn>
+  LABELS tenants TIMEOUT 600)
 
 add_executable(acl_agent acl_agent.cc)
 target_link_libraries(acl_agent PRIVATE cairn::security)

@@ -104,7 +104,8 @@ class AclTest(unittest.TestCase):
         await_decision(True, "User:bulk", "typed-b", "consume")
         teams.manage("acl", "deny", "user: bulk", "read", "--topics", "typed-a, typed-b")
         await_decision(False, "User:bulk", "typed-b", "consume")
-        teams.admin.fails("acl", "deny", "shop,bulk", "read", "--topics", "typed-c", saying="one principal")
+        done = teams.admin.attempt("acl", "deny", "shop,bulk", "read", "--topics", "typed-c")
+        self.assertEqual((done.returncode, "one principal" in done.stderr), (2, True), done.stderr)
         rule = {"resource": "topic", "name": "typed-c", "principal": "user:bulk", "operation": "read", "deny": True}
         status, body = teams.http("admin", "cairn.v1.Admin/ChangeAcls", {"add": [rule]})
         self.assertEqual((status, "would match no client" in body), (400, True), body)

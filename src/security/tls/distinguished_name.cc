@@ -192,11 +192,12 @@ NamePtr ParseX509Name(std::string_view rest) {
     if (more) rest.remove_prefix(1);
   }
   const NamePtr name(X509_NAME_new());
-  for (auto one = attributes.rbegin(); one != attributes.rend(); ++one) {
-    const ASN1_STRING* const value = one->value.get();
-    if (X509_NAME_add_entry_by_OBJ(name.get(), one->type.get(), ASN1_STRING_type(value),
+  std::reverse(attributes.begin(), attributes.end());
+  for (const Attribute& one : attributes) {
+    const ASN1_STRING* const value = one.value.get();
+    if (X509_NAME_add_entry_by_OBJ(name.get(), one.type.get(), ASN1_STRING_type(value),
                                    ASN1_STRING_get0_data(value), ASN1_STRING_length(value), -1,
-                                   one->joins_next ? -1 : 0) != 1) {
+                                   one.joins_next ? -1 : 0) != 1) {
       return nullptr;
     }
   }

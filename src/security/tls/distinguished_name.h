@@ -7,15 +7,15 @@
 #include <string>
 #include <string_view>
 
-typedef struct X509_name_st X509_NAME;
+using X509_NAME = struct X509_name_st;
 
 namespace cairn::security {
 
 struct DistinguishedName {
   // As `openssl x509 -subject -nameopt RFC2253,-esc_msb` prints it: "emailAddress=a@b,CN=shop".
   std::string text = {};
-  // As Java's X500Principal, and therefore Apache Kafka, writes it. Attributes that RFC 2253 does
-  // not list are numbers: "1.2.840.113549.1.9.1=#1603614062,CN=shop".
+  // As Java, and therefore Apache Kafka, writes it. Attributes that RFC 2253 does not list are
+  // numbers: "1.2.840.113549.1.9.1=#1603614062,CN=shop".
   std::string kafka_text = {};
   std::string common_name = {};  // "": there is none
 

@@ -7,7 +7,7 @@
 namespace cairn::security {
 namespace {
 
-// The same certificates, as OpenSSL 3.0, X500Principal.getName() and keytool of Java 17 print them.
+// The same certificates, as OpenSSL 3.0, the principal of Java 17 and its keytool print them.
 struct Spellings {
   std::string_view openssl;
   std::string_view kafka;
