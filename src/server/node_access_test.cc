@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
 #include "consensus/peer/peer_transport.h"
 #include "groups/group_calls.h"
@@ -22,6 +23,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"Greeting", cluster::calls::Greeting::kMethod},
     {"Form", cluster::calls::Form::kMethod},
     {"Command", cluster::calls::RunCommand::kMethod},
+    {"Commit", cluster::calls::Commit::kMethod},
     {"Produce", cluster::calls::Produce::kMethod},
     {"Leads", cluster::calls::Leads::kMethod},
     {"Members", cluster::calls::Members::kMethod},

@@ -203,7 +203,7 @@ void Machine::Boot() {
   node.copies = kSmallCopyLimits;
   node.replication_steps = world_.replication_steps;
   node.metadata_log = options_.metadata_log;
-  node.description = {.name = name(), .rpc_address = address(), .rack = rack_, .version = "sim"};
+  node.description = {.name = name(), .rpc_address = address(), .rack = rack_, .version = version_};
   if (founding_ != Founding::kNever) {
     node.bootstrap = founding_ == Founding::kBootstrap;
     if (founding_ == Founding::kExpectThree) node.bootstrap_expect = 3;

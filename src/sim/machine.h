@@ -88,6 +88,8 @@ class Machine {
   // From the node's next start on.
   void SetRack(std::string rack) { rack_ = std::move(rack); }
   const std::string& rack() const { return rack_; }
+  // The release that the node claims to run, from its next start on.
+  void SetVersion(std::string version) { version_ = std::move(version); }
 
   // Part of the cluster, or meant to be. Other machines are off for good, or until they are needed.
   bool in_service() const { return in_service_; }
@@ -278,6 +280,7 @@ class Machine {
   bool founded_ = false;
   std::string host_;
   std::string rack_;
+  std::string version_ = "sim";
   bool has_archive_ = true;
   std::vector<std::string> join_;
   Founding founding_ = Founding::kNever;

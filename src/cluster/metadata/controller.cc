@@ -121,18 +121,14 @@ std::shared_ptr<const MetadataView> Controller::view() const {
 
 // ---- commands ----
 
-void Controller::Propose(const Command& command, Done done) {
+void Controller::Propose(const Command& command, std::string_view request_id, Done done) {
   if (IsForGood(stuck_)) return done(stuck_, applied_);
   if (!stuck_.ok()) return done(absl::UnavailableError(stuck_.message()), applied_);
-  const std::string encoded = Encode(command);
-  // A command that cannot be decoded would stay in the log for ever and stop every node there.
-  if (const auto readable = DecodeCommand(encoded); !readable.ok()) {
-    return done(absl::InvalidArgumentError(base::StrCat(
-                    "impossible command: ", base::StdView(readable.status().message()))),
-                applied_);
-  }
+  const absl::StatusOr<std::string> encoded = EncodeForLog(command);
+  if (!encoded.ok()) return done(encoded.status(), applied_);
   log::BatchBuilder builder;
-  builder.Add(std::nullopt, encoded, dependencies_.clock->WallMs());
+  builder.Add(request_id.empty() ? std::nullopt : std::optional(request_id), *encoded,
+              dependencies_.clock->WallMs());
   const Offset offset = replica_->next_offset();
   log::Entry entry = log::MakeBatchEntry(builder.Take(), Index(), Term(), offset);
   if (const absl::Status taken = replica_->Propose({&entry, 1}); !taken.ok()) {
@@ -208,6 +204,7 @@ absl::Status Controller::ApplyUpTo(Offset end) {
         auto result = Apply(metadata_, command);
         applied_ = offset + 1;
         ++applied_since_snapshot_;
+        listener_.on_applied(record.key.value_or(""), command, result);
         const auto proposal = proposals_.find(offset);
         if (proposal == proposals_.end()) continue;
         Done done = std::move(proposal->second);
@@ -262,6 +259,7 @@ consensus::Replica::Owner::BeforeReset Controller::OnReset(Offset start, const s
   if (snapshot->applied > applied_) {
     metadata_ = std::move(snapshot->metadata);
     applied_ = snapshot->applied;
+    listener_.on_skipped();
     Tell();
   }
   // Write the snapshot even if memory has nothing new, because the file may be older. A log without

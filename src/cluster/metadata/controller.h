@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -65,6 +66,12 @@ class Controller final : public consensus::Replica::Owner,
     // Called when a command is unknown to this program, damaged or unreadable. Nothing more is
     // applied until the command can be read.
     std::function<void(const absl::Status&)> on_stuck;
+    // Called for each command, before the view includes it. `request_id` is "" or that of Propose.
+    std::function<void(std::string_view request_id, const Command&,
+                       const absl::StatusOr<CommandResult>&)>
+        on_applied;
+    // Called when a snapshot replaces commands that this node has not applied.
+    std::function<void()> on_skipped;
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<CommandResult>, Offset applied)>;
 
@@ -92,7 +99,8 @@ class Controller final : public consensus::Replica::Owner,
 
   // Proposes a command as the group's leader. Once it is committed and applied, `done` gets the
   // result and the next offset, on the loop. Errors: those of Apply; UNAVAILABLE with NOT_LEADER.
-  void Propose(const Command& command, Done done);
+  // `request_id`, unless it is "", becomes the key of the record.
+  void Propose(const Command& command, std::string_view request_id, Done done);
 
   // Any thread.
   std::shared_ptr<const MetadataView> view() const;

@@ -7,7 +7,9 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/command_steps.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
@@ -18,10 +20,15 @@ namespace {
 
 constexpr env::Polling kSpreadPolling{.interval_ns = 2'000'000, .timeout_ns = 2'000'000'000};
 constexpr env::Polling kFoundingPolling{.interval_ns = 2'000'000, .timeout_ns = 2'000'000'000};
+// Keeps the sum of a timeout and a clock reading in range.
+constexpr int64_t kMaxCommitTimeoutNs = 3'600'000'000'000;
 
-bool AddsPartitions(const Command& command) {
-  return std::holds_alternative<CreateTopic>(command) ||
-         std::holds_alternative<AddPartitions>(command);
+absl::Status AfterEarlierSteps(const absl::Status& error, size_t committed, size_t steps) {
+  if (committed == 0) return error;
+  // Without a reason, so that clients do not take the request for one that had no effect.
+  return absl::AbortedError(base::StrCat(
+      "the change was applied in part (", committed, " of ", steps,
+      " steps), because older nodes cannot apply it at once: ", base::StdView(error.message())));
 }
 
 // The changes of the command that do more than reorder replicas.
@@ -42,20 +49,16 @@ std::vector<ReplicaMove> MovesOf(const Metadata& metadata, const Reassign& comma
 
 Commands::Commands(NodeCore& core) : core_(core) {
   core.peers.Serve<calls::RunCommand>(core.scope, [this](NodeId, Command command, auto respond) {
-    Controller::Done done = [then = std::move(respond)](const absl::StatusOr<CommandResult>& result,
-                                                        Offset applied) mutable {
-      if (!result.ok()) return then(result.status());
-      then(CommandResponse{*result, applied});
-    };
-    // A client that starts together with the first node must not overtake InitCluster.
-    core_.scope.WaitUntil(
-        kFoundingPolling,
-        [this] { return core_.stopping || !core_.metadata()->metadata.cluster_id.is_nil(); },
-        [this, command = std::move(command), done = std::move(done)](bool /*founded*/) mutable {
-          RunHere(std::move(command), std::move(done));
-        });
+    Receive(std::move(command), {}, std::move(respond));
+  });
+  core.peers.Serve<calls::Commit>(core.scope, [this](NodeId, CommitRequest request, auto respond) {
+    auto command = DecodeCommand(request.command);
+    if (!command.ok()) return respond(ImpossibleCommand(command.status()));
+    Receive(*std::move(command), {std::move(request.request_id), request.term}, std::move(respond));
   });
 }
+
+// ---- the sending side ----
 
 void Commands::Run(Command command, Done done) {
   if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
@@ -66,9 +69,7 @@ void Commands::Run(Command command, Done done) {
   core_.peers.CallLeader<calls::RunCommand>(
       kControllerGroup, std::move(command),
       [this, then = std::move(done)](const absl::StatusOr<CommandResponse>& response) mutable {
-        if (base::HasReason(response.status(), base::reason::kQuotaExceeded)) {
-          core_.quota_counters.AddRejection(QuotaKey::kPartitions);
-        }
+        CountRejection(response.status());
         if (!response.ok()) return then(response.status());
         // The next request to this node has to see the change.
         core_.controller->WhenApplied(
@@ -77,18 +78,117 @@ void Commands::Run(Command command, Done done) {
       });
 }
 
-void Commands::RunHere(Command command, Controller::Done done) {
-  if (!AddsPartitions(command)) return Propose(std::move(command), std::move(done));
-  // Partitions are placed on nodes that answer. Without the wait, a topic that is created right
-  // after nodes have joined would acknowledge records with a single replica.
-  core_.supervisor->WhenNodesAreHeard(
-      [this, command = std::move(command), done = std::move(done)]() mutable {
-        Propose(std::move(command), std::move(done));
+void Commands::Run(Command command, CommitOptions options, Done done) {
+  RunAndView(std::move(command), options,
+             [then = std::move(done)](const absl::StatusOr<Outcome>& outcome) mutable {
+               if (!outcome.ok()) return then(outcome.status());
+               then(outcome->result);
+             });
+}
+
+void Commands::RunAndView(Command command, CommitOptions options, OutcomeDone done) {
+  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
+  core_.loop().Post([this, stopped = core_.scope.stop_flag(), posted = std::move(command), options,
+                     then = std::move(done)]() mutable {
+    if (*stopped) return then(ShuttingDown());
+    Begin(std::move(posted), options, std::move(then));
+  });
+}
+
+void Commands::Begin(Command command, CommitOptions options, OutcomeDone done) {
+  options.timeout_ns = std::clamp<int64_t>(options.timeout_ns, 0, kMaxCommitTimeoutNs);
+  const int64_t deadline_ns = core_.dependencies.clock->MonotonicNs() + options.timeout_ns;
+  std::vector<Command> steps = StepsOf(core_.metadata()->metadata, std::move(command));
+  if (steps.size() == 1 && !options.dry_run) {
+    return CommitSteps(std::move(steps), 0, deadline_ns, std::move(done));
+  }
+  // A starting node knows only its last snapshot, by which no command can be judged.
+  pending_.WhenInformed(deadline_ns, [this, all = std::move(steps), options, deadline_ns,
+                                      then = std::move(done)](absl::Status informed) mutable {
+    if (!informed.ok()) return then(std::move(informed));
+    absl::StatusOr<Outcome> outcome = Rehearse(all);
+    CountRejection(outcome.status());
+    if (options.dry_run || !outcome.ok()) return then(std::move(outcome));
+    CommitSteps(std::move(all), 0, deadline_ns, std::move(then));
+  });
+}
+
+void Commands::CommitSteps(std::vector<Command> steps, size_t next, int64_t deadline_ns,
+                           OutcomeDone done) {
+  Command step = std::move(steps[next]);
+  pending_.Add(std::move(step), deadline_ns,
+               [this, all = std::move(steps), next, deadline_ns,
+                then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+                 CountRejection(result.status());
+                 if (!result.ok())
+                   return then(AfterEarlierSteps(result.status(), next, all.size()));
+                 if (next + 1 == all.size()) return then(Outcome{*result, core_.metadata()});
+                 CommitSteps(std::move(all), next + 1, deadline_ns, std::move(then));
+               });
+}
+
+absl::StatusOr<Commands::Outcome> Commands::Rehearse(std::vector<Command> steps) const {
+  auto copy = std::make_shared<MetadataView>(*core_.metadata());
+  CommandResult result;
+  for (Command& step : steps) {
+    CAIRN_RETURN_IF_ERROR(FitToAllNodes(copy->metadata, step));
+    CAIRN_RETURN_IF_ERROR(Complete(copy->metadata, step));
+    CAIRN_RETURN_IF_ERROR(EncodeForLog(step).status());
+    CAIRN_ASSIGN_OR_RETURN(result, Apply(copy->metadata, step));
+  }
+  return Outcome{result, std::move(copy)};
+}
+
+void Commands::CountRejection(const absl::Status& status) const {
+  if (base::HasReason(status, base::reason::kQuotaExceeded)) {
+    core_.quota_counters.AddRejection(QuotaKey::kPartitions);
+  }
+}
+
+void Commands::StopWaiting() {
+  core_.scope.Post([this] { pending_.StopWaiting(); });
+}
+
+// ---- the controller's side ----
+
+void Commands::Receive(Command command, Origin origin,
+                       absl::AnyInvocable<void(absl::StatusOr<CommandResponse>)> respond) {
+  Controller::Done done = [then = std::move(respond)](const absl::StatusOr<CommandResult>& result,
+                                                      Offset applied) mutable {
+    if (!result.ok()) return then(result.status());
+    then(CommandResponse{*result, applied});
+  };
+  // A client that starts together with the first node must not overtake InitCluster.
+  core_.scope.WaitUntil(
+      kFoundingPolling,
+      [this] { return core_.stopping || !core_.metadata()->metadata.cluster_id.is_nil(); },
+      [this, received = std::move(command), from = std::move(origin),
+       then = std::move(done)](bool /*founded*/) mutable {
+        RunHere(std::move(received), std::move(from), std::move(then));
       });
 }
 
-void Commands::Propose(Command command, Controller::Done done) {
-  if (absl::Status status = Complete(command); !status.ok()) {
+void Commands::RunHere(Command command, Controller::Done done) {
+  RunHere(std::move(command), {}, std::move(done));
+}
+
+void Commands::RunHere(Command command, Origin origin, Controller::Done done) {
+  if (!AddsPartitions(command)) return Propose(std::move(command), origin, std::move(done));
+  // Partitions are placed on nodes that answer. Without the wait, a topic that is created right
+  // after nodes have joined would acknowledge records with a single replica.
+  core_.supervisor->WhenNodesAreHeard(
+      [this, waiting = std::move(command), from = std::move(origin),
+       then = std::move(done)]() mutable { Propose(std::move(waiting), from, std::move(then)); });
+}
+
+void Commands::Propose(Command command, const Origin& origin, Controller::Done done) {
+  // The sender of a request from an earlier term may have repeated it since.
+  const consensus::RaftReplica& replica = core_.controller->replica();
+  if (!origin.request_id.empty() &&
+      (!replica.is_leader() || replica.published_term() != origin.term)) {
+    return done(core_.NoLeader(kControllerGroup), Offset());
+  }
+  if (absl::Status status = Complete(core_.metadata()->metadata, command); !status.ok()) {
     return done(std::move(status), Offset());
   }
   if (AddsPartitions(command) || std::holds_alternative<cluster::DeleteRecords>(command)) {
@@ -112,7 +212,7 @@ void Commands::Propose(Command command, Controller::Done done) {
       then(std::move(result), applied);
     };
   }
-  core_.controller->Propose(command, std::move(done));
+  core_.controller->Propose(command, origin.request_id, std::move(done));
 }
 
 void Commands::OnControllerLeader(NodeId leader) {
@@ -141,9 +241,7 @@ void Commands::OnControllerLeader(NodeId leader) {
   });
 }
 
-absl::Status Commands::Complete(Command& command) const {
-  const auto view = core_.metadata();
-  const Metadata& metadata = view->metadata;
+absl::Status Commands::Complete(const Metadata& metadata, Command& command) const {
   const int64_t now = core_.dependencies.clock->WallMs();
   const auto answers = [this](NodeId node) {
     const auto& seen = core_.supervisor->observed().nodes;
@@ -157,6 +255,13 @@ absl::Status Commands::Complete(Command& command) const {
     }
     return candidates;
   };
+  const auto place_more = [&](const Topic& topic, NewReplicas& partitions) -> absl::Status {
+    if (IsPlaced(partitions)) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(partitions, PlaceMore(metadata, ready_nodes(), topic,
+                                                 static_cast<int32_t>(partitions.size()),
+                                                 core_.supervisor->observed()));
+    return absl::OkStatus();
+  };
   if (auto* topic = std::get_if<cluster::CreateTopic>(&command)) {
     topic->time_ms = now;
     if (topic->restored_from.empty()) {
@@ -167,19 +272,20 @@ absl::Status Commands::Complete(Command& command) const {
       for (auto& replicas : topic->partitions) replicas = {core_.id()};
       return absl::OkStatus();
     }
-    if (!topic->partitions.empty() && !topic->partitions[0].empty()) return absl::OkStatus();
+    if (IsPlaced(topic->partitions)) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(
         topic->partitions,
         PlaceTopic(metadata, ready_nodes(), static_cast<int32_t>(topic->partitions.size()),
                    topic->replication_factor, core_.supervisor->observed()));
   } else if (auto* more = std::get_if<cluster::AddPartitions>(&command)) {
     const Topic* const old = metadata.FindTopic(more->name);
-    const bool placed = !more->partitions.empty() && !more->partitions[0].empty();
-    if (old == nullptr || placed) return absl::OkStatus();  // Apply names the fault
-    CAIRN_ASSIGN_OR_RETURN(
-        more->partitions,
-        PlaceMore(metadata, ready_nodes(), *old, static_cast<int32_t>(more->partitions.size()),
-                  core_.supervisor->observed()));
+    if (old != nullptr) return place_more(*old, more->partitions);  // otherwise Apply rejects it
+  } else if (auto* alter = std::get_if<AlterTopic>(&command)) {
+    const Topic* const old = metadata.FindTopic(alter->name);
+    if (old == nullptr || alter->new_partitions.empty()) return absl::OkStatus();
+    Topic altered = *old;
+    altered.replication_factor = alter->replication_factor.value_or(old->replication_factor);
+    return place_more(altered, alter->new_partitions);
   } else if (auto* node = std::get_if<RegisterNode>(&command)) {
     node->time_ms = now;
     const NodeInfo* holder = metadata.FindNodeByName(node->node.name);
@@ -189,7 +295,10 @@ absl::Status Commands::Complete(Command& command) const {
   } else if (auto* state = std::get_if<SetNodeState>(&command)) {
     if (state->time_ms == 0) state->time_ms = now;
   } else if (auto* removal = std::get_if<RemoveNode>(&command)) {
-    CAIRN_RETURN_IF_ERROR(core_.supervisor->CheckLetGo(removal->node));
+    // Only the controller has the reports of the leaders. A dry run elsewhere cannot check this.
+    if (core_.controller->replica().is_leader()) {
+      CAIRN_RETURN_IF_ERROR(core_.supervisor->CheckLetGo(removal->node));
+    }
     if (removal->time_ms == 0) removal->time_ms = now;
   } else if (auto* reassign = std::get_if<Reassign>(&command)) {
     reassign->time_ms = now;

@@ -1,8 +1,18 @@
 // Commands: takes the commands that change the cluster's metadata to the controller, and carries
 // them out when this node is the controller.
+//
+// Thread-safe, except the marked functions. Callbacks run on any thread.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/node/commit_options.h"
 #include "cluster/node/node_core.h"
+#include "cluster/node/pending_commands.h"
 #include "cluster/plan/command.h"
 
 namespace cairn::cluster {
@@ -11,25 +21,64 @@ class Commands {
  public:
   explicit Commands(NodeCore& core);
 
-  // `done` runs on any thread, after this node has applied the command, too. Thread-safe. Errors:
-  // those of Apply; UNAVAILABLE when there is no controller.
+  // One attempt, for callers that repeat their commands themselves. `done` runs after this node has
+  // applied the command, too. Errors: those of Apply; UNAVAILABLE when there is no controller, or
+  // it failed during the attempt.
   using Done = absl::AnyInvocable<void(absl::StatusOr<CommandResult>)>;
   void Run(Command command, Done done);
+
+  // For administrative requests: waits for a controller, and commits the command at most once. If
+  // older nodes need several commands (StepsOf), all are validated before the first is committed.
+  // Errors that have changed nothing: those of Apply and FitToAllNodes; UNAVAILABLE with NOT_LEADER
+  // after the timeout; RESOURCE_EXHAUSTED with OVERLOADED beyond kMaxPendingCommands. The command
+  // may take effect after DEADLINE_EXCEEDED, and after UNAVAILABLE with SHUTTING_DOWN or DISK_FULL.
+  // ABORTED without a reason may say that only the first steps were committed.
+  void Run(Command command, CommitOptions options, Done done);
+
+  struct Outcome {
+    CommandResult result;
+    // Includes the command, also in a dry run.
+    std::shared_ptr<const MetadataView> view;
+  };
+  // As Run, for callers that report the new state.
+  using OutcomeDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>)>;
+  void RunAndView(Command command, CommitOptions options, OutcomeDone done);
+
+  // The node begins to shut down: answers the requests that wait for a controller, now and later.
+  void StopWaiting();
 
   // ---- on the controller's loop ----
   // Runs the command on this node, which is the controller.
   void RunHere(Command command, Controller::Done done);
   // The first controller of a cluster writes its first metadata.
   void OnControllerLeader(NodeId leader);
+  PendingCommands& pending() { return pending_; }
 
  private:
-  void Propose(Command command, Controller::Done done);
-  // Fills in the values that only the controller knows: placement, time, ids.
-  absl::Status Complete(Command& command) const;
+  // Where a command that this node proposes comes from. Empty unless it came by calls::Commit.
+  struct Origin {
+    std::string request_id;
+    Term term;
+  };
+
+  void Begin(Command command, CommitOptions options, OutcomeDone done);
+  // Commits the steps from `next` on, one after the other.
+  void CommitSteps(std::vector<Command> steps, size_t next, int64_t deadline_ns, OutcomeDone done);
+  // Does everything that committing the steps does, on a copy of the metadata.
+  absl::StatusOr<Outcome> Rehearse(std::vector<Command> steps) const;
+  void CountRejection(const absl::Status& status) const;
+
+  void Receive(Command command, Origin origin,
+               absl::AnyInvocable<void(absl::StatusOr<CommandResponse>)> respond);
+  void RunHere(Command command, Origin origin, Controller::Done done);
+  void Propose(Command command, const Origin& origin, Controller::Done done);
+  // Fills in the values that the sender leaves open: placement, time, ids.
+  absl::Status Complete(const Metadata& metadata, Command& command) const;
   // True if every answering node has the metadata log up to `index`.
   bool IsSpread(Index index) const;
 
   NodeCore& core_;
+  PendingCommands pending_{core_};
 };
 
 }  // namespace cairn::cluster

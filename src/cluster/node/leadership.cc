@@ -44,7 +44,7 @@ Leadership::Leadership(NodeCore& core, Commands& commands, const Topics& topics)
 }
 
 void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId to,
-                          LeaderDone done) {
+                          CommitOptions options, LeaderDone done) {
   if (auto found = topics_.FindGroup(topic, partition); !found.ok()) return done(found.status());
   const auto view = core_.metadata();
   const Topic* info = view->metadata.FindTopic(topic);
@@ -69,7 +69,9 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
     return done(absl::FailedPreconditionError(
         base::StrCat("node ", to.value(), " is not in sync: its disk is full or failing")));
   }
-  if (at == replicas.begin()) return TransferGroup(group, to, std::move(done));
+  if (at == replicas.begin()) {
+    return options.dry_run ? done(to) : TransferGroup(group, to, std::move(done));
+  }
   // The first replica is the preferred leader. Without the rotation, leadership would move back at
   // once.
   std::rotate(replicas.begin(), at, at + 1);
@@ -77,11 +79,13 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   if (Has(view->metadata, feature::kBalancing)) {
     command = Reassign{.topic = info->number, .targets = {{partition, std::move(replicas)}}};
   }
-  commands_.Run(std::move(command), [this, group, to, done = std::move(done)](
-                                        const absl::StatusOr<CommandResult>& result) mutable {
-    if (!result.ok()) return done(result.status());
-    TransferGroup(group, to, std::move(done));
-  });
+  commands_.Run(std::move(command), options,
+                [this, group, to, options,
+                 then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+                  if (!result.ok()) return then(result.status());
+                  if (options.dry_run) return then(to);
+                  TransferGroup(group, to, std::move(then));
+                });
 }
 
 // Returns the next replica that answers and does not lead, preferably one in sync; or 0.

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/node/commands.h"
@@ -24,7 +25,12 @@ class Leadership {
   // cannot lead; UNAVAILABLE with NOT_LEADER while no node leads; ABORTED when `to` did not take
   // over.
   using LeaderDone = absl::AnyInvocable<void(absl::StatusOr<NodeId>)>;
-  void Transfer(std::string_view topic, PartitionId partition, NodeId to, LeaderDone done);
+  // A dry run does not ask the leader whether `to` is in sync.
+  void Transfer(std::string_view topic, PartitionId partition, NodeId to, CommitOptions options,
+                LeaderDone done);
+  void Transfer(std::string_view topic, PartitionId partition, NodeId to, LeaderDone done) {
+    Transfer(topic, partition, to, CommitOptions(), std::move(done));
+  }
   // As broker::ReplicaHost::Dependencies::on_leader.
   void OnGroupLeader(GroupId group, NodeId leader);
 

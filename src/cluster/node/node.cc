@@ -127,7 +127,13 @@ absl::Status Node::Start() {
               [this](const absl::Status& why) {
                 core_.Event(EventLevel::kError, "cluster metadata stuck",
                             {{"error", std::string(why.message())}});
-              }});
+              },
+          .on_applied =
+              [this](std::string_view request_id, const Command& command,
+                     const absl::StatusOr<CommandResult>& result) {
+                commands_.pending().OnApplied(request_id, command, result);
+              },
+          .on_skipped = [this] { commands_.pending().OnSkipped(); }});
   core_.host->StartRetention();
   CAIRN_RETURN_IF_ERROR(joining_.EnterCluster());
   if (core_.dependencies.membership != nullptr) {
@@ -400,6 +406,7 @@ void Node::FindProducersBefore(const broker::ReplicaSpec& spec,
 
 void Node::HandOver() {
   if (core_.host == nullptr) return;
+  commands_.StopWaiting();
   // The other nodes learn of the leave during the handover.
   if (gossips_) core_.dependencies.membership->Leave([] {});
   if (core_.member) {
@@ -444,6 +451,7 @@ void Node::Stop() {
     joining_.Stop();
     core_.loop().Post([&] {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
+      commands_.pending().Stop();
       repair_desk_.Stop();
       references_.Stop();
       if (core_.compactor != nullptr) core_.compactor->Stop();

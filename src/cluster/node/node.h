@@ -57,7 +57,8 @@ class Node final : public broker::Broker {
   void Stop() override;
   // Announces the stop to the other nodes, hands leadership over where possible, and waits briefly
   // for that, so that no client waits for an election. Blocking. Stop repeats it for the groups
-  // that the node leads by then.
+  // that the node leads by then. Changes of the metadata no longer wait for a controller
+  // afterwards.
   void HandOver();
 
   // Takes a connection from a peer. Runs on the network's executor.
@@ -91,18 +92,24 @@ class Node final : public broker::Broker {
   void CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,
                    broker::TopicSettingsChange settings, TopicCallback done) override {
     topics_.CreateTopic(std::move(name), partition_count, replication_factor, std::move(settings),
-                        std::move(done));
+                        {}, std::move(done));
   }
   void RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
                     broker::TopicSettingsChange settings, TopicCallback done) override {
     topics_.RestoreTopic(std::move(name), std::move(past), replication_factor, std::move(settings),
-                         std::move(done));
+                         {}, std::move(done));
   }
   void DeleteTopic(std::string name, DoneCallback done) override {
-    topics_.DeleteTopic(std::move(name), std::move(done));
+    topics_.DeleteTopic(std::move(name), {}, std::move(done));
   }
   void AlterTopic(std::string name, broker::TopicSettingsChange settings,
-                  std::optional<int32_t> replication_factor, TopicCallback done) override;
+                  std::optional<int32_t> replication_factor, TopicCallback done) override {
+    AlterTopic(std::move(name), {std::move(settings), replication_factor}, CommitOptions(),
+               std::move(done));
+  }
+  // Validates the whole change, and commits it as one command. Errors: as Topics::AlterTopic;
+  // INVALID_ARGUMENT when records that are only in the archive rule out the settings.
+  void AlterTopic(std::string name, TopicChange change, CommitOptions options, TopicCallback done);
   absl::StatusOr<broker::TopicInfo> DescribeTopic(std::string_view name) const override {
     return topics_.DescribeTopic(name);
   }

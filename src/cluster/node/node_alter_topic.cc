@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -77,8 +76,9 @@ void AskLeadersToCompact(Reports& reports, PartitionsByLeader leaders,
 
 }  // namespace
 
-void Node::AlterTopic(std::string name, broker::TopicSettingsChange settings,
-                      std::optional<int32_t> replication_factor, TopicCallback done) {
+void Node::AlterTopic(std::string name, TopicChange change, CommitOptions options,
+                      TopicCallback done) {
+  const broker::TopicSettingsChange& settings = change.settings;
   const auto view = metadata();
   const Topic* const topic = view->metadata.FindTopic(name);
   if (topic != nullptr) {
@@ -99,11 +99,11 @@ void Node::AlterTopic(std::string name, broker::TopicSettingsChange settings,
     }
   }
   AskLeadersToCompact(reports_, std::move(leaders),
-                      [this, altered = std::move(name), change = std::move(settings),
-                       replication_factor, then = std::move(done)](absl::Status status) mutable {
+                      [this, altered = std::move(name), wanted = std::move(change), options,
+                       then = std::move(done)](absl::Status status) mutable {
                         if (!status.ok()) return then(std::move(status));
-                        topics_.AlterTopic(std::move(altered), std::move(change),
-                                           replication_factor, std::move(then));
+                        topics_.AlterTopic(std::move(altered), std::move(wanted), options,
+                                           std::move(then));
                       });
 }
 

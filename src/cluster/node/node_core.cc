@@ -118,10 +118,13 @@ std::vector<std::string> NodeCore::JoinCandidates() const {
                                             : dependencies.membership->JoinCandidates();
 }
 
-absl::Status NodeCore::CheckRunning() const {
-  if (!stopping && !ended) return absl::OkStatus();
+absl::Status ShuttingDown() {
   return base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",
                          base::reason::kShuttingDown);
+}
+
+absl::Status NodeCore::CheckRunning() const {
+  return stopping || ended ? ShuttingDown() : absl::OkStatus();
 }
 
 absl::Status NodeCore::CheckMember() const {

@@ -45,6 +45,9 @@ struct GroupLeadership {
   bool serves_here = false;  // this node leads and knows all committed entries
 };
 
+// UNAVAILABLE with SHUTTING_DOWN.
+absl::Status ShuttingDown();
+
 class NodeCore final : public GossipOwner, public consensus::PeerLink {
  public:
   NodeCore(NodeDependencies given, NodeOptions node_options);

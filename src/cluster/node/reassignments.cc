@@ -60,19 +60,30 @@ void Reassignments::Report(BalanceRequest request, ReportDone done) {
 }
 
 void Reassignments::Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to,
-                         Done done) {
+                         CommitOptions options, Done done) {
   const absl::StatusOr<GroupId> group = topics_.FindGroup(topic, partition);
   if (!group.ok()) return done(group.status());
   if (absl::Status known = core_.CheckMemberNode(to); !known.ok()) return done(std::move(known));
   auto replicas = ReplicasAfterMove(core_.metadata()->metadata, *group, from, to);
   if (!replicas.ok()) return done(replicas.status());
-  Retarget(*group, *std::move(replicas), std::move(done));
+  Retarget(*group, *std::move(replicas), options, std::move(done));
 }
 
-void Reassignments::Cancel(std::string_view topic, PartitionId partition, Done done) {
+void Reassignments::Cancel(std::string_view topic, PartitionId partition, CommitOptions options,
+                           Done done) {
   const absl::StatusOr<GroupId> found = topics_.FindGroup(topic, partition);
   if (!found.ok()) return done(found.status());
-  Report({}, [this, group = *found,
+  // Only the controller knows the moves. An empty change waits for one.
+  commands_.Run(ChangeSettings(), options,
+                [this, group = *found, options,
+                 then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+                  if (!result.ok()) return then(result.status());
+                  CancelGroup(group, options, std::move(then));
+                });
+}
+
+void Reassignments::CancelGroup(GroupId group, CommitOptions options, Done done) {
+  Report({}, [this, group, options,
               then = std::move(done)](const absl::StatusOr<BalanceReport>& report) mutable {
     if (!report.ok()) return then(report.status());
     const auto view = core_.metadata();
@@ -83,14 +94,16 @@ void Reassignments::Cancel(std::string_view topic, PartitionId partition, Done d
           base::StrCat(view->metadata.GroupText(group), " is not moving")));
     }
     const auto factor = static_cast<size_t>(view->metadata.ReplicationFactor(*info));
-    Retarget(group, ReplicasToCancel(*move, factor), std::move(then));
+    Retarget(group, ReplicasToCancel(*move, factor), options, std::move(then));
   });
 }
 
-void Reassignments::Retarget(GroupId group, std::vector<NodeId> replicas, Done done) {
+void Reassignments::Retarget(GroupId group, std::vector<NodeId> replicas, CommitOptions options,
+                             Done done) {
   commands_.Run(Reassign{.topic = TopicOf(group),
                          .targets = {{PartitionOf(group), std::move(replicas)}},
                          .may_change_factor = false},
+                options,
                 [then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
                   then(result.status());
                 });

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
@@ -24,14 +26,22 @@ class Reassignments {
   // `done` runs when the move has begun. Errors: NOT_FOUND as Topics::FindGroup and with
   // UNKNOWN_NODE; FAILED_PRECONDITION, with NOT_A_REPLICA if `from` is none; as Commands::Run.
   using Done = absl::AnyInvocable<void(absl::Status)>;
-  void Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to, Done done);
+  void Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to,
+            CommitOptions options, Done done);
+  void Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to, Done done) {
+    Move(topic, partition, from, to, CommitOptions(), std::move(done));
+  }
   // Errors: also FAILED_PRECONDITION when the partition is not moving.
-  void Cancel(std::string_view topic, PartitionId partition, Done done);
+  void Cancel(std::string_view topic, PartitionId partition, CommitOptions options, Done done);
+  void Cancel(std::string_view topic, PartitionId partition, Done done) {
+    Cancel(topic, partition, CommitOptions(), std::move(done));
+  }
 
   void LogMove(const ReplicaMove& move) const;
 
  private:
-  void Retarget(GroupId group, std::vector<NodeId> replicas, Done done);
+  void CancelGroup(GroupId group, CommitOptions options, Done done);
+  void Retarget(GroupId group, std::vector<NodeId> replicas, CommitOptions options, Done done);
 
   NodeCore& core_;
   Commands& commands_;

@@ -14,14 +14,6 @@ namespace {
 constexpr int64_t kFullCoordinatorMs = 60'000;  // how long a rejection is reported
 constexpr size_t kMaxQuotasNamed = 3;
 
-std::vector<security::AclRule> TakeLastRules(std::vector<security::AclRule>& rules) {
-  const auto first =
-      rules.end() - static_cast<std::ptrdiff_t>(std::min(rules.size(), kMaxAclsPerCommand));
-  std::vector<security::AclRule> taken(first, rules.end());
-  rules.erase(first, rules.end());
-  return taken;
-}
-
 }  // namespace
 
 Tenants::Tenants(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {
@@ -31,36 +23,21 @@ Tenants::Tenants(NodeCore& core, Commands& commands) : core_(core), commands_(co
   });
 }
 
-void Tenants::ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done) {
+void Tenants::ChangeAcls(cluster::ChangeAcls change, CommitOptions options, Done done) {
+  if (std::max(change.add.size(), change.remove.size()) > kMaxAclsPerCommand) {
+    return done(absl::FailedPreconditionError(
+        base::StrCat("the request would exceed the limit of ", kMaxAclsPerCommand,
+                     " ACLs added and as many removed at once")));
+  }
   const auto view = core_.metadata();
   for (const security::AclRule& rule : change.add) {
     absl::Status checked = CheckNewRule(rule, view->metadata.users);
     if (!checked.ok()) return done(std::move(checked));
   }
-  CommitAcls(std::move(change), std::move(done));
-}
-
-void Tenants::CommitAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done) {
-  // Between two commands, nobody may have more permissions than before or after the change. So
-  // denials are added first and removed last.
-  const auto allows = [](const security::AclRule& rule) { return !rule.deny; };
-  std::stable_partition(change.add.begin(), change.add.end(), allows);
-  std::stable_partition(change.remove.begin(), change.remove.end(), std::not_fn(allows));
-  const bool fits = std::max(change.add.size(), change.remove.size()) <= kMaxAclsPerCommand;
-  const bool adds_denials = !change.add.empty() && change.add.back().deny;
-  cluster::ChangeAcls step;
-  if (fits) {
-    std::swap(step, change);
-  } else if (adds_denials || change.remove.empty()) {
-    step.add = TakeLastRules(change.add);
-  } else {
-    step.remove = TakeLastRules(change.remove);
-  }
-  commands_.Run(std::move(step), [this, rest = std::move(change), then = std::move(done)](
-                                     const absl::StatusOr<CommandResult>& result) mutable {
-    if (!result.ok() || (rest.add.empty() && rest.remove.empty())) return then(result.status());
-    CommitAcls(std::move(rest), std::move(then));
-  });
+  commands_.Run(std::move(change), options,
+                [then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+                  then(result.status());
+                });
 }
 
 std::vector<StorageQuotas::Usage> Tenants::Usage() const {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -26,9 +27,13 @@ class Tenants {
   StorageQuotas& storage_quotas() { return storage_quotas_; }
   QuotaCounters& counters() { return core_.quota_counters; }
 
-  // Runs a change of any size, as several commands. After an error, the earlier ones stay in
-  // effect. `done` as of Commands::Run. Errors: also those of CheckNewRule, before any change.
-  void ChangeAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done);
+  // Removes and adds all these rules, or changes nothing. Errors: as Commands::Run;
+  // FAILED_PRECONDITION when one of the lists has more than kMaxAclsPerCommand rules.
+  using Done = absl::AnyInvocable<void(absl::Status)>;
+  void ChangeAcls(cluster::ChangeAcls change, CommitOptions options, Done done);
+  void ChangeAcls(cluster::ChangeAcls change, Done done) {
+    ChangeAcls(std::move(change), CommitOptions(), std::move(done));
+  }
 
   // The usage of all quotas on prefixes, including those on partitions.
   std::vector<StorageQuotas::Usage> Usage() const;
@@ -47,7 +52,6 @@ class Tenants {
   std::string Trouble() const;
 
  private:
-  void CommitAcls(cluster::ChangeAcls change, absl::AnyInvocable<void(absl::Status)> done);
   void MeasureUsage();
 
   NodeCore& core_;

@@ -68,7 +68,8 @@ absl::StatusOr<GroupId> Topics::FindGroup(std::string_view name, PartitionId par
 }
 
 void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,
-                         broker::TopicSettingsChange settings, TopicCallback done) {
+                         broker::TopicSettingsChange settings, CommitOptions options,
+                         TopicCallback done) {
   const int32_t partitions =
       partition_count == 0 ? core_.options.broker.default_partitions : partition_count;
   if (partitions < 1 || partitions > broker::kMaxPartitionsPerTopic) {
@@ -78,11 +79,12 @@ void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t repl
   }
   RestoreTopic(std::move(name),
                {.first_offsets = std::vector<Offset>(static_cast<size_t>(partitions))},
-               replication_factor, std::move(settings), std::move(done));
+               replication_factor, std::move(settings), options, std::move(done));
 }
 
 void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
-                          broker::TopicSettingsChange settings, TopicCallback done) {
+                          broker::TopicSettingsChange settings, CommitOptions options,
+                          TopicCallback done) {
   cluster::CreateTopic command;
   command.name = std::move(name);
   command.replication_factor = replication_factor;
@@ -96,38 +98,39 @@ void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t repl
       std::ranges::all_of(past.deleted_before, [](Offset o) { return o == Offset(); });
   if (!none_deleted) command.deleted_before = std::move(past.deleted_before);
   command.foreign_producers_end = past.foreign_producers_end;
-  MakeTopic(std::move(command), std::move(settings), std::move(done));
+  MakeTopic(std::move(command), std::move(settings), options, std::move(done));
 }
 
-void Topics::CreateTopicOn(std::string name, std::vector<std::vector<NodeId>> replicas,
-                           broker::TopicSettingsChange settings, TopicCallback done) {
+void Topics::CreateTopicOn(std::string name, NewReplicas replicas,
+                           broker::TopicSettingsChange settings, CommitOptions options,
+                           TopicCallback done) {
   cluster::CreateTopic command;
   command.name = std::move(name);
   command.replication_factor = replicas.empty() ? 0 : static_cast<int32_t>(replicas[0].size());
   command.partitions = std::move(replicas);
-  MakeTopic(std::move(command), std::move(settings), std::move(done));
+  MakeTopic(std::move(command), std::move(settings), options, std::move(done));
 }
 
 void Topics::MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange settings,
-                       TopicCallback done) {
+                       CommitOptions options, TopicCallback done) {
   settings.own = SetBy(settings);
   command.settings = broker::NewTopicSettings(core_.options.broker.default_settings, settings);
   std::string name = command.name;
-  commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
-                                        const absl::StatusOr<CommandResult>& result) mutable {
-    if (!result.ok()) return done(result.status());
-    WhenServed(name, kServedTimeoutNs,
-               [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
-  });
+  ChangeTopic(std::move(name), std::move(command), options, std::move(done));
 }
 
-void Topics::AlterTopic(std::string name, broker::TopicSettingsChange settings,
-                        std::optional<int32_t> replication_factor, TopicCallback done) {
+void Topics::AlterTopic(std::string name, TopicChange change, CommitOptions options,
+                        TopicCallback done) {
+  const bool only_grows = change.partition_count && !change.replication_factor &&
+                          change.settings == broker::TopicSettingsChange();
+  if (only_grows) {
+    return AddPartitions(std::move(name), *change.partition_count, {}, options, std::move(done));
+  }
   cluster::AlterTopic command;
   command.name = name;
-  settings.own = SetBy(settings);
-  command.settings = FillResets(std::move(settings), core_.options.broker.default_settings);
-  command.replication_factor = replication_factor;
+  change.settings.own = SetBy(change.settings);
+  command.settings = FillResets(std::move(change.settings), core_.options.broker.default_settings);
+  command.replication_factor = change.replication_factor;
   // A node whose metadata lacks the internal topic cannot check it, so it must not forward the
   // command.
   if (broker::IsInternalName(name)) {
@@ -135,39 +138,68 @@ void Topics::AlterTopic(std::string name, broker::TopicSettingsChange settings,
     absl::Status may = topic.ok() ? CheckMayAlter(*topic, command.settings) : topic.status();
     if (!may.ok()) return done(std::move(may));
   }
-  commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
-                                        const absl::StatusOr<CommandResult>& result) mutable {
-    AfterArranging([this, name, status = result.status(), done = std::move(done)]() mutable {
-      if (!status.ok()) return done(std::move(status));
-      done(DescribeTopic(name));
-    });
-  });
-}
-
-void Topics::AddPartitions(std::string name, int32_t count,
-                           std::vector<std::vector<NodeId>> replicas, TopicCallback done) {
-  const auto topic = DescribeTopic(name);
-  if (!topic.ok()) return done(topic.status());
-  if (count <= topic->partition_count || count > broker::kMaxPartitionsPerTopic) {
-    return done(absl::InvalidArgumentError(
-        base::StrCat("topic \"", name, "\" has ", topic->partition_count,
-                     " partitions; the count can only be increased, up to ",
-                     broker::kMaxPartitionsPerTopic, ", so ", count, " is not valid")));
+  if (change.partition_count) {
+    auto growth = PlanGrowth(name, *change.partition_count, {});
+    if (!growth.ok()) return done(growth.status());
+    command.first_new_partition = growth->first;
+    command.new_partitions = std::move(growth->partitions);
   }
-  cluster::AddPartitions command;
-  command.name = name;
-  command.first = topic->partition_count;
-  command.partitions = std::move(replicas);
-  command.partitions.resize(static_cast<size_t>(count - topic->partition_count));
-  commands_.Run(std::move(command), [this, name = std::move(name), done = std::move(done)](
-                                        const absl::StatusOr<CommandResult>& result) mutable {
-    if (!result.ok()) return done(result.status());
-    WhenServed(name, kServedTimeoutNs,
-               [this, name, done = std::move(done)]() mutable { done(DescribeTopic(name)); });
-  });
+  ChangeTopic(std::move(name), std::move(command), options, std::move(done));
 }
 
-void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done) {
+void Topics::AddPartitions(std::string name, int32_t count, NewReplicas replicas,
+                           CommitOptions options, TopicCallback done) {
+  auto growth = PlanGrowth(name, count, std::move(replicas));
+  if (!growth.ok()) return done(growth.status());
+  ChangeTopic(std::move(name), *std::move(growth), options, std::move(done));
+}
+
+absl::StatusOr<AddPartitions> Topics::PlanGrowth(const std::string& name, int32_t count,
+                                                 NewReplicas replicas) const {
+  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, DescribeTopic(name));
+  if (count <= topic.partition_count || count > broker::kMaxPartitionsPerTopic) {
+    return absl::InvalidArgumentError(
+        base::StrCat("topic \"", name, "\" has ", topic.partition_count,
+                     " partitions; the count can only be increased, up to ",
+                     broker::kMaxPartitionsPerTopic, ", so ", count, " is not valid"));
+  }
+  replicas.resize(static_cast<size_t>(count - topic.partition_count));
+  return cluster::AddPartitions{
+      .name = name, .first = topic.partition_count, .partitions = std::move(replicas)};
+}
+
+void Topics::ChangeTopic(std::string name, Command command, CommitOptions options,
+                         TopicCallback done) {
+  const bool adds_partitions = AddsPartitions(command);
+  commands_.RunAndView(
+      std::move(command), options,
+      [this, changed = std::move(name), options, adds_partitions,
+       then = std::move(done)](const absl::StatusOr<Commands::Outcome>& outcome) mutable {
+        if (!outcome.ok()) return then(outcome.status());
+        const Metadata& metadata = outcome->view->metadata;
+        const Topic* const topic = metadata.FindTopic(changed);
+        // Another client may have deleted the topic since.
+        if (topic == nullptr) return then(UnknownTopic(changed, /*informed=*/true));
+        auto answer = [info = ToTopicInfo(metadata, *topic), respond = std::move(then)]() mutable {
+          respond(std::move(info));
+        };
+        if (options.dry_run || core_.stopping) return answer();
+        if (adds_partitions) return WhenServed(changed, kServedTimeoutNs, std::move(answer));
+        AfterArranging(std::move(answer));
+      });
+}
+
+void Topics::RunAndArrange(Command command, CommitOptions options, DoneCallback done) {
+  commands_.Run(
+      std::move(command), options,
+      [this, then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
+        if (!result.ok()) return then(result.status());
+        AfterArranging([respond = std::move(then)]() mutable { respond(absl::OkStatus()); });
+      });
+}
+
+void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, CommitOptions options,
+                           DoneCallback done) {
   if (places.size() > kMaxDeletionsAtOnce) {
     return done(absl::InvalidArgumentError(
         base::StrCat("cannot delete records from ", places.size(),
@@ -180,28 +212,16 @@ void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, Do
     return partition != nullptr && place.before <= partition->deleted_before;
   });
   if (places.empty()) return done(absl::OkStatus());
-  commands_.Run(
-      cluster::DeleteRecords{std::move(places)},
-      [this, done = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
-        AfterArranging([status = result.status(), done = std::move(done)]() mutable {
-          done(std::move(status));
-        });
-      });
+  RunAndArrange(cluster::DeleteRecords{std::move(places)}, options, std::move(done));
 }
 
-void Topics::DeleteTopic(std::string name, DoneCallback done) {
+void Topics::DeleteTopic(std::string name, CommitOptions options, DoneCallback done) {
   if (broker::IsInternalName(name)) {
     const auto topic = DescribeTopic(name);
     absl::Status may = topic.ok() ? CheckMayDelete(*topic) : topic.status();
     if (!may.ok()) return done(std::move(may));
   }
-  cluster::DeleteTopic command;
-  command.name = std::move(name);
-  commands_.Run(std::move(command), [this, done = std::move(done)](
-                                        const absl::StatusOr<CommandResult>& result) mutable {
-    AfterArranging(
-        [status = result.status(), done = std::move(done)]() mutable { done(std::move(status)); });
-  });
+  RunAndArrange(cluster::DeleteTopic{std::move(name)}, options, std::move(done));
 }
 
 void Topics::WhenServed(std::string topic, int64_t timeout_ns, absl::AnyInvocable<void()> done) {

@@ -1,14 +1,17 @@
 // Topics: makes, changes, describes and deletes topics for clients, and gives out producer ids.
 //
-// Thread-safe. Functions without a comment are those of broker::Broker.
+// Thread-safe. Functions without a comment are those of broker::Broker. Changes also have the
+// errors of Commands::Run. In a dry run, a callback gets the topic as it would be.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
+#include "cluster/node/topic_change.h"
 
 namespace cairn::cluster {
 
@@ -21,27 +24,43 @@ class Topics {
   Topics(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {}
 
   void CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,
-                   broker::TopicSettingsChange settings, TopicCallback done);
+                   broker::TopicSettingsChange settings, CommitOptions options, TopicCallback done);
   void RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
-                    broker::TopicSettingsChange settings, TopicCallback done);
+                    broker::TopicSettingsChange settings, CommitOptions options,
+                    TopicCallback done);
   // Like CreateTopic, with each partition's replicas on the given nodes, the preferred leader
   // first. Errors: also INVALID_ARGUMENT when the lists differ in length or name a node twice.
-  void CreateTopicOn(std::string name, std::vector<std::vector<NodeId>> replicas,
-                     broker::TopicSettingsChange settings, TopicCallback done);
+  void CreateTopicOn(std::string name, NewReplicas replicas, broker::TopicSettingsChange settings,
+                     CommitOptions options, TopicCallback done);
   // Adds empty partitions until the topic has `count`. `replicas` places the new partitions as in
   // CreateTopicOn; if it is empty, the cluster chooses. `done` gets OK when they have leaders.
   // Errors: INVALID_ARGUMENT unless `count` is larger than the present count; FAILED_PRECONDITION
   // with MIXED_VERSIONS.
-  void AddPartitions(std::string name, int32_t count, std::vector<std::vector<NodeId>> replicas,
+  void AddPartitions(std::string name, int32_t count, NewReplicas replicas, CommitOptions options,
                      TopicCallback done);
   // Hides the records before these offsets from readers, in all these partitions or in none. The
   // caller has checked that the records are committed. `done` runs on any thread, once this node no
   // longer serves them. Errors: INVALID_ARGUMENT for more than kMaxDeletionsAtOnce;
   // FAILED_PRECONDITION with MIXED_VERSIONS.
-  void DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done);
-  void DeleteTopic(std::string name, DoneCallback done);
-  void AlterTopic(std::string name, broker::TopicSettingsChange settings,
-                  std::optional<int32_t> replication_factor, TopicCallback done);
+  void DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, CommitOptions options,
+                     DoneCallback done);
+  void DeleteTopic(std::string name, CommitOptions options, DoneCallback done);
+  // Only Node::AlterTopic calls it, after the checks that involve the archive. Errors: also those
+  // of AddPartitions.
+  void AlterTopic(std::string name, TopicChange change, CommitOptions options, TopicCallback done);
+
+  // The same changes with the default options.
+  void CreateTopicOn(std::string name, NewReplicas replicas, broker::TopicSettingsChange settings,
+                     TopicCallback done) {
+    CreateTopicOn(std::move(name), std::move(replicas), std::move(settings), {}, std::move(done));
+  }
+  void AddPartitions(std::string name, int32_t count, NewReplicas replicas, TopicCallback done) {
+    AddPartitions(std::move(name), count, std::move(replicas), {}, std::move(done));
+  }
+  void DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, DoneCallback done) {
+    DeleteRecords(std::move(places), {}, std::move(done));
+  }
+
   absl::StatusOr<broker::TopicInfo> DescribeTopic(std::string_view name) const;
   std::vector<broker::TopicInfo> ListTopics() const;
   // The Raft group of a partition. Errors: as broker::Broker::FindPartition.
@@ -53,7 +72,14 @@ class Topics {
 
  private:
   void MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange settings,
-                 TopicCallback done);
+                 CommitOptions options, TopicCallback done);
+  // The command that gives the topic `count` partitions. Errors: as AddPartitions.
+  absl::StatusOr<cluster::AddPartitions> PlanGrowth(const std::string& name, int32_t count,
+                                                    NewReplicas replicas) const;
+  // Runs the command, and answers with the topic `name`.
+  void ChangeTopic(std::string name, Command command, CommitOptions options, TopicCallback done);
+  // Runs the command, and answers when this node's replicas follow it.
+  void RunAndArrange(Command command, CommitOptions options, DoneCallback done);
   // Runs `done` on the controller's loop when the arranger follows the present metadata.
   void AfterArranging(absl::AnyInvocable<void()> done) { core_.loop().Post(std::move(done)); }
   // Calls `done` once every partition of the topic has a leader, or after the timeout.

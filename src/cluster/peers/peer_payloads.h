@@ -33,6 +33,15 @@ absl::StatusOr<JoinResponse> DecodeJoinResponse(std::string_view text);
 struct CommandResponse {
   CommandResult result;
   Offset applied;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("node", self.result.node);
+    v("topic", self.result.topic);
+    v("producer_ids", self.result.producer_ids);
+    v("policy_version", self.result.policy_version);
+    v("applied", self.applied);
+  }
 };
 std::string Encode(const CommandResponse& response);
 absl::StatusOr<CommandResponse> DecodeCommandResponse(std::string_view text);

@@ -296,6 +296,26 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
   return CommandResult{.topic = number};
 }
 
+// `topic` is a copy, which an error leaves half changed.
+absl::Status Grow(const Metadata& metadata, int32_t first, const NewReplicas& partitions,
+                  Topic& topic) {
+  const size_t count = topic.partitions.size() + partitions.size();
+  if (partitions.empty() || count > broker::kMaxPartitionsPerTopic) {
+    return absl::InvalidArgumentError(base::StrCat(
+        "a topic can have at most ", broker::kMaxPartitionsPerTopic, " partitions, not ", count));
+  }
+  if (static_cast<size_t>(first) != topic.partitions.size()) {
+    return absl::AbortedError(base::StrCat("topic \"", topic.name, "\" now has ",
+                                           topic.partitions.size(), " partitions; try again"));
+  }
+  CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, topic.name, partitions.size()));
+  for (const auto& replicas : partitions) {
+    CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, replicas));
+    topic.partitions.push_back({.replicas = replicas, .initial = replicas, .founders = replicas});
+  }
+  return absl::OkStatus();
+}
+
 Result ApplyTo(Metadata& metadata, const AlterTopic& c) {
   const Topic* old = metadata.FindTopic(c.name);
   if (old == nullptr) return UnknownTopic(c.name);
@@ -307,6 +327,9 @@ Result ApplyTo(Metadata& metadata, const AlterTopic& c) {
   Topic topic = *old;
   topic.settings = std::move(settings);
   topic.replication_factor = c.replication_factor.value_or(topic.replication_factor);
+  if (!c.new_partitions.empty()) {
+    CAIRN_RETURN_IF_ERROR(Grow(metadata, c.first_new_partition, c.new_partitions, topic));
+  }
   const TopicNumber number = topic.number;
   metadata.topics.Set(number, std::move(topic));
   return CommandResult{.topic = number};
@@ -315,21 +338,8 @@ Result ApplyTo(Metadata& metadata, const AlterTopic& c) {
 Result ApplyTo(Metadata& metadata, const AddPartitions& c) {
   const Topic* old = metadata.FindTopic(c.name);
   if (old == nullptr) return UnknownTopic(c.name);
-  const size_t count = old->partitions.size() + c.partitions.size();
-  if (c.partitions.empty() || count > broker::kMaxPartitionsPerTopic) {
-    return absl::InvalidArgumentError(base::StrCat(
-        "a topic can have at most ", broker::kMaxPartitionsPerTopic, " partitions, not ", count));
-  }
-  if (static_cast<size_t>(c.first) != old->partitions.size()) {
-    return absl::AbortedError(base::StrCat("topic \"", c.name, "\" now has ",
-                                           old->partitions.size(), " partitions; try again"));
-  }
-  CAIRN_RETURN_IF_ERROR(CheckRoom(metadata, c.name, c.partitions.size()));
   Topic topic = *old;
-  for (const auto& replicas : c.partitions) {
-    CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, replicas));
-    topic.partitions.push_back({.replicas = replicas, .initial = replicas, .founders = replicas});
-  }
+  CAIRN_RETURN_IF_ERROR(Grow(metadata, c.first, c.partitions, topic));
   const TopicNumber number = topic.number;
   metadata.topics.Set(number, std::move(topic));
   return CommandResult{.topic = number};

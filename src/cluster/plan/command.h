@@ -74,12 +74,19 @@ struct RemoveNode {
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
 
+// The replicas of new partitions; see placement.h. If the lists are empty, the controller fills
+// them.
+using NewReplicas = std::vector<std::vector<NodeId>>;
+inline bool IsPlaced(const NewReplicas& partitions) {
+  return !partitions.empty() && !partitions[0].empty();
+}
+
 struct CreateTopic {
   std::string name;
   base::Uuid id;
   int32_t replication_factor = 0;  // 0: automatic
   broker::TopicSettings settings;
-  std::vector<std::vector<NodeId>> partitions;  // the replicas of each; see placement.h
+  NewReplicas partitions;
   int64_t time_ms = 0;
   // Where the log of each begins; empty: all at 0. Nodes of an older program refuse the others.
   std::vector<Offset> first_offsets = {};
@@ -96,6 +103,9 @@ struct AlterTopic {
   std::string name;
   broker::TopicSettingsChange settings;
   std::optional<int32_t> replication_factor;
+  // As in AddPartitions; 0 and empty: none are added.
+  int32_t first_new_partition = 0;
+  NewReplicas new_partitions = {};
   friend bool operator==(const AlterTopic&, const AlterTopic&) = default;
 };
 
@@ -104,7 +114,7 @@ struct AlterTopic {
 struct AddPartitions {
   std::string name;
   int32_t first = 0;
-  std::vector<std::vector<NodeId>> partitions;  // as of CreateTopic
+  NewReplicas partitions;
   friend bool operator==(const AddPartitions&, const AddPartitions&) = default;
 };
 
@@ -186,6 +196,13 @@ using Command =
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
                  SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota>;
 
+inline bool AddsPartitions(const Command& command) {
+  const auto* const alter = std::get_if<AlterTopic>(&command);
+  return std::holds_alternative<CreateTopic>(command) ||
+         std::holds_alternative<AddPartitions>(command) ||
+         (alter != nullptr && !alter->new_partitions.empty());
+}
+
 // "register_node": the word that names the kind of a command, in JSON and in logs.
 std::string_view NameOf(const Command& command);
 
@@ -194,6 +211,14 @@ std::string_view NameOf(const Command& command);
 // would diverge. INVALID_ARGUMENT naming the wrong field.
 std::string Encode(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::string_view text);
+
+// Half of the largest entry of a log, and of the largest call between nodes.
+inline constexpr size_t kMaxCommandBytes = 32 << 20;
+// As Encode. Errors: INVALID_ARGUMENT beyond kMaxCommandBytes, and for a command that cannot be
+// decoded, which would stay in the log and stop every node there.
+absl::StatusOr<std::string> EncodeForLog(const Command& command);
+// The error of EncodeForLog for an error of DecodeCommand.
+absl::Status ImpossibleCommand(const absl::Status& undecodable);
 
 // What the proposer is told. Fields that do not concern the command are 0.
 struct CommandResult {

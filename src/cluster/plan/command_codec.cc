@@ -23,6 +23,22 @@ PartitionId ReadPartitionId(FieldReader& reader) {
       static_cast<int32_t>(reader.Integer("partition", 0, broker::kMaxPartitionsPerTopic - 1)));
 }
 
+Json NewReplicasJson(const NewReplicas& partitions) {
+  Json json = Json::array();
+  for (const auto& replicas : partitions) json.push_back({{"replicas", ToJson(replicas)}});
+  return json;
+}
+
+NewReplicas ReadNewReplicas(FieldReader& reader) {
+  NewReplicas partitions;
+  for (const auto& [element, path] : reader.Array("partitions", broker::kMaxPartitionsPerTopic)) {
+    FieldReader partition = reader.Element(*element, path);
+    partitions.push_back(partition.Nodes("replicas"));
+    partition.Finish();
+  }
+  return partitions;
+}
+
 // ---- the name, writer and reader of each command ----
 
 template <typename T>
@@ -167,6 +183,8 @@ struct Codec<AlterTopic> {
     json["name"] = c.name;
     json["settings"] = ToJson(c.settings);
     if (c.replication_factor) json["replication_factor"] = *c.replication_factor;
+    if (c.first_new_partition != 0) json["first"] = c.first_new_partition;
+    if (!c.new_partitions.empty()) json["partitions"] = NewReplicasJson(c.new_partitions);
   }
   static void Read(FieldReader& reader, AlterTopic& c) {
     c.name = reader.Text("name");
@@ -175,6 +193,11 @@ struct Codec<AlterTopic> {
       c.replication_factor =
           static_cast<int32_t>(reader.Integer("replication_factor", INT32_MIN, INT32_MAX));
     }
+    if (reader.Has("first")) {
+      c.first_new_partition =
+          static_cast<int32_t>(reader.Integer("first", 1, broker::kMaxPartitionsPerTopic));
+    }
+    if (reader.Has("partitions")) c.new_partitions = ReadNewReplicas(reader);
   }
 };
 
@@ -184,18 +207,12 @@ struct Codec<AddPartitions> {
   static void Write(const AddPartitions& c, Json& json) {
     json["name"] = c.name;
     json["first"] = c.first;
-    Json& partitions = json["partitions"] = Json::array();
-    for (const auto& replicas : c.partitions)
-      partitions.push_back({{"replicas", ToJson(replicas)}});
+    json["partitions"] = NewReplicasJson(c.partitions);
   }
   static void Read(FieldReader& reader, AddPartitions& c) {
     c.name = reader.Text("name");
     c.first = static_cast<int32_t>(reader.Integer("first", 1, broker::kMaxPartitionsPerTopic));
-    for (const auto& [element, path] : reader.Array("partitions", broker::kMaxPartitionsPerTopic)) {
-      FieldReader partition = reader.Element(*element, path);
-      c.partitions.push_back(partition.Nodes("replicas"));
-      partition.Finish();
-    }
+    c.partitions = ReadNewReplicas(reader);
   }
 };
 
@@ -403,6 +420,23 @@ absl::StatusOr<Command> DecodeCommand(std::string_view text) {
   // Adds the command's name to the message.
   return absl::Status(status.code(),
                       base::AbslView(base::StrCat(name, ": ", base::StdView(status.message()))));
+}
+
+absl::StatusOr<std::string> EncodeForLog(const Command& command) {
+  std::string encoded = Encode(command);
+  if (encoded.size() > kMaxCommandBytes) {
+    return absl::InvalidArgumentError(base::StrCat("the change takes ", encoded.size(),
+                                                   " bytes; the limit is ", kMaxCommandBytes));
+  }
+  if (const auto decoded = DecodeCommand(encoded); !decoded.ok()) {
+    return ImpossibleCommand(decoded.status());
+  }
+  return encoded;
+}
+
+absl::Status ImpossibleCommand(const absl::Status& undecodable) {
+  return absl::InvalidArgumentError(
+      base::StrCat("impossible command: ", base::StdView(undecodable.message())));
 }
 
 }  // namespace cairn::cluster

@@ -92,7 +92,13 @@ bool UsesTransactions(const Metadata& metadata) {
 
 absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
   if (auto* topic = std::get_if<CreateTopic>(&command)) return FitCreation(metadata, *topic);
-  if (auto* topic = std::get_if<AlterTopic>(&command)) return FitChange(metadata, topic->settings);
+  if (auto* topic = std::get_if<AlterTopic>(&command)) {
+    if (!topic->new_partitions.empty()) return Require(metadata, feature::kAtomicChanges);
+    return FitChange(metadata, topic->settings);
+  }
+  if (auto* acls = std::get_if<ChangeAcls>(&command); acls != nullptr && acls->is_large()) {
+    return Require(metadata, feature::kAtomicChanges);
+  }
   if (std::holds_alternative<AddPartitions>(command)) {
     return Require(metadata, feature::kAddPartitions);
   }

@@ -46,6 +46,8 @@ inline constexpr Feature kTransactions{4, "transactions"};
 inline constexpr Feature kTenants{4, "ACL rules and quotas"};
 inline constexpr Feature kFeatureLevels{4, "feature levels"};
 inline constexpr Feature kAcceptLoss{5, "accepting a loss"};
+inline constexpr Feature kAtomicChanges{5, "this change as a single command"};
+inline constexpr Feature kRequestIds{5, "request ids"};
 }  // namespace feature
 
 // Whether the cluster may use the feature. Dead nodes do not count.

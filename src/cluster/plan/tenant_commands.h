@@ -14,13 +14,17 @@
 
 namespace cairn::cluster {
 
-// Of `add` and of `remove`. Keeps a record of the controller's log below 1 MiB.
-inline constexpr size_t kMaxAclsPerCommand = 250;
+// Of `add` and of `remove`: enough to replace all rules of a cluster.
+inline constexpr size_t kMaxAclsPerCommand = security::kMaxAclRules;
+// The same limit for nodes before 0.5.
+inline constexpr size_t kMaxAclsPerStep = 250;
 
 // As security::AclTable::Change.
 struct ChangeAcls {
   std::vector<security::AclRule> add = {};
   std::vector<security::AclRule> remove = {};
+
+  bool is_large() const { return add.size() > kMaxAclsPerStep || remove.size() > kMaxAclsPerStep; }
   friend bool operator==(const ChangeAcls&, const ChangeAcls&) = default;
 };
 
