@@ -24,8 +24,11 @@ cairn_test(cluster
           peers/peers_test.cc peers/peer_span_test.cc peers/produce_codec_test.cc reads/remote_log_test.cc plan/apply_test.cc plan/clock_judgement_test.cc plan/cluster_report_test.cc
           plan/codec_test.cc plan/command_steps_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/features_test.cc plan/network_faults_test.cc plan/next_step_test.cc
           plan/balance_test.cc plan/balance_commands_test.cc plan/node_fitness_test.cc
-          plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/user_commands_test.cc
+          plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/stored_bytes_test.cc plan/user_commands_test.cc
           archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc
           plan/loss_plan_test.cc plan/tenant_commands_test.cc quota/quotas_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
+if(TARGET cluster_test) # not in a build without tests
+  target_compile_definitions(cluster_test PRIVATE CLUSTER_SOURCE_DIRECTORY="${CMAKE_CURRENT_SOURCE_DIR}")
+endif()
 cairn_benchmark(balance_bench plan/balance_bench.cc cairn::cluster GTest::gtest)
