@@ -157,6 +157,8 @@ struct ClusterSettings {
   // Replicas move away from a disk that is fuller than this.
   int32_t disk_high_percent = 0;
   bool balance_paused = false;
+  // All settings, including newer ones that have no member. Empty from a server before 0.5.
+  std::map<std::string, int64_t> by_name = {};
 };
 
 // Absent settings stay as they are.
@@ -165,6 +167,9 @@ struct ClusterSettingsChange {
   std::optional<int32_t> copy_rate_mib = {};
   std::optional<int32_t> disk_high_percent = {};
   std::optional<bool> balance_paused = {};  // false also ends BalanceInfo::hold_left_ms
+  // Any settings by name; a boolean is 0 or 1. A server before 0.5 applies only the members above,
+  // and the call returns UNIMPLEMENTED.
+  std::map<std::string, int64_t> by_name = {};
 };
 
 // What the cluster has not brought about yet, and what that waits for.

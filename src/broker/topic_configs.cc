@@ -121,6 +121,13 @@ std::vector<TopicConfig> ConfigsOf(const TopicInfo& topic, const TopicSettings& 
   return configs;
 }
 
+void AddAsConfig(const TopicSetting& setting, const TopicSettings& settings,
+                 KeptSettings& configs) {
+  const bool is_default = settings.*setting.value == TopicSettings().*setting.value;
+  if (is_default && (settings.own & BitOf(setting)) == 0) return;
+  configs[std::string(setting.kafka_name)] = WrittenText(setting, settings);
+}
+
 KeptSettings WrittenConfigs(const TopicSettings& settings) {
   KeptSettings written = settings.kept;
   for (auto& [name, text] : written) {

@@ -31,6 +31,9 @@ std::vector<TopicConfig> ConfigsOf(const TopicInfo& topic, const TopicSettings& 
 
 // The settings that the topic stores as texts, with their present values.
 KeptSettings WrittenConfigs(const TopicSettings& settings);
+// Adds a setting that has no field in the API to `configs`, if it was set or differs from its
+// default.
+void AddAsConfig(const TopicSetting& setting, const TopicSettings& settings, KeptSettings& configs);
 
 // Whether a topic can have these settings together; for new topics and old ones.
 std::optional<kafka::Refusal> CheckConfigs(const TopicSettings& result);

@@ -407,11 +407,17 @@ absl::StatusOr<ClusterSettings> Admin::AlterCluster(const ClusterSettingsChange&
   if (change.copy_rate_mib) request.set_copy_rate_mib(*change.copy_rate_mib);
   if (change.disk_high_percent) request.set_disk_high_percent(*change.disk_high_percent);
   if (change.balance_paused) request.set_balance_paused(*change.balance_paused);
+  request.mutable_by_name()->insert(change.by_name.begin(), change.by_name.end());
   CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::AlterCluster, request));
+  if (!change.by_name.empty() && response.by_name().empty()) {
+    return absl::UnimplementedError(
+        "the server is too old to change settings by name; it has applied the rest of the request");
+  }
   return ClusterSettings{.grace_ms = response.grace_ms(),
                          .copy_rate_mib = response.copy_rate_mib(),
                          .disk_high_percent = response.disk_high_percent(),
-                         .balance_paused = response.balance_paused()};
+                         .balance_paused = response.balance_paused(),
+                         .by_name = {response.by_name().begin(), response.by_name().end()}};
 }
 
 // ---- balancing ----

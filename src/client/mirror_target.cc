@@ -59,7 +59,8 @@ absl::StatusOr<broker::TopicInfo> InfoOf(const v1::Topic& topic) {
   const google::protobuf::Reflection& fields = *v1::TopicSettings::GetReflection();
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     const auto* field = v1::TopicSettings::descriptor()->FindFieldByName(std::string(setting.name));
-    if (!fields.HasField(settings, field)) continue;
+    // A setting without a field is among the Kafka configs.
+    if (field == nullptr || !fields.HasField(settings, field)) continue;
     info.settings.*setting.value = setting.unit == broker::SettingUnit::kPolicy
                                        ? fields.GetEnumValue(settings, field)
                                        : fields.GetInt64(settings, field);

@@ -7,7 +7,7 @@ cairn_layer(cluster
   COLD archive/archive_loader.cc node/archive_references.cc plan/drain_warnings.cc plan/lost_majority.cc replicas/lag_table.cc
        archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
        membership/formation.cc membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
-       metadata/controller.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/pending_commands.cc plan/command_steps.cc node/health_check.cc
+       metadata/controller.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/pending_commands.cc plan/command_steps.cc plan/command_gate.cc plan/cluster_settings.cc node/health_check.cc
        node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
        node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
@@ -22,7 +22,7 @@ cairn_test(cluster
           membership/gossip_files_test.cc membership/gossip_loss_test.cc membership/gossip_membership_test.cc membership/join_schedule_test.cc
           metadata/metadata_snapshot_test.cc node/node_crash_test.cc node/node_disk_test.cc node/node_test.cc
           peers/peers_test.cc peers/peer_span_test.cc peers/produce_codec_test.cc reads/remote_log_test.cc plan/apply_test.cc plan/clock_judgement_test.cc plan/cluster_report_test.cc
-          plan/codec_test.cc plan/command_steps_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/features_test.cc plan/network_faults_test.cc plan/next_step_test.cc
+          plan/codec_test.cc plan/command_steps_test.cc plan/cluster_settings_test.cc plan/controller_target_test.cc plan/convergence_test.cc plan/features_test.cc plan/network_faults_test.cc plan/next_step_test.cc
           plan/balance_test.cc plan/balance_commands_test.cc plan/node_fitness_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/stored_bytes_test.cc plan/user_commands_test.cc
           archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc

@@ -14,7 +14,7 @@
 namespace cairn::rpc {
 namespace {
 
-// The messages have a field for each row of the table, by its name.
+// Null for a setting that travels in kafka_configs.
 const google::protobuf::FieldDescriptor* FieldOf(const broker::TopicSetting& setting) {
   return v1::TopicSettings::descriptor()->FindFieldByName(std::string(setting.name));
 }
@@ -28,7 +28,7 @@ broker::TopicSettingsChange ReadSettingFields(const v1::TopicSettings& settings)
   const google::protobuf::Reflection& reflection = *settings.GetReflection();
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     const auto* field = FieldOf(setting);
-    if (!reflection.HasField(settings, field)) continue;
+    if (field == nullptr || !reflection.HasField(settings, field)) continue;
     change.*setting.change = IsEnum(field) ? reflection.GetEnumValue(settings, field)
                                            : reflection.GetInt64(settings, field);
   }
@@ -134,10 +134,13 @@ void WriteTopic(const broker::TopicInfo& topic, v1::Topic& to) {
   to.set_restored_from(topic.restored_from);
   v1::TopicSettings& settings = *to.mutable_settings();
   const google::protobuf::Reflection& reflection = *settings.GetReflection();
+  broker::KeptSettings configs = broker::WrittenConfigs(topic.settings);
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     const auto* field = FieldOf(setting);
     const int64_t value = topic.settings.*setting.value;
-    if (IsEnum(field)) {
+    if (field == nullptr) {
+      broker::AddAsConfig(setting, topic.settings, configs);
+    } else if (IsEnum(field)) {
       reflection.SetEnumValue(&settings, field, static_cast<int>(value));
     } else {
       reflection.SetInt64(&settings, field, value);
@@ -146,7 +149,6 @@ void WriteTopic(const broker::TopicInfo& topic, v1::Topic& to) {
       to.add_inherited_settings(std::string(setting.name));
     }
   }
-  const broker::KeptSettings configs = broker::WrittenConfigs(topic.settings);
   settings.mutable_kafka_configs()->insert(configs.begin(), configs.end());
   if (topic.settings.mirror) WriteMirror(*topic.settings.mirror, *settings.mutable_mirror());
   to.set_supports_kafka_configs(true);

@@ -94,7 +94,7 @@ NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& n
   // The topic list of an archive leaves out these settings when they have their built-in defaults.
   TopicSettings& settings = wanted.settings;
   settings.cleanup_policy = settings.cleanup_policy.value_or(CleanupPolicy::kDelete);
-  settings.kafka_configs = archived.kafka_settings;
+  for (const auto& [config, text] : archived.kafka_settings) settings.kafka_configs[config] = text;
   for (const std::string& inherited : archived.inherited) {
     // A newer release may have more settings.
     if (broker::FindTopicSetting(inherited) != nullptr) settings.use_default.push_back(inherited);

@@ -2,6 +2,8 @@
 
 #include <optional>
 
+#include "broker/topic_setting_table.h"
+
 namespace cairn::apps {
 namespace {
 
@@ -41,8 +43,14 @@ TopicSettings SettingsOf(const std::map<std::string, int64_t>& by_name) {
       settings.*one.value = found->second;
     }
   }
-  if (const auto found = by_name.find("cleanup_policy"); found != by_name.end()) {
-    settings.cleanup_policy = static_cast<CleanupPolicy>(found->second);
+  for (const auto& [name, value] : by_name) {
+    const broker::TopicSetting* const setting = broker::FindTopicSetting(name);
+    if (name == "cleanup_policy") {
+      settings.cleanup_policy = static_cast<CleanupPolicy>(value);
+    } else if (setting != nullptr && !SettingsByName(settings).contains(name)) {
+      // A setting without a member travels by its Kafka name.
+      settings.kafka_configs[std::string(setting->kafka_name)] = std::to_string(value);
+    }
   }
   return settings;
 }

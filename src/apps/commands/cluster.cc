@@ -8,6 +8,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/numbers.h"
 #include "apps/admin_command.h"
 #include "apps/balance_text.h"
 #include "apps/cluster_json.h"
@@ -222,16 +223,35 @@ absl::Status DrainNode(Admin& admin, const ClusterFlags& flags) {
   return absl::OkStatus();
 }
 
+// Takes one argument of --config. Throws CLI::ValidationError.
+void TakeClusterSetting(std::string_view argument, ClusterSettingsChange& change) {
+  const size_t equals = argument.find('=');
+  const std::string name(base::Trim(argument.substr(0, equals)));
+  int64_t value = 0;
+  if (equals == std::string_view::npos ||
+      !absl::SimpleAtoi(base::AbslView(argument.substr(equals + 1)), &value)) {
+    throw CLI::ValidationError("--config", base::StrCat("'", argument, "' is not NAME=NUMBER"));
+  }
+  if (!change.by_name.emplace(name, value).second) {
+    throw CLI::ValidationError("--config", base::StrCat(name, " is given twice"));
+  }
+}
+
 absl::Status SetSettings(Admin& admin, const ClusterFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const ClusterSettings settings, admin.AlterCluster(flags.settings));
+  Json shown = {{"grace_ms", settings.grace_ms},
+                {"copy_rate_mib", settings.copy_rate_mib},
+                {"disk_high_percent", settings.disk_high_percent}};
+  for (const auto& [name, value] : settings.by_name) {
+    // `cairn cluster balance` shows the pause.
+    if (name != "balance_paused" || flags.settings.by_name.contains(name)) shown[name] = value;
+  }
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << base::DumpJson(Json{{"grace_ms", settings.grace_ms},
-                                     {"copy_rate_mib", settings.copy_rate_mib},
-                                     {"disk_high_percent", settings.disk_high_percent}})
-              << '\n';
-  } else {
-    std::cout << "grace_ms " << settings.grace_ms << "\ncopy_rate_mib " << settings.copy_rate_mib
-              << "\ndisk_high_percent " << settings.disk_high_percent << '\n';
+    std::cout << base::DumpJson(shown) << '\n';
+    return absl::OkStatus();
+  }
+  for (const auto& setting : shown.items()) {
+    std::cout << Printable(setting.key()) << ' ' << setting.value().get<int64_t>() << '\n';
   }
   return absl::OkStatus();
 }
@@ -399,6 +419,14 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   AddNumber(*set, "--disk-high-percent", set_flags->settings.disk_high_percent,
             "Disk usage above which replicas move to other nodes (initially 85)")
       ->type_name("N");
+  set->add_option_function<std::vector<std::string>>(
+         "-c,--config",
+         [change = &set_flags->settings](const std::vector<std::string>& arguments) {
+           for (const std::string& argument : arguments) TakeClusterSetting(argument, *change);
+         },
+         "Set a cluster setting by name, such as grace_ms=120000; may be repeated")
+      ->type_name("NAME=NUMBER")
+      ->allow_extra_args(false);
   AddBalanceCommands(*cluster, chosen);
   AddAcceptLossCommand(*cluster, chosen);
   AddRecoverCommand(*cluster, chosen);

@@ -45,7 +45,9 @@ void TakeConfig(const CLI::App& command, std::string_view argument, TopicSetting
   if (const broker::TopicSetting* const setting = broker::FindByKafkaName(name)) {
     std::string flag = base::StrCat("--", setting->name);
     std::ranges::replace(flag, '_', '-');
-    if (command.count(flag) > 0) {
+    const CLI::Option* const option =
+        command.get_option_no_throw(flag);  // newer settings have none
+    if (option != nullptr && option->count() > 0) {
       throw CLI::ValidationError("--config", base::StrCat(name, " is also set by ", flag));
     }
   }

@@ -39,7 +39,7 @@ archive::ArchivedTopic ToArchived(const Topic& topic) {
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     const int64_t value = topic.settings.*setting.value;
     if ((topic.settings.own & BitOf(setting)) == 0) archived.inherited.emplace_back(setting.name);
-    if (!setting.from_the_beginning && value == defaults.*setting.value) continue;
+    if (!setting.from_the_beginning() && value == defaults.*setting.value) continue;
     archived.settings[std::string(setting.name)] = value;
   }
   if (topic.settings.was_compacted) archived.settings["was_compacted"] = 1;

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/command_gate.h"
 #include "cluster/plan/command_steps.h"
 #include "cluster/plan/features.h"
 

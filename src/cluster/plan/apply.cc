@@ -431,14 +431,7 @@ Result ApplyTo(Metadata& metadata, const AllocateProducerIds& c) {
 }
 
 Result ApplyTo(Metadata& metadata, const ChangeSettings& c) {
-  ClusterSettings settings = metadata.settings;
-  settings.default_replication_factor =
-      c.default_replication_factor.value_or(settings.default_replication_factor);
-  settings.grace_ms = c.grace_ms.value_or(settings.grace_ms);
-  settings.controller_voters = c.controller_voters.value_or(settings.controller_voters);
-  settings.copy_rate_mib = c.copy_rate_mib.value_or(settings.copy_rate_mib);
-  settings.disk_high_percent = c.disk_high_percent.value_or(settings.disk_high_percent);
-  settings.balance_paused = c.balance_paused.value_or(settings.balance_paused);
+  const ClusterSettings settings = Changed(metadata.settings, c);
   CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(settings));
   metadata.settings = settings;
   if (c.balance_paused == false) metadata.reassigned_ms = 0;

@@ -1,13 +1,11 @@
 #include "cluster/plan/balance_commands.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/codec_parts.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
@@ -56,50 +54,6 @@ uint64_t CopyRateOf(const Metadata& metadata, NodeId node) {
     }
   }
   return static_cast<uint64_t>(rate);
-}
-
-void Write(const Reassign& command, Json& json) {
-  json["topic"] = command.topic.value();
-  Json& partitions = json["partitions"] = Json::array();
-  for (const Reassign::Target& target : command.targets) {
-    partitions.push_back(
-        {{"partition", target.partition.value()}, {"replicas", ToJson(target.replicas)}});
-  }
-  json["may_change_factor"] = command.may_change_factor ? 1 : 0;
-  json["time_ms"] = command.time_ms;
-}
-
-void Read(FieldReader& reader, Reassign& command) {
-  command.topic = TopicNumber(
-      static_cast<uint64_t>(reader.Integer("topic", 1, static_cast<int64_t>(kMaxTopicNumber))));
-  for (const auto& [element, path] : reader.Array("partitions", broker::kMaxPartitionsPerTopic)) {
-    FieldReader fields = reader.Element(*element, path);
-    Reassign::Target& target = command.targets.emplace_back();
-    target.partition = PartitionId(
-        static_cast<int32_t>(fields.Integer("partition", 0, broker::kMaxPartitionsPerTopic - 1)));
-    target.replicas = fields.Nodes("replicas");
-    fields.Finish();
-  }
-  command.may_change_factor = reader.Integer("may_change_factor", 0, 1) == 1;
-  command.time_ms = reader.Integer("time_ms", 0, kAnyTimeMs);
-}
-
-void Write(const ConfigureNode& command, Json& json) {
-  json["node"] = command.node.value();
-  if (command.demoted) json["demoted"] = *command.demoted ? 1 : 0;
-  if (command.leader_throttle) json["leader_throttle"] = *command.leader_throttle;
-  if (command.follower_throttle) json["follower_throttle"] = *command.follower_throttle;
-}
-
-void Read(FieldReader& reader, ConfigureNode& command) {
-  command.node = reader.Node("node");
-  if (reader.Has("demoted")) command.demoted = reader.Integer("demoted", 0, 1) == 1;
-  if (reader.Has("leader_throttle")) {
-    command.leader_throttle = reader.Integer("leader_throttle", INT64_MIN, INT64_MAX);
-  }
-  if (reader.Has("follower_throttle")) {
-    command.follower_throttle = reader.Integer("follower_throttle", INT64_MIN, INT64_MAX);
-  }
 }
 
 }  // namespace cairn::cluster

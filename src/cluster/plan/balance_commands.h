@@ -1,14 +1,15 @@
-// The commands with which operators steer balancing, and their JSON. Nodes before 0.4 do not know
-// them.
+// The commands with which operators steer balancing. A part of command.h.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "cluster/plan/json_fields.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/json_rule.h"
 #include "cluster/plan/metadata.h"
 
 namespace cairn::cluster {
@@ -20,12 +21,26 @@ struct Reassign {
   struct Target {
     PartitionId partition;
     std::vector<NodeId> replicas;  // the first one should lead
+
+    static void Fields(auto& self, auto& v) {
+      v("partition", self.partition);
+      v("replicas", self.replicas);
+    }
     friend bool operator==(const Target&, const Target&) = default;
   };
   TopicNumber topic;
   std::vector<Target> targets;
   bool may_change_factor = true;
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "reassign";
+  Feature Needs() const { return feature::kBalancing; }
+  static void Fields(auto& self, auto& v) {
+    v("topic", self.topic);
+    v("partitions", self.targets, field::List(broker::kMaxPartitionsPerTopic));
+    v("may_change_factor", self.may_change_factor);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const Reassign&, const Reassign&) = default;
 };
 
@@ -36,6 +51,15 @@ struct ConfigureNode {
   std::optional<bool> demoted = {};
   std::optional<int64_t> leader_throttle = {};
   std::optional<int64_t> follower_throttle = {};
+
+  static constexpr std::string_view kName = "configure_node";
+  Feature Needs() const { return feature::kBalancing; }
+  static void Fields(auto& self, auto& v) {
+    v("node", self.node);
+    v("demoted", self.demoted);
+    v("leader_throttle", self.leader_throttle);
+    v("follower_throttle", self.follower_throttle);
+  }
   friend bool operator==(const ConfigureNode&, const ConfigureNode&) = default;
 };
 
@@ -46,10 +70,5 @@ absl::StatusOr<std::optional<int32_t>> FactorAfter(const Metadata& metadata, con
 
 // The bytes per second that a node may spend on filling new replicas.
 uint64_t CopyRateOf(const Metadata& metadata, NodeId node);
-
-void Write(const Reassign& command, Json& json);
-void Read(FieldReader& reader, Reassign& command);
-void Write(const ConfigureNode& command, Json& json);
-void Read(FieldReader& reader, ConfigureNode& command);
 
 }  // namespace cairn::cluster

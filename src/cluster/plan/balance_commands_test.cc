@@ -6,7 +6,7 @@
 
 #include "cluster/plan/balance_report.h"
 #include "cluster/plan/cluster_testing.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/command_gate.h"
 
 namespace cairn::cluster {
 namespace {

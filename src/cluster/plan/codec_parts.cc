@@ -1,222 +1,322 @@
 #include "cluster/plan/codec_parts.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_format.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
-#include "broker/topic_setting_table.h"
 #include "cluster/plan/features.h"
+#include "cluster/plan/json_visitors.h"
 
 namespace cairn::cluster {
 namespace {
 
-Json NamesOf(broker::SettingSet set) {
-  Json names = Json::array();
-  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
-    if ((set & broker::BitOf(setting)) != 0) names.push_back(setting.name);
+struct NewPartitionRow {
+  std::vector<NodeId> replicas;
+  Offset first_offset = {};
+  Offset deleted_before = {};
+
+  static void Fields(auto& self, auto& v) {
+    v("replicas", self.replicas);
+    v("first_offset", self.first_offset, field::IfSet());
+    v("deleted_before", self.deleted_before, field::IfSet());
   }
-  return names;
+};
+
+struct PasswordRow {
+  security::ScramHash hash = security::ScramHash::kSha256;
+  security::PasswordRecord record;
+
+  static void Fields(auto& self, auto& v) {
+    v("mechanism", self.hash);
+    v("iterations", self.record.iterations, field::kPositive);
+    v("salt", self.record.salt, field::kBase64);
+    v("stored_key", self.record.stored_key, field::kBase64);
+    v("server_key", self.record.server_key, field::kBase64);
+    v("set_ms", self.record.set_ms, field::kNotNegative);
+  }
+};
+
+struct UserRow {
+  std::string name;
+  security::User user;
+
+  friend bool operator==(const UserRow&, const UserRow&) = default;
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("changed", self.user.changed, field::kPositive);
+    v("passwords", self.user.passwords);
+  }
+};
+
+struct UserRows {
+  uint64_t changes = 0;
+  std::string decoy_key;
+  std::vector<UserRow> list = {};
+
+  static void Fields(auto& self, auto& v) {
+    v("changes", self.changes, field::kPositive);
+    v("decoy_key", self.decoy_key, field::kBase64);
+    v("list", self.list, field::List(security::kMaxUsers));
+  }
+};
+
+absl::Status CheckStoredUser(const security::UserTable& table, const UserRow& row) {
+  CAIRN_RETURN_IF_ERROR(security::ValidateUserName(row.name));
+  if (table.users.contains(row.name)) return absl::InvalidArgumentError("name is duplicated");
+  if (row.user.passwords.empty()) return absl::InvalidArgumentError("passwords is empty");
+  for (const auto& [hash, record] : row.user.passwords) {
+    CAIRN_RETURN_IF_ERROR(security::ValidateRecord(hash, record));
+  }
+  return absl::OkStatus();
 }
 
-// Returns an empty set if the member is absent.
-broker::SettingSet ReadNames(FieldReader& reader, const char* key) {
-  broker::SettingSet set = 0;
-  if (!reader.Has(key)) return set;
-  for (const std::string& name : reader.Texts(key, broker::kTopicSettings.size())) {
-    const broker::TopicSetting* setting = broker::FindTopicSetting(name);
-    if (setting == nullptr) {
-      reader.FailUnknown(key, name);
-      break;
-    }
-    set |= broker::BitOf(*setting);
-  }
-  return set;
+// Reports an error of the element `index` of a list.
+void CheckElement(JsonMember list, size_t index, const absl::Status& status) {
+  if (status.ok()) return;
+  list.object.Fail(base::StrCat(list.key, "[", index, "]:").c_str(),
+                   base::StdView(status.message()));
 }
 
-Json MirrorJson(const broker::TopicMirror& mirror) {
-  Json ends = Json::array();
-  for (const uint64_t end : mirror.promoted_ends) ends.push_back(Json{{"end", end}});
-  return {{"source_address", mirror.source_address},
-          {"source_cluster_id", mirror.source_cluster_id},
-          {"source_topic_id", mirror.source_topic_id},
-          {"promoted", std::move(ends)},
-          {"back_producer_id", mirror.back_producer_id}};
+// `parse` gives an optional. A name that it does not know is from a newer version.
+template <typename Enum, typename Parse>
+void ReadEnum(JsonMember member, Enum& value, Parse parse) {
+  const std::string name = member.object.Text(member.key);
+  const std::optional<Enum> parsed = parse(name);
+  if (!parsed) return member.object.FailUnknown(member.key, name);
+  value = *parsed;
 }
 
-broker::SharedMirror ReadMirror(FieldReader& settings) {
-  if (!settings.Has("mirror")) return {};
-  FieldReader reader = settings.Object("mirror");
-  broker::TopicMirror mirror;
-  mirror.source_address = reader.Text("source_address");
-  mirror.source_cluster_id = reader.Text("source_cluster_id");
-  mirror.source_topic_id = reader.Text("source_topic_id");
-  for (const auto& [json, path] : reader.Array("promoted", broker::kMaxPartitionsPerTopic)) {
-    FieldReader partition = reader.Element(*json, path);
-    mirror.promoted_ends.push_back(
-        static_cast<uint64_t>(partition.Integer("end", 0, kMaxFirstOffset)));
-    partition.Finish();
-  }
-  mirror.back_producer_id = reader.Integer("back_producer_id", -1, INT64_MAX);
-  reader.Finish();
-  return broker::SharedMirror(std::move(mirror));
+template <typename Table>
+Json ValuesOf(const Table& table) {
+  Json list = Json::array();
+  for (const auto& [key, value] : table) list.push_back(JsonWriter::Object(value));
+  return list;
 }
 
 }  // namespace
 
-Json ToJson(const std::vector<NodeId>& nodes) {
-  Json json = Json::array();
-  for (const NodeId node : nodes) json.push_back(node.value());
-  return json;
-}
+// ---- plain values ----
 
-Json ToJson(const ClusterSettings& settings) {
-  Json json = {{"default_replication_factor", settings.default_replication_factor},
-               {"grace_ms", settings.grace_ms},
-               {"controller_voters", settings.controller_voters}};
-  // Releases before 0.4 reject these members.
-  if (settings.copy_rate_mib != ClusterSettings().copy_rate_mib) {
-    json["copy_rate_mib"] = settings.copy_rate_mib;
-  }
-  if (settings.disk_high_percent != ClusterSettings().disk_high_percent) {
-    json["disk_high_percent"] = settings.disk_high_percent;
-  }
-  if (settings.balance_paused) json["balance_paused"] = 1;
-  return json;
-}
-
-// The first releases stop at an unknown member. So a newer member is written only when it is used,
-// and features.h decides whether it may be used.
-Json ToJson(const broker::TopicSettings& settings) {
-  const broker::TopicSettings defaults;
-  Json json = Json::object();
+Json WriteInteger(int64_t value, const JsonRule& rule) {
+  if (rule.form != JsonRule::Form::kSettingNames) return value;
+  Json names = Json::array();
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
-    const int64_t value = settings.*setting.value;
-    if (setting.from_the_beginning || value != defaults.*setting.value)
-      json[std::string(setting.name)] = value;
+    if ((value & broker::BitOf(setting)) != 0) names.push_back(setting.name);
   }
-  if (settings.own != 0) json["own"] = NamesOf(settings.own);
-  if (!settings.kept.empty()) json["kept"] = settings.kept;
-  if (settings.was_compacted) json["was_compacted"] = 1;
-  if (settings.was_trimmed) json["was_trimmed"] = 1;
-  if (settings.mirror) json["mirror"] = MirrorJson(*settings.mirror);
-  return json;
+  return names;
 }
 
-Json ToJson(const broker::TopicSettingsChange& change) {
-  Json json = Json::object();
-  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
-    const std::optional<int64_t>& value = change.*setting.change;
-    if (value.has_value()) json[std::string(setting.name)] = *value;
+int64_t ReadInteger(FieldReader& object, const char* key, const JsonRule& rule) {
+  if (rule.form == JsonRule::Form::kSettingNames) {
+    broker::SettingSet set = 0;
+    for (const std::string& name : object.Texts(key, 8 * sizeof(set))) {
+      const broker::TopicSetting* const setting = broker::FindTopicSetting(name);
+      if (setting == nullptr) object.FailUnknown(key, name);
+      if (setting != nullptr) set |= broker::BitOf(*setting);
+    }
+    return set;
   }
-  if (change.own != 0) json["own"] = NamesOf(change.own);
-  if (change.reset != 0) json["reset"] = NamesOf(change.reset);
-  if (!change.kept.empty()) {
-    Json& kept = json["kept"] = Json::object();
-    for (const auto& [name, text] : change.kept) kept[name] = text ? Json(*text) : Json(nullptr);
+  const int64_t value = object.Integer(key, rule.low, rule.high);
+  if (rule.form == JsonRule::Form::kFeatureLevel && value > kNewestFeatureLevel) {
+    object.FailUnknown(key, base::StrCat(value));
   }
-  if (change.mirror) json["mirror"] = MirrorJson(*change.mirror);
-  return json;
+  return value;
 }
 
-ClusterSettings ReadClusterSettings(FieldReader reader) {
-  ClusterSettings settings;
-  settings.default_replication_factor =
-      static_cast<int32_t>(reader.Integer("default_replication_factor", INT32_MIN, INT32_MAX));
-  settings.grace_ms = reader.Integer("grace_ms", INT64_MIN, INT64_MAX);
-  settings.controller_voters =
-      static_cast<int32_t>(reader.Integer("controller_voters", INT32_MIN, INT32_MAX));
-  if (reader.Has("copy_rate_mib")) {
-    settings.copy_rate_mib =
-        static_cast<int32_t>(reader.Integer("copy_rate_mib", INT32_MIN, INT32_MAX));
+Json ToJson(const std::string& value, const JsonRule& rule) {
+  return rule.form == JsonRule::Form::kBase64 ? Json(absl::Base64Escape(value)) : Json(value);
+}
+void FromJson(JsonMember member, std::string& value, const JsonRule& rule) {
+  std::string text = member.object.Text(member.key);
+  if (rule.form != JsonRule::Form::kBase64) {
+    value = std::move(text);
+  } else if (!absl::Base64Unescape(text, &value)) {
+    member.object.Fail(member.key, "is not valid base64");
   }
-  if (reader.Has("disk_high_percent")) {
-    settings.disk_high_percent =
-        static_cast<int32_t>(reader.Integer("disk_high_percent", INT32_MIN, INT32_MAX));
-  }
-  settings.balance_paused =
-      reader.Has("balance_paused") && reader.Integer("balance_paused", 1, 1) == 1;
-  reader.Finish();
-  return settings;
 }
 
-broker::TopicSettings ReadTopicSettings(FieldReader reader) {
-  broker::TopicSettings settings;
-  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
-    const std::string name(setting.name);
-    if (setting.from_the_beginning || reader.Has(name.c_str())) {
-      settings.*setting.value = reader.Integer(name.c_str(), INT64_MIN, INT64_MAX);
+Json ToJson(const base::Uuid& value) { return value.ToString(); }
+void FromJson(JsonMember member, base::Uuid& value) { value = member.object.Id(member.key); }
+
+// ---- nodes ----
+
+Json ToJson(const std::vector<NodeId>& value) {
+  Json list = Json::array();
+  for (const NodeId node : value) list.push_back(node.value());
+  return list;
+}
+void FromJson(JsonMember member, std::vector<NodeId>& value) {
+  value = member.object.Nodes(member.key);
+}
+
+Json ToJson(NodeState value) { return ToString(value); }
+void FromJson(JsonMember member, NodeState& value) {
+  ReadEnum(member, value, [](std::string_view name) -> std::optional<NodeState> {
+    for (const NodeState state :
+         {NodeState::kActive, NodeState::kDraining, NodeState::kDead, NodeState::kRemoved}) {
+      if (name == ToString(state)) return state;
+    }
+    return std::nullopt;
+  });
+}
+
+Json ToJson(const NodeTable& value) { return ValuesOf(value); }
+void FromJson(JsonMember member, NodeTable& value) {
+  for (const NodeInfo& node : JsonReader::Rows<NodeInfo>(member, kMaxNodesEver)) {
+    if (value.emplace(node.id, node).second) continue;
+    return CheckElement(member, value.size(), absl::InvalidArgumentError("id is duplicated"));
+  }
+}
+
+// ---- topics ----
+
+Json ToJson(const TopicTable& value) { return ValuesOf(value); }
+void FromJson(JsonMember member, TopicTable& value) {
+  for (Topic& topic : JsonReader::Rows<Topic>(member, kMaxPartitionsPerCluster)) {
+    const TopicNumber number = topic.number;
+    if (value.contains(number)) {
+      return CheckElement(member, value.size(), absl::InvalidArgumentError("is duplicated"));
+    }
+    value.Set(number, std::move(topic));
+  }
+}
+
+Json ToJson(const CreateTopic& value) {
+  Json list = Json::array();
+  for (size_t i = 0; i < value.partitions.size(); ++i) {
+    NewPartitionRow row{value.partitions[i]};
+    if (i < value.first_offsets.size()) row.first_offset = value.first_offsets[i];
+    if (i < value.deleted_before.size()) row.deleted_before = value.deleted_before[i];
+    list.push_back(JsonWriter::Object(row));
+  }
+  return list;
+}
+void FromJson(JsonMember member, CreateTopic& value) {
+  for (auto& row : JsonReader::Rows<NewPartitionRow>(member, broker::kMaxPartitionsPerTopic)) {
+    value.partitions.push_back(std::move(row.replicas));
+    value.first_offsets.push_back(row.first_offset);
+    value.deleted_before.push_back(row.deleted_before);
+  }
+  for (std::vector<Offset>* const offsets : {&value.first_offsets, &value.deleted_before}) {
+    if (std::ranges::all_of(*offsets, [](Offset o) { return o == Offset(); })) offsets->clear();
+  }
+}
+
+Json ToJson(const broker::KeptSettings& value) { return value; }
+void FromJson(JsonMember member, broker::KeptSettings& value) {
+  for (auto& [name, text] : member.object.NullableTexts(member.key, broker::kMaxKeptSettings)) {
+    if (!text) return member.object.Fail(member.key, "expected texts");
+    value.emplace(name, *std::move(text));
+  }
+}
+
+Json ToJson(const KeptChanges& value) {
+  Json object = Json::object();
+  for (const auto& [name, text] : value) object[name] = text ? Json(*text) : Json();
+  return object;
+}
+void FromJson(JsonMember member, KeptChanges& value) {
+  value = member.object.NullableTexts(member.key, broker::kMaxKeptSettings);
+}
+
+Json ToJson(const broker::SharedMirror& value) { return JsonWriter::Object(*value); }
+void FromJson(JsonMember member, broker::SharedMirror& value) {
+  broker::TopicMirror mirror;
+  JsonReader::Object(member.object.Object(member.key), mirror);
+  value = broker::SharedMirror(std::move(mirror));
+}
+
+// ---- users ----
+
+Json ToJson(security::ScramHash value) { return security::MechanismOf(value); }
+void FromJson(JsonMember member, security::ScramHash& value) {
+  ReadEnum(member, value, security::ParseScramHash);
+}
+
+Json ToJson(const Passwords& value) {
+  Json list = Json::array();
+  for (const auto& [hash, record] : value)
+    list.push_back(JsonWriter::Object(PasswordRow{hash, record}));
+  return list;
+}
+void FromJson(JsonMember member, Passwords& value) {
+  for (auto& row : JsonReader::Rows<PasswordRow>(member, std::size(security::kScramHashes))) {
+    value.emplace(row.hash, std::move(row.record));
+  }
+}
+
+Json ToJson(const security::UserTable& value) {
+  UserRows rows{value.changes, value.decoy_key};
+  for (const auto& [name, user] : value.users) rows.list.push_back({name, user});
+  return JsonWriter::Object(rows);
+}
+void FromJson(JsonMember member, security::UserTable& value) {
+  UserRows rows;
+  FieldReader object = member.object.Object(member.key);
+  JsonReader::Object(object, rows);
+  value.changes = rows.changes;
+  value.decoy_key = std::move(rows.decoy_key);
+  for (UserRow& row : rows.list) {
+    CheckElement({object, "list"}, value.users.size(), CheckStoredUser(value, row));
+    value.users.Set(row.name, std::move(row.user));
+  }
+}
+
+// ---- ACL rules and quotas ----
+
+Json ToJson(security::AclResource value) { return ToString(value); }
+void FromJson(JsonMember member, security::AclResource& value) {
+  ReadEnum(member, value, security::ParseAclResource);
+}
+
+Json ToJson(security::AclOperation value) { return ToString(value); }
+void FromJson(JsonMember member, security::AclOperation& value) {
+  ReadEnum(member, value, security::ParseAclOperation);
+}
+
+Json ToJson(const security::AclTable& value) { return JsonWriter::Of(value.All()); }
+void FromJson(JsonMember member, security::AclTable& value) {
+  const absl::Status added =
+      value.Change(JsonReader::Rows<security::AclRule>(member, security::kMaxAclRules), {});
+  if (!added.ok()) member.object.Fail(member.key, base::StdView(added.message()));
+}
+
+// Limits are text, so that every node reads the same bits.
+Json ToJson(const QuotaChanges& value) {
+  Json object = Json::object();
+  for (const auto& [key, limit] : value) {
+    object[std::string(ToString(key))] = limit ? Json(absl::StrFormat("%.17g", *limit)) : Json();
+  }
+  return object;
+}
+void FromJson(JsonMember member, QuotaChanges& value) {
+  for (const auto& [name, text] : member.object.NullableTexts(member.key, kQuotaKeyNames.size())) {
+    const auto key = ParseQuotaKey(name);
+    if (!key.ok()) return member.object.FailUnknown(member.key, name);
+    std::optional<double>& limit = value[*key];
+    if (text && !absl::SimpleAtod(*text, &limit.emplace())) {
+      member.object.Fail(member.key, "has a value that is not a number");
     }
   }
-  settings.own = ReadNames(reader, "own");
-  settings.was_compacted =
-      reader.Has("was_compacted") && reader.Integer("was_compacted", 1, 1) == 1;
-  settings.was_trimmed = reader.Has("was_trimmed") && reader.Integer("was_trimmed", 1, 1) == 1;
-  if (reader.Has("kept")) {
-    for (auto& [name, text] : reader.NullableTexts("kept", broker::kMaxKeptSettings)) {
-      if (!text) reader.Fail("kept", "expected texts");
-      settings.kept.emplace(name, text.value_or(""));
-    }
+}
+
+Json ToJson(const QuotaTable& value) {
+  Json list = Json::array();
+  for (const auto& [entity, limits] : value) {
+    list.push_back(JsonWriter::Object(SetQuota{entity, {limits.begin(), limits.end()}}));
   }
-  settings.mirror = ReadMirror(reader);
-  reader.Finish();
-  return settings;
+  return list;
 }
-
-broker::TopicSettingsChange ReadTopicSettingsChange(FieldReader reader) {
-  broker::TopicSettingsChange change;
-  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
-    const std::string name(setting.name);
-    if (!reader.Has(name.c_str())) continue;
-    change.*setting.change = reader.Integer(name.c_str(), INT64_MIN, INT64_MAX);
+void FromJson(JsonMember member, QuotaTable& value) {
+  size_t index = 0;
+  for (const SetQuota& quota : JsonReader::Rows<SetQuota>(member, kMaxQuotas)) {
+    CheckElement(member, index++, Change(value, quota));
   }
-  change.own = ReadNames(reader, "own");
-  change.reset = ReadNames(reader, "reset");
-  if (reader.Has("kept")) change.kept = reader.NullableTexts("kept", broker::kMaxKeptSettings);
-  change.mirror = ReadMirror(reader);
-  reader.Finish();
-  return change;
-}
-
-void WriteDescription(const NodeDescription& description, Json& json) {
-  json["name"] = description.name;
-  json["rpc_address"] = description.rpc_address;
-  json["rack"] = description.rack;
-  json["version"] = description.version;
-  if (!description.gossip_address.empty()) json["gossip_address"] = description.gossip_address;
-}
-
-NodeDescription ReadDescription(FieldReader& reader) {
-  NodeDescription description;
-  description.name = reader.Text("name");
-  description.rpc_address = reader.Text("rpc_address");
-  description.rack = reader.Text("rack");
-  description.version = reader.Text("version");
-  if (reader.Has("gossip_address")) description.gossip_address = reader.Text("gossip_address");
-  return description;
-}
-
-void WriteOffset(const char* key, Offset offset, Json& partition) {
-  if (offset != Offset()) partition[key] = offset.value();
-}
-
-Offset ReadOffset(const char* key, FieldReader& partition) {
-  if (!partition.Has(key)) return {};
-  return Offset(static_cast<uint64_t>(partition.Integer(key, 1, kMaxFirstOffset)));
-}
-
-NodeState ReadNodeState(FieldReader& reader, const char* key) {
-  const std::string text = reader.Text(key);
-  for (const NodeState state :
-       {NodeState::kActive, NodeState::kDraining, NodeState::kDead, NodeState::kRemoved}) {
-    if (text == ToString(state)) return state;
-  }
-  reader.FailUnknown(key, text);
-  return NodeState::kActive;
-}
-
-int32_t ReadFeatureLevel(FieldReader& reader) {
-  const auto level = static_cast<int32_t>(reader.Integer("feature_level", 1, INT32_MAX));
-  if (level > kNewestFeatureLevel) reader.FailUnknown("feature_level", base::StrCat(level));
-  return level;
 }
 
 }  // namespace cairn::cluster

@@ -4,6 +4,9 @@
 // the order of the log. Whether and how a command is applied depends on the metadata and the
 // command alone: no clock, no randomness, no view of who is alive. What needs those (placement,
 // uuids, time) is decided by the proposer and stands in the command.
+//
+// Each command declares its name in JSON and logs (kName), the feature that every node must have to
+// apply it (Needs), and its members (Fields; json_rule.h). None of the three has a default.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +21,9 @@
 #include "base/uuid.h"
 #include "broker/topic.h"
 #include "cluster/plan/balance_commands.h"
+#include "cluster/plan/cluster_settings.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/json_rule.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/tenant_commands.h"
 #include "cluster/plan/user_commands.h"
@@ -31,6 +37,16 @@ struct InitCluster {
   NodeDescription node;
   ClusterSettings settings;
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "init_cluster";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("cluster_id", self.cluster_id);
+    v("node_uuid", self.node_uuid);
+    NodeDescription::Fields(self.node, v);
+    v("settings", self.settings);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const InitCluster&, const InitCluster&) = default;
 };
 
@@ -43,6 +59,15 @@ struct RegisterNode {
   // at once and gives the name up. This is how a wiped node gets in before the grace time is over.
   NodeId replaces;  // 0: none
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "register_node";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("uuid", self.uuid);
+    NodeDescription::Fields(self.node, v);
+    v("replaces", self.replaces, field::IfSet());
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const RegisterNode&, const RegisterNode&) = default;
 };
 
@@ -54,6 +79,17 @@ struct UpdateNode {
   std::optional<std::string> rack;
   std::optional<std::string> version;
   std::optional<std::string> gossip_address = {};
+
+  static constexpr std::string_view kName = "update_node";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("node", self.node);
+    v("name", self.name);
+    v("rpc_address", self.rpc_address);
+    v("rack", self.rack);
+    v("version", self.version);
+    v("gossip_address", self.gossip_address);
+  }
   friend bool operator==(const UpdateNode&, const UpdateNode&) = default;
 };
 
@@ -63,6 +99,14 @@ struct SetNodeState {
   NodeId node;
   NodeState state = NodeState::kActive;
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "set_node_state";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("node", self.node);
+    v("state", self.state);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const SetNodeState&, const SetNodeState&) = default;
 };
 
@@ -71,6 +115,13 @@ struct SetNodeState {
 struct RemoveNode {
   NodeId node;
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "remove_node";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("node", self.node);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
 
@@ -80,6 +131,10 @@ using NewReplicas = std::vector<std::vector<NodeId>>;
 inline bool IsPlaced(const NewReplicas& partitions) {
   return !partitions.empty() && !partitions[0].empty();
 }
+namespace field {
+inline constexpr JsonRule kNewReplicas = List(broker::kMaxPartitionsPerTopic, "replicas");
+inline constexpr JsonRule kFirstNewPartition = Range(1, broker::kMaxPartitionsPerTopic);
+}  // namespace field
 
 struct CreateTopic {
   std::string name;
@@ -96,6 +151,20 @@ struct CreateTopic {
   // Of each partition, up to its first offset; empty: nothing was deleted. Nodes of an older
   // program refuse others.
   std::vector<Offset> deleted_before = {};
+
+  static constexpr std::string_view kName = "create_topic";
+  Feature Needs() const;
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("id", self.id);
+    v("replication_factor", self.replication_factor);
+    v("settings", self.settings);
+    v("partitions", self);  // with first_offsets and deleted_before; see codec_parts.h
+    v("time_ms", self.time_ms, field::kNotNegative);
+    v("restored_from", self.restored_from, field::IfSet());
+    v("foreign_producers_end", self.foreign_producers_end,
+      field::Range(0, kMaxForeignProducers).IfSet());
+  }
   friend bool operator==(const CreateTopic&, const CreateTopic&) = default;
 };
 
@@ -106,6 +175,16 @@ struct AlterTopic {
   // As in AddPartitions; 0 and empty: none are added.
   int32_t first_new_partition = 0;
   NewReplicas new_partitions = {};
+
+  static constexpr std::string_view kName = "alter_topic";
+  Feature Needs() const;
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("settings", self.settings);
+    v("replication_factor", self.replication_factor);
+    v("first", self.first_new_partition, field::kFirstNewPartition.IfSet());
+    v("partitions", self.new_partitions, field::kNewReplicas.IfSet());
+  }
   friend bool operator==(const AlterTopic&, const AlterTopic&) = default;
 };
 
@@ -115,8 +194,19 @@ struct AddPartitions {
   std::string name;
   int32_t first = 0;
   NewReplicas partitions;
+
+  static constexpr std::string_view kName = "add_partitions";
+  Feature Needs() const { return feature::kAddPartitions; }
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("first", self.first, field::kFirstNewPartition);
+    v("partitions", self.partitions, field::kNewReplicas);
+  }
   friend bool operator==(const AddPartitions&, const AddPartitions&) = default;
 };
+
+// As many as the largest topic has: it bounds a record of the controller's log.
+inline constexpr size_t kMaxDeletionsAtOnce = broker::kMaxPartitionsPerTopic;
 
 // Nobody may read the records before these offsets any more, and every replica removes them. An
 // offset at or before the one that is set changes nothing; so does a topic that was deleted
@@ -127,16 +217,30 @@ struct DeleteRecords {
     TopicNumber topic;
     PartitionId partition;
     Offset before;
+
+    static void Fields(auto& self, auto& v) {
+      v("topic", self.topic);
+      v("partition", self.partition);
+      v("deleted_before", self.before, field::IfSet());
+    }
     friend bool operator==(const Place&, const Place&) = default;
   };
   std::vector<Place> places;
+
+  static constexpr std::string_view kName = "delete_records";
+  Feature Needs() const { return feature::kDeleteRecords; }
+  static void Fields(auto& self, auto& v) {
+    v("partitions", self.places, field::List(kMaxDeletionsAtOnce));
+  }
   friend bool operator==(const DeleteRecords&, const DeleteRecords&) = default;
 };
-// As many as the largest topic has: it bounds a record of the controller's log.
-inline constexpr size_t kMaxDeletionsAtOnce = broker::kMaxPartitionsPerTopic;
 
 struct DeleteTopic {
   std::string name;
+
+  static constexpr std::string_view kName = "delete_topic";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) { v("name", self.name); }
   friend bool operator==(const DeleteTopic&, const DeleteTopic&) = default;
 };
 
@@ -145,26 +249,28 @@ struct SetReplicas {
   TopicNumber topic;
   PartitionId partition;
   std::vector<NodeId> replicas;
+
+  static constexpr std::string_view kName = "set_replicas";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("topic", self.topic);
+    v("partition", self.partition);
+    v("replicas", self.replicas);
+  }
   friend bool operator==(const SetReplicas&, const SetReplicas&) = default;
 };
 
 // Takes `count` producer ids that nobody had before.
 struct AllocateProducerIds {
   int64_t count = 1;
+
+  static constexpr std::string_view kName = "allocate_producer_ids";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) { v("count", self.count); }
   friend bool operator==(const AllocateProducerIds&, const AllocateProducerIds&) = default;
 };
 // A block this large lasts a node for long and wastes nothing that matters of 2^63.
 inline constexpr int64_t kMaxProducerIdBlock = 1'000'000;
-
-struct ChangeSettings {
-  std::optional<int32_t> default_replication_factor;
-  std::optional<int64_t> grace_ms;
-  std::optional<int32_t> controller_voters;
-  std::optional<int32_t> copy_rate_mib = {};
-  std::optional<int32_t> disk_high_percent = {};
-  std::optional<bool> balance_paused = {};  // false also ends the hold of a Reassign
-  friend bool operator==(const ChangeSettings&, const ChangeSettings&) = default;
-};
 
 // Whoever proposes it has seen that the texts are a model and a policy of it; here they are texts.
 // Errors: ABORTED when another version than the expected one is set.
@@ -173,6 +279,15 @@ struct SetAccessPolicy {
   std::string policy;
   std::optional<uint64_t> expected_version;
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "set_access_policy";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) {
+    v("model", self.model);
+    v("policy", self.policy);
+    v("expected_version", self.expected_version);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const SetAccessPolicy&, const SetAccessPolicy&) = default;
 };
 
@@ -180,6 +295,10 @@ struct SetAccessPolicy {
 // only then: nodes of an older program do not know it.
 struct NameArchive {
   base::Uuid store;
+
+  static constexpr std::string_view kName = "name_archive";
+  Feature Needs() const { return feature::kEveryRelease; }
+  static void Fields(auto& self, auto& v) { v("store", self.store); }
   friend bool operator==(const NameArchive&, const NameArchive&) = default;
 };
 
@@ -187,6 +306,10 @@ struct NameArchive {
 // runs an older version.
 struct SetFeatureLevel {
   int32_t level = 0;
+
+  static constexpr std::string_view kName = "set_feature_level";
+  Feature Needs() const { return feature::kFeatureLevels; }
+  static void Fields(auto& self, auto& v) { v("feature_level", self.level, field::kFeatureLevel); }
   friend bool operator==(const SetFeatureLevel&, const SetFeatureLevel&) = default;
 };
 

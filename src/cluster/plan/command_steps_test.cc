@@ -6,7 +6,7 @@
 
 #include "base/error_info.h"
 #include "cluster/plan/cluster_testing.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/command_gate.h"
 
 namespace cairn::cluster {
 namespace {

@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <charconv>
 #include <utility>
-#include <variant>
 
 #include "base/error_info.h"
-#include "base/status_macros.h"
 #include "base/strings.h"
-#include "broker/batch_rules.h"
 #include "broker/internal_topic.h"
+#include "cluster/plan/metadata.h"
 
 namespace cairn::cluster {
 namespace {
@@ -32,34 +30,6 @@ const NodeInfo* FindNodeWithout(const Metadata& metadata, const Feature& feature
     if (node.holds_name() && LevelOf(node.description) < feature.level) return &node;
   }
   return nullptr;
-}
-
-absl::Status FitCreation(const Metadata& metadata, CreateTopic& topic) {
-  if (topic.settings.mirror) return Require(metadata, feature::kMirror);
-  if (broker::NeedsVersion4(topic.settings)) return Require(metadata, feature::kBatchRules);
-  if (broker::IsCompacted(topic.settings)) return Require(metadata, feature::kCleanupPolicy);
-  if (!topic.deleted_before.empty()) return Require(metadata, feature::kDeleteRecords);
-  if (!Has(metadata, feature::kCleanupPolicy)) {
-    topic.settings.own = 0;
-    topic.settings.kept.clear();
-  }
-  return absl::OkStatus();
-}
-
-absl::Status FitChange(const Metadata& metadata, broker::TopicSettingsChange& change) {
-  if (change.mirror) return Require(metadata, feature::kMirror);
-  if (broker::NeedsVersion4(broker::Apply({}, change))) {
-    return Require(metadata, feature::kBatchRules);
-  }
-  if (Has(metadata, feature::kCleanupPolicy)) return absl::OkStatus();
-  // Older nodes delete old records anyway.
-  if (std::exchange(change.cleanup_policy, {}).value_or(broker::kCleanupDelete) !=
-      broker::kCleanupDelete) {
-    return Require(metadata, feature::kCleanupPolicy);
-  }
-  change.own = change.reset = 0;
-  change.kept.clear();
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -90,44 +60,13 @@ bool UsesTransactions(const Metadata& metadata) {
          std::cmp_equal(topic->partitions.size(), broker::kTransactionsTopic.partitions);
 }
 
-absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
-  if (auto* topic = std::get_if<CreateTopic>(&command)) return FitCreation(metadata, *topic);
-  if (auto* topic = std::get_if<AlterTopic>(&command)) {
-    if (!topic->new_partitions.empty()) return Require(metadata, feature::kAtomicChanges);
-    return FitChange(metadata, topic->settings);
-  }
-  if (auto* acls = std::get_if<ChangeAcls>(&command); acls != nullptr && acls->is_large()) {
-    return Require(metadata, feature::kAtomicChanges);
-  }
-  if (std::holds_alternative<AddPartitions>(command)) {
-    return Require(metadata, feature::kAddPartitions);
-  }
-  if (std::holds_alternative<DeleteRecords>(command)) {
-    return Require(metadata, feature::kDeleteRecords);
-  }
-  if (std::holds_alternative<SetUser>(command) || std::holds_alternative<DeleteUser>(command)) {
-    return Require(metadata, feature::kUsers);
-  }
-  if (std::holds_alternative<ChangeAcls>(command) || std::holds_alternative<SetQuota>(command)) {
-    return Require(metadata, feature::kTenants);
-  }
-  const auto* change = std::get_if<ChangeSettings>(&command);
-  if (change != nullptr && change->copy_rate_mib) return Require(metadata, feature::kCopyRate);
-  if ((change != nullptr && (change->disk_high_percent || change->balance_paused)) ||
-      std::holds_alternative<Reassign>(command) || std::holds_alternative<ConfigureNode>(command)) {
-    return Require(metadata, feature::kBalancing);
-  }
-  return absl::OkStatus();
-}
-
 // Dead nodes count here: one that returns with an older version could not apply the command.
-std::optional<SetFeatureLevel> NextFeatureLevel(const Metadata& metadata) {
+int32_t CommonFeatureLevel(const Metadata& metadata) {
   int64_t level = kNewestFeatureLevel;
   for (const auto& [id, node] : metadata.nodes) {
     if (node.is_member()) level = std::min(level, LevelOf(node.description));
   }
-  if (level < feature::kFeatureLevels.level || level <= metadata.feature_level) return std::nullopt;
-  return SetFeatureLevel{static_cast<int32_t>(level)};
+  return static_cast<int32_t>(level);
 }
 
 absl::Status CheckFeatureLevel(const NodeDescription& node, int32_t level) {

@@ -6,18 +6,22 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "cluster/plan/command.h"
-#include "cluster/plan/metadata.h"
+#include "base/types.h"
 
 namespace cairn::cluster {
+
+struct Metadata;
+struct NodeDescription;
 
 // A level is a release's version as major * 100 + minor. A release that adds a feature raises its
 // minor version.
 struct Feature {
+  // There is no default, so that a table cannot leave a feature out.
+  constexpr Feature(int32_t since, std::string_view words) : level(since), name(words) {}
+
   int32_t level;
   std::string_view name;  // completes "which does not support ..."
 };
@@ -26,7 +30,8 @@ inline constexpr int32_t kNewestFeatureLevel = 5;
 inline constexpr int64_t kFeatureLevelDelayMs = 60'000;
 
 namespace feature {
-inline constexpr Feature kCleanupPolicy{2, "cleanup_policy"};
+inline constexpr Feature kEveryRelease{0, ""};
+inline constexpr Feature kKafkaConfigs{2, "Kafka topic configs"};
 inline constexpr Feature kAddPartitions{2, "adding partitions to a topic"};
 inline constexpr Feature kDeleteRecords{2, "deleting records before an offset"};
 inline constexpr Feature kUsers{2, "users with passwords"};
@@ -50,6 +55,9 @@ inline constexpr Feature kAtomicChanges{5, "this change as a single command"};
 inline constexpr Feature kRequestIds{5, "request ids"};
 }  // namespace feature
 
+// The feature with the higher level; `a` if the levels are equal.
+constexpr Feature Newer(const Feature& a, const Feature& b) { return b.level > a.level ? b : a; }
+
 // Whether the cluster may use the feature. Dead nodes do not count.
 bool Has(const Metadata& metadata, const Feature& feature);
 // As Has. Errors: FAILED_PRECONDITION with reason MIXED_VERSIONS, naming a node that lacks it.
@@ -60,12 +68,8 @@ bool Supports(const Metadata& metadata, NodeId node, const Feature& feature);
 // True once a client has used transactions. Earlier releases cannot open the cluster's data then.
 bool UsesTransactions(const Metadata& metadata);
 
-// Removes from `command` what an older node does not know and nothing depends on. Errors: as
-// Require, when something does depend on it.
-absl::Status FitToAllNodes(const Metadata& metadata, Command& command);
-
-// The command that the controller should propose, if all members support a higher level.
-std::optional<SetFeatureLevel> NextFeatureLevel(const Metadata& metadata);
+// The highest level that all members support.
+int32_t CommonFeatureLevel(const Metadata& metadata);
 // Errors: FAILED_PRECONDITION with reason MIXED_VERSIONS when the node's version is below `level`.
 absl::Status CheckFeatureLevel(const NodeDescription& node, int32_t level);
 

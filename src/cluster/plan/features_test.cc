@@ -7,6 +7,7 @@
 #include "base/error_info.h"
 #include "broker/topic_setting_table.h"
 #include "cluster/plan/cluster_testing.h"
+#include "cluster/plan/command_gate.h"
 
 namespace cairn::cluster {
 namespace {

@@ -16,7 +16,9 @@
 #include "base/types.h"
 #include "base/uuid.h"
 #include "broker/topic.h"
+#include "cluster/plan/cluster_settings.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/plan/json_rule.h"
 #include "cluster/plan/quota.h"
 #include "security/acl/acl_table.h"
 #include "security/users/user.h"
@@ -29,8 +31,6 @@ inline constexpr int kMetadataFormat = 1;
 inline constexpr size_t kMaxNodes = 1024;
 // Removed nodes are remembered, so that their data directories are refused; this bounds the memory.
 inline constexpr size_t kMaxNodesEver = 16 * 1024;
-// Every replica of a partition is sent every entry; more than 7 makes writes slow, not safer.
-inline constexpr int32_t kMaxReplicationFactor = 7;
 // What the metadata may grow to: about 100 bytes for each in every snapshot.
 inline constexpr int64_t kMaxPartitionsPerCluster = 100'000;
 
@@ -59,6 +59,13 @@ struct NodeDescription {
   // ip:port where it gossips; empty when it does not, or is of a program that does not say.
   std::string gossip_address = {};
 
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("rpc_address", self.rpc_address);
+    v("rack", self.rack);
+    v("version", self.version);
+    v("gossip_address", self.gossip_address, field::IfSet());
+  }
   friend bool operator==(const NodeDescription&, const NodeDescription&) = default;
 };
 
@@ -79,6 +86,17 @@ struct NodeInfo {
   // comes back under it, as a new node.
   bool holds_name() const { return state == NodeState::kActive || state == NodeState::kDraining; }
 
+  static void Fields(auto& self, auto& v) {
+    v("id", self.id);
+    v("uuid", self.uuid);
+    NodeDescription::Fields(self.description, v);
+    v("state", self.state);
+    v("registered_ms", self.registered_ms, field::kNotNegative);
+    v("state_since_ms", self.state_since_ms, field::kNotNegative);
+    v("demoted", self.demoted, field::IfSet());
+    v("leader_throttle", self.leader_throttle, field::kPositive.IfSet());
+    v("follower_throttle", self.follower_throttle, field::kPositive.IfSet());
+  }
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
 
@@ -99,6 +117,13 @@ struct PartitionInfo {
   // The records before it were deleted by a client. Never beyond what was committed then.
   Offset deleted_before = {};
 
+  static void Fields(auto& self, auto& v) {
+    v("replicas", self.replicas);
+    v("initial", self.initial);
+    v("founders", self.founders);
+    v("first_offset", self.first_offset, field::IfSet());
+    v("deleted_before", self.deleted_before, field::IfSet());
+  }
   friend bool operator==(const PartitionInfo&, const PartitionInfo&) = default;
 };
 
@@ -116,23 +141,17 @@ struct Topic {
     return GroupOf(number, PartitionId(static_cast<int32_t>(partition)));
   }
 
+  static void Fields(auto& self, auto& v) {
+    v("number", self.number);
+    v("name", self.name);
+    v("id", self.id);
+    v("replication_factor", self.replication_factor, field::Range(0, kMaxReplicationFactor));
+    v("settings", self.settings);
+    v("created_ms", self.created_ms, field::kNotNegative);
+    v("partitions", self.partitions, field::List(broker::kMaxPartitionsPerTopic));
+    v("restored_from", self.restored_from, field::IfSet());
+  }
   friend bool operator==(const Topic&, const Topic&) = default;
-};
-
-struct ClusterSettings {
-  // Of topics that name none: min(this, nodes), healed upwards as nodes come.
-  int32_t default_replication_factor = 3;
-  // A node that is silent for longer is dead, and its replicas are rebuilt elsewhere.
-  int64_t grace_ms = 300'000;
-  // Voters of group 0; odd. All other nodes are its standbys.
-  int32_t controller_voters = 3;
-  // The MiB per second that a node sends to new replicas, or loads for them from the archive.
-  int32_t copy_rate_mib = 100;
-  // Replicas move away from a disk that is fuller (node_fitness.h).
-  int32_t disk_high_percent = 85;
-  bool balance_paused = false;
-
-  friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
 // Who may do what, where the nodes take it from the cluster: the texts of a Casbin model and
@@ -143,6 +162,12 @@ struct AccessPolicy {
   std::string policy;
   int64_t set_ms = 0;
 
+  static void Fields(auto& self, auto& v) {
+    v("version", self.version, field::kPositive);
+    v("model", self.model);
+    v("policy", self.policy);
+    v("set_ms", self.set_ms, field::kNotNegative);
+  }
   friend bool operator==(const AccessPolicy&, const AccessPolicy&) = default;
 };
 
@@ -151,6 +176,10 @@ struct ProducerIds {
   int64_t first = 0;
   int64_t end = 0;
 
+  static void Fields(auto& self, auto& v) {
+    v("first", self.first, field::Range(0, kMaxForeignProducers));
+    v("end", self.end, field::Range(0, kMaxForeignProducers));
+  }
   friend bool operator==(const ProducerIds&, const ProducerIds&) = default;
 };
 
@@ -205,6 +234,23 @@ struct Metadata {
   std::string Encode() const;
   static absl::StatusOr<Metadata> Decode(std::string_view text);
 
+  static void Fields(auto& self, auto& v) {
+    v("cluster_id", self.cluster_id);
+    v("settings", self.settings);
+    v("next_node", self.next_node);
+    v("next_topic", self.next_topic);
+    v("next_producer_id", self.next_producer_id, field::kNotNegative);
+    v("foreign_producers", self.foreign_producers, field::IfSet());
+    v("access_policy", self.access_policy, field::IfSet());
+    v("users", self.users, field::IfSet());
+    v("acls", self.acls, field::IfSet());
+    v("quotas", self.quotas, field::IfSet());
+    v("archive_store", self.archive_store, field::IfSet());
+    v("feature_level", self.feature_level, field::kFeatureLevel.IfSet());
+    v("reassigned_ms", self.reassigned_ms, field::kPositive.IfSet());
+    v("nodes", self.nodes);
+    v("topics", self.topics);
+  }
   friend bool operator==(const Metadata&, const Metadata&) = default;
 };
 

@@ -1,5 +1,4 @@
-// The commands that change ACL rules and quotas, and the JSON of both. A part of command.h,
-// metadata.h and their codecs.
+// The commands that change ACL rules and quotas. A part of command.h.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +8,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "cluster/plan/json_fields.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/json_rule.h"
 #include "cluster/plan/metadata.h"
 
 namespace cairn::cluster {
@@ -25,14 +25,33 @@ struct ChangeAcls {
   std::vector<security::AclRule> remove = {};
 
   bool is_large() const { return add.size() > kMaxAclsPerStep || remove.size() > kMaxAclsPerStep; }
+
+  static constexpr std::string_view kName = "change_acls";
+  Feature Needs() const { return is_large() ? feature::kAtomicChanges : feature::kTenants; }
+  static void Fields(auto& self, auto& v) {
+    v("add", self.add, field::List(kMaxAclsPerCommand));
+    v("remove", self.remove, field::List(kMaxAclsPerCommand));
+  }
   friend bool operator==(const ChangeAcls&, const ChangeAcls&) = default;
 };
+
+using QuotaChanges = std::map<QuotaKey, std::optional<double>>;
 
 // Sets or removes (nullopt) limits of an entity, and keeps its others. Errors: those of Validate;
 // FAILED_PRECONDITION beyond kMaxQuotas.
 struct SetQuota {
   QuotaEntity entity;
-  std::map<QuotaKey, std::optional<double>> limits = {};
+  QuotaChanges limits = {};
+
+  static constexpr std::string_view kName = "set_quota";
+  Feature Needs() const { return feature::kTenants; }
+  static void Fields(auto& self, auto& v) {
+    v("user", self.entity.user);
+    v("client_id", self.entity.client_id);
+    v("topics", self.entity.topics);
+    v("groups", self.entity.groups);
+    v("limits", self.limits);
+  }
   friend bool operator==(const SetQuota&, const SetQuota&) = default;
 };
 // Errors: INVALID_ARGUMENT.
@@ -43,14 +62,5 @@ absl::Status Change(QuotaTable& table, const SetQuota& command);
 int64_t PartitionsWithPrefix(const Metadata& metadata, std::string_view prefix);
 // Whether the topic may get more partitions. Errors: QuotaExceeded.
 absl::Status CheckPartitionQuotas(const Metadata& metadata, std::string_view topic, size_t added);
-
-void Write(const ChangeAcls& command, Json& json);
-void Read(FieldReader& reader, ChangeAcls& command);
-void Write(const SetQuota& command, Json& json);
-void Read(FieldReader& reader, SetQuota& command);
-
-// The members "acls" and "quotas" of a snapshot, which are absent when they are empty.
-void WriteTenants(const Metadata& metadata, Json& json);
-void ReadTenants(FieldReader& reader, Metadata& metadata);
 
 }  // namespace cairn::cluster

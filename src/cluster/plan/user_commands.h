@@ -1,27 +1,40 @@
-// The commands that change the cluster's users, and the JSON of users. A part of command.h,
-// metadata.h and their codecs.
+// The commands that change the cluster's users. A part of command.h.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
-#include "cluster/plan/json_fields.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/json_rule.h"
 #include "security/users/user.h"
 
 namespace cairn::cluster {
+
+using Passwords = std::map<security::ScramHash, security::PasswordRecord>;
 
 // Gives a user these passwords, whether there is one or not. Nodes of an older program do not know
 // it. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED beyond security::kMaxUsers.
 struct SetUser {
   std::string name;
-  std::map<security::ScramHash, security::PasswordRecord> passwords;
+  Passwords passwords;
   // The user's passwords for other mechanisms stay: what Kafka's clients mean.
   bool keeps_others = false;
   std::string decoy_key = {};  // used when the cluster has none yet
   int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "set_user";
+  Feature Needs() const { return feature::kUsers; }
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("passwords", self.passwords);
+    v("keeps_others", self.keeps_others, field::IfSet());
+    v("decoy_key", self.decoy_key, field::kBase64);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
   friend bool operator==(const SetUser&, const SetUser&) = default;
 };
 
@@ -30,18 +43,17 @@ struct SetUser {
 struct DeleteUser {
   std::string name;
   std::optional<security::ScramHash> only = {};
+
+  static constexpr std::string_view kName = "delete_user";
+  Feature Needs() const { return feature::kUsers; }
+  static void Fields(auto& self, auto& v) {
+    v("name", self.name);
+    v("mechanism", self.only);
+  }
   friend bool operator==(const DeleteUser&, const DeleteUser&) = default;
 };
 
 absl::Status Change(security::UserTable& table, const SetUser& command);
 absl::Status Change(security::UserTable& table, const DeleteUser& command);
-
-void Write(const SetUser& command, Json& json);
-void Read(FieldReader& reader, SetUser& command);
-void Write(const DeleteUser& command, Json& json);
-void Read(FieldReader& reader, DeleteUser& command);
-
-Json ToJson(const security::UserTable& table);
-security::UserTable ReadUsers(FieldReader reader);
 
 }  // namespace cairn::cluster

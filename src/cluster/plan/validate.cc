@@ -42,12 +42,6 @@ absl::Status ValidateText(std::string_view what, std::string_view text, size_t l
   return Wrong(what, text, base::StrCat("use at most ", limit, " printable ASCII characters"));
 }
 
-absl::Status CheckRange(std::string_view name, int64_t value, int64_t low, int64_t high) {
-  if (value >= low && value <= high) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      base::StrCat(name, " is ", value, ", expected ", low, " to ", high));
-}
-
 }  // namespace
 
 std::string NameWithId(std::string_view name, NodeId node) {
@@ -63,22 +57,6 @@ absl::Status ValidateDescription(const NodeDescription& description) {
   }
   CAIRN_RETURN_IF_ERROR(ValidateText("rack", description.rack, kMaxRackBytes));
   return ValidateText("version", description.version, kMaxVersionBytes);
-}
-
-absl::Status ValidateClusterSettings(const ClusterSettings& settings) {
-  CAIRN_RETURN_IF_ERROR(CheckRange("default_replication_factor",
-                                   settings.default_replication_factor, 1, kMaxReplicationFactor));
-  CAIRN_RETURN_IF_ERROR(CheckRange("grace_ms", settings.grace_ms, 1, kMaxGraceMs));
-  CAIRN_RETURN_IF_ERROR(CheckRange("copy_rate_mib", settings.copy_rate_mib, 1, kMaxCopyRateMib));
-  CAIRN_RETURN_IF_ERROR(CheckRange("disk_high_percent", settings.disk_high_percent, 20, 100));
-  CAIRN_RETURN_IF_ERROR(
-      CheckRange("controller_voters", settings.controller_voters, 1, kMaxControllerVoters));
-  if (settings.controller_voters % 2 == 0) {
-    return absl::InvalidArgumentError(
-        base::StrCat("controller_voters is ", settings.controller_voters,
-                     ", expected an odd number: an even number adds no fault tolerance"));
-  }
-  return absl::OkStatus();
 }
 
 absl::Status ValidateAccessPolicy(const AccessPolicy& policy) {

@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/bonds.h"
+#include "cluster/plan/command_gate.h"
 #include "cluster/plan/controller_target.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/group_id.h"

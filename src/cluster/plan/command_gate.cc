@@ -1,0 +1,78 @@
+#include "cluster/plan/command_gate.h"
+
+#include <variant>
+
+#include "base/status_macros.h"
+#include "broker/batch_rules.h"
+#include "broker/topic_setting_table.h"
+
+namespace cairn::cluster {
+namespace {
+
+Feature FeatureOf(const broker::TopicSetting& setting) {
+  return setting.in_every_release() ? feature::kEveryRelease
+                                    : Feature{setting.since.level, setting.name};
+}
+
+// A setting with its built-in default needs nothing: older nodes behave that way.
+Feature FeatureOf(const broker::TopicSettings& settings) {
+  Feature needed = feature::kEveryRelease;
+  if (settings.mirror) needed = feature::kMirror;
+  if (broker::NeedsVersion4(settings)) needed = Newer(needed, feature::kBatchRules);
+  const broker::TopicSettings defaults;
+  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
+    if (settings.*setting.value != defaults.*setting.value) {
+      needed = Newer(needed, FeatureOf(setting));
+    }
+  }
+  return needed;
+}
+
+void DropUnknown(const Metadata& metadata, broker::TopicSettings& settings) {
+  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
+    if (!Has(metadata, FeatureOf(setting))) settings.own &= ~BitOf(setting);
+  }
+  if (Has(metadata, feature::kKafkaConfigs)) return;
+  settings.own = 0;
+  settings.kept.clear();
+}
+
+void DropUnknown(const Metadata& metadata, broker::TopicSettingsChange& change) {
+  for (const broker::TopicSetting& setting : broker::kTopicSettings) {
+    if (Has(metadata, FeatureOf(setting))) continue;
+    (change.*setting.change).reset();
+    change.own &= ~BitOf(setting);
+    change.reset &= ~BitOf(setting);
+  }
+  if (Has(metadata, feature::kKafkaConfigs)) return;
+  change.own = change.reset = 0;
+  change.kept.clear();
+}
+
+}  // namespace
+
+Feature CreateTopic::Needs() const {
+  return Newer(FeatureOf(settings),
+               deleted_before.empty() ? feature::kEveryRelease : feature::kDeleteRecords);
+}
+
+Feature AlterTopic::Needs() const {
+  return Newer(FeatureOf(broker::Apply({}, settings)),
+               new_partitions.empty() ? feature::kEveryRelease : feature::kAtomicChanges);
+}
+
+absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
+  CAIRN_RETURN_IF_ERROR(
+      Require(metadata, std::visit([](const auto& one) { return one.Needs(); }, command)));
+  if (auto* topic = std::get_if<CreateTopic>(&command)) DropUnknown(metadata, topic->settings);
+  if (auto* change = std::get_if<AlterTopic>(&command)) DropUnknown(metadata, change->settings);
+  return absl::OkStatus();
+}
+
+std::optional<SetFeatureLevel> NextFeatureLevel(const Metadata& metadata) {
+  const int32_t level = CommonFeatureLevel(metadata);
+  if (level < feature::kFeatureLevels.level || level <= metadata.feature_level) return std::nullopt;
+  return SetFeatureLevel{level};
+}
+
+}  // namespace cairn::cluster

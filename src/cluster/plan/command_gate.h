@@ -1,0 +1,20 @@
+// The gate that keeps commands away from nodes that cannot apply them. Pure.
+#pragma once
+
+#include <optional>
+
+#include "absl/status/status.h"
+#include "cluster/plan/command.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/metadata.h"
+
+namespace cairn::cluster {
+
+// Removes from `command` what an older node does not know and nothing depends on. Errors: as
+// Require, for the feature that the command needs.
+absl::Status FitToAllNodes(const Metadata& metadata, Command& command);
+
+// The command that the controller should propose, if all members support a higher level.
+std::optional<SetFeatureLevel> NextFeatureLevel(const Metadata& metadata);
+
+}  // namespace cairn::cluster
