@@ -14,7 +14,8 @@ cairn_layer(cluster
        plan/features.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
        node/reassignments.cc plan/balance.cc plan/balance_commands.cc plan/balance_model.cc plan/balance_report.cc plan/leader_balance.cc
        node/loss_acceptance.cc plan/loss_plan.cc plan/move.cc plan/node_fitness.cc node/tenants.cc plan/quota.cc plan/tenant_commands.cc
-       plan/reconcile.cc plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
+       plan/reconcile.cc plan/reconcile_leaders.cc plan/reconcile_nodes.cc plan/reconcile_replicas.cc plan/wait_list.cc
+       plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
 cairn_test(cluster

@@ -1,0 +1,56 @@
+// The part of Reconcile that chooses the preferred leaders.
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/plan/placement.h"
+#include "cluster/plan/reconcile_round.h"
+
+namespace cairn::cluster {
+
+void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead) {
+  const auto is_unfit = [&](NodeId node) {
+    return round.usable.contains(node) && !may_lead.contains(node);
+  };
+  if (may_lead.size() == round.usable.size()) return;
+  std::vector<LedPartition> partitions = LedPartitionsOf(round.metadata);
+  std::map<NodeId, int64_t> leads;
+  for (const LedPartition& partition : partitions) ++leads[partition.replicas.front()];
+  size_t relieved = 0;
+  for (LedPartition& partition : partitions) {
+    const GroupId group = partition.group;
+    std::vector<NodeId>& replicas = partition.replicas;
+    const GroupView* const view = round.ViewOf(group);
+    if (view == nullptr || round.changed.contains(group)) continue;
+    // An election may choose any replica while the preferred leader is away.
+    const bool stands_in = is_unfit(view->leader) && !round.IsReachable(replicas.front());
+    if (!is_unfit(replicas.front()) && !stands_in) continue;
+    std::optional<NodeId> best;
+    for (const NodeId node : replicas) {
+      if (!may_lead.contains(node) || !view->configuration.IsVoter(node)) continue;
+      if (view->KeepsUp(node) && (!best || leads[node] < leads[*best])) best = node;
+    }
+    // A node with a full disk has already handed over, and each handover interrupts writes.
+    if (may_lead.contains(view->leader) && Contains(replicas, view->leader)) best = view->leader;
+    if (!best) continue;
+    ++leads[*best];
+    std::stable_partition(replicas.begin(), replicas.end(), std::not_fn(is_unfit));
+    MakeFirst(replicas, *best);
+    round.Set(group, std::move(replicas));
+    if (++relieved == kMaxMoves) return;
+  }
+}
+
+void SpreadLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead,
+                   const std::set<GroupId>& settled) {
+  std::vector<LedPartition> partitions = LedPartitionsOf(round.metadata);
+  for (LedPartition& partition : partitions) partition.fixed = !settled.contains(partition.group);
+  for (const size_t i : BalanceLeaders(partitions, may_lead, kMaxMoves)) {
+    round.Set(partitions[i].group, std::move(partitions[i].replicas));
+  }
+}
+
+}  // namespace cairn::cluster

@@ -1,0 +1,358 @@
+// The part of Reconcile that repairs, drains, grows and shrinks the replica sets of partitions.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "base/strings.h"
+#include "cluster/plan/controller_target.h"
+#include "cluster/plan/next_step.h"
+#include "cluster/plan/placement.h"
+#include "cluster/plan/reconcile_round.h"
+
+namespace cairn::cluster {
+namespace {
+
+std::vector<NodeId> Without(std::vector<NodeId> nodes, NodeId node) {
+  std::erase(nodes, node);
+  return nodes;
+}
+
+// A round stops looking for moves after this many have met a busy node, which bounds its time.
+constexpr size_t kMaxDeferredChoices = 1'000;
+
+class ReplicaReconciler {
+ public:
+  explicit ReplicaReconciler(ReconcileRound& round) : round_(round) {}
+
+  ReplicaChanges Run() {
+    CheckControllerGroup();
+    CheckPartitions();
+    return std::move(result_);
+  }
+
+ private:
+  // What a partition needs, the most urgent first.
+  enum class Need { kReplaceDead, kGrow, kDrain, kShrink };
+  struct Change {
+    Need need;
+    GroupId group;
+    NodeId node;  // the replica that leaves; 0: one comes in addition
+  };
+
+  // "; N of its M replicas are damaged …", when that is why there is no leader.
+  std::string TooManyDamaged(GroupId group, size_t replicas) const {
+    const auto damaged = observed_.damaged.find(group);
+    if (damaged == observed_.damaged.end()) return "";
+    return base::StrCat("; the logs of ", damaged->second.size(), " of its ",
+                        Plural(replicas, "replica"),
+                        " are damaged and cannot vote: bring healthy replicas back online; if too "
+                        "few remain, see `cairn cluster accept-loss`");
+  }
+
+  // Most of the replicas are on silent nodes, of which each has a line of its own.
+  bool IsToldWithNodes(const PartitionInfo& partition) const {
+    const auto silent =
+        static_cast<size_t>(std::ranges::count_if(partition.replicas, [this](NodeId node) {
+          return !round_.IsReachable(node) && !round_.MustGo(node);
+        }));
+    return silent > 0 && 2 * (partition.replicas.size() - silent) <= partition.replicas.size();
+  }
+
+  void NoteDamage(GroupId group) {
+    const auto damaged = observed_.damaged.find(group);
+    if (damaged == observed_.damaged.end()) return;
+    for (const auto& [node, words] : damaged->second) {
+      round_.waits.NoteGroup(
+          group, base::StrCat("its replica on node ", node.value(), " is damaged: ", words));
+    }
+  }
+
+  // `replaced`: nodes that must go are replaced, which is told where it is done.
+  void NoteNext(GroupId group, const StepPlan& next, bool replaced) {
+    if (next.silent.value() != 0) {
+      // A node that only the leader does not hear has no line of its own at first.
+      const bool told =
+          replaced || (!round_.IsReachable(next.silent) && !round_.MustGo(next.silent));
+      if (!told) round_.waits.NoteGroup(group, next.waits_for, next.cause);
+    } else if (!next.waits_for.empty()) {
+      round_.waits.NoteGroup(group, next.waits_for, next.cause);
+    } else if (next.step && next.step->kind != MembershipStep::Kind::kTransfer) {
+      round_.waits.NoteGroup(group, "its membership is changing");
+    }
+  }
+
+  void CheckControllerGroup() {
+    NoteDamage(kControllerGroup);
+    const GroupView* view = round_.ViewOf(kControllerGroup);
+    if (view == nullptr) return;
+    const StepPlan next = NextStep(*view, ControllerTarget(metadata_, observed_));
+    // The partitions with replicas there say that no other node can take its place.
+    NoteNext(kControllerGroup, next, /*replaced=*/metadata_.ReplicasOn(next.silent) > 0);
+  }
+
+  void CheckPartitions() {
+    for (const auto& [number, topic] : metadata_.topics) {
+      for (size_t i = 0; i < topic.partitions.size(); ++i) {
+        CheckPartition(topic, topic.group(i), topic.partitions[i]);
+      }
+    }
+    std::stable_sort(changes_.begin(), changes_.end(),
+                     [](const Change& a, const Change& b) { return a.need < b.need; });
+    for (const Change& change : changes_) Decide(change);
+    if (result_.deferred > 0) {
+      round_.waits.Note("cluster", base::StrCat(Plural(result_.deferred, "more partition"),
+                                                " must change; at most ", kMaxMoves,
+                                                " change at a time, and a node receives at most ",
+                                                kMaxCopiesPerNode, " copies at a time"));
+    }
+  }
+
+  void CheckPartition(const Topic& topic, GroupId group, const PartitionInfo& partition) {
+    NoteDamage(group);
+    const GroupView* view = round_.ViewOf(group);
+    if (view == nullptr) {
+      if (IsToldWithNodes(partition)) return;
+      std::string silent;
+      for (const NodeId node : partition.replicas) {
+        if (!round_.IsReachable(node)) silent += base::StrCat(" ", node.value());
+      }
+      return round_.waits.NoteGroup(
+          group, base::StrCat("no leader has reported",
+                              silent.empty() ? "" : "; these replicas are silent:", silent,
+                              TooManyDamaged(group, partition.replicas.size())));
+    }
+    const GroupTarget target = TargetOf(partition);
+    const StepPlan next = NextStep(*view, target);
+    const bool settled = IsSettled(view->configuration, target);
+    NoteNext(group, next, settled);
+    if (!settled) {
+      if (IsUnderWay(partition, *view, next)) {
+        ++result_.moving;
+        for (const consensus::Member& member : view->configuration.members()) {
+          result_.evacuating = result_.evacuating || round_.MustGo(member.node);
+        }
+      }
+      for (const NodeId node : partition.replicas) {
+        if (view->configuration.IsVoter(node)) continue;
+        promised_bytes_[node] += CopyBytes(group);
+        if (IsLarge(group)) ++result_.copies[node];
+      }
+      Redirect(group, partition, *view);
+      return;
+    }
+    result_.settled.insert(group);
+    // The silent first: while they vote, the group survives less.
+    auto leaving =
+        std::find_if(partition.replicas.begin(), partition.replicas.end(),
+                     [&](NodeId node) { return round_.MustGo(node) && !round_.IsReachable(node); });
+    if (leaving == partition.replicas.end()) {
+      leaving = std::find_if(partition.replicas.begin(), partition.replicas.end(),
+                             [&](NodeId node) { return round_.MustGo(node); });
+    }
+    const auto size = static_cast<int32_t>(partition.replicas.size());
+    const int32_t factor = metadata_.ReplicationFactor(topic);
+    if (leaving != partition.replicas.end()) {
+      const bool drains = metadata_.nodes.at(*leaving).state == NodeState::kDraining &&
+                          round_.IsReachable(*leaving);
+      changes_.push_back({drains ? Need::kDrain : Need::kReplaceDead, group, *leaving});
+    } else if (size < factor) {
+      changes_.push_back({Need::kGrow, group, NodeId()});
+    } else if (size > factor) {
+      changes_.push_back({Need::kShrink, group, LeastNeeded(partition, *view)});
+    }
+  }
+
+  // What a copy of the group's log needs, with room for what is written meanwhile. 0: not known.
+  uint64_t CopyBytes(GroupId group) const {
+    const auto size = observed_.log_bytes.find(group);
+    return size == observed_.log_bytes.end() ? 0 : size->second + size->second / 4;
+  }
+  bool IsLarge(GroupId group) const {
+    const auto size = observed_.log_bytes.find(group);
+    return size != observed_.log_bytes.end() && size->second >= kSmallLogBytes;
+  }
+  // Counts the copy for the node that is new in `replicas`. False when that node is busy: the move
+  // waits for it, because another node would be a worse place permanently.
+  bool AdmitCopy(GroupId group, const PartitionInfo& partition,
+                 const std::vector<NodeId>& replicas) {
+    const auto added = std::ranges::find_if(
+        replicas, [&](NodeId node) { return !Contains(partition.replicas, node); });
+    if (added == replicas.end() || !IsLarge(group)) return true;
+    if (result_.copies[*added] < kMaxCopiesPerNode) {
+      ++result_.copies[*added];
+      return true;
+    }
+    promised_bytes_[*added] -= CopyBytes(group);
+    return false;
+  }
+  // Usable nodes whose disks have no room for another copy.
+  std::set<NodeId> FullFor(GroupId group) {
+    const uint64_t needed = CopyBytes(group);
+    std::set<NodeId> full;
+    for (const NodeId node : round_.usable) {
+      const std::optional<uint64_t> free_bytes = observed_.nodes.at(node).free_bytes;
+      if (needed > 0 && free_bytes && *free_bytes < promised_bytes_[node] + needed) {
+        full.insert(node);
+      }
+    }
+    return full;
+  }
+  // The node that should join `others`.
+  std::optional<NodeId> ChooseFor(const Topic& topic, GroupId group,
+                                  const std::vector<NodeId>& others) {
+    const auto node = placement_.Choose(topic.number, others, group.value(), FullFor(group),
+                                        WeightOf(observed_, group));
+    if (node.has_value()) promised_bytes_[*node] += CopyBytes(group);
+    return node;
+  }
+  // "", or why some nodes were not chosen.
+  std::string WhoIsFull(GroupId group) {
+    const std::set<NodeId> full = FullFor(group);
+    if (full.empty()) return "";
+    return base::StrCat("; ", full.size() == 1 ? "the disk of " : "the disks of ",
+                        Plural(full.size(), "node"), " cannot fit its ",
+                        observed_.log_bytes.at(group) >> 20, " MiB");
+  }
+
+  // The move goes on by itself. One that waits for a silent node takes no place of another that
+  // could be made.
+  bool IsUnderWay(const PartitionInfo& partition, const GroupView& view,
+                  const StepPlan& next) const {
+    if (next.step.has_value() || !view.may_change) return true;
+    return std::any_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId node) {
+      return !view.configuration.IsVoter(node) && round_.IsReachable(node);
+    });
+  }
+
+  void Decide(const Change& change) {
+    const Topic& topic = metadata_.topics.at(TopicOf(change.group));
+    const PartitionInfo& partition = *metadata_.FindPartition(change.group);
+    if (result_.moving >= kMaxMoves || result_.deferred >= kMaxDeferredChoices) {
+      ++result_.deferred;
+      return;
+    }
+    std::optional<std::vector<NodeId>> replicas;
+    if (change.need == Need::kShrink) {
+      replicas = Without(partition.replicas, change.node);
+    } else if (change.need == Need::kGrow) {
+      replicas = Grown(topic, change.group, partition);
+    } else {
+      replicas = Replaced(topic, change.group, partition, change.node);
+    }
+    if (!replicas.has_value()) return;
+    if (!AdmitCopy(change.group, partition, *replicas)) {
+      ++result_.deferred;
+      return;
+    }
+    ++result_.moving;
+    round_.Move(change.group, *std::move(replicas),
+                change.need == Need::kReplaceDead ? MoveReason::kRepair
+                : change.need == Need::kDrain     ? MoveReason::kDrain
+                                                  : MoveReason::kFactor);
+  }
+
+  std::optional<std::vector<NodeId>> Grown(const Topic& topic, GroupId group,
+                                           const PartitionInfo& partition) {
+    const auto node = ChooseFor(topic, group, partition.replicas);
+    if (!node.has_value()) {
+      round_.waits.NoteGroup(
+          group, base::StrCat("has replication factor ", metadata_.ReplicationFactor(topic),
+                              " but the cluster has ", Plural(round_.usable.size(), "node"),
+                              " to hold it", WhoIsFull(group)));
+      return std::nullopt;
+    }
+    auto replicas = partition.replicas;
+    replicas.push_back(*node);
+    return replicas;
+  }
+
+  // Another node in the place of `node`, or one replica less where that is enough.
+  std::optional<std::vector<NodeId>> Replaced(const Topic& topic, GroupId group,
+                                              const PartitionInfo& partition, NodeId node) {
+    auto replicas = partition.replicas;
+    auto others = Without(partition.replicas, node);
+    if (static_cast<int32_t>(others.size()) >= metadata_.ReplicationFactor(topic)) return others;
+    const auto by = ChooseFor(topic, group, others);
+    if (by.has_value()) {
+      std::replace(replicas.begin(), replicas.end(), node, *by);
+      return replicas;
+    }
+    round_.waits.NoteGroup(
+        group, base::StrCat("should leave ", metadata_.NodeText(node), ", which is ",
+                            ToString(metadata_.nodes.at(node).state),
+                            ", but there is no other node to hold its replica", WhoIsFull(group)));
+    return std::nullopt;
+  }
+
+  // A move under way cannot end any more when a node it goes to must go itself and does not vote
+  // yet, or votes and is silent: then too few may be alive to let the others go.
+  void Redirect(GroupId group, const PartitionInfo& partition, const GroupView& view) {
+    const Topic& topic = metadata_.topics.at(TopicOf(group));
+    for (const NodeId node : partition.replicas) {
+      const bool votes = view.configuration.IsVoter(node);
+      if (!round_.MustGo(node) || (votes && round_.IsReachable(node))) continue;
+      auto replicas = votes ? Kept(partition, node, view) : std::nullopt;
+      if (!replicas.has_value()) replicas = Replaced(topic, group, partition, node);
+      if (replicas.has_value()) round_.Move(group, *std::move(replicas), MoveReason::kRepair);
+      return;
+    }
+  }
+
+  // In the place of `node` a voter that was to go: nothing needs to be copied.
+  std::optional<std::vector<NodeId>> Kept(const PartitionInfo& partition, NodeId node,
+                                          const GroupView& view) const {
+    for (const consensus::Member& member : view.configuration.members()) {
+      const bool stays = member.role == consensus::MemberRole::kVoter &&
+                         round_.usable.contains(member.node) &&
+                         !Contains(partition.replicas, member.node);
+      if (!stays) continue;
+      auto replicas = partition.replicas;
+      std::replace(replicas.begin(), replicas.end(), node, member.node);
+      return replicas;
+    }
+    return std::nullopt;
+  }
+
+  // Metadata::ReplicasOn visits every partition, so each node is counted once in a round.
+  int64_t ReplicasOn(NodeId node) {
+    const auto [count, is_new] = replica_counts_.try_emplace(node);
+    if (is_new) count->second = metadata_.ReplicasOn(node);
+    return count->second;
+  }
+
+  // Of more replicas than wanted: a silent one, else one of the most crowded rack, else that of the
+  // fullest node; not the leader.
+  NodeId LeastNeeded(const PartitionInfo& partition, const GroupView& view) {
+    const auto cost = [&](NodeId node) {
+      const std::string rack = RackOf(metadata_.nodes.at(node));
+      const auto in_rack = std::ranges::count_if(partition.replicas, [&](NodeId other) {
+        return RackOf(metadata_.nodes.at(other)) == rack;
+      });
+      return std::tuple(!round_.IsReachable(node), in_rack, node != view.leader,
+                        node != partition.replicas.front(), ReplicasOn(node));
+    };
+    const NodeId node = *std::ranges::max_element(partition.replicas, {}, cost);
+    --replica_counts_[node];
+    return node;
+  }
+
+  ReconcileRound& round_;
+  const Metadata& metadata_ = round_.metadata;
+  const Observed& observed_ = round_.observed;
+  Placement placement_{metadata_, round_.usable, observed_};
+  ReplicaChanges result_;
+  std::vector<Change> changes_;
+  std::map<NodeId, uint64_t> promised_bytes_;  // for copies that are under way, or planned now
+  std::map<NodeId, int64_t> replica_counts_;   // see ReplicasOn
+};
+
+}  // namespace
+
+ReplicaChanges ReconcileReplicas(ReconcileRound& round) { return ReplicaReconciler(round).Run(); }
+
+}  // namespace cairn::cluster
