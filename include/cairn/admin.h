@@ -262,6 +262,11 @@ class CAIRN_EXPORT Admin {
   // replication_factor 0: as many as the cluster's default allows; nullopt: as it is.
   absl::StatusOr<TopicInfo> AlterTopic(const std::string& name, const TopicSettings& change,
                                        std::optional<int32_t> replication_factor = {});
+  // As above, and as AddPartitions if `partition_count` is set, in one request. A server of 0.5 or
+  // later applies all of it or nothing; an older one adds the partitions first.
+  absl::StatusOr<TopicInfo> AlterTopic(const std::string& name, const TopicSettings& change,
+                                       std::optional<int32_t> replication_factor,
+                                       std::optional<int32_t> partition_count);
   // Makes the topic have `partition_count` partitions, more than it has. The new ones are empty,
   // and records of a key may go to another partition than before.
   absl::StatusOr<TopicInfo> AddPartitions(const std::string& name, int32_t partition_count);
@@ -349,7 +354,8 @@ class CAIRN_EXPORT Admin {
   // ---- ACL rules and quotas ----
 
   absl::StatusOr<AclsInfo> ListAcls();
-  // Adding a rule that exists, and removing one that does not, are no errors. Returns whether the
+  // Adding a rule that exists, and removing one that does not, are no errors. A server of 0.5 or
+  // later applies the whole change or nothing, up to 50,000 rules in each list. Returns whether the
   // node that answered uses ACL rules. Errors: INVALID_ARGUMENT; FAILED_PRECONDITION at a limit, or
   // with MIXED_VERSIONS; also of SetQuota.
   absl::StatusOr<bool> ChangeAcls(const std::vector<Acl>& add, const std::vector<Acl>& remove = {});

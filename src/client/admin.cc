@@ -161,24 +161,27 @@ absl::StatusOr<TopicInfo> Admin::DescribeTopic(const std::string& name) {
 
 absl::StatusOr<TopicInfo> Admin::AlterTopic(const std::string& name, const TopicSettings& change,
                                             std::optional<int32_t> replication_factor) {
+  return AlterTopic(name, change, replication_factor, std::nullopt);
+}
+
+absl::StatusOr<TopicInfo> Admin::AlterTopic(const std::string& name, const TopicSettings& change,
+                                            std::optional<int32_t> replication_factor,
+                                            std::optional<int32_t> partition_count) {
   v1::AlterTopicRequest request;
   request.set_name(name);
   ToProto(change, *request.mutable_settings());
   if (replication_factor) request.set_replication_factor(*replication_factor);
+  if (partition_count) request.set_partition_count(*partition_count);
   CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::AlterTopic, request));
+  // An older server ignores the field.
+  if (response.topic().partition_count() < partition_count.value_or(0)) {
+    return absl::UnimplementedError("the server is too old to add partitions to a topic");
+  }
   return ChangedTopic(response.topic(), change);
 }
 
 absl::StatusOr<TopicInfo> Admin::AddPartitions(const std::string& name, int32_t partition_count) {
-  v1::AlterTopicRequest request;
-  request.set_name(name);
-  request.set_partition_count(partition_count);
-  CAIRN_ASSIGN_OR_RETURN(const auto response, Call(client_->impl(), &Stub::AlterTopic, request));
-  // An older server passes over what it does not know.
-  if (response.topic().partition_count() < partition_count) {
-    return absl::UnimplementedError("the server is too old to add partitions to a topic");
-  }
-  return FromProto(response.topic());
+  return AlterTopic(name, {}, std::nullopt, partition_count);
 }
 
 absl::Status Admin::DeleteTopic(const std::string& name) {

@@ -290,14 +290,9 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
   auto [alter, alter_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "alter", "Change a topic's settings",
       [](Admin& admin, const TopicFlags& flags) {
-        if (flags.partition_count) {
-          absl::Status added =
-              admin.AddPartitions(flags.topic.name, *flags.partition_count).status();
-          if (!added.ok()) return added;
-        }
-        return PrintOr(
-            admin.AlterTopic(flags.topic.name, flags.topic.settings, flags.replication_factor),
-            flags.client.output);
+        return PrintOr(admin.AlterTopic(flags.topic.name, flags.topic.settings,
+                                        flags.replication_factor, flags.partition_count),
+                       flags.client.output);
       });
   alter->add_option("NAME", alter_flags->topic.name, "Topic name")->required();
   AddNumber(*alter, "-r,--replication-factor", alter_flags->replication_factor,
