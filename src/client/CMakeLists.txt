@@ -3,9 +3,10 @@
 #
 # One process must not hold both: protobuf registers the API's messages once.
 
-set(sources admin.cc any_node_call.cc batch_filler.cc brokers.cc channel.cc client.cc consumer.cc delivery_queue.cc error.cc
+set(sources admin.cc admin_access.cc admin_archive.cc admin_balance.cc admin_cluster.cc admin_gossip.cc admin_reports.cc
+            any_node_call.cc batch_filler.cc brokers.cc channel.cc client.cc consumer.cc delivery_queue.cc error.cc
             fetch_thread.cc group_admin.cc group_consumer.cc log.cc membership.cc partition_reader.cc partition_sender.cc
-            pending_batch.cc produce_stream.cc producer.cc sender_context.cc topic_reader.cc transactions.cc)
+            pending_batch.cc produce_stream.cc producer.cc sender_context.cc topic_queries.cc topic_reader.cc transactions.cc)
 
 cairn_layer(client EXCEPTIONS
   SOURCES ${sources}

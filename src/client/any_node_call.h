@@ -6,6 +6,8 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/status_macros.h"
 #include "client/client_impl.h"
 
 namespace cairn::client {
@@ -22,5 +24,28 @@ absl::Status CallBroker(const Client::Impl& client, const Broker& broker, const 
 // now (there is no controller), they are asked again until the client's timeout. A call that was
 // broken off may have had its effect, and is not made again.
 absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call);
+
+template <typename Stub, typename Request, typename Response>
+using StubMethod = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);
+
+// The call of a method of a generated stub, which fills `response`. Both messages outlive it.
+template <typename Stub, typename Request, typename Response>
+BrokerCall BindCall(StubMethod<Stub, Request, Response> method, const Request& request,
+                    Response& response) {
+  return [method, &request, &response](const std::shared_ptr<grpc::Channel>& channel,
+                                       grpc::ClientContext& context) {
+    return (Stub(channel).*method)(&context, request, &response);
+  };
+}
+
+// As CallAnyNode, for a method of a generated stub.
+template <typename Stub, typename Request, typename Response>
+absl::StatusOr<Response> AskAnyNode(const Client::Impl& client,
+                                    StubMethod<Stub, Request, Response> method,
+                                    const Request& request) {
+  Response response;
+  CAIRN_RETURN_IF_ERROR(CallAnyNode(client, BindCall(method, request, response)));
+  return response;
+}
 
 }  // namespace cairn::client

@@ -19,19 +19,6 @@ namespace {
 
 using GroupsStub = v1::Groups::Stub;
 
-template <typename Request, typename Response>
-absl::StatusOr<Response> CallGroups(const Client::Impl& client,
-                                    grpc::Status (GroupsStub::*method)(grpc::ClientContext*,
-                                                                       const Request&, Response*),
-                                    const Request& request) {
-  Response response;
-  CAIRN_RETURN_IF_ERROR(client::CallAnyNode(
-      client, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& context) {
-        return (GroupsStub(channel).*method)(&context, request, &response);
-      }));
-  return response;
-}
-
 // Kafka clients may name a group with any bytes, but a protobuf string must be UTF-8.
 std::string GroupField(const std::string& group) {
   return base::IsUtf8(group) ? group : base::EscapeName(group);
@@ -42,8 +29,9 @@ std::string GroupField(const std::string& group) {
 GroupAdmin::GroupAdmin(std::shared_ptr<Client> client) : client_(std::move(client)) {}
 
 absl::StatusOr<std::vector<GroupSummary>> GroupAdmin::ListGroups() {
-  CAIRN_ASSIGN_OR_RETURN(const auto response, CallGroups(client_->impl(), &GroupsStub::ListGroups,
-                                                         v1::ListGroupsRequest()));
+  CAIRN_ASSIGN_OR_RETURN(
+      const auto response,
+      client::AskAnyNode(client_->impl(), &GroupsStub::ListGroups, v1::ListGroupsRequest()));
   std::vector<GroupSummary> groups;
   for (const auto& row : response.groups()) {
     groups.push_back({.group = row.group(), .state = row.state(), .members = row.members()});
@@ -57,7 +45,7 @@ absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
   v1::DescribeGroupRequest request;
   request.set_group(GroupField(group));
   CAIRN_ASSIGN_OR_RETURN(const auto response,
-                         CallGroups(client_->impl(), &GroupsStub::DescribeGroup, request));
+                         client::AskAnyNode(client_->impl(), &GroupsStub::DescribeGroup, request));
   GroupInfo info{
       .group = response.group(), .state = response.state(), .assignor = response.assignor()};
   for (const auto& row : response.members()) {
@@ -103,7 +91,7 @@ absl::StatusOr<std::vector<PartitionOffset>> GroupAdmin::ResetOffsets(const Grou
       break;
   }
   CAIRN_ASSIGN_OR_RETURN(const auto response,
-                         CallGroups(client_->impl(), &GroupsStub::ResetOffsets, request));
+                         client::AskAnyNode(client_->impl(), &GroupsStub::ResetOffsets, request));
   std::vector<PartitionOffset> offsets;
   for (const v1::GroupOffset& row : response.offsets()) {
     offsets.push_back({.topic = row.topic(), .partition = row.partition(), .offset = row.offset()});
@@ -114,7 +102,7 @@ absl::StatusOr<std::vector<PartitionOffset>> GroupAdmin::ResetOffsets(const Grou
 absl::Status GroupAdmin::DeleteGroup(const std::string& group) {
   v1::DeleteGroupRequest request;
   request.set_group(GroupField(group));
-  return CallGroups(client_->impl(), &GroupsStub::DeleteGroup, request).status();
+  return client::AskAnyNode(client_->impl(), &GroupsStub::DeleteGroup, request).status();
 }
 
 }  // namespace cairn

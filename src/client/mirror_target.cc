@@ -28,27 +28,6 @@ using GroupCalls = v1::Groups::Stub;
 constexpr auto kOneNodeTimeout = std::chrono::seconds(5);
 constexpr size_t kMaxGroupMetadataBytes = 4096;  // as in groups.proto
 
-template <typename Calls, typename Request, typename Response>
-using Method = grpc::Status (Calls::*)(grpc::ClientContext*, const Request&, Response*);
-
-template <typename Calls, typename Request, typename Response>
-BrokerCall Bind(Method<Calls, Request, Response> method, const Request& request,
-                Response& response) {
-  return [method, &request, &response](const std::shared_ptr<grpc::Channel>& channel,
-                                       grpc::ClientContext& context) {
-    return (Calls(channel).*method)(&context, request, &response);
-  };
-}
-
-template <typename Calls, typename Request, typename Response>
-absl::StatusOr<Response> AskAnyNode(const Client::Impl& client,
-                                    Method<Calls, Request, Response> method,
-                                    const Request& request) {
-  Response response;
-  CAIRN_RETURN_IF_ERROR(CallAnyNode(client, Bind(method, request, response)));
-  return response;
-}
-
 absl::StatusOr<broker::TopicInfo> InfoOf(const v1::Topic& topic) {
   broker::TopicInfo info{.name = topic.name(),
                          .partition_count = topic.partition_count(),
@@ -108,7 +87,7 @@ absl::StatusOr<std::vector<v1::DescribeTopicResponse>> AskLeaders(const Client::
     if (!asked.insert(row.leader()).second) continue;
     v1::DescribeTopicResponse response;
     const absl::Status status = CallBroker(client, client.brokers().Leader(topic, row.partition()),
-                                           Bind(&AdminCalls::DescribeTopic, request, response),
+                                           BindCall(&AdminCalls::DescribeTopic, request, response),
                                            std::chrono::system_clock::now() + kOneNodeTimeout);
     // The partitions of a leader that does not answer stay unknown.
     if (status.ok()) views.push_back(std::move(response));
@@ -208,7 +187,7 @@ absl::StatusOr<std::vector<log::StoredBatch>> MirrorTarget::Read(const broker::T
   logapi::v1::ConsumeResponse response;
   CAIRN_RETURN_IF_ERROR(CallBroker(
       client(), client().brokers().Leader(topic.name, partition),
-      Bind(&logapi::v1::Log::Stub::Consume, request, response),
+      BindCall(&logapi::v1::Log::Stub::Consume, request, response),
       std::chrono::system_clock::now() + std::chrono::milliseconds(client().options().timeout_ms)));
   std::vector<log::StoredBatch> batches;
   for (logapi::v1::RecordBatch& batch : *response.mutable_batches()) {

@@ -1,0 +1,80 @@
+// The questions of producers and consumers to the Admin service; client_impl.h declares them.
+#include <grpcpp/channel.h>
+
+#include <chrono>
+#include <string>
+#include <thread>
+
+#include "base/status_macros.h"
+#include "cairn/v1/admin.grpc.pb.h"
+#include "client/any_node_call.h"
+#include "client/client_impl.h"
+
+namespace cairn::client {
+namespace {
+
+// How often the leader of a partition is asked for before a replica's word is taken, and how often
+// without a pause.
+constexpr int kLeaderTries = 12;
+constexpr int kQuickTries = 2;
+
+}  // namespace
+
+absl::StatusOr<ProducerIdentity> AllocateProducerId(const Client::Impl& client,
+                                                    const std::string& topic) {
+  v1::AllocateProducerIdRequest request;
+  request.set_topic(topic);
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         AskAnyNode(client, &v1::Admin::Stub::AllocateProducerId, request));
+  return ProducerIdentity{.id = response.producer_id(), .epoch = response.epoch()};
+}
+
+absl::StatusOr<LogRange> DescribeRange(const Client::Impl& client, const std::string& topic,
+                                       int32_t partition, RangeUse use, Isolation isolation) {
+  v1::DescribeTopicRequest request;
+  request.set_name(topic);
+  const auto deadline =
+      std::chrono::system_clock::now() + std::chrono::milliseconds(client.options().timeout_ms);
+  for (int attempt = 0;; ++attempt) {
+    const Broker broker = client.brokers().Replica(topic, partition);
+    const Broker best = client.brokers().KnownLeader(topic, partition).value_or(broker);
+    v1::DescribeTopicResponse response;
+    absl::Status error = CallBroker(
+        client, best, BindCall(&v1::Admin::Stub::DescribeTopic, request, response), deadline);
+    if (error.ok()) {
+      client.brokers().Learn(topic, response);
+      if (partition < 0 || partition >= response.topic().partitions_size()) {
+        return absl::InternalError("the broker described a topic without its partitions");
+      }
+      const v1::Partition& row = response.topic().partitions(partition);
+      const bool stops_early = isolation == Isolation::kCommitted && row.has_last_stable_offset();
+      LogRange range{row.log_start(), stops_early ? row.last_stable_offset() : row.high_watermark(),
+                     best.address};
+      // Brokers that say nothing of leaders are their cluster.
+      const bool leads = row.leader() == response.node();
+      // A leader that is known and does not answer is waited for a little, then done without.
+      // Without one nobody knows the range: a log may look empty that is not.
+      const bool done_without = row.leader() != 0 && attempt >= kLeaderTries;
+      if (row.error().empty() && (leads || done_without)) {
+        return range;
+      }
+      // Nobody can say more about a partition that its leader cannot serve.
+      if (leads && use == RangeUse::kReadLimit) {
+        return range;
+      }
+      error = absl::UnavailableError(
+          !row.error().empty() ? row.error()
+          : row.leader() == 0
+              ? "the partition currently has no leader, so its end offset is unknown"
+              : "the leader of the partition does not answer");
+    } else if (!IsTransient(error)) {
+      return error;
+    }
+    if (attempt < kQuickTries) continue;  // the leader was only learned now
+    const auto pause = BackOff(attempt);
+    if (std::chrono::system_clock::now() + pause >= deadline) return error;
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+}  // namespace cairn::client
