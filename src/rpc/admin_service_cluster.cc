@@ -8,6 +8,7 @@
 #include "rpc/admin/describe_archive.h"
 #include "rpc/admin_service.h"
 #include "rpc/cluster_codec.h"
+#include "rpc/cluster_settings_codec.h"
 #include "rpc/unary_call.h"
 
 namespace cairn::rpc {
@@ -189,21 +190,13 @@ void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* requ
 void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
                                 v1::AlterClusterResponse* response) {
   if (!call->May(security::Action::kCluster)) return;
-  cluster::ChangeSettings change;
-  if (request->has_grace_ms()) change.grace_ms = request->grace_ms();
-  if (request->has_copy_rate_mib()) change.copy_rate_mib = request->copy_rate_mib();
-  if (request->has_disk_high_percent()) change.disk_high_percent = request->disk_high_percent();
-  if (request->has_balance_paused()) change.balance_paused = request->balance_paused();
+  const auto change = ReadClusterSettings(*request);
+  if (!change.ok()) return call->End(change.status());
   // An empty change is committed, too, so that the answer is current.
   context_.node.commands().Run(
-      change, [this, call, response](const absl::StatusOr<cluster::CommandResult>& result) {
-        if (result.ok()) {
-          const auto view = context_.node.metadata();
-          response->set_grace_ms(view->metadata.settings.grace_ms);
-          response->set_copy_rate_mib(view->metadata.settings.copy_rate_mib);
-          response->set_disk_high_percent(view->metadata.settings.disk_high_percent);
-          response->set_balance_paused(view->metadata.settings.balance_paused);
-        }
+      *change, [this, call, response](const absl::StatusOr<cluster::CommandResult>& result) {
+        if (result.ok())
+          WriteClusterSettings(context_.node.metadata()->metadata.settings, *response);
         call->End(result.status());
       });
 }

@@ -279,6 +279,14 @@ TEST_F(ClusterTest, ADrainWarnsOfTopicsThatNeedTheNode) {
   EXPECT_TRUE(warnings->front().starts_with("topic t needs 3 replicas")) << warnings->front();
 }
 
+TEST_F(ClusterTest, SettingsCanBeChangedByName) {
+  const auto settings = admin_->AlterCluster({.by_name = {{"copy_rate_mib", 7}}});
+  ASSERT_TRUE(settings.ok()) << settings.status();
+  EXPECT_EQ(settings->copy_rate_mib, 7);
+  EXPECT_EQ(settings->by_name.at("copy_rate_mib"), 7);
+  EXPECT_TRUE(absl::IsInvalidArgument(admin_->AlterCluster({.by_name = {{"copy", 7}}}).status()));
+}
+
 TEST_F(ClusterTest, AShorterGraceTimeAppliesWithoutARestart) {
   EXPECT_TRUE(absl::IsInvalidArgument(admin_->AlterCluster({.copy_rate_mib = 0}).status()));
   ASSERT_TRUE(admin_->AlterCluster({.copy_rate_mib = 7}).ok());
