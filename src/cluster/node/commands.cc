@@ -48,9 +48,10 @@ std::vector<ReplicaMove> MovesOf(const Metadata& metadata, const Reassign& comma
 }  // namespace
 
 Commands::Commands(NodeCore& core) : core_(core) {
-  core.peers.Serve<calls::RunCommand>(core.scope, [this](NodeId, Command command, auto respond) {
-    Receive(std::move(command), {}, std::move(respond));
-  });
+  core.peers.Serve<calls::RunCommand>(
+      core.scope, [this](NodeId, Command command, PeerDone<calls::RunCommand> respond) {
+        Receive(std::move(command), {}, std::move(respond));
+      });
   core.peers.Serve<calls::Commit>(core.scope, [this](NodeId, CommitRequest request, auto respond) {
     auto command = DecodeCommand(request.command);
     if (!command.ok()) return respond(ImpossibleCommand(command.status()));

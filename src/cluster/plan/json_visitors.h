@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -58,6 +59,8 @@ class JsonWriter {
   static bool IsUnset(const T& value, const JsonRule& rule) {
     if constexpr (std::integral<T>) {
       return static_cast<int64_t>(value) == rule.unset;
+    } else if constexpr (std::is_enum_v<T>) {
+      return static_cast<int64_t>(value) == 0;
     } else {
       return value == T();
     }
