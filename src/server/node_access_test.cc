@@ -88,8 +88,9 @@ class NewNodeTest : public SecureFixture, public consensus::PeerTransport::Handl
 
   absl::Status Ask(uint16_t method) {
     std::promise<absl::Status> answered;
+    // The first byte of a group call names its kind.
     transport_->CallAddress(
-        server_->address(), method, "", 30'000'000'000,
+        server_->address(), method, method == groups::kGroupsMethod ? "\1" : "", 30'000'000'000,
         [&](const absl::StatusOr<std::string>& answer) { answered.set_value(answer.status()); });
     return answered.get_future().get();
   }
