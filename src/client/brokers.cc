@@ -216,7 +216,7 @@ void Brokers::RefreshIfOlder(const std::string& topic, Clock::duration age) {
   {
     base::MutexLock lock(mutex_);
     Topic& known = topics_[topic];
-    if (stopped_ || known.asking || Clock::now() - known.learned_at < age) return;
+    if (stopped_ || known.asking || known.learned_at > Clock::now() - age) return;
     known.asking = true;
   }
   Ask(topic);
