@@ -50,8 +50,7 @@ TEST(StatusCodecTest, OutOfRangeCarriesTheDetailsOfTheAncestor) {
 }
 
 TEST(StatusCodecTest, TurnsForeignCodesIntoUnknownAndSaysSo) {
-  const absl::Status status =
-      FromGrpcStatus({static_cast<grpc::StatusCode>(404), "offset out of range: 3"});
+  const absl::Status status = DecodeStatus({.code = 404, .message = "offset out of range: 3"});
   EXPECT_EQ(status.code(), absl::StatusCode::kUnknown);
   EXPECT_EQ(status.message(), "offset out of range: 3 (status code 404)");
 }
