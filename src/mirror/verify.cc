@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "mirror/compare.h"
 #include "mirror/group_sync.h"
+#include "mirror/source/source_logs.h"
 #include "mirror/status.h"
 #include "mirror/topic_selection.h"
 

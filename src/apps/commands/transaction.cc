@@ -1,6 +1,7 @@
 // cairn transaction list|describe|abort.
 #include <cstdint>
 #include <iostream>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 
