@@ -28,8 +28,9 @@ GrpcStream::GrpcStream(const GrpcContext& context, Connection& connection, int32
 }
 
 void GrpcStream::Open(const RequestHead& head) {
-  if (const auto timeout_ns = ParseTimeoutNs(head.timeout)) {
-    connection()->SetDeadline(*this, connection()->now_ns() + *timeout_ns);
+  if (const auto allowed_ns = ParseTimeoutNs(head.timeout)) {
+    timeout_ns_ = *allowed_ns;
+    connection()->SetDeadline(*this, connection()->now_ns() + *allowed_ns);
   }
   if (method_ == nullptr) {
     return Abort(absl::UnimplementedError(base::StrCat("there is no method ", head.path)));

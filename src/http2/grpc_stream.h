@@ -73,6 +73,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
     return caller_ != nullptr ? caller_ : client_->caller;
   }
   std::optional<std::string_view> header(std::string_view name) const override;
+  int64_t timeout_ns() const override { return timeout_ns_; }
 
   // ---- OperationTarget ----
   void Apply(Operation operation) override;
@@ -123,6 +124,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   const std::shared_ptr<Link>& link();
   std::shared_ptr<Link> link_;  // shared with the password check and with timers
   int64_t opened_ns_;
+  int64_t timeout_ns_ = 0;
   bool read_paused_ = false;   // the service awaits a message, but a quota holds it back
   bool write_paused_ = false;  // the same for an OnWritten
 

@@ -81,6 +81,8 @@ class ServerCall {
   virtual std::shared_ptr<const Caller> caller() const = 0;
   // The value of the client's header with this lower-case name. nullopt: there is none, or several.
   virtual std::optional<std::string_view> header(std::string_view name) const = 0;
+  // How long the client waits for the call, from its start. 0: it has not said.
+  virtual int64_t timeout_ns() const { return 0; }
 
  protected:
   ~ServerCall() = default;

@@ -92,9 +92,9 @@ class ConnectCall final : public ServerCall {
 
   void Begin() {
     if (wire_) {
-      const auto timeout_ns = ConnectTimeoutNs(*wire_, request_);
-      if (!timeout_ns.ok()) return Refuse(ConnectFailure(*wire_, timeout_ns.status()));
-      if (timeout_ns->has_value()) SetDeadline(**timeout_ns);
+      const auto allowed_ns = ConnectTimeoutNs(*wire_, request_);
+      if (!allowed_ns.ok()) return Refuse(ConnectFailure(*wire_, allowed_ns.status()));
+      if (allowed_ns->has_value()) SetDeadline(**allowed_ns);
     }
     const int64_t pause_ns = Charge({});
     if (pause_ns > kMaxConnectPauseNs) {
@@ -183,6 +183,8 @@ class ConnectCall final : public ServerCall {
     return value;
   }
 
+  int64_t timeout_ns() const override { return timeout_ns_; }
+
   ~ConnectCall() = default;
 
  private:
@@ -191,13 +193,14 @@ class ConnectCall final : public ServerCall {
   }
 
   // Work that has begun is still completed after the deadline.
-  void SetDeadline(int64_t timeout_ns) {
+  void SetDeadline(int64_t allowed_ns) {
+    timeout_ns_ = allowed_ns;
     const auto tell = [reply = reply_, wire = *wire_] {
       reply->Give(
           ConnectFailure(wire, absl::DeadlineExceededError("the call's deadline was exceeded")));
     };
-    if (timeout_ns <= 0) return tell();
-    timer_ = timers_.PostAfter(timeout_ns, tell);
+    if (allowed_ns <= 0) return tell();
+    timer_ = timers_.PostAfter(allowed_ns, tell);
   }
 
   // The request's message, as protobuf writes it. Errors: INVALID_ARGUMENT; UNIMPLEMENTED for a
@@ -274,6 +277,7 @@ class ConnectCall final : public ServerCall {
   const std::optional<ConnectWire> wire_;
   const std::shared_ptr<Reply> reply_;  // shared with the timer
   env::Executor::TimerId timer_ = 0;    // 0: the client has no deadline
+  int64_t timeout_ns_ = 0;
   const MethodDescriptor* descriptor_ = nullptr;
   CallEvents* events_ = nullptr;
 };
