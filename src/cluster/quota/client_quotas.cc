@@ -106,6 +106,13 @@ int64_t ClientQuotas::Charge(QuotaKey key, const QuotaClient& client, double amo
   return as_pause(-bucket.tokens);
 }
 
+void ClientQuotas::Refund(QuotaKey key, const QuotaClient& client, double amount) {
+  const base::MutexLock lock(mutex_);
+  if (std::optional<Rate> rate = RateOf(key, client)) {
+    BucketOf(*rate, clock_.MonotonicNs()).tokens += amount;
+  }
+}
+
 std::optional<double> ClientQuotas::BurstOf(QuotaKey key, const QuotaClient& client) const {
   if (!has_rates()) return std::nullopt;
   const base::MutexLock lock(mutex_);

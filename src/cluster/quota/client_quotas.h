@@ -48,6 +48,8 @@ class ClientQuotas {
   // Takes bytes, requests or partitions from the client's bucket. Returns how long the client must
   // pause, which is 0 without debt.
   int64_t Charge(QuotaKey key, const QuotaClient& client, double amount);
+  // Returns an amount that was charged for work that was not done.
+  void Refund(QuotaKey key, const QuotaClient& client, double amount);
   int64_t PauseNs(QuotaKey key, const QuotaClient& client) { return Charge(key, client, 0); }
   // The amount that the client may use at once; nullopt without a quota.
   std::optional<double> BurstOf(QuotaKey key, const QuotaClient& client) const;
