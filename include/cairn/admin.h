@@ -69,6 +69,8 @@ struct TopicInfo {
   std::string restored_from = {};
   // The members of `settings` that were not set for this topic, and came from the node's defaults.
   std::vector<std::string> inherited_settings = {};
+  // An ACL rule denies the caller describe-configs, so no member of `settings` is set.
+  bool settings_hidden = false;
 };
 
 // What `cairn restore` says of a topic whose older records stay in the archive.

@@ -114,6 +114,7 @@ Json ToJson(const TopicInfo& topic) {
                {"replication_factor", topic.replication_factor},
                {"created_ms", topic.created_ms},
                {"settings", settings}};
+  if (topic.settings_hidden) json["settings_hidden"] = true;
   for (const PartitionInfo& partition : topic.partitions) {
     Json row = {{"partition", partition.partition},
                 {"log_start", partition.log_start},

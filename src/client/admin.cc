@@ -67,6 +67,7 @@ TopicInfo FromProto(const v1::Topic& from) {
   }
   topic.inherited_settings.assign(from.inherited_settings().begin(),
                                   from.inherited_settings().end());
+  topic.settings_hidden = from.settings_hidden();
   for (const v1::Partition& partition : from.partitions()) {
     topic.partitions.push_back(
         {.partition = partition.partition(),

@@ -82,6 +82,11 @@ absl::StatusOr<std::vector<TopicInfo>> TopicsToBackUp(Admin& admin,
 }
 
 absl::StatusOr<archive::ArchivedTopic> ToArchived(const TopicInfo& topic) {
+  if (topic.settings_hidden) {
+    return absl::PermissionDeniedError(
+        base::StrCat("a backup of topic ", topic.name,
+                     " would lack its settings: an ACL rule denies describe-configs"));
+  }
   CAIRN_ASSIGN_OR_RETURN(const base::Uuid id, base::Uuid::Parse(topic.id));
   // The replication factor is left out: the API does not say whether a user chose it.
   return archive::ArchivedTopic{.name = topic.name,

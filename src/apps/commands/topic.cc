@@ -122,12 +122,8 @@ std::string RetentionText(const TopicSettings& settings) {
   return TimeAndSizeLimits(settings.retention_ms, settings.retention_bytes);
 }
 
-void PrintText(const TopicInfo& topic) {
-  const TopicSettings& settings = topic.settings;
-  std::cout << topic.name << "\n  id                " << topic.id << "\n  created           "
-            << Rfc3339(topic.created_ms) << "\n  partitions        " << topic.partition_count
-            << "\n  replication       " << topic.replication_factor << "\n  retention         "
-            << RetentionText(settings);
+void PrintSettings(const TopicSettings& settings) {
+  std::cout << "  retention         " << RetentionText(settings);
   // `delete` needs no line, and servers of old releases know no other policy.
   if (settings.cleanup_policy.value_or(CleanupPolicy::kDelete) != CleanupPolicy::kDelete) {
     std::cout << "\n  cleanup policy    " << ToText(*settings.cleanup_policy);
@@ -138,8 +134,19 @@ void PrintText(const TopicInfo& topic) {
             << TimeAndSizeLimits(settings.segment_ms, settings.segment_bytes)
             << "\n  largest record    " << SizeLimit(settings.max_record_bytes)
             << "\n  largest batch     " << SizeLimit(settings.max_batch_bytes) << '\n';
-  for (const auto& [name, value] : topic.settings.kafka_configs) {
+  for (const auto& [name, value] : settings.kafka_configs) {
     std::cout << "  config            " << Printable(name) << '=' << Printable(value) << '\n';
+  }
+}
+
+void PrintText(const TopicInfo& topic) {
+  std::cout << topic.name << "\n  id                " << topic.id << "\n  created           "
+            << Rfc3339(topic.created_ms) << "\n  partitions        " << topic.partition_count
+            << "\n  replication       " << topic.replication_factor << '\n';
+  if (topic.settings_hidden) {
+    std::cout << "  settings          hidden: an ACL rule denies describe-configs\n";
+  } else {
+    PrintSettings(topic.settings);
   }
   for (const PartitionInfo& partition : topic.partitions) {
     std::cout << "  partition " << partition.partition << ": offsets [" << partition.log_start
@@ -177,6 +184,7 @@ void PrintList(const std::vector<TopicInfo>& topics, OutputFormat output) {
            std::to_string(topic.replication_factor),
            std::string(ToText(topic.settings.cleanup_policy.value_or(CleanupPolicy::kDelete))),
            RetentionText(topic.settings)});
+      if (topic.settings_hidden) rows.back()[3] = rows.back()[4] = "hidden";
     }
     std::cout << AlignedTable(rows);
     return;

@@ -67,7 +67,8 @@ const kSettings = [
   { label: "Maximum record size", name: "max_record_bytes", units: kSizeUnits }, { label: "Maximum batch size", name: "max_batch_bytes", units: kSizeUnits },
 ];
 
-function settingsOf({ settings, inheritedSettings = [] }) {
+function settingsOf({ settings, inheritedSettings = [], settingsHidden }) {
+  if (settingsHidden) return [{ label: "All settings", value: "hidden: an ACL rule denies describe-configs", source: "" }];
   const source = (name) => (inheritedSettings.includes(name) ? "default" : "topic");
   const policy = kCleanupPolicies[settings.cleanupPolicy] ?? "delete";
   const unused = (name) => (name.startsWith("retention") && !policy.includes("delete") ? " (unused with this cleanup policy)" : "");
@@ -83,7 +84,7 @@ function settingsOf({ settings, inheritedSettings = [] }) {
 function buttonsOf({ name, topic, actions }) {
   const changes = topic.internal ? [] : [
     { label: "Produce…", needs: "produce", act: () => produceRecord(name, refresh) },
-    { label: "Edit…", needs: "alter", act: () => alterTopic(loaded.described, refresh) },
+    ...(loaded.described.settingsHidden ? [] : [{ label: "Edit…", needs: "alter", act: () => alterTopic(loaded.described, refresh) }]),
     ...(loaded.described.settings.cleanupPolicy === "CLEANUP_POLICY_COMPACT" ? [] : [{ label: "Empty…", needs: "delete", act: () => emptyTopic(name, refresh) }]),
     { label: "Delete…", needs: "delete", act: () => deleteTopic(name, () => goTo("topics")) },
   ];
