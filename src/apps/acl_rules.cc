@@ -106,7 +106,7 @@ absl::StatusOr<std::vector<security::AclRule>> FromApi(const std::vector<Acl>& a
 }
 
 absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Caller& caller,
-                                     const std::string& object, security::Action action) {
+                                     const AccessQuestion& question) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<security::AclRule> rules, FromApi(info.acls));
   security::AclTable table;
   CAIRN_RETURN_IF_ERROR(table.Change(rules, {}));
@@ -117,7 +117,7 @@ absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Calle
            [&answer](const security::AccessDecision& decision) { answer.why = decision.rule; }});
   access.UseAcls({.super_users = security::SuperUsers(info.super_users)});
   access.SetAcls(table);
-  answer.allowed = access.Check(caller, action, {.topic = object}).ok();
+  CAIRN_RETURN_IF_ERROR(AskAccess(access, caller, question, answer));
   return answer;
 }
 

@@ -34,6 +34,6 @@ absl::StatusOr<std::vector<security::AclRule>> FromApi(const std::vector<Acl>& a
 
 // What a node with these rules decides. Errors: as FromApi.
 absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Caller& caller,
-                                     const std::string& object, security::Action action);
+                                     const AccessQuestion& question);
 
 }  // namespace cairn::apps

@@ -24,8 +24,19 @@ struct PolicyAnswer {
   std::string warning;  // "" when there is nothing to be warned of
 };
 
-// Errors: INVALID_ARGUMENT naming file and line.
+// An operation on a resource, as a person types it.
+struct AccessQuestion {
+  std::string object;  // as a policy names it
+  std::string action;  // or the name of an operation
+};
+
+// What `access`, whose auditor writes the deciding rule to `answer`, decides. Errors:
+// INVALID_ARGUMENT for an unknown action.
+absl::Status AskAccess(const security::Access& access, const security::Caller& caller,
+                       const AccessQuestion& question, PolicyAnswer& answer);
+
+// Errors: also INVALID_ARGUMENT naming file and line.
 absl::StatusOr<PolicyAnswer> AskPolicy(const PolicyTexts& texts, const std::string& subject,
-                                       const std::string& object, security::Action action);
+                                       const AccessQuestion& question);
 
 }  // namespace cairn::apps

@@ -29,7 +29,7 @@ PolicyTexts Texts(const std::string& policy, bool followed) {
 TEST(PolicyCheckTest, AMisspeltEffectIsRefusedInANewPolicyAndWarnedOfInOneThatIsFollowed) {
   const std::string policy = "p, alice, orders, any, allow\np, alice, orders, any, Denied\n";
   const auto ask = [&](bool followed) {
-    return AskPolicy(Texts(policy, followed), "alice", "orders", security::Action::kConsume);
+    return AskPolicy(Texts(policy, followed), "alice", {"orders", "consume"});
   };
   EXPECT_EQ(ask(false).status().code(), absl::StatusCode::kInvalidArgument);
   const auto answer = ask(true);
@@ -40,8 +40,8 @@ TEST(PolicyCheckTest, AMisspeltEffectIsRefusedInANewPolicyAndWarnedOfInOneThatIs
 }
 
 TEST(PolicyCheckTest, SaysWhichRuleDecides) {
-  const auto answer = AskPolicy(Texts("p, alice, orders, any, allow\n", true), "alice", "orders",
-                                security::Action::kConsume);
+  const auto answer =
+      AskPolicy(Texts("p, alice, orders, any, allow\n", true), "alice", {"orders", "consume"});
   ASSERT_TRUE(answer.ok()) << answer.status();
   EXPECT_TRUE(answer->allowed);
   EXPECT_THAT(answer->why, HasSubstr("policy:1"));

@@ -83,12 +83,13 @@ Console::Console(Options options)
                                                                           .own_hosts = own_hosts});
 }
 
-void Console::AddTo(http::RouteTable& routes) {
-  status_->AddTo(routes);
-  records_->AddTo(routes);
-  search_->AddTo(routes);
-  groups_->AddTo(routes);
-  AddPermissionsRoute(routes, guard_, own_hosts_ ? &*own_hosts_ : nullptr);
+void Console::AddTo(const monitoring::GuardedRoutes& routes) {
+  const monitoring::GuardedRoutes json = routes.RefusingWith(JsonError);
+  status_->AddTo(json);
+  records_->AddTo(json);
+  search_->AddTo(json);
+  groups_->AddTo(json);
+  AddPermissionsRoute(json, guard_, own_hosts_ ? &*own_hosts_ : nullptr);
   for (const PageFile& file : PageFiles()) {
     AddPageRoute(routes, file.name == kIndex ? "/" : base::StrCat("/console/", file.name),
                  [&file](const auto& sign_on) { return Answer(file, sign_on); });
@@ -96,17 +97,19 @@ void Console::AddTo(http::RouteTable& routes) {
   AddPageRoute(routes, "/console/login.json", AnswerLogin);
 }
 
-void Console::AddPageRoute(http::RouteTable& routes, const std::string& path,
+void Console::AddPageRoute(const monitoring::GuardedRoutes& routes, const std::string& path,
                            PagePart answer) const {
-  routes.Add("GET", path, [this, part = std::move(answer)](const http::Request& request) {
-    auto sign_on = single_sign_on_ ? single_sign_on_() : std::nullopt;
-    if (sign_on) sign_on->identified = !request.subject.empty();
-    const absl::Status known = sign_on ? absl::OkStatus() : guard_.CheckIdentity(request);
-    if (known.ok()) return part(sign_on);
-    return http::Response{.status = 401,
-                          .body = base::StrCat(base::StdView(known.message()), "\n"),
-                          .headers = ConsoleHeaders()};
-  });
+  // With single sign-on, the page itself is the login.
+  routes.Add(
+      path, operations::kLogIn, [this, part = std::move(answer)](const http::Request& request) {
+        auto sign_on = single_sign_on_ ? single_sign_on_() : std::nullopt;
+        if (sign_on) sign_on->identified = !request.subject.empty();
+        const absl::Status known = sign_on ? absl::OkStatus() : guard_.CheckIdentity(request);
+        if (known.ok()) return part(sign_on);
+        return http::Response{.status = 401,
+                              .body = base::StrCat(base::StdView(known.message()), "\n"),
+                              .headers = ConsoleHeaders()};
+      });
 }
 
 void Console::Stop(absl::AnyInvocable<void()> done) {

@@ -23,6 +23,7 @@
 #include "groups/coordinators.h"
 #include "http/health_routes.h"
 #include "http/route_table.h"
+#include "monitoring/guarded_routes.h"
 #include "monitoring/http_guard.h"
 #include "monitoring/own_hosts.h"
 #include "rpc/rpc_observer.h"
@@ -62,7 +63,7 @@ class Console {
   explicit Console(Options options);
 
   // The routes must be out of use before the console is destroyed.
-  void AddTo(http::RouteTable& routes);
+  void AddTo(const monitoring::GuardedRoutes& routes);
 
   // Ends the waiting requests. Afterwards the console does not use the node. `done` runs on the
   // executor.
@@ -71,7 +72,8 @@ class Console {
  private:
   // Serves a part of the page. With single sign-on, that requires no login.
   using PagePart = std::function<http::Response(const std::optional<SingleSignOn>& sign_on)>;
-  void AddPageRoute(http::RouteTable& routes, const std::string& path, PagePart answer) const;
+  void AddPageRoute(const monitoring::GuardedRoutes& routes, const std::string& path,
+                    PagePart answer) const;
 
   const std::function<std::optional<SingleSignOn>()> single_sign_on_;
   const monitoring::HttpGuard guard_;

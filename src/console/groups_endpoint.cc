@@ -19,9 +19,9 @@ constexpr std::array<std::string_view, 1> kGroupsParameters = {"group"};
 
 }  // namespace
 
-void GroupsEndpoint::AddTo(http::RouteTable& routes) {
+void GroupsEndpoint::AddTo(const monitoring::GuardedRoutes& routes) {
   routes.AddSlow(
-      "GET", "/groups.json",
+      "/groups.json", operations::kDescribeGroup,
       [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
         const auto group = self->Admit(request);
         if (!group.ok()) return respond(JsonError(group.status()));
@@ -40,9 +40,8 @@ absl::StatusOr<std::string> GroupsEndpoint::Admit(const http::Request& request) 
   if (group == nullptr || group->empty()) {
     return absl::InvalidArgumentError("a group is required: ?group=NAME");
   }
-  const std::string object = base::StrCat("group:", *group);
-  CAIRN_RETURN_IF_ERROR(
-      dependencies_.guard.Check(request, security::Action::kDescribe, {.topic = object}));
+
+  CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, operations::kDescribeGroup, *group));
   if (stopped_) return ShuttingDown();
   return *group;
 }
@@ -72,8 +71,7 @@ void GroupsEndpoint::Ask(const std::string& group, const http::Request& request,
     respond(JsonAnswer(monitoring::HideTopics(*json,
                                               [&](const std::string& topic) {
                                                 return guard.May(request,
-                                                                 security::Action::kDescribe,
-                                                                 {.topic = topic});
+                                                                 operations::kDescribeTopic, topic);
                                               }) +
                        "\n"));
   };

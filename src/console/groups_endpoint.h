@@ -13,6 +13,7 @@
 #include "cluster/node/node.h"
 #include "groups/coordinators.h"
 #include "http/route_table.h"
+#include "monitoring/guarded_routes.h"
 #include "monitoring/http_guard.h"
 #include "monitoring/own_hosts.h"
 
@@ -30,7 +31,7 @@ class GroupsEndpoint : public std::enable_shared_from_this<GroupsEndpoint> {
   // All dependencies outlive Stop.
   explicit GroupsEndpoint(Dependencies dependencies) : dependencies_(dependencies) {}
 
-  void AddTo(http::RouteTable& routes);
+  void AddTo(const monitoring::GuardedRoutes& routes);
 
   // Afterwards every request gets SHUTTING_DOWN. Any thread.
   void Stop() { stopped_ = true; }

@@ -45,9 +45,9 @@ RecordsEndpoint::RecordsEndpoint(Dependencies dependencies)
 
 RecordsEndpoint::~RecordsEndpoint() = default;
 
-void RecordsEndpoint::AddTo(http::RouteTable& routes) {
+void RecordsEndpoint::AddTo(const monitoring::GuardedRoutes& routes) {
   routes.AddWaiting(
-      "GET", "/records.json",
+      "/records.json", operations::kConsume,
       [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
         return self->Ask(request, std::move(respond));
       });
@@ -67,7 +67,7 @@ http::RouteTable::Abandon RecordsEndpoint::Ask(const http::Request& request,
     return [] {};
   }
   env::Executor& executor = *dependencies_.executor;
-  executor.PostAfter(ChargeRead(*dependencies_.quotas, request, 0),
+  executor.PostAfter(ChargeRead(*dependencies_.quotas, request, {.requests = 1}),
                      [self = shared_from_this(), poll] { self->Begin(poll); });
   return [self = shared_from_this(), poll] {
     self->dependencies_.executor->Post(
@@ -82,8 +82,8 @@ absl::Status RecordsEndpoint::Admit(Poll& poll) {
   }
   CAIRN_ASSIGN_OR_RETURN(poll.query, RecordsQuery::Parse(poll.request.query));
   poll.guard_version = dependencies_.guard.version();
-  CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(poll.request, security::Action::kConsume,
-                                                  {.topic = poll.query.topic}));
+  CAIRN_RETURN_IF_ERROR(
+      dependencies_.guard.Check(poll.request, operations::kConsume, poll.query.topic));
   CAIRN_ASSIGN_OR_RETURN(poll.partition,
                          dependencies_.broker->FindPartition(poll.query.topic, poll.query.partition,
                                                              broker::Isolation::kCommitted));
@@ -154,11 +154,11 @@ absl::Status RecordsEndpoint::CheckAgain(Poll& poll) const {
   const monitoring::HttpGuard& guard = dependencies_.guard;
   if (guard.version() == poll.guard_version) return absl::OkStatus();
   poll.guard_version = guard.version();
-  return guard.Check(poll.request, security::Action::kConsume, {.topic = poll.query.topic});
+  return guard.Check(poll.request, operations::kConsume, poll.query.topic);
 }
 
 void RecordsEndpoint::Answer(const PollPtr& poll) {
-  ChargeRead(*dependencies_.quotas, poll->request, poll->writer->bytes());
+  ChargeRead(*dependencies_.quotas, poll->request, {.sent_bytes = poll->writer->bytes()});
   poll->partition->CountConsumed(poll->writer->records(), poll->writer->bytes());
   Finish(poll, absl::OkStatus(), poll->writer->Json());
 }

@@ -21,6 +21,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "http/route_table.h"
+#include "monitoring/guarded_routes.h"
 #include "monitoring/http_guard.h"
 #include "monitoring/own_hosts.h"
 #include "rpc/rpc_observer.h"
@@ -48,7 +49,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
   explicit RecordsEndpoint(Dependencies dependencies);
   ~RecordsEndpoint();
 
-  void AddTo(http::RouteTable& routes);
+  void AddTo(const monitoring::GuardedRoutes& routes);
 
   // Answers the waiting and all later requests with SHUTTING_DOWN, and stops using partitions.
   // `done` runs on the executor.

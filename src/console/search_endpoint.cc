@@ -24,9 +24,9 @@ struct SearchEndpoint::Search {
   std::atomic<bool> abandoned{false};
 };
 
-void SearchEndpoint::AddTo(http::RouteTable& routes) {
+void SearchEndpoint::AddTo(const monitoring::GuardedRoutes& routes) {
   routes.AddWaiting(
-      "GET", "/search.json",
+      "/search.json", operations::kConsume,
       [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
         return self->Ask(request, std::move(respond));
       });
@@ -51,7 +51,7 @@ http::RouteTable::Abandon SearchEndpoint::Ask(const http::Request& request,
   }
   ++admitted_;
   dependencies_.executor->PostAfter(
-      ChargeRead(*dependencies_.quotas, request, 0),
+      ChargeRead(*dependencies_.quotas, request, {.requests = 1}),
       [self = shared_from_this(), search, respond = std::move(respond)]() mutable {
         if (!search->abandoned) respond(self->Run(*search));
         --self->admitted_;
@@ -67,7 +67,7 @@ absl::Status SearchEndpoint::Admit(const http::Request& request,
   }
   CAIRN_ASSIGN_OR_RETURN(SearchQuery parsed, SearchQuery::Parse(request.query));
   query = std::make_unique<SearchQuery>(std::move(parsed));
-  return dependencies_.guard.Check(request, security::Action::kConsume, {.topic = query->topic});
+  return dependencies_.guard.Check(request, operations::kConsume, query->topic);
 }
 
 http::Response SearchEndpoint::Run(const Search& search) const {
@@ -103,7 +103,7 @@ http::Response SearchEndpoint::Run(const Search& search) const {
   found.Run();
   Report(search, absl::OkStatus());
   std::string json = found.Json();
-  ChargeRead(*dependencies_.quotas, search.request, json.size());
+  ChargeRead(*dependencies_.quotas, search.request, {.sent_bytes = json.size()});
   return JsonAnswer(std::move(json));
 }
 

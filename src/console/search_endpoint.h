@@ -18,6 +18,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "http/route_table.h"
+#include "monitoring/guarded_routes.h"
 #include "monitoring/http_guard.h"
 #include "monitoring/own_hosts.h"
 #include "rpc/rpc_observer.h"
@@ -43,7 +44,7 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
   // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit SearchEndpoint(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  void AddTo(http::RouteTable& routes);
+  void AddTo(const monitoring::GuardedRoutes& routes);
 
   // Lets the running search end, and stops using partitions. `done` runs on the executor.
   void Stop(absl::AnyInvocable<void()> done);

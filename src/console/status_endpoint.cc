@@ -47,9 +47,9 @@ struct StatusEndpoint::Question {
   bool answered = false;
 };
 
-void StatusEndpoint::AddTo(http::RouteTable& routes) {
+void StatusEndpoint::AddTo(const monitoring::GuardedRoutes& routes) {
   routes.AddSlow(
-      "GET", "/status.json",
+      "/status.json", operations::kListTopics,
       [self = shared_from_this()](const http::Request& request, http::RouteTable::Respond respond) {
         auto question = std::make_shared<Question>();
         const absl::Status admitted = self->Admit(request, *question);
@@ -61,7 +61,6 @@ void StatusEndpoint::AddTo(http::RouteTable& routes) {
 }
 
 absl::Status StatusEndpoint::Admit(const http::Request& request, Question& question) const {
-  CAIRN_RETURN_IF_ERROR(dependencies_.guard.CheckIdentity(request));
   if (dependencies_.own_hosts != nullptr) {
     CAIRN_RETURN_IF_ERROR(dependencies_.own_hosts->Check(request.host));
   }
@@ -71,19 +70,18 @@ absl::Status StatusEndpoint::Admit(const http::Request& request, Question& quest
   if (topic == nullptr) {
     CAIRN_ASSIGN_OR_RETURN(const int64_t permitted, query.Number("permitted", 0, 0, 1));
     if (permitted == 0) {
-      CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, security::Action::kDescribe, {}));
+      CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, operations::kDescribeCluster));
     }
     CAIRN_ASSIGN_OR_RETURN(question.page, ReadPage(query));
     if (permitted == 1) {
       question.page.may_see = [guard = dependencies_.guard, request](const std::string& name) {
-        return guard.May(request, security::Action::kDescribe, {.topic = name});
+        return guard.May(request, operations::kListTopics, name);
       };
     }
     return absl::OkStatus();
   }
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicName(*topic));
-  CAIRN_RETURN_IF_ERROR(
-      dependencies_.guard.Check(request, security::Action::kDescribe, {.topic = *topic}));
+  CAIRN_RETURN_IF_ERROR(dependencies_.guard.Check(request, operations::kDescribeTopic, *topic));
   question.topic = *topic;
   return dependencies_.node->DescribeTopic(*topic).status();
 }

@@ -18,6 +18,7 @@
 #include "env/executor.h"
 #include "http/health_routes.h"
 #include "http/route_table.h"
+#include "monitoring/guarded_routes.h"
 #include "monitoring/http_guard.h"
 #include "monitoring/own_hosts.h"
 
@@ -42,7 +43,7 @@ class StatusEndpoint : public std::enable_shared_from_this<StatusEndpoint> {
   // All dependencies outlive Stop. The executor outlives the endpoint.
   explicit StatusEndpoint(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  void AddTo(http::RouteTable& routes);
+  void AddTo(const monitoring::GuardedRoutes& routes);
 
   // Afterwards every request gets SHUTTING_DOWN. `done` runs on the executor.
   void Stop(absl::AnyInvocable<void()> done);

@@ -1,5 +1,5 @@
 cairn_layer(kafka_rpc
-  SOURCES api_versions.cc call.cc client_identity.cc dispatch.cc kafka_server.cc repeats.cc
+  SOURCES api_versions.cc call.cc changes.cc client_identity.cc dispatch.cc kafka_server.cc refusals.cc repeats.cc
           cluster/log_dirs.cc cluster/node_throttles.cc cluster/quorum.cc cluster/reassignments.cc
           connection/connection.cc connection/connections.cc connection/sasl.cc
           gateway/pass_on.cc gateway/passed_calls.cc
@@ -10,7 +10,7 @@ cairn_layer(kafka_rpc
           topics/assignment.cc topics/configs.cc topics/delete_topics.cc topics/metadata.cc topics/partitions.cc
           topics/topic_ids.cc topics/topics.cc
           transactions/transaction_calls.cc transactions/transaction_lists.cc
-  DEPENDS cairn::kafka cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::port cairn::security absl::flat_hash_set
+  DEPENDS cairn::operations cairn::kafka cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::port cairn::security absl::flat_hash_set
           PkgConfig::cairn_re2)
 cairn_test(kafka_rpc
   SOURCES kafka_server_test.cc repeats_test.cc

@@ -1,12 +1,14 @@
 #include "kafka_rpc/call.h"
 
 #include "base/status_macros.h"
+#include "kafka_rpc/served.h"
 
 namespace cairn::kafka_rpc {
 
 absl::Status Call::ReadHeader() {
   body_ = std::string_view(frame_).substr(kafka::kLengthBytes);
   CAIRN_ASSIGN_OR_RETURN(header_, kafka::TakeRequestHeader(body_));
+  operation_ = &OperationOf(header_.key);
   return absl::OkStatus();
 }
 

@@ -24,6 +24,7 @@
 #include "kafka_rpc/kafka_observer.h"
 #include "kafka_rpc/records/refused_partitions.h"
 #include "kafka_rpc/transactions/verified_partitions.h"
+#include "operations/catalog.h"
 
 namespace cairn::kafka_rpc {
 
@@ -80,6 +81,15 @@ class Call : public std::enable_shared_from_this<Call> {
   // The message, behind the header.
   std::string_view body() const { return body_; }
   const ClientIdentity& client() const { return *client_; }
+  // The operation that the request's API is served with.
+  const operations::Operation& operation() const { return *operation_; }
+  // Whether the client may do that operation, or a further one, to the resource. Audited.
+  bool Permits(std::string_view name = {}) const { return Permits(*operation_, name); }
+  bool Permits(const operations::Operation& further, std::string_view name) const {
+    return client_->Check(further, {.name = name}).ok();
+  }
+  // As Permits, but not audited: for the items of a list, and after a wait.
+  bool May(std::string_view name) const { return client_->May(*operation_, name); }
   env::Executor& loop() const { return loop_; }
   int64_t start_ns() const { return start_ns_; }
   size_t size_bytes() const { return frame_.size(); }
@@ -180,6 +190,7 @@ class Call : public std::enable_shared_from_this<Call> {
   env::Executor& loop_;
   const int64_t start_ns_;
   kafka::RequestHeader header_;
+  const operations::Operation* operation_ = &operations::kDiscover;
   std::string_view body_;
   bool holds_next_ = false;
   bool answered_ = false;

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "operations/guard.h"
 #include "port/user_places.h"
 #include "security/access.h"
 #include "security/tls/tls_connection.h"
@@ -25,7 +26,7 @@ struct Guards {
 };
 
 // Of one connection, which ends when its certificate counts no more. Thread-safe.
-class ClientIdentity {
+class ClientIdentity final : public operations::Guard {
  public:
   // Without TLS.
   ClientIdentity(Guards guards, std::string address)
@@ -41,16 +42,22 @@ class ClientIdentity {
   // Whether nobody knows yet who it is, and it has to say so before it asks for anything.
   bool has_to_log_in() const { return guards_.logins != nullptr && caller_.subject.empty(); }
 
-  // Whether the client may do this with a topic, and says so to the auditor. `acl` as in
-  // security::Object.
-  bool Check(security::Action action, std::string_view topic,
-             security::AclOperation acl = {}) const;
-  // The same for what is done to the cluster, which the audit log calls `operation`.
-  bool CheckCluster(std::string_view operation, std::string_view user = {}) const;
-  // The same for lists that leave out what the client may not see.
-  bool May(security::Action action, std::string_view topic, security::AclOperation acl = {}) const;
-  // Whether it may produce to any topic, there or not. May take milliseconds.
-  bool MayProduceSomewhere() const;
+  absl::Status Check(const operations::Operation& operation,
+                     const operations::Target& target) const override {
+    return Authorize(guards_.access, caller_, operation, target);
+  }
+  bool May(const operations::Operation& operation, std::string_view name) const override {
+    return IsPermitted(guards_.access, caller_, operation, {.name = name});
+  }
+  bool uses_acls() const override {
+    return guards_.access != nullptr && guards_.access->acl_options() != nullptr;
+  }
+  // Whether the client may do this to any resource, existing or not. Audited; may take
+  // milliseconds.
+  bool CheckSomewhere(const operations::Operation& operation) const {
+    return guards_.access == nullptr ||
+           guards_.access->CheckSomewhere(caller_, operation.permission).ok();
+  }
 
   const std::string& subject() const { return caller_.subject; }
   const std::string& address() const { return caller_.address; }

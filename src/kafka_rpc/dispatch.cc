@@ -38,68 +38,71 @@ void DecodeAndHandle(const Services& services, const CallPtr& call) {
 
 struct Row {
   ServedApi served;
+  const operations::Operation* operation;
   void (*handle)(const Services& services, const CallPtr& call);
   bool is_passed_on;
 };
 
 template <typename Request>
-constexpr Row Serve(int16_t min_version, int16_t max_version, int16_t told_min_version) {
+constexpr Row Serve(const operations::Operation& operation, int16_t min_version,
+                    int16_t max_version, int16_t told_min_version) {
   return {{Request::kApi, min_version, max_version, told_min_version},
+          &operation,
           DecodeAndHandle<Request>,
           kIsPassedOn<Request>};
 }
 
 constexpr std::array kRows = {
     // Without versions below 3 in the list, librdkafka before 2.11.1 does not compress.
-    Serve<kafka::ProduceRequest>(3, 12, 0),
-    Serve<kafka::FetchRequest>(4, 17, 4),
-    Serve<kafka::ListOffsetsRequest>(1, 8, 1),
-    Serve<kafka::MetadataRequest>(0, 12, 0),
-    Serve<kafka::OffsetCommitRequest>(2, 9, 2),
-    Serve<kafka::OffsetFetchRequest>(1, 9, 1),
-    Serve<kafka::FindCoordinatorRequest>(0, 5, 0),
-    Serve<kafka::JoinGroupRequest>(0, 9, 0),
-    Serve<kafka::HeartbeatRequest>(0, 4, 0),
-    Serve<kafka::LeaveGroupRequest>(0, 5, 0),
-    Serve<kafka::SyncGroupRequest>(0, 5, 0),
-    Serve<kafka::DescribeGroupsRequest>(0, 5, 0),
-    Serve<kafka::ListGroupsRequest>(0, 5, 0),
-    Serve<kafka::SaslHandshakeRequest>(0, 1, 0),
-    Serve<kafka::ApiVersionsRequest>(0, 4, 0),
-    Serve<kafka::CreateTopicsRequest>(2, 7, 2),
-    Serve<kafka::DeleteTopicsRequest>(1, 6, 1),
-    Serve<kafka::DeleteRecordsRequest>(0, 2, 0),
-    Serve<kafka::InitProducerIdRequest>(0, 5, 0),
-    Serve<kafka::OffsetForLeaderEpochRequest>(2, 4, 2),
-    Serve<kafka::AddPartitionsToTxnRequest>(0, 3, 0),
-    Serve<kafka::AddOffsetsToTxnRequest>(0, 4, 0),
-    Serve<kafka::EndTxnRequest>(0, 5, 0),
-    Serve<kafka::WriteTxnMarkersRequest>(1, 1, 1),
-    Serve<kafka::TxnOffsetCommitRequest>(0, 5, 0),
-    Serve<kafka::DescribeAclsRequest>(1, 3, 1),
-    Serve<kafka::CreateAclsRequest>(1, 3, 1),
-    Serve<kafka::DeleteAclsRequest>(1, 3, 1),
-    Serve<kafka::DescribeConfigsRequest>(1, 4, 1),
-    Serve<kafka::AlterConfigsRequest>(0, 2, 0),
-    Serve<kafka::DescribeLogDirsRequest>(1, 4, 1),
-    Serve<kafka::SaslAuthenticateRequest>(0, 2, 0),
-    Serve<kafka::CreatePartitionsRequest>(0, 3, 0),
-    Serve<kafka::DeleteGroupsRequest>(0, 2, 0),
-    Serve<kafka::ElectLeadersRequest>(0, 2, 0),
-    Serve<kafka::IncrementalAlterConfigsRequest>(0, 1, 0),
-    Serve<kafka::AlterPartitionReassignmentsRequest>(0, 1, 0),
-    Serve<kafka::ListPartitionReassignmentsRequest>(0, 0, 0),
-    Serve<kafka::OffsetDeleteRequest>(0, 0, 0),
-    Serve<kafka::DescribeClientQuotasRequest>(0, 1, 0),
-    Serve<kafka::AlterClientQuotasRequest>(0, 1, 0),
-    Serve<kafka::DescribeUserScramCredentialsRequest>(0, 0, 0),
-    Serve<kafka::AlterUserScramCredentialsRequest>(0, 0, 0),
-    Serve<kafka::DescribeQuorumRequest>(0, 1, 0),
-    Serve<kafka::DescribeProducersRequest>(0, 0, 0),
-    Serve<kafka::DescribeTransactionsRequest>(0, 0, 0),
-    Serve<kafka::ListTransactionsRequest>(0, 2, 0),
-    Serve<kafka::ConsumerGroupHeartbeatRequest>(0, 1, 0),
-    Serve<kafka::ConsumerGroupDescribeRequest>(0, 1, 0),
+    Serve<kafka::ProduceRequest>(operations::kProduce, 3, 12, 0),
+    Serve<kafka::FetchRequest>(operations::kConsume, 4, 17, 4),
+    Serve<kafka::ListOffsetsRequest>(operations::kListOffsets, 1, 8, 1),
+    Serve<kafka::MetadataRequest>(operations::kDescribeTopic, 0, 12, 0),
+    Serve<kafka::OffsetCommitRequest>(operations::kUseGroup, 2, 9, 2),
+    Serve<kafka::OffsetFetchRequest>(operations::kFindGroup, 1, 9, 1),
+    Serve<kafka::FindCoordinatorRequest>(operations::kFindGroup, 0, 5, 0),
+    Serve<kafka::JoinGroupRequest>(operations::kUseGroup, 0, 9, 0),
+    Serve<kafka::HeartbeatRequest>(operations::kUseGroup, 0, 4, 0),
+    Serve<kafka::LeaveGroupRequest>(operations::kUseGroup, 0, 5, 0),
+    Serve<kafka::SyncGroupRequest>(operations::kUseGroup, 0, 5, 0),
+    Serve<kafka::DescribeGroupsRequest>(operations::kFindGroup, 0, 5, 0),
+    Serve<kafka::ListGroupsRequest>(operations::kListGroups, 0, 5, 0),
+    Serve<kafka::SaslHandshakeRequest>(operations::kLogIn, 0, 1, 0),
+    Serve<kafka::ApiVersionsRequest>(operations::kLogIn, 0, 4, 0),
+    Serve<kafka::CreateTopicsRequest>(operations::kCreateTopic, 2, 7, 2),
+    Serve<kafka::DeleteTopicsRequest>(operations::kDeleteTopic, 1, 6, 1),
+    Serve<kafka::DeleteRecordsRequest>(operations::kDeleteRecords, 0, 2, 0),
+    Serve<kafka::InitProducerIdRequest>(operations::kInitProducerId, 0, 5, 0),
+    Serve<kafka::OffsetForLeaderEpochRequest>(operations::kFindEpochEnd, 2, 4, 2),
+    Serve<kafka::AddPartitionsToTxnRequest>(operations::kTransact, 0, 3, 0),
+    Serve<kafka::AddOffsetsToTxnRequest>(operations::kTransact, 0, 4, 0),
+    Serve<kafka::EndTxnRequest>(operations::kTransact, 0, 5, 0),
+    Serve<kafka::WriteTxnMarkersRequest>(operations::kWriteTxnMarkers, 1, 1, 1),
+    Serve<kafka::TxnOffsetCommitRequest>(operations::kTransact, 0, 5, 0),
+    Serve<kafka::DescribeAclsRequest>(operations::kListAcls, 1, 3, 1),
+    Serve<kafka::CreateAclsRequest>(operations::kChangeAcls, 1, 3, 1),
+    Serve<kafka::DeleteAclsRequest>(operations::kChangeAcls, 1, 3, 1),
+    Serve<kafka::DescribeConfigsRequest>(operations::kDescribeConfigs, 1, 4, 1),
+    Serve<kafka::AlterConfigsRequest>(operations::kAlterConfigs, 0, 2, 0),
+    Serve<kafka::DescribeLogDirsRequest>(operations::kDescribeCluster, 1, 4, 1),
+    Serve<kafka::SaslAuthenticateRequest>(operations::kLogIn, 0, 2, 0),
+    Serve<kafka::CreatePartitionsRequest>(operations::kAlterTopic, 0, 3, 0),
+    Serve<kafka::DeleteGroupsRequest>(operations::kDeleteGroup, 0, 2, 0),
+    Serve<kafka::ElectLeadersRequest>(operations::kTransferLeadership, 0, 2, 0),
+    Serve<kafka::IncrementalAlterConfigsRequest>(operations::kAlterConfigs, 0, 1, 0),
+    Serve<kafka::AlterPartitionReassignmentsRequest>(operations::kMoveReplica, 0, 1, 0),
+    Serve<kafka::ListPartitionReassignmentsRequest>(operations::kDescribeCluster, 0, 0, 0),
+    Serve<kafka::OffsetDeleteRequest>(operations::kDeleteOffsets, 0, 0, 0),
+    Serve<kafka::DescribeClientQuotasRequest>(operations::kDescribeClientQuotas, 0, 1, 0),
+    Serve<kafka::AlterClientQuotasRequest>(operations::kSetQuota, 0, 1, 0),
+    Serve<kafka::DescribeUserScramCredentialsRequest>(operations::kListUsers, 0, 0, 0),
+    Serve<kafka::AlterUserScramCredentialsRequest>(operations::kSetUser, 0, 0, 0),
+    Serve<kafka::DescribeQuorumRequest>(operations::kDescribeCluster, 0, 1, 0),
+    Serve<kafka::DescribeProducersRequest>(operations::kDescribeProducers, 0, 0, 0),
+    Serve<kafka::DescribeTransactionsRequest>(operations::kFindTransaction, 0, 0, 0),
+    Serve<kafka::ListTransactionsRequest>(operations::kListTransactions, 0, 2, 0),
+    Serve<kafka::ConsumerGroupHeartbeatRequest>(operations::kUseGroup, 0, 1, 0),
+    Serve<kafka::ConsumerGroupDescribeRequest>(operations::kFindGroup, 0, 1, 0),
 };
 
 constexpr auto kServed = [] {
@@ -120,6 +123,13 @@ static_assert(AllAreKnown(), "only messages that src/kafka can read are served")
 }  // namespace
 
 std::span<const ServedApi> ServedApis() { return kServed; }
+
+const operations::Operation& OperationOf(int16_t api) {
+  for (const Row& row : kRows) {
+    if (static_cast<int16_t>(row.served.key) == api) return *row.operation;
+  }
+  return operations::kDiscover;
+}
 
 bool IsPassedOn(int16_t api) {
   return std::ranges::any_of(kRows, [api](const Row& row) {

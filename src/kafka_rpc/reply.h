@@ -12,20 +12,11 @@
 #include "base/strings.h"
 #include "kafka/error_code.h"
 #include "kafka_rpc/call.h"
+#include "kafka_rpc/refusals.h"
 
 namespace cairn::kafka_rpc {
 
 inline int16_t Code(kafka::ErrorCode code) { return static_cast<int16_t>(code); }
-
-// The error of a change to the metadata that concerns no partition.
-inline kafka::Refusal RefusalOfChange(const absl::Status& why) {
-  kafka::ErrorCode code = kafka::CodeOf(why);
-  if (code == kafka::ErrorCode::kNotLeader) code = kafka::ErrorCode::kRequestTimedOut;
-  if (code == kafka::ErrorCode::kUnknown && absl::IsFailedPrecondition(why)) {
-    code = kafka::ErrorCode::kPolicyViolation;
-  }
-  return {code, std::string(why.message())};
-}
 
 // A response under construction, and the values that it borrows.
 template <typename Response>
@@ -53,9 +44,10 @@ class Draft {
     row.error = Code(refusal.code);
     row.error_text = Keep(std::move(refusal.why));
   }
+  // The same for the outcome of a change to a topic.
   template <typename Row>
   void Refuse(Row& row, const absl::Status& why) {
-    Refuse(row, {kafka::CodeOf(why), std::string(base::StdView(why.message()))});
+    Refuse(row, RefusalOfChange(why, kafka::ErrorCode::kTopicNotPermitted));
   }
 
   const std::shared_ptr<Call> call;

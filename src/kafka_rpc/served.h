@@ -6,6 +6,7 @@
 #include <span>
 
 #include "kafka/api_table.h"
+#include "operations/operation.h"
 
 namespace cairn::kafka_rpc {
 
@@ -19,6 +20,9 @@ struct ServedApi {
 
 // In the order of the keys.
 std::span<const ServedApi> ServedApis();
+
+// The operation that an API is served with. An unknown API requires an authenticated client.
+const operations::Operation& OperationOf(int16_t api);
 
 // Whether gateways pass requests of this API on to the nodes that can answer them.
 bool IsPassedOn(int16_t api);

@@ -12,22 +12,42 @@ security::Caller CallerOfRequest(const http::Request& request) {
 
 }  // namespace
 
-absl::Status HttpGuard::Check(const http::Request& request, security::Action action,
-                              const security::Object& object) const {
+absl::Status HttpGuard::Check(const http::Request& request, const operations::Operation& operation,
+                              std::string_view name) const {
   if (!enforced()) return CheckIdentity(request);
   CAIRN_RETURN_IF_ERROR(CheckPassword(request));
-  return access_->Check(CallerOfRequest(request), action, object);
+  return Authorize(access_, CallerOfRequest(request), operation, {.name = name});
 }
 
-bool HttpGuard::May(const http::Request& request, security::Action action,
-                    const security::Object& object) const {
+absl::Status HttpGuard::Admit(const http::Request& request,
+                              const operations::Operation& operation) const {
+  switch (operation.admission) {
+    case operations::Admission::kAuthenticated:
+      return CheckIdentity(request);
+    case operations::Admission::kAnyPermission:
+      CAIRN_RETURN_IF_ERROR(CheckIdentity(request));
+      return enforced() ? access_->CheckAnyRight(CallerOfRequest(request)) : absl::OkStatus();
+    case operations::Admission::kOnce:
+      return Check(request, operation);
+    case operations::Admission::kAnyone:
+    case operations::Admission::kEachItem:
+      break;
+  }
+  return absl::OkStatus();
+}
+
+bool HttpGuard::May(const http::Request& request, const operations::Operation& operation,
+                    std::string_view name) const {
   if (!enforced()) return CheckIdentity(request).ok();
-  return CheckPassword(request).ok() && access_->May(CallerOfRequest(request), action, object);
+  return CheckPassword(request).ok() &&
+         IsPermitted(access_, CallerOfRequest(request), operation, {.name = name});
 }
 
-bool HttpGuard::MaySomewhere(const http::Request& request, security::Action action) const {
+bool HttpGuard::MaySomewhere(const http::Request& request,
+                             const operations::Operation& operation) const {
   if (!CheckIdentity(request).ok()) return false;
-  return !enforced() || access_->FindAllowed(CallerOfRequest(request), action).has_value();
+  return !enforced() ||
+         access_->FindAllowed(CallerOfRequest(request), operation.permission).has_value();
 }
 
 absl::Status HttpGuard::CheckPassword(const http::Request& request) const {

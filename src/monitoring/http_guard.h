@@ -3,9 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "http/http_message.h"
+#include "operations/catalog.h"
+#include "operations/guard.h"
 #include "security/access.h"
 #include "security/users/current_users.h"
 
@@ -23,23 +27,29 @@ class HttpGuard {
 
   // Checks the caller's right, and audits it like an RPC. Errors: UNAUTHENTICATED,
   // PERMISSION_DENIED.
-  absl::Status Check(const http::Request& request, security::Action action,
-                     const security::Object& object) const;
-  // The same without message and audit, for lists that omit items the caller may not see.
-  bool May(const http::Request& request, security::Action action,
-           const security::Object& object) const;
-  // True if the caller may do this to any object. Not audited.
-  bool MaySomewhere(const http::Request& request, security::Action action) const;
+  absl::Status Check(const http::Request& request, const operations::Operation& operation,
+                     std::string_view name = {}) const;
+  // Checks what the operation requires of the whole request. Errors: as of Check.
+  absl::Status Admit(const http::Request& request, const operations::Operation& operation) const;
+  // As Check without message and audit, for lists that omit items the caller may not see.
+  bool May(const http::Request& request, const operations::Operation& operation,
+           std::string_view name = {}) const;
+  // True if the caller may do this to any resource. Not audited.
+  bool MaySomewhere(const http::Request& request, const operations::Operation& operation) const;
   // True if the policy lets `user` do this, regardless of who asks. Not audited.
-  bool WouldAllow(const std::string& user, security::Action action,
-                  const security::Object& object) const {
-    return !enforced() || access_->May({.subject = user, .address = {}}, action, object);
+  bool WouldAllow(const std::string& user, const operations::Operation& operation,
+                  std::string_view name) const {
+    const bool uses_acls = access_ != nullptr && access_->acl_options() != nullptr;
+    return IsPermitted(access_,
+                       uses_acls ? CallerNamed(security::Principal::Parse(user))
+                                 : security::Caller{.subject = user, .address = {}},
+                       operation, {.name = name});
   }
   // True if there is a policy.
   bool enforced() const { return access_ != nullptr && access_->enforced(); }
   // True if the caller may describe the cluster. Pages add details to their answer in that case.
   bool MaySeeCluster(const http::Request& request) const {
-    return May(request, security::Action::kDescribe, {});
+    return May(request, operations::kDescribeCluster);
   }
   // For routes that every authenticated caller may use. Errors: UNAUTHENTICATED.
   absl::Status CheckIdentity(const http::Request& request) const;

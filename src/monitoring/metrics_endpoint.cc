@@ -43,26 +43,20 @@ constexpr std::array<std::string_view, 2> kMetricsParameters = {"node", "names"}
 
 }  // namespace
 
-void MetricsEndpoint::AddTo(http::RouteTable& routes) {
+void MetricsEndpoint::AddTo(const GuardedRoutes& routes) {
   using What = cluster::Inquiry::What;
-  routes.AddSlow("GET", "/metrics", Answer({.what = What::kMetrics}));
-  routes.AddSlow("GET", "/history.txt",
+  routes.AddSlow("/metrics", operations::kDescribeCluster, Answer({.what = What::kMetrics}));
+  routes.AddSlow("/history.txt", operations::kDescribeCluster,
                  Answer({.what = What::kDiagnostics, .names = {std::string(kHistoryQuestion)}}));
 }
 
 http::RouteTable::SlowHandler MetricsEndpoint::Answer(cluster::Inquiry inquiry) const {
   return [this, inquiry = std::move(inquiry)](const http::Request& request,
                                               http::RouteTable::Respond respond) {
-    const absl::Status may = Check(request);
-    if (may.ok()) return Ask(request.query, inquiry, std::move(respond));
-    respond({.status = absl::IsUnauthenticated(may) ? 401 : 403,
-             .body = base::StrCat(base::StdView(may.message()), "\n")});
+    const absl::Status meant = own_hosts_ ? own_hosts_->CheckBrowser(request) : absl::OkStatus();
+    if (!meant.ok()) return respond(RefuseAsText(meant));
+    Ask(request.query, inquiry, std::move(respond));
   };
-}
-
-absl::Status MetricsEndpoint::Check(const http::Request& request) const {
-  if (own_hosts_) CAIRN_RETURN_IF_ERROR(own_hosts_->CheckBrowser(request));
-  return guard_.Check(request, security::Action::kDescribe, {});
 }
 
 void MetricsEndpoint::Ask(const std::string& query, cluster::Inquiry inquiry,

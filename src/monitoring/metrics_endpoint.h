@@ -13,7 +13,7 @@
 
 #include "cluster/node/node.h"
 #include "http/route_table.h"
-#include "monitoring/http_guard.h"
+#include "monitoring/guarded_routes.h"
 #include "monitoring/own_hosts.h"
 
 namespace cairn::monitoring {
@@ -24,19 +24,17 @@ class MetricsEndpoint {
   using AskNode = std::function<void(NodeId, cluster::Inquiry, cluster::InquiryDone)>;
 
   // `own_hosts`: the host names that browsers may use; nullopt: any.
-  MetricsEndpoint(HttpGuard guard, std::optional<OwnHosts> own_hosts, AskNode ask_node)
-      : guard_(guard), own_hosts_(std::move(own_hosts)), ask_node_(std::move(ask_node)) {}
+  MetricsEndpoint(std::optional<OwnHosts> own_hosts, AskNode ask_node)
+      : own_hosts_(std::move(own_hosts)), ask_node_(std::move(ask_node)) {}
 
   // The routes must be out of use before the endpoint is destroyed.
-  void AddTo(http::RouteTable& routes);
+  void AddTo(const GuardedRoutes& routes);
 
  private:
-  absl::Status Check(const http::Request& request) const;
   http::RouteTable::SlowHandler Answer(cluster::Inquiry inquiry) const;
   void Ask(const std::string& query, cluster::Inquiry inquiry,
            http::RouteTable::Respond respond) const;
 
-  const HttpGuard guard_;
   const std::optional<OwnHosts> own_hosts_;
   const AskNode ask_node_;
 };

@@ -9,7 +9,7 @@ cairn_layer(rpc
           groups/describe_group.cc groups/group_codec.cc groups/groups_service.cc groups/join_stream.cc groups/reset_offsets.cc
           standard/health_service.cc standard/reflection_service.cc
           transactions/transactions_service.cc
-  DEPENDS cairn::http2 cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::security cairn::api cairn::standard_services cairn::json)
+  DEPENDS cairn::operations cairn::http2 cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::security cairn::api cairn::standard_services cairn::json)
 cairn_test(rpc
   SOURCES connect/connect_calls_test.cc)
 cairn_test_with_server(admin/admin_test.cc compacted_topic_test.cc connect/connect_test.cc consume_test.cc groups/groups_test.cc produce_stream_test.cc

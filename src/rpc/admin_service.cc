@@ -1,14 +1,14 @@
 #include "rpc/admin_service.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "base/error_info.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
-#include "groups/groups_topic.h"
+#include "operations/topic_changes.h"
 #include "rpc/admin/delete_records.h"
 #include "rpc/admin/log_ranges.h"
 #include "rpc/admin/restore_topic.h"
@@ -20,11 +20,24 @@
 namespace cairn::rpc {
 namespace {
 
+void HideDeniedSettings(const CallReport& report, v1::Topic& topic) {
+  if (report.May(operations::kSeeSettings, topic.name())) return;
+  // The mirror must still recognize its topics. Kafka has no config that tells this.
+  v1::TopicSettings shown;
+  if (topic.settings().has_mirror()) *shown.mutable_mirror() = topic.settings().mirror();
+  *topic.mutable_settings() = std::move(shown);
+  topic.clear_inherited_settings();
+  topic.set_settings_hidden(true);
+}
+
 // Answers a request whose result is a topic.
 template <typename Response>
 auto AnswerWithTopic(UnaryCall* call, Response* response) {
   return [call, response](absl::StatusOr<broker::TopicInfo> topic) {
-    if (topic.ok()) WriteTopic(*topic, *response->mutable_topic());
+    if (topic.ok()) {
+      WriteTopic(*topic, *response->mutable_topic());
+      HideDeniedSettings(call->report(), *response->mutable_topic());
+    }
     call->End(topic.status());
   };
 }
@@ -59,6 +72,7 @@ void DescribePartitions(const ServiceContext& context, UnaryCall* call,
   const v1::CleanupPolicy policy = topic.settings().cleanup_policy();
   const bool compacted =
       policy == v1::CLEANUP_POLICY_COMPACT || policy == v1::CLEANUP_POLICY_COMPACT_AND_DELETE;
+  HideDeniedSettings(call->report(), topic);
   std::set<TopicPartition> elsewhere;
   for (v1::Partition& row : *topic.mutable_partitions()) {
     auto partition = context.broker.FindPartition(topic.name(), PartitionId(row.partition()));
@@ -83,105 +97,84 @@ void DescribePartitions(const ServiceContext& context, UnaryCall* call,
   });
 }
 
-// ACL rules have one operation for a topic's partitions, and one for its settings.
-bool MayAlter(const ServiceContext& context, UnaryCall& call,
-              const v1::AlterTopicRequest& request) {
-  const bool has_acls = context.security.uses_acls();
-  const bool places = request.has_partition_count() || request.has_replication_factor();
-  if (has_acls && places && !call.MayUse(security::Action::kAlter, request.name())) return false;
-  v1::AlterTopicRequest rest = request;
-  rest.clear_name();
-  rest.clear_partition_count();
-  rest.clear_replication_factor();
-  if (rest.settings().ByteSizeLong() == 0) rest.clear_settings();
-  if (has_acls && places && rest.ByteSizeLong() == 0) return true;
-  return call.MayUse(security::Action::kAlter, request.name(),
-                     security::AclOperation::kAlterConfigs);
-}
-
-// The caller's next change of topics waits until the debt is paid (call_throttle.h).
-void ChargeMutations(const ServiceContext& context, UnaryCall& call, int32_t partitions) {
-  context.node.tenants().client_quotas().Charge(
-      cluster::QuotaKey::kControllerMutationRate,
-      {.user = call.report().guard().Subject(), .principals = call.report().guard().principals()},
-      std::clamp(partitions, 1, broker::kMaxPartitionsPerTopic));
+operations::Alters PartsOf(const v1::AlterTopicRequest& request) {
+  if (!request.has_partition_count() && !request.has_replication_factor()) {
+    return operations::Alters::kSettings;
+  }
+  return request.settings().ByteSizeLong() == 0 ? operations::Alters::kLayout
+                                                : operations::Alters::kBoth;
 }
 
 }  // namespace
 
-void AdminService::AddTo(MethodTable& methods) {
-  const auto add = [&](std::string_view path, auto run) {
-    AddUnary(methods, context_, path, this, run);
+void AdminService::AddTo(Methods& methods) {
+  const auto add = [&](std::string_view path, const operations::Operation& operation, auto run) {
+    AddUnary(methods, context_, path, operation, this, run);
   };
-  add("/cairn.v1.Admin/CreateTopic", &AdminService::CreateTopic);
-  add("/cairn.v1.Admin/ListTopics", &AdminService::ListTopics);
-  add("/cairn.v1.Admin/DescribeTopic", &AdminService::DescribeTopic);
-  add("/cairn.v1.Admin/AlterTopic", &AdminService::AlterTopic);
-  add("/cairn.v1.Admin/DeleteTopic", &AdminService::DeleteTopic);
-  add("/cairn.v1.Admin/DeleteRecords", &AdminService::DeleteRecords);
-  add("/cairn.v1.Admin/AllocateProducerId", &AdminService::AllocateProducerId);
-  add("/cairn.v1.Admin/DescribeCluster", &AdminService::DescribeCluster);
-  add("/cairn.v1.Admin/ExplainCluster", &AdminService::ExplainCluster);
-  add("/cairn.v1.Admin/TransferLeadership", &AdminService::TransferLeadership);
-  add("/cairn.v1.Admin/DrainNode", &AdminService::DrainNode);
-  add("/cairn.v1.Admin/ResumeNode", &AdminService::ResumeNode);
-  add("/cairn.v1.Admin/RemoveNode", &AdminService::RemoveNode);
-  add("/cairn.v1.Admin/ConfirmClock", &AdminService::ConfirmClock);
-  add("/cairn.v1.Admin/AcceptLoss", &AdminService::AcceptLoss);
-  add("/cairn.v1.Admin/AlterCluster", &AdminService::AlterCluster);
-  add("/cairn.v1.Admin/DescribeBalance", &AdminService::DescribeBalance);
-  add("/cairn.v1.Admin/MoveReplica", &AdminService::MoveReplica);
-  add("/cairn.v1.Admin/CancelMove", &AdminService::CancelMove);
-  add("/cairn.v1.Admin/DemoteNode", &AdminService::DemoteNode);
-  add("/cairn.v1.Admin/GetAccessPolicy", &AdminService::GetAccessPolicy);
-  add("/cairn.v1.Admin/SetAccessPolicy", &AdminService::SetAccessPolicy);
-  add("/cairn.v1.Admin/SetUser", &AdminService::SetUser);
-  add("/cairn.v1.Admin/ListUsers", &AdminService::ListUsers);
-  add("/cairn.v1.Admin/DeleteUser", &AdminService::DeleteUser);
-  add("/cairn.v1.Admin/ListAcls", &AdminService::ListAcls);
-  add("/cairn.v1.Admin/ChangeAcls", &AdminService::ChangeAcls);
-  add("/cairn.v1.Admin/ListQuotas", &AdminService::ListQuotas);
-  add("/cairn.v1.Admin/SetQuota", &AdminService::SetQuota);
-  add("/cairn.v1.Admin/ListMembers", &AdminService::ListMembers);
-  add("/cairn.v1.Admin/ChangeKeys", &AdminService::ChangeKeys);
-  add("/cairn.v1.Admin/SendEvent", &AdminService::SendEvent);
-  add("/cairn.v1.Admin/GetMetrics", &AdminService::GetMetrics);
-  add("/cairn.v1.Admin/GetDiagnostics", &AdminService::GetDiagnostics);
-  add("/cairn.v1.Admin/DescribeArchive", &AdminService::DescribeArchive);
-  add("/cairn.v1.Admin/RepairArchive", &AdminService::RepairArchive);
+  add("/cairn.v1.Admin/CreateTopic", operations::kCreateTopic, &AdminService::CreateTopic);
+  add("/cairn.v1.Admin/ListTopics", operations::kListTopics, &AdminService::ListTopics);
+  add("/cairn.v1.Admin/DescribeTopic", operations::kDescribeTopic, &AdminService::DescribeTopic);
+  add("/cairn.v1.Admin/AlterTopic", operations::kAlterTopic, &AdminService::AlterTopic);
+  add("/cairn.v1.Admin/DeleteTopic", operations::kDeleteTopic, &AdminService::DeleteTopic);
+  add("/cairn.v1.Admin/DeleteRecords", operations::kDeleteRecords, &AdminService::DeleteRecords);
+  add("/cairn.v1.Admin/AllocateProducerId", operations::kAllocateProducerId,
+      &AdminService::AllocateProducerId);
+  add("/cairn.v1.Admin/DescribeCluster", operations::kDescribeTopic,
+      &AdminService::DescribeCluster);
+  add("/cairn.v1.Admin/ExplainCluster", operations::kDescribeCluster,
+      &AdminService::ExplainCluster);
+  add("/cairn.v1.Admin/TransferLeadership", operations::kTransferLeadership,
+      &AdminService::TransferLeadership);
+  add("/cairn.v1.Admin/DrainNode", operations::kDrainNode, &AdminService::DrainNode);
+  add("/cairn.v1.Admin/ResumeNode", operations::kResumeNode, &AdminService::ResumeNode);
+  add("/cairn.v1.Admin/RemoveNode", operations::kRemoveNode, &AdminService::RemoveNode);
+  add("/cairn.v1.Admin/ConfirmClock", operations::kConfirmClock, &AdminService::ConfirmClock);
+  add("/cairn.v1.Admin/AcceptLoss", operations::kAcceptLoss, &AdminService::AcceptLoss);
+  add("/cairn.v1.Admin/AlterCluster", operations::kAlterCluster, &AdminService::AlterCluster);
+  add("/cairn.v1.Admin/DescribeBalance", operations::kDescribeCluster,
+      &AdminService::DescribeBalance);
+  add("/cairn.v1.Admin/MoveReplica", operations::kMoveReplica, &AdminService::MoveReplica);
+  add("/cairn.v1.Admin/CancelMove", operations::kCancelMove, &AdminService::CancelMove);
+  add("/cairn.v1.Admin/DemoteNode", operations::kDemoteNode, &AdminService::DemoteNode);
+  add("/cairn.v1.Admin/GetAccessPolicy", operations::kGetAccessPolicy,
+      &AdminService::GetAccessPolicy);
+  add("/cairn.v1.Admin/SetAccessPolicy", operations::kSetAccessPolicy,
+      &AdminService::SetAccessPolicy);
+  add("/cairn.v1.Admin/SetUser", operations::kSetUser, &AdminService::SetUser);
+  add("/cairn.v1.Admin/ListUsers", operations::kListUsers, &AdminService::ListUsers);
+  add("/cairn.v1.Admin/DeleteUser", operations::kDeleteUser, &AdminService::DeleteUser);
+  add("/cairn.v1.Admin/ListAcls", operations::kListAcls, &AdminService::ListAcls);
+  add("/cairn.v1.Admin/ChangeAcls", operations::kChangeAcls, &AdminService::ChangeAcls);
+  add("/cairn.v1.Admin/ListQuotas", operations::kListQuotas, &AdminService::ListQuotas);
+  add("/cairn.v1.Admin/SetQuota", operations::kSetQuota, &AdminService::SetQuota);
+  add("/cairn.v1.Admin/ListMembers", operations::kDescribeCluster, &AdminService::ListMembers);
+  add("/cairn.v1.Admin/ChangeKeys", operations::kChangeKeys, &AdminService::ChangeKeys);
+  add("/cairn.v1.Admin/SendEvent", operations::kSendEvent, &AdminService::SendEvent);
+  add("/cairn.v1.Admin/GetMetrics", operations::kDescribeCluster, &AdminService::GetMetrics);
+  add("/cairn.v1.Admin/GetDiagnostics", operations::kGetDiagnostics, &AdminService::GetDiagnostics);
+  add("/cairn.v1.Admin/DescribeArchive", operations::kDescribeArchive,
+      &AdminService::DescribeArchive);
+  add("/cairn.v1.Admin/RepairArchive", operations::kRepairArchive, &AdminService::RepairArchive);
 }
 
 void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,
                                v1::CreateTopicResponse* response) {
   call->report().SetPartition(request->name(), 0);
-  if (!call->MayUse(security::Action::kCreate, request->name())) return;
-  if (absl::Status may = groups::CheckIsNotGroupsTopic(request->name()); !may.ok()) {
-    call->End(std::move(may));
-    return;
-  }
-  if (context_.node.PartitionCountOf(request->name()) == 0) {
-    ChargeMutations(context_, *call,
-                    std::max(request->partition_count(), request->first_offsets_size()));
-  }
-  if (request->first_offsets_size() > 0 || request->has_past()) {
-    // The past may belong to a topic that the caller may not read.
-    if (request->has_past() && !call->May(security::Action::kCluster)) return;
-    StartRestoreTopic(context_, *request, AnswerWithTopic(call, response));
-    return;
-  }
-  auto settings = ReadTopicSettings(context_.node, *request);
-  if (!settings.ok()) {
-    call->End(settings.status());
-    return;
-  }
-  context_.broker.CreateTopic(request->name(), request->partition_count(),
-                              request->replication_factor(), *std::move(settings),
-                              AnswerWithTopic(call, response));
+  const auto decode = [&]() -> absl::StatusOr<operations::NewTopic> {
+    operations::NewTopic topic{.partition_count = request->partition_count(),
+                               .replication_factor = request->replication_factor()};
+    CAIRN_ASSIGN_OR_RETURN(topic.past, ReadTopicPast(*request));
+    CAIRN_ASSIGN_OR_RETURN(topic.settings, ReadTopicSettings(context_.node, *request));
+    return topic;
+  };
+  operations::CreateTopic(call->report().ForChange(), request->name(),
+                          request->has_past() ? operations::EarlierRecords::kInArchive
+                                              : operations::EarlierRecords::kNowhere,
+                          decode, AnswerWithTopic(call, response));
 }
 
 void AdminService::ListTopics(UnaryCall* call, const v1::ListTopicsRequest* /*request*/,
                               v1::ListTopicsResponse* response) {
-  if (!call->IsKnown()) return;
   const std::vector<broker::TopicInfo> topics = context_.broker.ListTopics();
   if (topics.empty()) {
     // There are no topics, or the node has not joined its cluster yet. Describing any topic tells
@@ -193,8 +186,10 @@ void AdminService::ListTopics(UnaryCall* call, const v1::ListTopicsRequest* /*re
     }
   }
   for (const broker::TopicInfo& topic : topics) {
-    if (!call->report().guard().May(security::Action::kDescribe, topic.name)) continue;
-    WriteTopic(topic, *response->add_topics());
+    if (!call->report().May(operations::kListTopics, topic.name)) continue;
+    v1::Topic& row = *response->add_topics();
+    WriteTopic(topic, row);
+    HideDeniedSettings(call->report(), row);
   }
   call->End(absl::OkStatus());
 }
@@ -202,7 +197,7 @@ void AdminService::ListTopics(UnaryCall* call, const v1::ListTopicsRequest* /*re
 void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest* request,
                                  v1::DescribeTopicResponse* response) {
   call->report().SetPartition(request->name(), 0);
-  if (!call->MayUse(security::Action::kDescribe, request->name())) return;
+  if (!call->MayUse(request->name())) return;
   auto topic = context_.broker.DescribeTopic(request->name());
   if (!topic.ok()) {
     call->End(topic.status());
@@ -220,59 +215,35 @@ void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest
 void AdminService::AlterTopic(UnaryCall* call, const v1::AlterTopicRequest* request,
                               v1::AlterTopicResponse* response) {
   call->report().SetPartition(request->name(), 0);
-  if (!MayAlter(context_, *call, *request)) return;
-  std::optional<int32_t> replication_factor;
-  if (request->has_replication_factor()) replication_factor = request->replication_factor();
-  auto settings = ReadTopicSettings(context_.node, *request);
-  if (!settings.ok()) {
-    call->End(settings.status());
-    return;
-  }
-  auto answer = AnswerWithTopic(call, response);
-  if (!request->has_partition_count()) {
-    context_.broker.AlterTopic(request->name(), *std::move(settings), replication_factor,
-                               std::move(answer));
-    return;
-  }
-  if (absl::Status may = groups::CheckIsNotGroupsTopic(request->name()); !may.ok()) {
-    call->End(std::move(may));
-    return;
-  }
-  ChargeMutations(
-      context_, *call,
-      std::max(request->partition_count(), 0) - context_.node.PartitionCountOf(request->name()));
-  // The settings come last: an error of the partitions leaves the topic as it was.
-  context_.node.topics().AddPartitions(
-      request->name(), request->partition_count(), {},
-      [this, name = request->name(), change = *std::move(settings), replication_factor,
-       answer = std::move(answer)](absl::StatusOr<broker::TopicInfo> topic) mutable {
-        const bool done = !replication_factor && change == broker::TopicSettingsChange();
-        if (!topic.ok() || done) return answer(std::move(topic));
-        context_.broker.AlterTopic(std::move(name), std::move(change), replication_factor,
-                                   std::move(answer));
-      });
+  const auto decode = [&]() -> absl::StatusOr<operations::Alteration> {
+    cluster::TopicChange change;
+    CAIRN_ASSIGN_OR_RETURN(change.settings, ReadTopicSettings(context_.node, *request));
+    if (request->has_replication_factor())
+      change.replication_factor = request->replication_factor();
+    if (request->has_partition_count()) change.partition_count = request->partition_count();
+    return operations::Alteration{.change = std::move(change)};
+  };
+  operations::AlterTopic(call->report().ForChange(), request->name(), PartsOf(*request), decode,
+                         AnswerWithTopic(call, response));
 }
 
 void AdminService::DeleteTopic(UnaryCall* call, const v1::DeleteTopicRequest* request,
                                v1::DeleteTopicResponse* /*response*/) {
   call->report().SetPartition(request->name(), 0);
-  if (!call->MayUse(security::Action::kDelete, request->name())) return;
-  ChargeMutations(context_, *call, context_.node.PartitionCountOf(request->name()));
-  context_.broker.DeleteTopic(request->name(),
-                              [call](absl::Status status) { call->End(std::move(status)); });
+  operations::DeleteTopic(call->report().ForChange(), request->name(), EndWithStatus(call));
 }
 
 void AdminService::DeleteRecords(UnaryCall* call, const v1::DeleteRecordsRequest* request,
                                  v1::DeleteRecordsResponse* response) {
   call->report().SetPartition(request->topic(), 0);
-  if (!call->MayUse(security::Action::kDelete, request->topic())) return;
-  StartDeleteRecords(context_, *request, *response,
-                     [call](absl::Status status) { call->End(std::move(status)); });
+  if (!call->MayUse(request->topic())) return;
+  StartDeleteRecords(context_, *request, *response, call->report().commit_options(),
+                     EndWithStatus(call));
 }
 
 void AdminService::AllocateProducerId(UnaryCall* call, const v1::AllocateProducerIdRequest* request,
                                       v1::AllocateProducerIdResponse* response) {
-  if (!call->MayUse(security::Action::kProduce, request->topic())) return;
+  if (!call->MayUse(request->topic())) return;
   context_.broker.AllocateProducerId([call, response](const absl::StatusOr<int64_t>& id) {
     if (id.ok()) response->set_producer_id(*id);
     call->End(id.status());

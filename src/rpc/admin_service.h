@@ -12,7 +12,7 @@ class AdminService final {
   explicit AdminService(const ServiceContext& context) : context_(context) {}
 
   // What there is to call.
-  void AddTo(MethodTable& methods);
+  void AddTo(Methods& methods);
 
   void CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,
                    v1::CreateTopicResponse* response);

@@ -15,7 +15,7 @@ namespace {
 absl::Status CheckPolicy(const CallGuard& guard, const v1::SetAccessPolicyRequest& request) {
   security::Access candidate;
   CAIRN_RETURN_IF_ERROR(candidate.Load(request.model(), "model", request.policy(), "policy"));
-  if (guard.WouldPass(candidate, security::Action::kCluster)) return absl::OkStatus();
+  if (guard.WouldPass(candidate, operations::kSetAccessPolicy)) return absl::OkStatus();
   return absl::FailedPreconditionError(base::StrCat(
       "this policy would prevent \"", guard.Subject(),
       "\" from changing the policy again: add a rule that allows it \"cluster\" on \"*\""));
@@ -25,7 +25,6 @@ absl::Status CheckPolicy(const CallGuard& guard, const v1::SetAccessPolicyReques
 
 void AdminService::GetAccessPolicy(UnaryCall* call, const v1::GetAccessPolicyRequest* /*request*/,
                                    v1::GetAccessPolicyResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   const auto view = context_.node.metadata();
   const cluster::AccessPolicy& policy = view->metadata.access_policy;
   response->set_version(policy.version);
@@ -38,14 +37,13 @@ void AdminService::GetAccessPolicy(UnaryCall* call, const v1::GetAccessPolicyReq
 
 void AdminService::SetAccessPolicy(UnaryCall* call, const v1::SetAccessPolicyRequest* request,
                                    v1::SetAccessPolicyResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   if (absl::Status fit = CheckPolicy(call->report().guard(), *request); !fit.ok()) {
     call->End(std::move(fit));
     return;
   }
   cluster::SetAccessPolicy command{.model = request->model(), .policy = request->policy()};
   if (request->has_expected_version()) command.expected_version = request->expected_version();
-  context_.node.commands().Run(std::move(command),
+  context_.node.commands().Run(std::move(command), call->report().commit_options(),
                                [call, response, this](absl::StatusOr<cluster::CommandResult> done) {
                                  if (done.ok()) response->set_version(done->policy_version);
                                  response->set_in_use(context_.security.from_cluster);

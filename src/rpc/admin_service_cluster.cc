@@ -31,9 +31,8 @@ cluster::SetNodeState StateOf(int32_t node, cluster::NodeState state) {
 
 void AdminService::DescribeCluster(UnaryCall* call, const v1::DescribeClusterRequest* request,
                                    v1::DescribeClusterResponse* response) {
-  const bool may = request->topic().empty()
-                       ? call->May(security::Action::kDescribe)
-                       : call->MayUse(security::Action::kDescribe, request->topic());
+  const bool may = request->topic().empty() ? call->May(operations::kDescribeCluster, {})
+                                            : call->MayUse(request->topic());
   if (!may) return;
   if (!request->topic().empty()) {
     if (auto known = context_.broker.DescribeTopic(request->topic()); !known.ok()) {
@@ -53,7 +52,6 @@ void AdminService::DescribeCluster(UnaryCall* call, const v1::DescribeClusterReq
 
 void AdminService::ExplainCluster(UnaryCall* call, const v1::ExplainClusterRequest* /*request*/,
                                   v1::ExplainClusterResponse* response) {
-  if (!call->May(security::Action::kDescribe)) return;
   context_.node.reports().Report([call, response](absl::StatusOr<cluster::ClusterReport> report) {
     if (report.ok()) {
       for (cluster::Wait& wait : report->waits) {
@@ -68,7 +66,6 @@ void AdminService::ExplainCluster(UnaryCall* call, const v1::ExplainClusterReque
 
 void AdminService::GetMetrics(UnaryCall* call, const v1::GetMetricsRequest* request,
                               v1::GetMetricsResponse* response) {
-  if (!call->May(security::Action::kDescribe)) return;
   response->set_node(request->node() == 0 ? context_.node.id().value() : request->node());
   context_.node.reports().Ask(NodeId(request->node()),
                               {.what = cluster::Inquiry::What::kMetrics,
@@ -79,11 +76,8 @@ void AdminService::GetMetrics(UnaryCall* call, const v1::GetMetricsRequest* requ
                               });
 }
 
-// A log may name anything, and a configuration shows how a node is guarded. So the right to
-// describe the cluster is not enough.
 void AdminService::GetDiagnostics(UnaryCall* call, const v1::GetDiagnosticsRequest* request,
                                   v1::GetDiagnosticsResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   response->set_node(request->node() == 0 ? context_.node.id().value() : request->node());
   context_.node.reports().Ask(NodeId(request->node()),
                               {.what = cluster::Inquiry::What::kDiagnostics},
@@ -95,25 +89,20 @@ void AdminService::GetDiagnostics(UnaryCall* call, const v1::GetDiagnosticsReque
 
 void AdminService::DescribeArchive(UnaryCall* call, const v1::DescribeArchiveRequest* request,
                                    v1::DescribeArchiveResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
-  StartDescribeArchive(context_, *request, *response,
-                       [call](absl::Status status) { call->End(std::move(status)); });
+  StartDescribeArchive(context_, *request, *response, EndWithStatus(call));
 }
 
 void AdminService::RepairArchive(UnaryCall* call, const v1::RepairArchiveRequest* request,
                                  v1::RepairArchiveResponse* /*response*/) {
   call->report().SetPartition(request->topic(), request->partition());
-  if (!call->May(security::Action::kCluster)) return;
-  StartRepairArchive(context_, *request,
-                     [call](absl::Status status) { call->End(std::move(status)); });
+  StartRepairArchive(context_, *request, EndWithStatus(call));
 }
 
 void AdminService::TransferLeadership(UnaryCall* call, const v1::TransferLeadershipRequest* request,
                                       v1::TransferLeadershipResponse* response) {
   call->report().SetPartition(request->topic(), request->partition());
-  if (!call->May(security::Action::kCluster)) return;
   context_.node.leadership().Transfer(request->topic(), PartitionId(request->partition()),
-                                      NodeId(request->node()),
+                                      NodeId(request->node()), call->report().commit_options(),
                                       [call, response](absl::StatusOr<NodeId> leader) {
                                         if (leader.ok()) response->set_leader(leader->value());
                                         call->End(leader.status());
@@ -122,9 +111,8 @@ void AdminService::TransferLeadership(UnaryCall* call, const v1::TransferLeaders
 
 void AdminService::DrainNode(UnaryCall* call, const v1::DrainNodeRequest* request,
                              v1::DrainNodeResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   context_.node.commands().Run(
-      StateOf(request->node(), cluster::NodeState::kDraining),
+      StateOf(request->node(), cluster::NodeState::kDraining), call->report().commit_options(),
       [this, call, request, response](const absl::StatusOr<cluster::CommandResult>& result) {
         if (result.ok()) {
           const auto view = context_.node.metadata();
@@ -139,37 +127,34 @@ void AdminService::DrainNode(UnaryCall* call, const v1::DrainNodeRequest* reques
 
 void AdminService::ResumeNode(UnaryCall* call, const v1::ResumeNodeRequest* request,
                               v1::ResumeNodeResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
   const NodeId node(request->node());
   context_.node.commands().Run(
-      StateOf(request->node(), cluster::NodeState::kActive),
+      StateOf(request->node(), cluster::NodeState::kActive), call->report().commit_options(),
       [this, call, node](const absl::StatusOr<cluster::CommandResult>& result) {
         const auto view = context_.node.metadata();
         const cluster::NodeInfo* const info = view->metadata.FindNode(node);
         if (!result.ok() || info == nullptr || !info->demoted) return call->End(result.status());
         context_.node.commands().Run(cluster::ConfigureNode{.node = node, .demoted = false},
-                                     AnswerWithOutcome(call));
+                                     call->report().commit_options(), AnswerWithOutcome(call));
       });
 }
 
 void AdminService::RemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* request,
                               v1::RemoveNodeResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
   cluster::RemoveNode command;
   command.node = NodeId(request->node());
-  context_.node.commands().Run(std::move(command), AnswerWithOutcome(call));
+  context_.node.commands().Run(std::move(command), call->report().commit_options(),
+                               AnswerWithOutcome(call));
 }
 
 void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                                 v1::ConfirmClockResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
   context_.node.clock_desk().ConfirmClock(
       NodeId(request->node()), [call](const absl::Status& status) { call->End(status); });
 }
 
 void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* request,
                               v1::AcceptLossResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   cluster::LossAcceptance::Request loss{.topic = request->topic(), .dry_run = request->dry_run()};
   for (const int32_t node : request->without_nodes()) loss.without.emplace(node);
   context_.node.loss_acceptance().Accept(
@@ -189,12 +174,12 @@ void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* requ
 
 void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* request,
                                 v1::AlterClusterResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   const auto change = ReadClusterSettings(*request);
   if (!change.ok()) return call->End(change.status());
   // An empty change is committed, too, so that the answer is current.
   context_.node.commands().Run(
-      *change, [this, call, response](const absl::StatusOr<cluster::CommandResult>& result) {
+      *change, call->report().commit_options(),
+      [this, call, response](const absl::StatusOr<cluster::CommandResult>& result) {
         if (result.ok())
           WriteClusterSettings(context_.node.metadata()->metadata.settings, *response);
         call->End(result.status());

@@ -41,7 +41,6 @@ void Write(const gossip::KeyResult& result, v1::ChangeKeysResponse& to) {
 
 void AdminService::ListMembers(UnaryCall* call, const v1::ListMembersRequest* /*request*/,
                                v1::ListMembersResponse* response) {
-  if (!call->May(security::Action::kDescribe)) return;
   context_.node.membership().List(
       [call, response](absl::StatusOr<std::vector<cluster::GossipMember>> members) {
         if (!members.ok()) return call->End(members.status());
@@ -59,7 +58,6 @@ void AdminService::ListMembers(UnaryCall* call, const v1::ListMembersRequest* /*
 
 void AdminService::ChangeKeys(UnaryCall* call, const v1::ChangeKeysRequest* request,
                               v1::ChangeKeysResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   const auto operation = FromProto(request->operation());
   absl::StatusOr<std::string> key = std::string();
   if (operation.ok() && *operation != gossip::KeyOperation::kList) {
@@ -79,10 +77,7 @@ void AdminService::ChangeKeys(UnaryCall* call, const v1::ChangeKeysRequest* requ
 
 void AdminService::SendEvent(UnaryCall* call, const v1::SendEventRequest* request,
                              v1::SendEventResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
-  context_.node.membership().SendEvent(
-      request->name(), request->payload(),
-      [call](absl::Status status) { call->End(std::move(status)); });
+  context_.node.membership().SendEvent(request->name(), request->payload(), EndWithStatus(call));
 }
 
 }  // namespace cairn::rpc

@@ -4,14 +4,19 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/topic.h"
+#include "operations/catalog.h"
 #include "security/identity_error.h"
 
 namespace cairn::rpc {
 namespace {
 
-security::Object ObjectOf(std::string_view topic) {
-  if (topic.empty()) return {.topic = broker::kDefaultTopic, .unnamed = true};
-  return {.topic = topic};
+operations::Target WithDefaultTopic(const operations::Operation& operation,
+                                    operations::Target target) {
+  if (operation.permission.resource == security::AclResource::kTopic && target.name.empty()) {
+    target.name = broker::kDefaultTopic;
+    target.unnamed = true;
+  }
+  return target;
 }
 
 // "host:port", as all protocols have it in the audit log, of a peer as gRPC names it.
@@ -23,8 +28,7 @@ std::string AddressOf(std::string peer) {
 
 }  // namespace
 
-CallGuard::CallGuard(const Security& security, const ServerCall& call)
-    : security_(security), operation_(call.method().substr(call.method().rfind('/') + 1)) {
+CallGuard::CallGuard(const Security& security, const ServerCall& call) : security_(security) {
   const bool names = security_.tls != nullptr || security_.users != nullptr;
   if (!names && security_.access == nullptr) return;
   address_ = AddressOf(call.peer());
@@ -41,62 +45,54 @@ absl::StatusOr<security::Caller> CallGuard::Identify() const {
 }
 
 absl::Status CallGuard::Identified(const absl::StatusOr<security::Caller>& caller,
-                                   security::Action action, const security::Object& object) const {
+                                   const operations::Operation& operation,
+                                   const operations::Target& target) const {
   if (!caller.ok() && security_.access != nullptr) {
     const absl::Status& why = caller.status();
     security_.access->NoteRefused({.subject = security::RefusedSubject(why), .address = address_},
-                                  ToString(action), object, base::StdView(why.message()));
+                                  ToString(operation.permission.action),
+                                  base::StdView(why.message()),
+                                  PolicyObject(operation.permission.resource, target.name),
+                                  ObjectOf(operation, target).operation);
   }
   return caller.status();
 }
 
 // Lists leave out what the caller may not describe.
 absl::Status CallGuard::CheckIdentity() const {
-  CAIRN_RETURN_IF_ERROR(Identified(Identify(), security::Action::kDescribe, {}));
+  CAIRN_RETURN_IF_ERROR(Identified(Identify(), operations::kDiscover, {}));
   // The list would be empty.
   if (security_.access != nullptr && security_.access->awaits_acls()) {
-    return Ask(security::Action::kDescribe, {});
+    return Check(operations::kDescribeCluster, {});
   }
   return absl::OkStatus();
 }
 
-absl::Status CallGuard::Ask(security::Action action, const security::Object& object) const {
+absl::Status CallGuard::Check(const operations::Operation& operation,
+                              const operations::Target& target) const {
+  const operations::Target named = WithDefaultTopic(operation, target);
   const auto caller = Identify();
-  CAIRN_RETURN_IF_ERROR(Identified(caller, action, object));
-  if (security_.access == nullptr) return absl::OkStatus();
-  return security_.access->Check(*caller, action, object);
-}
-
-absl::Status CallGuard::Check(security::Action action, std::string_view topic,
-                              security::AclOperation acl) const {
-  security::Object object = ObjectOf(topic);
-  object.acl = acl;
-  // The actions `consume` and `delete` alone would not identify these changes in the audit log.
-  if (operation_ == "ResetOffsets" || operation_ == "DeleteRecords") object.operation = operation_;
-  return Ask(action, object);
-}
-
-absl::Status CallGuard::CheckNoTopic(security::Action action, std::string_view user) const {
-  if (action != security::Action::kCluster) return Ask(action, {});
-  return Ask(action, {.operation = operation_, .user = user});
+  CAIRN_RETURN_IF_ERROR(Identified(caller, operation, named));
+  return Authorize(security_.access, *caller, operation, named);
 }
 
 absl::Status CallGuard::CheckAnyRight() const {
   const auto caller = Identify();
-  CAIRN_RETURN_IF_ERROR(Identified(caller, security::Action::kDescribe, {}));
+  CAIRN_RETURN_IF_ERROR(Identified(caller, operations::kReflect, {}));
   return security_.access == nullptr ? absl::OkStatus() : security_.access->CheckAnyRight(*caller);
 }
 
-bool CallGuard::May(security::Action action, std::string_view topic) const {
+bool CallGuard::May(const operations::Operation& operation, std::string_view name) const {
   const auto caller = Identify();
-  if (!caller.ok()) return false;
-  return security_.access == nullptr || security_.access->May(*caller, action, ObjectOf(topic));
+  return caller.ok() && IsPermitted(security_.access, *caller, operation,
+                                    WithDefaultTopic(operation, {.name = name}));
 }
 
-bool CallGuard::WouldPass(const security::Access& policy, security::Action action) const {
+bool CallGuard::WouldPass(const security::Access& policy,
+                          const operations::Operation& operation) const {
   if (caller_ == nullptr) return true;
   const auto caller = Identify();
-  return caller.ok() && policy.May(*caller, action, {});
+  return caller.ok() && IsPermitted(&policy, *caller, operation, {});
 }
 
 std::string CallGuard::Subject() const {

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "operations/guard.h"
 #include "rpc/server_call.h"
 #include "security/access.h"
 #include "security/tls/tls_identity.h"
@@ -37,21 +38,19 @@ class CallGuard {
  public:
   CallGuard(const Security& security, const ServerCall& call);
 
-  // `topic` as the request has it: "" means the default one. Errors: UNAUTHENTICATED,
-  // PERMISSION_DENIED.
-  absl::Status Check(security::Action action, std::string_view topic,
-                     security::AclOperation acl = {}) const;
-  // For requests that are about no topic. `user`: the user that the request changes, if any.
-  absl::Status CheckNoTopic(security::Action action, std::string_view user = {}) const;
+  // The name of a topic is as the request has it: "" means the default one. Errors:
+  // UNAUTHENTICATED, PERMISSION_DENIED.
+  absl::Status Check(const operations::Operation& operation,
+                     const operations::Target& target) const;
   // For what every client may that has any right. May take milliseconds. Errors as of Check.
   absl::Status CheckAnyRight() const;
   // For what every client may that we let in. Errors: UNAUTHENTICATED.
   absl::Status CheckIdentity() const;
-  // Whether another policy would let the caller do what is about no topic. Without TLS, where there
-  // is no identity that it could name: true.
-  bool WouldPass(const security::Access& policy, security::Action action) const;
+  // Whether another policy would let the caller do an operation on the cluster. Without TLS, where
+  // there is no identity that it could name: true.
+  bool WouldPass(const security::Access& policy, const operations::Operation& operation) const;
   // For leaving out of a list what the caller may not see.
-  bool May(security::Action action, std::string_view topic) const;
+  bool May(const operations::Operation& operation, std::string_view name) const;
 
   // For logs, also of a certificate that is refused: "" when none was shown.
   std::string Subject() const;
@@ -63,12 +62,12 @@ class CallGuard {
  private:
   absl::StatusOr<security::Caller> Identify() const;
   // The status of `caller`, which the audit log hears of when it is an error.
-  absl::Status Identified(const absl::StatusOr<security::Caller>& caller, security::Action action,
-                          const security::Object& object) const;
-  absl::Status Ask(security::Action action, const security::Object& object) const;
+  absl::Status Identified(const absl::StatusOr<security::Caller>& caller,
+                          const operations::Operation& operation,
+                          const operations::Target& target) const;
 
   const Security& security_;
-  const std::string_view operation_;      // "DrainNode"
+
   std::shared_ptr<const Caller> caller_;  // with TLS or passwords
   std::string address_;                   // when something is guarded
 };

@@ -27,7 +27,7 @@ class ConsumeCall final : public CallEvents {
     auto input = ParseConsumeRequest(request);
     if (!input.ok()) return End(input.status());
     report_.SetPartition(input->topic, input->partition.value());
-    if (absl::Status may = report_.Check(security::Action::kConsume, input->requested_topic);
+    if (absl::Status may = report_.Check(operations::kConsume, {input->requested_topic});
         !may.ok()) {
       return End(std::move(may));
     }

@@ -62,7 +62,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
 
   // Responses that are being sent were allowed when they were read.
   void Recheck() override {
-    absl::Status may = report_.Check(security::Action::kConsume, input_.requested_topic);
+    absl::Status may = report_.Check(operations::kConsume, {input_.requested_topic});
     if (may.ok()) return;
     Advance([&]() CAIRN_REQUIRES(mutex_) { denied_ = std::move(may); });
   }
@@ -103,7 +103,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
 
   absl::Status Check() {
     security_version_ = report_.guard().security_version();
-    return report_.Check(security::Action::kConsume, input_.requested_topic);
+    return report_.Check(operations::kConsume, {input_.requested_topic});
   }
 
   // The first fetch only finds the start of the stream. A fetch with entries left from the previous

@@ -7,27 +7,29 @@
 
 namespace cairn::rpc {
 
-void LogService::AddTo(MethodTable& methods) {
-  const auto add = [&](std::string_view path, bool many_requests, auto start) {
-    methods.Add(path, {.many_requests = many_requests,
-                       .start = [this, start](ServerCall& call, std::string_view request) {
-                         start(context_, call, request);
-                       }});
+void LogService::AddTo(Methods& methods) {
+  const auto add = [&](std::string_view path, const operations::Operation& operation,
+                       bool many_requests, auto start) {
+    methods.Add(path, operation,
+                {.many_requests = many_requests,
+                 .start = [this, start](ServerCall& call, std::string_view request) {
+                   start(context_, call, request);
+                 }});
   };
-  add("/log.v1.Log/Produce", false, StartProduce);
-  add("/log.v1.Log/Consume", false, StartConsume);
-  add("/log.v1.Log/ConsumeStream", false, StartConsumeStream);
-  add("/log.v1.Log/ProduceStream", true,
+  add("/log.v1.Log/Produce", operations::kProduce, false, StartProduce);
+  add("/log.v1.Log/Consume", operations::kConsume, false, StartConsume);
+  add("/log.v1.Log/ConsumeStream", operations::kConsume, false, StartConsumeStream);
+  add("/log.v1.Log/ProduceStream", operations::kProduce, true,
       [](const ServiceContext& context, ServerCall& call, std::string_view) {
         StartProduceStream(context, call);
       });
-  AddUnary(methods, context_, "/log.v1.Log/GetServers", this, &LogService::GetServers);
+  // Proglog's clients call this first, and Proglog's policies have no rule for it.
+  AddUnary(methods, context_, "/log.v1.Log/GetServers", operations::kDiscover, this,
+           &LogService::GetServers);
 }
 
 void LogService::GetServers(UnaryCall* call, const logapi::v1::GetServersRequest* /*request*/,
                             logapi::v1::GetServersResponse* response) {
-  // Proglog's clients call this first, and Proglog's policies have no rule for it.
-  if (!call->IsKnown()) return;
   for (const cluster::ServerView& server : context_.node.reports().Servers()) {
     logapi::v1::Server* to = response->add_servers();
     to->set_id(server.name);

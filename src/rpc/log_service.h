@@ -12,7 +12,7 @@ class LogService final {
   explicit LogService(const ServiceContext& context) : context_(context) {}
 
   // What there is to call.
-  void AddTo(MethodTable& methods);
+  void AddTo(Methods& methods);
 
  private:
   void GetServers(UnaryCall* call, const logapi::v1::GetServersRequest* request,

@@ -48,9 +48,7 @@ absl::Status CheckMirrorAppend(const ServiceContext& context, const CallReport& 
   const bool read_only = topic->settings.mirror.is_read_only();
   if (request.mirror().empty()) return read_only ? broker::TopicIsMirror() : absl::OkStatus();
   // Only a denial belongs in the audit log: a mirror sends many requests.
-  if (!report.guard().May(security::Action::kAlter, name)) {
-    CAIRN_RETURN_IF_ERROR(report.Check(security::Action::kAlter, name));
-  }
+  CAIRN_RETURN_IF_ERROR(report.Require(operations::kProduceAsMirror, {.name = name}));
   if (read_only && request.mirror() == topic->id.ToString()) return absl::OkStatus();
   return base::MakeError(
       absl::StatusCode::kFailedPrecondition,

@@ -40,7 +40,7 @@ class ProduceCall final : public CallEvents {
   void Append(logapi::v1::ProduceRequest& request) {
     const std::string_view topic = TopicName(request.topic());
     report_.SetPartition(topic, request.partition());
-    if (absl::Status may = report_.Check(security::Action::kProduce, request.topic()); !may.ok()) {
+    if (absl::Status may = report_.Check(operations::kProduce, {request.topic()}); !may.ok()) {
       return End(std::move(may));
     }
     if (absl::Status may = groups::CheckMayWrite(context_.broker, topic); !may.ok()) {

@@ -192,7 +192,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
       return absl::OkStatus();
     }
     if (absl::Status may = report_.Check(span == nullptr ? report_.span() : span->span,
-                                         security::Action::kProduce, request_.topic());
+                                         operations::kProduce, {request_.topic()});
         !may.ok()) {
       partition_ = nullptr;
       return may;

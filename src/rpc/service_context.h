@@ -12,6 +12,8 @@
 #include "env/clock.h"
 #include "env/worker_pool.h"
 #include "groups/group_client.h"
+#include "operations/catalog.h"
+#include "operations/context.h"
 #include "rpc/call_guard.h"
 #include "rpc/consumer_positions.h"
 #include "rpc/rpc_observer.h"
@@ -44,7 +46,7 @@ struct ServiceContext {
 };
 
 // Guards, times, traces and reports one RPC. Thread-compatible.
-class CallReport {
+class CallReport final : public operations::Guard {
  public:
   CallReport(const ServiceContext& context, const ServerCall& call)
       : context_(context),
@@ -59,15 +61,32 @@ class CallReport {
   const RpcSpan& span() const { return span_; }
 
   // Whether the caller may, as CallGuard says, asked as a part of the work of `span`.
-  absl::Status Check(const RpcSpan& span, security::Action action, std::string_view topic) const {
-    return Authorise(span, action, [&] { return guard_.Check(action, topic); });
+  absl::Status Check(const RpcSpan& span, const operations::Operation& operation,
+                     const operations::Target& target) const {
+    return Authorise(span, operation.permission.action,
+                     [&] { return guard_.Check(operation, target); });
   }
-  absl::Status Check(security::Action action, std::string_view topic,
-                     security::AclOperation acl = {}) const {
-    return Authorise(span_, action, [&] { return guard_.Check(action, topic, acl); });
+  absl::Status Check(const operations::Operation& operation,
+                     const operations::Target& target) const override {
+    return Check(span_, operation, target);
   }
-  absl::Status CheckNoTopic(security::Action action, std::string_view user = {}) const {
-    return Authorise(span_, action, [&] { return guard_.CheckNoTopic(action, user); });
+  bool May(const operations::Operation& operation, std::string_view name) const override {
+    return guard_.May(operation, name);
+  }
+  bool uses_acls() const override { return context_.security.uses_acls(); }
+
+  // For the changes that the caller asks for.
+  operations::Context ForChange() const {
+    return {.node = context_.node,
+            .guard = *this,
+            .user = guard_.Subject(),
+            .principals = guard_.principals(),
+            .commit = commit_options()};
+  }
+  cluster::CommitOptions commit_options() const {
+    // The client must still be there for the error that names the cause.
+    constexpr int64_t kAnswerShare = 10;
+    return operations::CommitWithin(call_.timeout_ns() - call_.timeout_ns() / kAnswerShare);
   }
 
   // How many records were appended or read, when that is known.

@@ -42,8 +42,8 @@ class Services::Impl {
         admin_(context_),
         groups_(context_),
         transactions_(context_, transactions),
-        connect(methods, identities.get(), readers_, timers,
-                ThrottleBy(node.tenants().client_quotas())) {
+        throttle(ThrottleBy(node.tenants().client_quotas(), methods)),
+        connect(methods.table(), identities.get(), readers_, timers, throttle) {
     log_.AddTo(methods);
     admin_.AddTo(methods);
     groups_.AddTo(methods);
@@ -57,7 +57,7 @@ class Services::Impl {
   StreamRegistry streams;
   ConsumerPositions positions;
   HealthService health;
-  MethodTable methods;
+  Methods methods;
 
  private:
   const Security security_;
@@ -69,6 +69,7 @@ class Services::Impl {
   TransactionsService transactions_;
 
  public:
+  const http2::Throttle throttle;
   ConnectCalls connect;
 };
 
@@ -78,7 +79,8 @@ Services::Services(cluster::Node& node, groups::GroupClient& groups,
     : impl_(std::make_unique<Impl>(node, groups, transactions, clock, timers, observer, options)) {}
 Services::~Services() = default;
 
-const MethodTable& Services::methods() const { return impl_->methods; }
+const MethodTable& Services::methods() const { return impl_->methods.table(); }
+const http2::Throttle& Services::throttle() const { return impl_->throttle; }
 const ClientIdentities* Services::identities() const { return impl_->identities.get(); }
 ConnectCalls& Services::connect_calls() { return impl_->connect; }
 void Services::Recheck() { impl_->streams.RecheckAll(); }

@@ -65,6 +65,8 @@ class Services {
   ~Services();
 
   const MethodTable& methods() const;
+  // Applies the rate quotas to their calls.
+  const http2::Throttle& throttle() const;
   // Who is behind a certificate or a password; null without TLS and passwords.
   const ClientIdentities* identities() const;
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "rpc/message_codec.h"
+#include "rpc/methods.h"
 #include "rpc/server_call.h"
 #include "rpc/service_context.h"
 
@@ -15,14 +16,27 @@ class UnaryCall : public CallEvents {
  public:
   CallReport& report() { return report_; }
 
-  // Whether the caller may; ends the call when not.
-  bool MayUse(security::Action action, std::string_view topic, security::AclOperation acl = {}) {
-    return Passes(report_.Check(action, topic, acl));
+  // Whether the caller may do the method's operation to this resource; ends the call when not.
+  bool MayUse(std::string_view name) { return May(operation_, {.name = name}); }
+  // The same for a further operation.
+  bool May(const operations::Operation& operation, const operations::Target& target) {
+    return Passes(report_.Check(operation, target));
   }
-  bool May(security::Action action, std::string_view user = {}) {
-    return Passes(report_.CheckNoTopic(action, user));
+  // Checks what the method's operation requires of the whole request; ends the call if it fails.
+  bool IsAdmitted() {
+    switch (operation_.admission) {
+      case operations::Admission::kAuthenticated:
+        return Passes(report_.guard().CheckIdentity());
+      case operations::Admission::kAnyPermission:
+        return Passes(report_.guard().CheckAnyRight());
+      case operations::Admission::kOnce:
+        return May(operation_, {});
+      case operations::Admission::kAnyone:
+      case operations::Admission::kEachItem:
+        break;
+    }
+    return true;
   }
-  bool IsKnown() { return Passes(report_.guard().CheckIdentity()); }
 
   void End(absl::Status status) {
     status_ = std::move(status);
@@ -40,7 +54,8 @@ class UnaryCall : public CallEvents {
   }
 
  protected:
-  UnaryCall(const ServiceContext& context, ServerCall& call) : call_(call), report_(context, call) {
+  UnaryCall(const ServiceContext& context, const operations::Operation& operation, ServerCall& call)
+      : operation_(operation), call_(call), report_(context, call) {
     call.TellTo(*this);
   }
   virtual ~UnaryCall() = default;
@@ -54,6 +69,7 @@ class UnaryCall : public CallEvents {
     return passes;
   }
 
+  const operations::Operation& operation_;
   ServerCall& call_;
   CallReport report_;
   absl::Status status_;
@@ -63,7 +79,9 @@ class UnaryCall : public CallEvents {
 template <typename Request, typename Response>
 class UnaryCallOf final : public UnaryCall {
  public:
-  UnaryCallOf(const ServiceContext& context, ServerCall& call) : UnaryCall(context, call) {}
+  UnaryCallOf(const ServiceContext& context, const operations::Operation& operation,
+              ServerCall& call)
+      : UnaryCall(context, operation, call) {}
 
   Request request;
   Response answer;
@@ -72,19 +90,28 @@ class UnaryCallOf final : public UnaryCall {
   const google::protobuf::MessageLite& response() const override { return answer; }
 };
 
-// Adds a method that `run` of `service`, which outlives the table, carries out.
+// Adds a method that `run` of `service`, which outlives the table, carries out for admitted
+// callers.
 template <typename Service, typename Request, typename Response>
-void AddUnary(MethodTable& methods, const ServiceContext& context, std::string_view path,
-              Service* service, void (Service::*run)(UnaryCall*, const Request*, Response*)) {
-  methods.Add(path, {.start = [&context, service, run](ServerCall& call, std::string_view bytes) {
-                auto* unary = new UnaryCallOf<Request, Response>(context, call);
-                absl::Status parsed = ParseMessage(bytes, unary->request);
-                if (parsed.ok()) {
-                  (service->*run)(unary, &unary->request, &unary->answer);
-                } else {
-                  unary->End(std::move(parsed));
-                }
-              }});
+void AddUnary(Methods& methods, const ServiceContext& context, std::string_view path,
+              const operations::Operation& operation, Service* service,
+              void (Service::*run)(UnaryCall*, const Request*, Response*)) {
+  methods.Add(
+      path, operation,
+      {.start = [&context, &operation, service, run](ServerCall& call, std::string_view bytes) {
+        auto* unary = new UnaryCallOf<Request, Response>(context, operation, call);
+        absl::Status parsed = ParseMessage(bytes, unary->request);
+        if (!parsed.ok()) {
+          unary->End(std::move(parsed));
+        } else if (unary->IsAdmitted()) {
+          (service->*run)(unary, &unary->request, &unary->answer);
+        }
+      }});
+}
+
+// A callback that ends the call.
+inline auto EndWithStatus(UnaryCall* call) {
+  return [call](absl::Status status) { call->End(std::move(status)); };
 }
 
 }  // namespace cairn::rpc

@@ -1,6 +1,6 @@
 cairn_layer(security EXCEPTIONS JOINS json
   SOURCES access.cc access_acls.cc acl/acl_enforcer.cc acl/acl_rule.cc acl/acl_table.cc users/oauth_bearer.cc
-          audit_log.cc caller.cc identity_error.cc open_connections.cc principal.cc
+          audit_log.cc caller.cc identity_error.cc open_connections.cc permission.cc principal.cc
           casbin/bind.cc casbin/decision_cache.cc casbin/effect.cc casbin/enforcer.cc casbin/evaluator.cc casbin/function.cc
           casbin/glob.cc casbin/ip_address.cc casbin/key_pattern.cc casbin/lexer.cc casbin/model.cc casbin/model_file.cc
           casbin/pattern.cc casbin/policy.cc casbin/policy_file.cc casbin/role_graph.cc casbin/rule_index.cc

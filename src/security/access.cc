@@ -15,22 +15,9 @@ namespace {
 
 constexpr size_t kRequestValues = 3;
 
-constexpr std::array<std::string_view, 7> kActionNames = {"produce", "consume",  "create", "delete",
-                                                          "alter",   "describe", "cluster"};
 // Whoever may one of these to a topic may also see what it is like.
 constexpr std::array kImplyDescribe = {Action::kProduce, Action::kConsume, Action::kAlter,
                                        Action::kDelete};
-
-// These require the action `cluster`, but change nothing.
-constexpr std::array<std::string_view, 5> kReadOnlyOperations = {
-    "ListAcls", "GetAccessPolicy", "ListUsers", "GetDiagnostics", "DescribeArchive"};
-
-bool IsChange(Action action, const Object& object) {
-  if (action == Action::kCreate || action == Action::kDelete || action == Action::kAlter)
-    return true;
-  return !object.operation.empty() &&
-         std::ranges::count(kReadOnlyOperations, object.operation) == 0;
-}
 
 // The fields of all rules, whatever they mean.
 std::set<std::string, std::less<>> TextsOf(std::string_view policy) {
@@ -39,16 +26,6 @@ std::set<std::string, std::less<>> TextsOf(std::string_view policy) {
 }
 
 }  // namespace
-
-std::string_view ToString(Action action) { return kActionNames[static_cast<size_t>(action)]; }
-
-std::span<const std::string_view> ActionNames() { return kActionNames; }
-
-std::optional<Action> ParseAction(std::string_view name) {
-  const auto found = std::find(kActionNames.begin(), kActionNames.end(), name);
-  if (found == kActionNames.end()) return std::nullopt;
-  return static_cast<Action>(found - kActionNames.begin());
-}
 
 absl::Status Access::Load(std::string_view model, const std::string& model_file,
                           std::string_view policy, const std::string& policy_file,
@@ -96,30 +73,41 @@ Access::Verdict Access::Ask(const casbin::Enforcer& enforcer, std::string_view s
 }
 
 Access::Verdict Access::Decide(const casbin::Enforcer& enforcer, const Caller& caller,
-                               Action action, const Object& object, bool words) {
-  Verdict verdict = Ask(enforcer, caller.subject, object.topic, action, words);
+                               Action action, std::string_view object, bool unnamed, bool words) {
+  Verdict verdict = Ask(enforcer, caller.subject, object, action, words);
   const auto settled = [&] { return verdict.allowed || verdict.by_rule; };
-  if (!settled() && object.unnamed) {
+  if (!settled() && unnamed) {
     verdict = Ask(enforcer, caller.subject, kNoTopic, action, words);
   }
   if (!settled() && action == Action::kDescribe) {
     for (const Action implies : kImplyDescribe) {
-      Verdict other = Decide(enforcer, caller, implies, object, words);
+      Verdict other = Decide(enforcer, caller, implies, object, unnamed, words);
       if (other.allowed) return other;
     }
   }
   return verdict;
 }
 
-Access::Verdict Access::Decide(const Caller& caller, Action action, const Object& object,
-                               bool words) const {
-  return acl_options_ ? DecideByAcls(caller, action, object, words)
-                      : Decide(*Current(), caller, action, object, words);
+Access::Verdict Access::Decide(const Caller& caller, const Permission& permission,
+                               const Object& object, bool words) const {
+  if (acl_options_) return DecideByAcls(caller, permission, object.name, words);
+  // A topic's name is not copied: every Produce and Fetch comes here.
+  const bool is_topic = permission.resource == AclResource::kTopic;
+  const std::string prefixed = is_topic ? "" : PolicyObject(permission.resource, object.name);
+  const std::string_view name = is_topic ? object.name : prefixed;
+  const auto enforcer = Current();
+  Verdict verdict = Decide(*enforcer, caller, permission.action, name, object.unnamed, words);
+  if (verdict.allowed || !permission.or_action) return verdict;
+  Verdict other = Decide(*enforcer, caller, *permission.or_action, name, object.unnamed, words);
+  other.by_other_action = true;
+  return other.allowed ? other : verdict;
 }
 
-absl::Status Access::Check(const Caller& caller, Action action, const Object& object) const {
+absl::Status Access::Check(const Caller& caller, const Permission& permission,
+                           const Object& object) const {
+  if (permission.acls_only && !acl_options_) return absl::OkStatus();
   const bool has_policy = enforced();
-  const bool audited_change = auditor_.changes && IsChange(action, object);
+  const bool audited_change = auditor_.changes && object.is_change;
   if (!has_policy && !audited_change) return absl::OkStatus();
   const auto audited = [&](bool allowed) {
     return audited_change || (auditor_.wants != nullptr && auditor_.wants(allowed));
@@ -132,19 +120,23 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
     verdict.rule = "denied: no certificate with a common name was presented";
   } else {
     const bool awaited = awaits_acls();
-    verdict = Decide(caller, action, object, false);
+    verdict = Decide(caller, permission, object, false);
     if (awaited && !verdict.allowed) {
       return absl::UnavailableError("the node has not loaded the cluster's ACLs yet");
     }
     // Words cost ten times what the decision does.
     if (audited(verdict.allowed)) {
-      verdict = Decide(caller, action, object, true);
+      verdict = Decide(caller, permission, object, true);
     }
   }
+  if (verdict.allowed && !audited(true)) return absl::OkStatus();
+  const Action action = verdict.by_other_action ? permission.or_action.value_or(permission.action)
+                                                : permission.action;
+  const std::string name = PolicyObject(permission.resource, object.name);
   if (audited(verdict.allowed)) {
     auditor_.record({.caller = caller,
                      .action = ToString(action),
-                     .object = object.topic,
+                     .object = name,
                      .operation = object.operation,
                      .allowed = verdict.allowed,
                      .rule = std::move(verdict.rule),
@@ -155,62 +147,66 @@ absl::Status Access::Check(const Caller& caller, Action action, const Object& ob
     return IdentityError("no identity: present a certificate with a common name");
   }
   const std::string subject = DisplayName(caller);
+  const std::string missing =
+      acl_options_ ? base::StrCat(" (requires ", DescribeAcl(permission, object.name), ")") : "";
   return base::MakeError(
       absl::StatusCode::kPermissionDenied,
-      base::StrCat(subject, " not permitted to ", ToString(action), " to ", object.topic),
+      base::StrCat(subject, " not permitted to ", ToString(action), " to ", name, missing),
       base::reason::kNotPermitted,
-      {{"subject", subject},
-       {"action", std::string(ToString(action))},
-       {"object", std::string(object.topic)}});
+      {{"subject", subject}, {"action", std::string(ToString(action))}, {"object", name}});
 }
 
-void Access::NoteRefused(const Caller& caller, std::string_view action, const Object& object,
-                         std::string_view why) const {
+void Access::NoteRefused(const Caller& caller, std::string_view action, std::string_view why,
+                         std::string_view object, std::string_view operation) const {
   if (auditor_.wants == nullptr || !auditor_.wants(false)) return;
   auditor_.record({.caller = caller,
                    .action = action,
-                   .object = object.topic,
-                   .operation = object.operation,
+                   .object = object,
+                   .operation = operation,
                    .allowed = false,
                    .rule = base::StrCat("denied: ", why)});
 }
 
-bool Access::May(const Caller& caller, Action action, const Object& object) const {
-  if (!enforced()) return true;
-  return IsNamed(caller) && Decide(caller, action, object, false).allowed;
+bool Access::May(const Caller& caller, const Permission& permission, const Object& object) const {
+  if (!enforced() || (permission.acls_only && !acl_options_)) return true;
+  return IsNamed(caller) && Decide(caller, permission, object, false).allowed;
 }
 
-std::optional<std::string> Access::FindAllowed(const Caller& caller, Action action) const {
-  if (May(caller, action, {})) return std::string(kNoTopic);
+std::optional<std::string> Access::FindAllowed(const Caller& caller,
+                                               const Permission& permission) const {
+  if (May(caller, permission, {.name = kNoTopic})) return std::string(kNoTopic);
   if (!IsNamed(caller)) return std::nullopt;
-  if (acl_options_) return FindAllowedByAcls(caller, action);
-  std::shared_ptr<const casbin::Enforcer> enforcer;
+  if (acl_options_) return FindAllowedByAcls(caller, permission);
   std::shared_ptr<const std::set<std::string, std::less<>>> texts;
   {
     const base::MutexLock lock(mutex_);
-    enforcer = current_;
     texts = texts_;
   }
   // A pattern fits itself: "orders*" is one of the names that it allows.
   const auto found = std::ranges::find_if(*texts, [&](const std::string& text) {
-    return Decide(*enforcer, caller, action, {.topic = text}, false).allowed;
+    return Decide(caller, permission, {.name = text}, false).allowed;
   });
   if (found == texts->end()) return std::nullopt;
   return *found;
 }
 
-absl::Status Access::CheckSomewhere(const Caller& caller, Action action) const {
-  const std::optional<std::string> object = FindAllowed(caller, action);
-  return Check(caller, action, {.topic = object ? std::string_view(*object) : kNoTopic});
+absl::Status Access::CheckSomewhere(const Caller& caller, const Permission& permission) const {
+  const std::optional<std::string> name = FindAllowed(caller, permission);
+  return Check(caller, permission, {.name = name ? std::string_view(*name) : kNoTopic});
 }
 
 absl::Status Access::CheckAnyRight(const Caller& caller) const {
-  // The rights that are not tried here include `describe`.
-  for (const Action action : {Action::kDescribe, Action::kCreate, Action::kCluster}) {
-    const std::optional<std::string> object = FindAllowed(caller, action);
-    if (object) return Check(caller, action, {.topic = *object});
+  for (const AclResource resource : {AclResource::kTopic, AclResource::kCluster,
+                                     AclResource::kGroup, AclResource::kTransactionalId}) {
+    // The rights that are not tried here include `describe`.
+    for (const Action action : {Action::kDescribe, Action::kCreate, Action::kCluster}) {
+      const Permission permission = PermissionFor(action, resource);
+      const std::optional<std::string> name = FindAllowed(caller, permission);
+      if (name) return Check(caller, permission, {.name = *name});
+    }
+    if (!acl_options_) break;  // a policy's objects were all tried as topics
   }
-  return Check(caller, Action::kDescribe, {});
+  return Check(caller, PermissionFor(Action::kDescribe, AclResource::kCluster), {});
 }
 
 }  // namespace cairn::security

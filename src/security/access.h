@@ -8,7 +8,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,31 +17,22 @@
 #include "security/acl/acl_enforcer.h"
 #include "security/caller.h"
 #include "security/casbin/enforcer.h"
+#include "security/permission.h"
 #include "security/super_users.h"
 
 namespace cairn::security {
 
-enum class Action : uint8_t { kProduce, kConsume, kCreate, kDelete, kAlter, kDescribe, kCluster };
-std::string_view ToString(Action action);
-// The names of all actions, in the order of the enumeration.
-std::span<const std::string_view> ActionNames();
-std::optional<Action> ParseAction(std::string_view name);
-
-// The object of a request that is about no topic.
-inline constexpr std::string_view kNoTopic = "*";
-
-// The object of a request.
+// The resource of a request. Its kind is that of the permission.
 struct Object {
-  std::string_view topic = kNoTopic;
-  // The request names no topic, and `topic` is the default topic. The actions that are allowed on
+  std::string_view name = {};  // the cluster has none
+  // The request names no topic, and `name` is the default topic. The actions that are allowed on
   // "*" are then allowed, too, unless a rule about the default topic forbids them. Proglog's
   // requests name no topic, and its policies name "*".
   bool unnamed = false;
   // For the audit log: an administrative operation, such as "DrainNode", and the user it changes.
   std::string_view operation = {};
   std::string_view user = {};
-  // The operation that ACL rules must allow, where it is not the usual one for the action.
-  AclOperation acl = AclOperation::kUnspecified;
+  bool is_change = false;  // see Auditor::changes
 };
 
 // The audit log's action for a client or node whose certificate is refused at the handshake, or on
@@ -103,48 +93,53 @@ class Access {
 
   // Checks the caller's right, and tells the auditor. A caller with any right on a topic may also
   // describe it, unless a rule forbids that. Errors: UNAUTHENTICATED without a subject;
-  // PERMISSION_DENIED as "alice not permitted to produce to orders". UNAVAILABLE while
-  // awaits_acls(). Internal faults cause no other errors.
-  absl::Status Check(const Caller& caller, Action action, const Object& object) const;
+  // PERMISSION_DENIED as "alice not permitted to produce to orders", followed by the missing ACL
+  // operation. UNAVAILABLE while awaits_acls(). Internal faults cause no other errors.
+  absl::Status Check(const Caller& caller, const Permission& permission,
+                     const Object& object) const;
   // The same without a message, for lists that leave out the objects that the caller may not see.
-  bool May(const Caller& caller, Action action, const Object& object) const;
+  bool May(const Caller& caller, const Permission& permission, const Object& object) const;
 
   // Tells the auditor of a caller that was refused before the policy could be asked, because of its
   // certificate.
-  void NoteRefused(const Caller& caller, std::string_view action, const Object& object,
-                   std::string_view why) const;
+  void NoteRefused(const Caller& caller, std::string_view action, std::string_view why,
+                   std::string_view object = kNoTopic, std::string_view operation = {}) const;
 
   // As Check, for requests that name no object: whether the caller may do this to any object that a
   // rule could name, existing or not. Tries each text of the policy until one is allowed. That
   // takes milliseconds for an unknown caller and a long policy.
-  absl::Status CheckSomewhere(const Caller& caller, Action action) const;
+  absl::Status CheckSomewhere(const Caller& caller, const Permission& permission) const;
   // The same for any action: whether the policy gives the caller any right at all.
   absl::Status CheckAnyRight(const Caller& caller) const;
 
-  // Returns an object to which the caller may do this; nullopt: there is none. Not audited.
-  std::optional<std::string> FindAllowed(const Caller& caller, Action action) const;
+  // Returns a name on which the caller has the permission; nullopt: there is none. Not audited.
+  std::optional<std::string> FindAllowed(const Caller& caller, const Permission& permission) const;
 
  private:
   struct Verdict {
     bool allowed = false;
     bool by_rule = false;
-    std::string rule;  // with `words`
+    std::string rule;              // with `words`
+    bool by_other_action = false;  // Permission::or_action allowed it
   };
 
   std::shared_ptr<const casbin::Enforcer> Current() const;
   static Verdict Ask(const casbin::Enforcer& enforcer, std::string_view subject,
                      std::string_view object, Action action, bool words);
   static Verdict Decide(const casbin::Enforcer& enforcer, const Caller& caller, Action action,
-                        const Object& object, bool words);
+                        std::string_view object, bool unnamed, bool words);
   // By the policy or the ACL rules, for a caller that has a subject or needs none.
-  Verdict Decide(const Caller& caller, Action action, const Object& object, bool words) const;
+  Verdict Decide(const Caller& caller, const Permission& permission, const Object& object,
+                 bool words) const;
   bool IsNamed(const Caller& caller) const {
     return acl_options_ ? HasIdentity(caller) || admits_anonymous() : !caller.subject.empty();
   }
 
   // ---- in access_acls.cc ----
-  Verdict DecideByAcls(const Caller& caller, Action action, const Object& object, bool words) const;
-  std::optional<std::string> FindAllowedByAcls(const Caller& caller, Action action) const;
+  Verdict DecideByAcls(const Caller& caller, const Permission& permission, std::string_view name,
+                       bool words) const;
+  std::optional<std::string> FindAllowedByAcls(const Caller& caller,
+                                               const Permission& permission) const;
 
   const Auditor auditor_;
   std::optional<AclOptions> acl_options_;

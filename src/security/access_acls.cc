@@ -1,37 +1,13 @@
-// The part of Access that puts cairn's actions and objects in the terms of Kafka's ACLs.
-#include <algorithm>
-#include <array>
+// The part of Access that decides by Kafka's ACLs.
 #include <utility>
 
+#include "base/strings.h"
 #include "env/host_port.h"
 #include "security/access.h"
 #include "security/casbin/ip_address.h"
 
 namespace cairn::security {
 namespace {
-
-// By Action.
-constexpr std::array kUsualOperations = {
-    AclOperation::kWrite, AclOperation::kRead,     AclOperation::kCreate, AclOperation::kDelete,
-    AclOperation::kAlter, AclOperation::kDescribe, AclOperation::kAlter};
-
-struct ObjectKind {
-  std::string_view prefix;
-  AclResource resource;
-};
-constexpr std::array<ObjectKind, 3> kObjectKinds = {
-    {{"group:", AclResource::kGroup},
-     {"transaction:", AclResource::kTransactionalId},
-     {"", AclResource::kTopic}}};
-
-AclOperation AclOperationOf(Action action, const Object& object) {
-  if (object.acl != AclOperation::kUnspecified) return object.acl;
-  for (const std::string_view listing : {"ListAcls", "ListUsers", "GetAccessPolicy"}) {
-    if (object.operation == listing) return AclOperation::kDescribe;
-  }
-  if (object.operation == "SetQuota") return AclOperation::kAlterConfigs;
-  return kUsualOperations[static_cast<size_t>(action)];
-}
 
 // Only rules for all hosts apply to a caller without an IP address.
 std::string AclHostOf(const Caller& caller) {
@@ -54,47 +30,48 @@ bool Access::SetAcls(const AclTable& table) {
   return true;
 }
 
-Access::Verdict Access::DecideByAcls(const Caller& caller, Action action, const Object& object,
-                                     bool words) const {
+Access::Verdict Access::DecideByAcls(const Caller& caller, const Permission& permission,
+                                     std::string_view name, bool words) const {
   if (acl_options()->super_users.Contains(caller)) {
     return {.allowed = true, .rule = words ? "allowed: a super user" : ""};
   }
   const std::vector<std::string> principals = AllPrincipalsOf(caller);
   const std::string host = AclHostOf(caller);
-  AclRequest request{.principals = principals,
-                     .host = host,
-                     .resource = AclResource::kCluster,
-                     .name = kClusterResourceName,
-                     .operation = AclOperationOf(action, object)};
-  Verdict verdict;
-  std::string* const why = words ? &verdict.rule : nullptr;
-  const bool is_cluster = object.topic == kNoTopic;
-  // Two operations on the cluster stand for a permission on all topics.
-  if (is_cluster && action == Action::kProduce) request.operation = AclOperation::kIdempotentWrite;
-  if (is_cluster || request.operation == AclOperation::kCreate) {
-    verdict.allowed = acls_.Allows(request, why);
-    if (is_cluster || verdict.allowed) return verdict;
+  const auto ask = [&](AclResource resource, AclOperation operation) {
+    Verdict answer;
+    const AclDecision decision =
+        acls_.Decide({.principals = principals,
+                      .host = host,
+                      .resource = resource,
+                      .name = resource == AclResource::kCluster ? kClusterResourceName : name,
+                      .operation = operation},
+                     words ? &answer.rule : nullptr);
+    answer.allowed = decision == AclDecision::kAllowed;
+    answer.by_rule = decision != AclDecision::kNoRule;
+    return answer;
+  };
+  Verdict verdict = ask(permission.resource, permission.acl);
+  if (verdict.allowed || (verdict.by_rule && permission.denial_is_final)) return verdict;
+  for (const auto& [resource, operation] :
+       {std::pair(permission.resource, permission.or_acl),
+        std::pair(AclResource::kCluster, permission.or_on_cluster)}) {
+    if (operation == AclOperation::kUnspecified) continue;
+    if (Verdict other = ask(resource, operation); other.allowed) return other;
   }
-  for (const ObjectKind& kind : kObjectKinds) {
-    if (!object.topic.starts_with(kind.prefix)) continue;
-    request.resource = kind.resource;
-    request.name = object.topic.substr(kind.prefix.size());
-    break;
+  if (words && !verdict.by_rule) {
+    verdict.rule += base::StrCat(" (requires ", DescribeAcl(permission, name), ")");
   }
-  verdict.allowed = acls_.Allows(request, why);
   return verdict;
 }
 
-std::optional<std::string> Access::FindAllowedByAcls(const Caller& caller, Action action) const {
+std::optional<std::string> Access::FindAllowedByAcls(const Caller& caller,
+                                                     const Permission& permission) const {
   for (const std::string& principal : AllPrincipalsOf(caller)) {
     for (const AclRule& rule : acls_.AllowRulesOf(principal)) {
-      const auto* const kind =
-          std::ranges::find(kObjectKinds, rule.resource, &ObjectKind::resource);
-      if (kind == kObjectKinds.end()) continue;
+      if (rule.resource != permission.resource) continue;
       // A name that the rule covers, and that a denial of single names does not.
-      std::string object(kind->prefix);
-      object += rule.prefixed ? rule.name + "*" : rule.name == "*" ? "(any)" : rule.name;
-      if (DecideByAcls(caller, action, {.topic = object}, false).allowed) return object;
+      std::string name = rule.prefixed ? rule.name + "*" : rule.name;
+      if (DecideByAcls(caller, permission, name, false).allowed) return name;
     }
   }
   return std::nullopt;

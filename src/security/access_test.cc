@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <thread>
+#include <tuple>
 #include <vector>
 
 #include "base/error_info.h"
@@ -39,10 +40,11 @@ e = some(where (p.eft == allow)) && !some(where (p.eft == deny))
 m = g(r.sub, p.sub) && keyMatch(r.obj, p.obj) && (r.act == p.act || p.act == "*")
 )";
 
-constexpr Object kDefault = {.topic = "default", .unnamed = true};
+constexpr Object kDefault = {.name = "default", .unnamed = true};
 
 Caller Named(std::string subject) { return {.subject = std::move(subject), .address = "host:1"}; }
-Object Topic(std::string_view name) { return {.topic = name}; }
+Object Topic(std::string_view name) { return {.name = name}; }
+Permission OnTopic(Action action) { return PermissionFor(action, AclResource::kTopic); }
 
 class AccessTest : public testing::Test {
  protected:
@@ -52,8 +54,8 @@ class AccessTest : public testing::Test {
   }
   bool May(const std::string& subject, Action action, const Object& object) {
     const Caller caller = Named(subject);
-    const bool allowed = access_.Check(caller, action, object).ok();
-    EXPECT_EQ(access_.May(caller, action, object), allowed);
+    const bool allowed = access_.Check(caller, OnTopic(action), object).ok();
+    EXPECT_EQ(access_.May(caller, OnTopic(action), object), allowed);
     return allowed;
   }
 
@@ -84,7 +86,8 @@ TEST_F(AccessTest, TheAncestorsFilesAllowWhatItsClientsAsk) {
 
 TEST_F(AccessTest, SaysWhoMayNotDoWhat) {
   Load(kAncestorModel, kAncestorPolicy);
-  const absl::Status denied = access_.Check(Named("alice"), Action::kProduce, Topic("orders"));
+  const absl::Status denied =
+      access_.Check(Named("alice"), OnTopic(Action::kProduce), Topic("orders"));
   EXPECT_EQ(denied.code(), absl::StatusCode::kPermissionDenied);
   EXPECT_EQ(denied.message(), "alice not permitted to produce to orders");
   EXPECT_EQ(base::GetErrorInfo(denied)->reason, base::reason::kNotPermitted);
@@ -92,9 +95,9 @@ TEST_F(AccessTest, SaysWhoMayNotDoWhat) {
 
 TEST_F(AccessTest, NobodyMayNothingAndIsNotAskedFor) {
   Load(kModel, "p, , *, *, allow\n");  // a rule for the empty subject
-  const absl::Status denied = access_.Check(Named(""), Action::kProduce, Topic("orders"));
+  const absl::Status denied = access_.Check(Named(""), OnTopic(Action::kProduce), Topic("orders"));
   EXPECT_EQ(denied.code(), absl::StatusCode::kUnauthenticated);
-  EXPECT_FALSE(access_.May(Named(""), Action::kProduce, Topic("orders")));
+  EXPECT_FALSE(access_.May(Named(""), OnTopic(Action::kProduce), Topic("orders")));
 }
 
 TEST_F(AccessTest, ADenialOfTheDefaultTopicIsNotPassedByNamingNone) {
@@ -114,14 +117,32 @@ TEST_F(AccessTest, WhoMayUseATopicMayDescribeItUnlessForbidden) {
   EXPECT_FALSE(May("alice", Action::kCreate, Topic("orders")));
 }
 
+TEST_F(AccessTest, AnotherActionCanStandInAndIsAuditedAsItself) {
+  Load(kModel, "p, bob, group:g, describe, deny\np, bob, group:g, consume, allow\n");
+  Permission permission = PermissionFor(Action::kDescribe, AclResource::kGroup);
+  EXPECT_FALSE(access_.May(Named("bob"), permission, {.name = "g"}));
+  permission.or_action = Action::kConsume;
+  EXPECT_TRUE(access_.Check(Named("bob"), permission, {.name = "g"}).ok());
+  EXPECT_THAT(heard_.back(), HasSubstr("consume group:g: allowed"));
+}
+
+TEST_F(AccessTest, APolicyGrantsWhatOnlyAclRulesDistinguish) {
+  Load(kModel, "p, alice, orders, create, allow\n");
+  Permission permission = OnTopic(Action::kDescribe);
+  permission.acls_only = true;
+  EXPECT_TRUE(May("alice", Action::kCreate, Topic("orders")));
+  EXPECT_TRUE(access_.Check(Named("alice"), permission, Topic("orders")).ok());
+  EXPECT_EQ(heard_.size(), 1u);
+}
+
 TEST_F(AccessTest, KnowsWhoMayProduceToATopicThatIsNotThereYet) {
-  EXPECT_TRUE(access_.CheckSomewhere(Named("anybody"), Action::kProduce).ok())
+  EXPECT_TRUE(access_.CheckSomewhere(Named("anybody"), OnTopic(Action::kProduce)).ok())
       << "there is no policy";
   Load(kModel, "p, alice, orders*, produce, allow\np, bob, orders*, consume, allow\n");
-  EXPECT_TRUE(access_.CheckSomewhere(Named("alice"), Action::kProduce).ok());
-  EXPECT_FALSE(access_.CheckSomewhere(Named("bob"), Action::kProduce).ok());
-  EXPECT_FALSE(access_.CheckSomewhere(Named("eve"), Action::kProduce).ok());
-  EXPECT_FALSE(access_.CheckSomewhere(Named(""), Action::kProduce).ok());
+  EXPECT_TRUE(access_.CheckSomewhere(Named("alice"), OnTopic(Action::kProduce)).ok());
+  EXPECT_FALSE(access_.CheckSomewhere(Named("bob"), OnTopic(Action::kProduce)).ok());
+  EXPECT_FALSE(access_.CheckSomewhere(Named("eve"), OnTopic(Action::kProduce)).ok());
+  EXPECT_FALSE(access_.CheckSomewhere(Named(""), OnTopic(Action::kProduce)).ok());
 }
 
 TEST_F(AccessTest, ABrokenPolicyLeavesTheLastGoodOne) {
@@ -148,8 +169,8 @@ TEST_F(AccessTest, AMisspeltEffectIsRefusedUnlessThePolicyWasInUse) {
   std::string misspelt;
   ASSERT_TRUE(access.Load(kWithEffects, "m", kMisspelt, "p.csv", &misspelt).ok());
   EXPECT_TRUE(misspelt.starts_with("p.csv:2: ")) << misspelt;
-  EXPECT_TRUE(access.May({.subject = "alice"}, Action::kConsume, Object{"x"}));
-  EXPECT_FALSE(access.May({.subject = "bob"}, Action::kConsume, Object{"x"}));
+  EXPECT_TRUE(access.May({.subject = "alice"}, OnTopic(Action::kConsume), Object{"x"}));
+  EXPECT_FALSE(access.May({.subject = "bob"}, OnTopic(Action::kConsume), Object{"x"}));
 }
 
 TEST_F(AccessTest, AModelOfOtherRequestsIsRefused) {
@@ -180,9 +201,9 @@ m = ipMatch(r.sub, p.sub)
 
 TEST_F(AccessTest, TellsTheAuditorWhatItAsksFor) {
   Load(kModel, "p, writers, orders, produce, allow\ng, alice, writers\n");
-  EXPECT_TRUE(access_.Check(Named("alice"), Action::kProduce, Topic("orders")).ok());
-  EXPECT_FALSE(access_.Check(Named("bob"), Action::kProduce, Topic("orders")).ok());
-  EXPECT_FALSE(access_.Check(Named(""), Action::kProduce, Topic("orders")).ok());
+  EXPECT_TRUE(access_.Check(Named("alice"), OnTopic(Action::kProduce), Topic("orders")).ok());
+  EXPECT_FALSE(access_.Check(Named("bob"), OnTopic(Action::kProduce), Topic("orders")).ok());
+  EXPECT_FALSE(access_.Check(Named(""), OnTopic(Action::kProduce), Topic("orders")).ok());
   ASSERT_EQ(heard_.size(), 3u);
   EXPECT_EQ(heard_[0],
             "alice host:1 produce orders: allowed by policy.csv:1: p, writers, orders, produce, "
@@ -191,7 +212,7 @@ TEST_F(AccessTest, TellsTheAuditorWhatItAsksFor) {
   EXPECT_EQ(heard_[2],
             " host:1 produce orders: denied: no certificate with a common name was presented");
   wants_all_ = false;
-  EXPECT_TRUE(access_.Check(Named("alice"), Action::kProduce, Topic("orders")).ok());
+  EXPECT_TRUE(access_.Check(Named("alice"), OnTopic(Action::kProduce), Topic("orders")).ok());
   EXPECT_EQ(heard_.size(), 3u);
 }
 
@@ -214,15 +235,19 @@ TEST(AuditedChangesTest, AreRecordedWithAndWithoutAPolicy) {
       ASSERT_TRUE(access.Load(kModel, "model.conf", policy, "policy.csv").ok());
     }
     lines.clear();
-    const std::pair<Action, Object> requests[] = {
-        {Action::kProduce, {.topic = "orders"}},
-        {Action::kConsume, {.topic = "group:billing"}},
-        {Action::kCluster, {.operation = "ListUsers"}},
-        {Action::kDelete, {.topic = "orders"}},
-        {Action::kConsume, {.topic = "group:billing", .operation = "ResetOffsets"}},
-        {Action::kCluster, {.operation = "SetUser", .user = "bob"}}};
-    for (const auto& [action, object] : requests) {
-      EXPECT_TRUE(access.Check(Named("alice"), action, object).ok());
+    const std::tuple<Action, AclResource, Object> requests[] = {
+        {Action::kProduce, AclResource::kTopic, {.name = "orders"}},
+        {Action::kConsume, AclResource::kGroup, {.name = "billing"}},
+        {Action::kCluster, AclResource::kCluster, {.operation = "ListUsers"}},
+        {Action::kDelete, AclResource::kTopic, {.name = "orders", .is_change = true}},
+        {Action::kConsume,
+         AclResource::kGroup,
+         {.name = "billing", .operation = "ResetOffsets", .is_change = true}},
+        {Action::kCluster,
+         AclResource::kCluster,
+         {.operation = "SetUser", .user = "bob", .is_change = true}}};
+    for (const auto& [action, resource, object] : requests) {
+      EXPECT_TRUE(access.Check(Named("alice"), PermissionFor(action, resource), object).ok());
     }
     EXPECT_EQ(lines,
               (std::vector<std::string>{"delete orders  ", "consume group:billing ResetOffsets ",
@@ -243,7 +268,7 @@ TEST_F(AccessTest, BrokenPoliciesNeverLetAnybodyIn) {
     if (!access_.Load(kModel, "model.conf", broken, "policy.csv").ok()) ++refused;
     EXPECT_TRUE(access_.enforced());
     for (const Action action : {Action::kProduce, Action::kCluster}) {
-      EXPECT_FALSE(access_.May(Named("mallory"), action, kDefault)) << broken;
+      EXPECT_FALSE(access_.May(Named("mallory"), OnTopic(action), kDefault)) << broken;
     }
   };
   for (size_t size = 0; size <= policy.size(); ++size) attempt(policy.substr(0, size));
@@ -272,8 +297,8 @@ TEST_F(AccessTest, ManyThreadsAskWhilePoliciesChange) {
     threads.emplace_back([&, t] {
       for (int i = 0; !stop.load(); ++i) {
         const std::string other = "data" + std::to_string((i + t) % 50);
-        if (!access_.May(Named("alice"), Action::kConsume, Topic("always"))) ++wrong;
-        if (access_.May(Named("bob"), Action::kConsume, Topic(other))) ++wrong;
+        if (!access_.May(Named("alice"), OnTopic(Action::kConsume), Topic("always"))) ++wrong;
+        if (access_.May(Named("bob"), OnTopic(Action::kConsume), Topic(other))) ++wrong;
       }
     });
   }

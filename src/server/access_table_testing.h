@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <fstream>
 #include <set>
 #include <string>
@@ -22,6 +23,8 @@ struct AccessRow {
   std::set<std::string> actions;  // one is enough
   // Instead of actions, see the head of the file: "anyone", "identity", "any", "node", "member".
   std::string callers;
+  std::set<std::string> acls =
+      {};  // one is enough: "read", "cluster:alter"; none: `callers` decides
 
   bool is_of(std::string_view protocol) const { return operation.starts_with(protocol); }
   // Without its protocol.
@@ -48,7 +51,9 @@ inline std::vector<AccessRow> ReadAccessTable() {
       row.prefix = row.field.substr(0, colon + 1);
       row.field.erase(0, colon + 1);
     }
-    row.actions.insert(words.begin() + 2, words.end());
+    const auto slash = std::ranges::find(words, "/");
+    row.actions.insert(words.begin() + 2, slash);
+    if (slash != words.end()) row.acls.insert(slash + 1, words.end());
     for (const char* callers : {"anyone", "identity", "any", "node", "member"}) {
       if (row.actions.erase(callers) > 0) row.callers = callers;
     }

@@ -86,7 +86,7 @@ void SecurityFiles::NoteRefused(const std::string& peer, const absl::Status& why
   // node's certificate.
   if (!info || info->reason != base::reason::kNoIdentity) return;
   access_.NoteRefused({.subject = security::RefusedSubject(why), .address = peer},
-                      security::kConnect, {}, base::StdView(why.message()));
+                      security::kConnect, base::StdView(why.message()));
 }
 
 void SecurityFiles::LookLater() {
@@ -207,7 +207,7 @@ void SecurityFiles::NoteEnded(const std::vector<security::OpenConnections::Ended
   for (const auto& [credential, why] : all) {
     ++ended[{credential->subject, std::string(base::StdView(why.message()))}];
     access_.NoteRefused({.subject = credential->subject, .address = credential->address},
-                        security::kConnect, {}, base::StdView(why.message()));
+                        security::kConnect, base::StdView(why.message()));
   }
   for (const auto& [about, connections] : ended) {
     dependencies_.logger->Log(

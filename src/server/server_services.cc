@@ -8,7 +8,6 @@
 #include "decoding/schema_registry.h"
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"
-#include "rpc/call_throttle.h"
 #include "rpc/limits.h"
 #include "server/cpu_limit.h"
 #include "server/membership_options.h"
@@ -76,7 +75,7 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
       .on_request_refused = [this](std::string_view peer,
                                    std::string_view why) { refusals_.Tell(peer, why); },
       .on_unbelieved = TlsRefused(),
-      .throttle = rpc::ThrottleBy(node_->tenants().client_quotas()),
+      .throttle = services_->throttle(),
       .admit_user = AdmitUser()};
   if (logins_ != nullptr) {
     application.log_in = [this](std::string_view authorization, const std::string& address,
@@ -145,11 +144,12 @@ void Server::Impl::StartHttp() {
                (!own_hosts || own_hosts->CheckBrowser(request).ok());
       });
   metrics_ = std::make_unique<monitoring::MetricsEndpoint>(
-      guard, own_hosts, [this](NodeId node, cluster::Inquiry inquiry, cluster::InquiryDone done) {
+      own_hosts, [this](NodeId node, cluster::Inquiry inquiry, cluster::InquiryDone done) {
         node_->reports().Ask(node, std::move(inquiry), std::move(done));
       });
-  metrics_->AddTo(routes);
-  AddStopRoute(routes, *node_, guard, own_hosts);
+  const monitoring::GuardedRoutes guarded(routes, guard, monitoring::RefuseAsText);
+  metrics_->AddTo(guarded);
+  AddStopRoute(guarded, *node_, own_hosts);
   console_ = std::make_unique<console::Console>(console::Console::Options{
       .node = node_.get(),
       .groups = &groups_->coordinators(),
@@ -165,7 +165,7 @@ void Server::Impl::StartHttp() {
                          .registry = decoding::SchemaRegistry::Open(config_.schema_registry)},
       .single_sign_on =
           [this] { return tokens_ == nullptr ? std::nullopt : tokens_->SingleSignOn(); }});
-  console_->AddTo(routes);
+  console_->AddTo(guarded);
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },
       [this, own = own_hosts](const http::Request& request, http::RouteTable::Respond respond) {

@@ -36,18 +36,14 @@ http::Response Judge(const cluster::Metadata& metadata, const cluster::ClusterRe
 
 }  // namespace
 
-void AddStopRoute(http::RouteTable& routes, cluster::Node& node, monitoring::HttpGuard guard,
+void AddStopRoute(const monitoring::GuardedRoutes& routes, cluster::Node& node,
                   std::optional<monitoring::OwnHosts> own_hosts) {
   routes.AddSlow(
-      "GET", "/may-stop",
-      [&node, guard, own_hosts = std::move(own_hosts)](const http::Request& request,
-                                                       http::RouteTable::Respond respond) {
-        absl::Status may = own_hosts ? own_hosts->CheckBrowser(request) : absl::OkStatus();
-        if (may.ok()) may = guard.Check(request, security::Action::kDescribe, {});
-        if (!may.ok()) {
-          return respond(
-              Answer(absl::IsUnauthenticated(may) ? 401 : 403, base::StdView(may.message())));
-        }
+      "/may-stop", operations::kDescribeCluster,
+      [&node, own_hosts = std::move(own_hosts)](const http::Request& request,
+                                                http::RouteTable::Respond respond) {
+        const absl::Status meant = own_hosts ? own_hosts->CheckBrowser(request) : absl::OkStatus();
+        if (!meant.ok()) return respond(monitoring::RefuseAsText(meant));
         const auto query = http::Query::Parse(request.query, kParameters);
         const auto asked = query.ok()
                                ? query->Number("node", 0, 1, std::numeric_limits<int32_t>::max())

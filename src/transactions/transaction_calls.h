@@ -21,9 +21,6 @@ inline constexpr size_t kMaxIdBytes = 32'767;
 inline constexpr size_t kMaxTransactionPartitions = 10'000;
 inline constexpr size_t kMaxTransactionGroups = 100;
 
-// What the access policy calls a transactional id. No topic can have such a name.
-inline std::string PolicyObject(std::string_view id) { return "transaction:" + std::string(id); }
-
 enum class Operation : int8_t {
   kInit = 1,    // a new instance of the producer, or a new epoch of a running one
   kAdd = 2,     // adds partitions and groups, and begins a transaction if none is open

@@ -26,6 +26,7 @@
 #include "env/host_port.h"
 #include "env/posix.h"
 #include "env/text_file.h"
+#include "operations/catalog.h"
 #include "security/access.h"
 #include "security/casbin/ip_address.h"
 #include "security/casbin/limits.h"
@@ -86,10 +87,10 @@ absl::StatusOr<PolicyTexts> FindTexts(Admin& admin) {
 
 // By the named files, or else by the cluster's ACL rules or policy.
 absl::StatusOr<PolicyAnswer> Decide(const AclFlags& flags) {
-  const security::Action action = *security::ParseAction(flags.action);
+  const AccessQuestion question{.object = flags.object, .action = flags.action};
   if (!flags.model.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, ReadTexts(flags));
-    return AskPolicy(texts, flags.subject, flags.object, action);
+    return AskPolicy(texts, flags.subject, question);
   }
   if (!security::casbin::ParseIp(flags.host))
     return absl::InvalidArgumentError("--host must be an IP address");
@@ -103,10 +104,10 @@ absl::StatusOr<PolicyAnswer> Decide(const AclFlags& flags) {
       others.push_back(security::Principal::Parse(typed));
     security::Caller caller = CallerNamed(security::Principal::Parse(flags.subject), others);
     caller.address = env::FormatHostPort(flags.host, 1);
-    return AskAcls(acls, caller, flags.object, action);
+    return AskAcls(acls, caller, question);
   }
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, FindTexts(admin));
-  return AskPolicy(texts, flags.subject, flags.object, action);
+  return AskPolicy(texts, flags.subject, question);
 }
 
 // Whether a server with this model and policy would allow it; prints why.
@@ -188,19 +189,26 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
       "With --model and --policy, checks local files instead of the cluster's "
       "policy. Exits with status 3 if the action is denied");
   auto flags = std::make_shared<AclFlags>();
-  const auto names = security::ActionNames();
+  const auto actions = security::ActionNames();
+  std::vector<std::string> names(actions.begin(), actions.end());
+  for (const operations::Operation* operation : operations::AllOperations()) {
+    names.emplace_back(operation->name);
+  }
   check
       ->add_option(
           "SUBJECT", flags->subject,
           "User name, or common name of a client certificate. With ACL rules, any principal")
       ->required();
-  check->add_option("OBJECT", flags->object, "Topic name, group:NAME, or * for the cluster")
+  check
+      ->add_option("OBJECT", flags->object,
+                   "Topic name, group:NAME, transaction:ID, or * for the cluster")
       ->required();
   check
       ->add_option("ACTION", flags->action,
-                   "produce, consume, create, delete, alter, describe or cluster")
+                   "produce, consume, create, delete, alter, describe or cluster; or an operation, "
+                   "such as DescribeConfigs")
       ->required()
-      ->check(CLI::IsMember(std::vector<std::string>(names.begin(), names.end())));
+      ->check(CLI::IsMember(names).description(""));
   CLI::Option* model =
       check->add_option("--model", flags->model, "Casbin model file")->type_name("FILE");
   CLI::Option* policy =

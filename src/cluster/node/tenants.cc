@@ -29,11 +29,6 @@ void Tenants::ChangeAcls(cluster::ChangeAcls change, CommitOptions options, Done
         base::StrCat("the request would exceed the limit of ", kMaxAclsPerCommand,
                      " ACLs added and as many removed at once")));
   }
-  const auto view = core_.metadata();
-  for (const security::AclRule& rule : change.add) {
-    absl::Status checked = CheckNewRule(rule, view->metadata.users);
-    if (!checked.ok()) return done(std::move(checked));
-  }
   commands_.Run(std::move(change), options,
                 [then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
                   then(result.status());

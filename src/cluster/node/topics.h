@@ -50,10 +50,6 @@ class Topics {
   void AlterTopic(std::string name, TopicChange change, CommitOptions options, TopicCallback done);
 
   // The same changes with the default options.
-  void CreateTopicOn(std::string name, NewReplicas replicas, broker::TopicSettingsChange settings,
-                     TopicCallback done) {
-    CreateTopicOn(std::move(name), std::move(replicas), std::move(settings), {}, std::move(done));
-  }
   void AddPartitions(std::string name, int32_t count, NewReplicas replicas, TopicCallback done) {
     AddPartitions(std::move(name), count, std::move(replicas), {}, std::move(done));
   }

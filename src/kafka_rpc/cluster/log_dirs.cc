@@ -36,7 +36,7 @@ DescribeLogDirsResponse::Partition Measure(const broker::HostedReplica& hosted, 
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::DescribeLogDirsRequest request) {
-  if (!call->client().Check(security::Action::kDescribe, security::kNoTopic)) {
+  if (!call->Permits()) {
     return call->Answer(DescribeLogDirsResponse{.error = Code(ErrorCode::kClusterNotPermitted)});
   }
   const bool queued = services.workers.Submit([&services, call, request = std::move(request)] {

@@ -41,7 +41,7 @@ DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& servic
 
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeQuorumRequest& request) {
-  if (!call->client().Check(security::Action::kDescribe, security::kNoTopic)) {
+  if (!call->Permits()) {
     return call->Answer(DescribeQuorumResponse{.error = Code(ErrorCode::kClusterNotPermitted)});
   }
   if (request.topics.size() != 1 || request.topics[0].name != kMetadataTopic ||

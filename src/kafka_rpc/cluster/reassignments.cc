@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "cluster/plan/placement.h"
 #include "kafka_rpc/handlers.h"
+#include "operations/context.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -145,6 +146,7 @@ void AlterReassignments(const Services& services, const CallPtr& call,
     }
     if (command.targets.empty()) continue;
     services.node.commands().Run(std::move(command),
+                                 operations::CommitWithin(request.timeout_ms * int64_t{1'000'000}),
                                  reply.Part([&rows](auto& draft, const auto& result) {
                                    for (PartitionOutcomes::Partition& row : rows) {
                                      if (!result.ok() && row.error == 0)
@@ -236,7 +238,7 @@ std::vector<kafka::NamedPartitions> NeededElections(const Services& services,
 
 void Handle(const Services& services, const CallPtr& call,
             const AlterPartitionReassignmentsRequest& request) {
-  if (!call->client().Check(security::Action::kCluster, security::kNoTopic)) {
+  if (!call->Permits()) {
     return AlterReassignments(services, call, request, {}, MayNotChangeCluster());
   }
   // This also finds a missing controller, which clients expect as the error of the whole request.
@@ -249,7 +251,7 @@ void Handle(const Services& services, const CallPtr& call,
 void Handle(const Services& services, const CallPtr& call,
             const ListPartitionReassignmentsRequest& request) {
   const Reply<ListPartitionReassignmentsResponse> reply(call);
-  if (!call->client().Check(security::Action::kDescribe, security::kNoTopic)) {
+  if (!call->Permits()) {
     return SetError(*reply, reply->response,
                     {ErrorCode::kClusterNotPermitted, "not permitted to describe the cluster"});
   }
@@ -262,7 +264,7 @@ void Handle(const Services& services, const CallPtr& call,
 
 void Handle(const Services& services, const CallPtr& call, const ElectLeadersRequest& request) {
   const Reply<ElectLeadersResponse> reply(call);
-  const bool may = call->client().Check(security::Action::kCluster, security::kNoTopic);
+  const bool may = call->Permits();
   if (!may) reply->response.error = Code(ErrorCode::kClusterNotPermitted);
   if (!may && !request.topics) return;
   const cluster::Metadata& metadata = reply->Keep(services.node.metadata())->metadata;
@@ -285,6 +287,7 @@ void Handle(const Services& services, const CallPtr& call, const ElectLeadersReq
       services.node.leadership().Transfer(
           rows.name, PartitionId(row.partition),
           topic->partitions[static_cast<size_t>(row.partition)].replicas.front(),
+          operations::CommitWithin(request.timeout_ms * int64_t{1'000'000}),
           reply.Part([&row](auto& draft, const absl::StatusOr<NodeId>& leader) {
             if (leader.ok()) return;
             SetError(draft, row,

@@ -14,13 +14,6 @@ namespace {
 
 constexpr int16_t kProduce = static_cast<int16_t>(kafka::ApiKey::kProduce);
 
-// What is served before anybody knows who asks.
-bool IsOfLogin(int16_t api) {
-  const auto key = static_cast<kafka::ApiKey>(api);
-  return key == kafka::ApiKey::kApiVersions || key == kafka::ApiKey::kSaslHandshake ||
-         key == kafka::ApiKey::kSaslAuthenticate;
-}
-
 bool AwaitsAcls(const Services& services) {
   return services.guards.access != nullptr && services.guards.access->awaits_acls();
 }
@@ -190,12 +183,9 @@ void Connection::Begin(std::string frame) {
   if (const absl::Status read = call->ReadHeader(); !read.ok()) {
     return Refuse(base::StrCat("invalid request header: ", base::StdView(read.message())));
   }
-  if (!IsOfLogin(call->header().key)) {
+  if (call->operation().admission != operations::Admission::kAnyone) {
     if (!AdmitsRequest()) return;
-    Charge(context_.services, *call, cluster::QuotaKey::kRequestPercentage, 1);
-    if (call->header().key == kProduce) {
-      Charge(context_.services, *call, cluster::QuotaKey::kProducerByteRate, frame_bytes);
-    }
+    Charge(context_.services, *call, {.requests = 1, .received_bytes = frame_bytes});
     paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
   }
   unanswered_.push_back(call);

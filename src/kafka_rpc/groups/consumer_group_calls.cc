@@ -5,15 +5,16 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/topic.h"
 #include "groups/limits.h"
-#include "kafka_rpc/groups/group_rights.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
+#include "operations/authorized_operations.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -63,7 +64,7 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
     return kafka::Refusal{ErrorCode::kInvalidRequest, std::move(why)};
   };
   if (request.group.empty()) return wrong("a group ID is required");
-  if (!MayGroup(call, security::Action::kConsume, request.group)) {
+  if (!call.Permits(request.group)) {
     return {ErrorCode::kGroupNotPermitted, ""};
   }
   const bool joins = request.member_epoch == groups::kJoins;
@@ -90,7 +91,7 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
   for (const std::string_view topic :
        request.topic_names.value_or(std::vector<std::string_view>())) {
     bytes += topic.size();
-    if (!call.client().Check(security::Action::kConsume, topic)) {
+    if (!call.Permits(operations::kSubscribe, topic)) {
       return {ErrorCode::kTopicNotPermitted, std::string(topic)};
     }
   }
@@ -110,7 +111,7 @@ std::vector<std::string> Match(const cluster::Node& node, const Call& call,
   const auto view = node.metadata();
   for (const auto& [name, number] : view->metadata.topic_names) {
     if (!broker::IsInternalName(name) && RE2::FullMatch(name, parsed) &&
-        call.client().May(security::Action::kConsume, name)) {
+        call.client().May(operations::kSubscribe, name)) {
       matched.push_back(name);
     }
   }
@@ -222,6 +223,34 @@ ConsumerGroupDescribeResponse::Group Show(Description& into, const ConsumerGroup
   return shown;
 }
 
+bool MaySeeAssignedTopics(const Call& call, const ConsumerGroupDescribeResponse::Group& group) {
+  std::set<std::string_view> names;
+  for (const auto& member : group.members) {
+    for (const auto& topic : member.assignment.topics) names.insert(topic.name);
+    for (const auto& topic : member.target.topics) names.insert(topic.name);
+  }
+  names.erase("");  // deleted topics
+  return std::ranges::all_of(names, [&call](std::string_view name) {
+    return call.client().Require(operations::kSeeTopic, {.name = name}).ok();
+  });
+}
+
+ConsumerGroupDescribeResponse::Group DescribePermitted(Description& into,
+                                                       const ConsumerGroup& group,
+                                                       bool with_operations) {
+  ConsumerGroupDescribeResponse::Group shown = Show(into, group);
+  if (!MaySeeAssignedTopics(*into.call, shown)) {
+    return {.error = Code(ErrorCode::kTopicNotPermitted),
+            .error_text = "not permitted to describe a topic of this group",
+            .group = shown.group};
+  }
+  if (with_operations) {
+    shown.operations =
+        AuthorizedOperations(into.call->client(), security::AclResource::kGroup, shown.group);
+  }
+  return shown;
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call,
@@ -229,22 +258,21 @@ void Handle(const Services& services, const CallPtr& call,
   const auto description = std::make_shared<Description>(call);  // shared by the groups' answers
   for (const std::string_view asked : request.groups) {
     const std::string group(asked);
-    services.groups.With(group,
-                         [description, asked, group](Coordinator* coordinator, ErrorCode error) {
-                           if (!MaySeeGroup(*description->call, group))
-                             error = ErrorCode::kGroupNotPermitted;
-                           const ConsumerGroup* found =
-                               coordinator == nullptr ? nullptr : coordinator->FindConsumers(group);
-                           // Clients then ask for a group of the classic protocol.
-                           if (error == ErrorCode::kNone && found == nullptr)
-                             error = ErrorCode::kUnknownGroup;
-                           auto& groups = description->response.groups;
-                           if (error != ErrorCode::kNone) {
-                             groups.push_back({.error = Code(error), .group = asked});
-                           } else {
-                             groups.push_back(Show(*description, *found));
-                           }
-                         });
+    services.groups.With(
+        group, [description, asked, group, with_operations = request.with_operations](
+                   Coordinator* coordinator, ErrorCode error) {
+          if (!description->call->Permits(group)) error = ErrorCode::kGroupNotPermitted;
+          const ConsumerGroup* found =
+              coordinator == nullptr ? nullptr : coordinator->FindConsumers(group);
+          // Clients then ask for a group of the classic protocol.
+          if (error == ErrorCode::kNone && found == nullptr) error = ErrorCode::kUnknownGroup;
+          auto& groups = description->response.groups;
+          if (error != ErrorCode::kNone) {
+            groups.push_back({.error = Code(error), .group = asked});
+          } else {
+            groups.push_back(DescribePermitted(*description, *found, with_operations));
+          }
+        });
   }
 }
 

@@ -9,10 +9,8 @@
 #include "cluster/plan/features.h"
 #include "env/host_port.h"
 #include "groups/limits.h"
-#include "kafka_rpc/groups/group_rights.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
-#include "kafka_rpc/transactions/transactional_requests.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -110,8 +108,7 @@ void AnswerJoin(const CallPtr& call, std::string_view group, const groups::JoinA
 
 ErrorCode CheckJoin(const CallPtr& call, const kafka::JoinGroupRequest& request) {
   if (request.group.empty()) return ErrorCode::kInvalidGroupId;
-  if (!MayGroup(*call, security::Action::kConsume, request.group))
-    return ErrorCode::kGroupNotPermitted;
+  if (!call->Permits(request.group)) return ErrorCode::kGroupNotPermitted;
   if (request.session_ms < groups::kMinSessionMs || request.session_ms > groups::kMaxSessionMs) {
     return ErrorCode::kInvalidSessionTimeout;
   }
@@ -129,7 +126,7 @@ void Handle(const Services& services, const CallPtr& call, FindCoordinatorReques
     reply->response.coordinators.emplace_back().key = key;
   for (auto& row : reply->response.coordinators) {
     if (request.type == kTransactions && !row.key.empty()) {
-      if (!MaySeeTransaction(*call, row.key)) {
+      if (!call->Permits(operations::kFindTransaction, row.key)) {
         row.error = Code(ErrorCode::kTransactionNotPermitted);
       } else {
         FindCoordinator(services, reply, kTransactions, row);
@@ -138,7 +135,7 @@ void Handle(const Services& services, const CallPtr& call, FindCoordinatorReques
       row.error = Code(ErrorCode::kInvalidRequest);
     } else if (row.key.empty()) {
       row.error = Code(ErrorCode::kInvalidGroupId);
-    } else if (!MaySeeGroup(*call, row.key)) {
+    } else if (!call->Permits(row.key)) {
       row.error = Code(ErrorCode::kGroupNotPermitted);
     } else {
       FindCoordinator(services, reply, kGroups, row);
@@ -170,7 +167,7 @@ void Handle(const Services& services, const CallPtr& call, const kafka::JoinGrou
     if (coordinator == nullptr)
       return AnswerJoin(call, group, {.error = error, .member = join.who.member});
     coordinator->Join(group, std::move(join), [call, group](const groups::JoinAnswer& answer) {
-      if (MayStillConsume(*call, group)) return AnswerJoin(call, group, answer);
+      if (call->May(group)) return AnswerJoin(call, group, answer);
       AnswerJoin(call, group, {.error = ErrorCode::kGroupNotPermitted, .member = answer.member});
     });
   });
@@ -188,7 +185,7 @@ void Handle(const Services& services, const CallPtr& call, const kafka::SyncGrou
     response.assignment = {given.assignment};
     call->Answer(response);
   };
-  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+  if (!call->Permits(request.group)) {
     return answer({.error = ErrorCode::kGroupNotPermitted});
   }
   groups::SyncRequest sync{.who = RefOf(request),
@@ -202,14 +199,14 @@ void Handle(const Services& services, const CallPtr& call, const kafka::SyncGrou
                                   Coordinator* coordinator, ErrorCode error) mutable {
     if (coordinator == nullptr) return answer({.error = error});
     coordinator->Sync(group, sync, [call, answer, group](const groups::SyncAnswer& given) {
-      if (MayStillConsume(*call, group)) return answer(given);
+      if (call->May(group)) return answer(given);
       answer({.error = ErrorCode::kGroupNotPermitted});
     });
   });
 }
 
 void Handle(const Services& services, const CallPtr& call, kafka::HeartbeatRequest request) {
-  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+  if (!call->Permits(request.group)) {
     return call->Answer(kafka::HeartbeatResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
   }
   const std::string group(request.group);
@@ -221,7 +218,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::HeartbeatReque
 }
 
 void Handle(const Services& services, const CallPtr& call, kafka::LeaveGroupRequest request) {
-  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+  if (!call->Permits(request.group)) {
     return call->Answer(kafka::LeaveGroupResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
   }
   if (call->header().version < 3) request.members = {{.member = request.member}};

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "kafka_rpc/groups/group_rights.h"
 #include "kafka_rpc/handlers.h"
+#include "operations/authorized_operations.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -50,13 +50,18 @@ void Handle(const Services& services, const CallPtr& call,
   const Reply<DescribeGroupsResponse> reply(call);
   for (const std::string_view group : request.groups) {
     services.groups.With(
-        group, reply.Part([group](auto& draft, Coordinator* coordinator, ErrorCode error) {
-          if (!MaySeeGroup(*draft.call, group)) error = ErrorCode::kGroupNotPermitted;
+        group, reply.Part([group, with_operations = request.with_operations](
+                              auto& draft, Coordinator* coordinator, ErrorCode error) {
+          if (!draft.call->Permits(group)) error = ErrorCode::kGroupNotPermitted;
           auto& rows = draft.response.groups;
           if (coordinator == nullptr || error != ErrorCode::kNone) {
             return rows.push_back({.error = Code(error), .group = group});
           }
           rows.push_back(Show(draft.Keep(coordinator->Describe(std::string(group)))));
+          if (with_operations) {
+            rows.back().operations =
+                AuthorizedOperations(draft.call->client(), security::AclResource::kGroup, group);
+          }
         }));
   }
 }
@@ -70,7 +75,7 @@ void Handle(const Services& services, const CallPtr& call, ListGroupsRequest req
     for (const Coordinator::Description& one : draft.Keep(coordinator->List())) {
       const std::string_view type = one.coordinator_assigns ? "Consumer" : "Classic";
       if (!IsAmong(one.state, filter.states) || !IsAmong(type, filter.types) ||
-          !draft.call->client().May(security::Action::kDescribe, "group:" + one.group.id)) {
+          !draft.call->May(one.group.id)) {
         continue;
       }
       draft.response.groups.push_back({.group = one.group.id,
@@ -92,7 +97,7 @@ void Handle(const Services& services, const CallPtr& call,
       draft.response.results.push_back({.group = group, .error = Code(error)});
     });
     services.groups.With(group, [done, call, group](Coordinator* coordinator, ErrorCode error) {
-      if (!MayGroup(*call, security::Action::kDelete, group)) error = ErrorCode::kGroupNotPermitted;
+      if (!call->Permits(group)) error = ErrorCode::kGroupNotPermitted;
       if (coordinator == nullptr || error != ErrorCode::kNone) return done(error);
       coordinator->Forget(std::string(group), {}, done);
     });

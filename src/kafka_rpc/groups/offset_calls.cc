@@ -9,7 +9,6 @@
 #include "broker/topic.h"
 #include "groups/limits.h"
 #include "kafka/subscription.h"
-#include "kafka_rpc/groups/group_rights.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
 
@@ -64,16 +63,18 @@ OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, con
                                           const OffsetFetchRequest::Group& asked,
                                           const GroupTable::Entry* entry, ErrorCode error) {
   const auto may_see = [&](std::string_view topic) {
-    return call.client().May(security::Action::kDescribe, topic);
+    return call.client().May(operations::kDescribeTopic, topic);
   };
   OffsetFetchResponse::Group group;
   group.group = asked.group;
   group.error = Code(error);
+  const bool denied = error == ErrorCode::kGroupNotPermitted;
+  if (denied && call.header().version >= 2) return group;
   if (asked.topics) {
     for (const OffsetFetchRequest::Topic& topic : *asked.topics) {
       auto& row = group.topics.emplace_back();
       row.name = topic.name;
-      const bool hidden = !may_see(topic.name);
+      const bool hidden = !denied && !may_see(topic.name);
       for (const int32_t partition : topic.partitions) {
         auto& one = row.partitions.emplace_back(
             CommittedOffsetOf(view, hidden ? nullptr : entry, topic.name, partition));
@@ -100,7 +101,7 @@ void HidePending(const Call& call, const OffsetFetchRequest::Group& asked,
                  const GroupTable::Entry& entry, OffsetFetchResponse::Group& group) {
   for (const auto& [id, producer] : entry.producers) {
     for (const auto& [place, offset] : producer.pending) {
-      if (!call.client().May(security::Action::kDescribe, place.first)) continue;
+      if (!call.client().May(operations::kDescribeTopic, place.first)) continue;
       auto topic = std::ranges::find(group.topics, place.first, &OffsetFetchResponse::Topic::name);
       if (topic == group.topics.end()) {
         if (asked.topics) continue;
@@ -133,7 +134,7 @@ std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& 
   const auto view = services.node.metadata();
   std::vector<groups::CommittedOffset> offsets;
   for (const auto& topic : request.topics) {
-    const bool allowed = call.client().Check(security::Action::kConsume, topic.name);
+    const bool allowed = call.Permits(operations::kUseTopicInGroup, topic.name);
     auto& told = response.topics.emplace_back();
     told.name = topic.name;
     for (const auto& partition : topic.partitions) {
@@ -163,8 +164,10 @@ std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& 
 // For all that had no error of its own.
 template <typename Response>
 void SetErrors(Response& response, ErrorCode error) {
-  // As in Kafka, a denied transactional id takes precedence over the errors of the partitions.
-  const bool overrides = error == ErrorCode::kTransactionNotPermitted;
+  // As in Kafka, a denied group or transactional id takes precedence over the errors of the
+  // partitions, which would reveal whether they exist.
+  const bool overrides =
+      error == ErrorCode::kTransactionNotPermitted || error == ErrorCode::kGroupNotPermitted;
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       if (overrides || partition.error == 0) partition.error = Code(error);
@@ -190,7 +193,7 @@ std::set<std::string, std::less<>> TopicsOf(const groups::GroupRecord& group) {
 void Handle(const Services& services, const CallPtr& call, const OffsetCommitRequest& request) {
   const auto response = std::make_shared<OffsetCommitResponse>();  // shared with the answer
   std::vector<groups::CommittedOffset> offsets = Sift(services, *call, request, *response);
-  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+  if (!call->Permits(request.group)) {
     SetErrors(*response, ErrorCode::kGroupNotPermitted);
     return call->Answer(*response);
   }
@@ -219,8 +222,8 @@ void Handle(const Services& services, const CallPtr& call,
     SetErrors(response, TransactionErrorFor(*call, error));
     call->Answer(response);
   };
-  if (!MayTransact(*call, request.transaction)) return answer(ErrorCode::kTransactionNotPermitted);
-  if (!MayGroup(*call, security::Action::kConsume, request.group)) {
+  if (!call->Permits(request.transaction)) return answer(ErrorCode::kTransactionNotPermitted);
+  if (!call->Permits(operations::kUseGroup, request.group)) {
     return answer(ErrorCode::kGroupNotPermitted);
   }
   if (request.group.empty()) return answer(ErrorCode::kInvalidGroupId);
@@ -257,8 +260,7 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
     });
     services.groups.With(asked.group,
                          [call, &asked, done](Coordinator* coordinator, ErrorCode error) {
-                           if (!MaySeeGroup(*call, asked.group))
-                             error = ErrorCode::kGroupNotPermitted;
+                           if (!call->Permits(asked.group)) error = ErrorCode::kGroupNotPermitted;
                            if (coordinator != nullptr && error == ErrorCode::kNone)
                              error = CheckEpoch(*coordinator, asked);
                            if (coordinator == nullptr || error != ErrorCode::kNone)
@@ -269,7 +271,7 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
 }
 
 void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest request) {
-  if (!MayGroup(*call, security::Action::kDelete, request.group)) {
+  if (!call->Permits(request.group)) {
     return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
   }
   const std::string group(request.group);
@@ -285,7 +287,7 @@ void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest r
     for (const OffsetDeleteRequest::Topic& topic : request.topics) {
       auto& told = response->topics.emplace_back();
       told.name = topic.name;
-      const bool permitted = call->client().Check(security::Action::kConsume, topic.name);
+      const bool permitted = call->Permits(operations::kUseTopicInGroup, topic.name);
       // The name is copied for each partition, so its length must be bounded.
       const bool too_long = topic.name.size() > broker::kMaxTopicNameBytes;
       const ErrorCode may = !permitted                        ? ErrorCode::kTopicNotPermitted

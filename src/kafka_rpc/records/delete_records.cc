@@ -9,6 +9,7 @@
 #include "cluster/plan/group_id.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/records/target.h"
+#include "operations/context.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -27,7 +28,7 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
 
   void Start() {
     response_.topics.reserve(request_.topics.size());
-    TargetFinder finder(services_, call_->client(), security::Action::kDelete);
+    TargetFinder finder(services_, *call_);
     for (const DeleteRecordsRequest::Topic& topic : request_.topics) {
       finder.SetTopic(topic.name);
       DeleteRecordsResponse::Topic& told = response_.topics.emplace_back();
@@ -40,11 +41,12 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
             Code(Accept(finder, topic.name, topic.partitions[i], told.partitions[i]));
       }
     }
-    services_.node.topics().DeleteRecords(places_,
-                                          [self = shared_from_this()](const absl::Status& status) {
-                                            env::Executor& loop = self->call_->loop();
-                                            loop.Post([self, status] { self->Answer(status); });
-                                          });
+    services_.node.topics().DeleteRecords(
+        places_, operations::CommitWithin(request_.timeout_ms * int64_t{1'000'000}),
+        [self = shared_from_this()](const absl::Status& status) {
+          env::Executor& loop = self->call_->loop();
+          loop.Post([self, status] { self->Answer(status); });
+        });
   }
 
  private:

@@ -74,8 +74,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       : services_(services), call_(std::move(call)), request_(std::move(request)) {
     const int64_t wait_ms = std::clamp(request_.max_wait_ms, 0, kMaxFetchWaitMs);
     deadline_ns_ = services_.clock.MonotonicNs() + wait_ms * 1'000'000;
-    TargetFinder finder(services_, call_->client(), security::Action::kConsume,
-                        IsolationOf(request_));
+    TargetFinder finder(services_, *call_, IsolationOf(request_));
     const bool by_id = call_->header().version >= kFirstVersionWithIds;
     if (by_id) names_ = services_.topic_ids.Names();
     for (const FetchRequest::Topic& topic : request_.topics) {
@@ -174,7 +173,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   // right.
   void CheckAgain(Part& part) const {
     if (part.target.error != ErrorCode::kNone) return;
-    if (!call_->client().May(security::Action::kConsume, part.topic)) {
+    if (!call_->May(part.topic)) {
       part.target.error = ErrorCode::kTopicNotPermitted;
       return;
     }
@@ -370,7 +369,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         sent_bytes += bytes;
       }
     }
-    Charge(services_, *call_, cluster::QuotaKey::kConsumerByteRate, sent_bytes);
+    Charge(services_, *call_, {.sent_bytes = sent_bytes});
     call_->Answer(response_);
   }
 

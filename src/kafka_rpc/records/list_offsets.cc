@@ -169,8 +169,7 @@ struct Listing {
   // Calls `answer` for each partition.
   template <typename Each>
   void Fill(Each answer) {
-    TargetFinder finder(services, call->client(), security::Action::kConsume, IsolationOf(request),
-                        security::AclOperation::kDescribe);
+    TargetFinder finder(services, *call, IsolationOf(request));
     for (const auto& topic : request.topics) {
       finder.SetTopic(topic.name);
       auto& told = response.topics.emplace_back();

@@ -70,7 +70,7 @@ class Production : public std::enable_shared_from_this<Production> {
 
   // The loop, or a worker.
   void Run() {
-    TargetFinder finder(services_, call_->client(), security::Action::kProduce);
+    TargetFinder finder(services_, *call_);
     size_t place = 0;
     for (size_t i = 0; i < request_.topics.size(); ++i) {
       const ProduceRequest::Topic& topic = request_.topics[i];
@@ -326,7 +326,7 @@ transactions::Request VerificationOf(const Services& services, const Call& call,
   const auto view = services.node.metadata();
   for (const ProduceRequest::Topic& topic : request.topics) {
     const cluster::Topic* const known = view->metadata.FindTopic(topic.name);
-    if (known == nullptr || !call.client().May(security::Action::kProduce, topic.name) ||
+    if (known == nullptr || !call.May(topic.name) ||
         !groups::CheckMayWrite(services.node, topic.name).ok()) {
       continue;
     }
@@ -390,7 +390,8 @@ void VerifyAndRun(const Services& services, const CallPtr& call,
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest request) {
-  const bool may_transact = !request.transaction || MayTransact(*call, *request.transaction);
+  const bool may_transact =
+      !request.transaction || call->Permits(operations::kTransact, *request.transaction);
   std::optional<transactions::Request> verify;
   if (request.transaction && may_transact) verify = VerificationOf(services, *call, request);
   const int16_t acks = request.acks;

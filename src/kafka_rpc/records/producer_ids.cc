@@ -45,7 +45,7 @@ void InitTransactional(const Services& services, const CallPtr& call,
 void Handle(const Services& services, const CallPtr& call, kafka::InitProducerIdRequest request) {
   if (request.transaction) return InitTransactional(services, call, request);
   const bool queued = services.workers.Submit([&services, call] {
-    if (!call->client().MayProduceSomewhere()) {
+    if (!call->client().CheckSomewhere(call->operation())) {
       return Refuse(call, ErrorCode::kClusterNotPermitted);
     }
     // Always a new one, whatever the client had: its old sequences then mean nothing.

@@ -29,8 +29,8 @@ ErrorCode CodeOfRead(const absl::Status& status) {
 
 void TargetFinder::SetTopic(std::string_view name) {
   name_ = name;
-  refusal_ = client_.Check(action_, name, acl_) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
-  if (refusal_ == ErrorCode::kNone && action_ == security::Action::kProduce &&
+  refusal_ = call_.Permits(name) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
+  if (refusal_ == ErrorCode::kNone && &call_.operation() == &operations::kProduce &&
       !groups::CheckMayWrite(services_.node, name).ok()) {
     refusal_ = ErrorCode::kInvalidTopic;
   }

@@ -44,11 +44,10 @@ broker::Isolation IsolationOf(const Request& request) {
 // Looks at the partitions of one topic after the other, and asks for the right once for each.
 class TargetFinder {
  public:
-  // All outlive it.
-  TargetFinder(const Services& services, const ClientIdentity& client, security::Action action,
-               broker::Isolation isolation = broker::Isolation::kUncommitted,
-               security::AclOperation acl = {})
-      : services_(services), client_(client), action_(action), isolation_(isolation), acl_(acl) {}
+  // Both outlive it. The right is that for the call's operation.
+  TargetFinder(const Services& services, const Call& call,
+               broker::Isolation isolation = broker::Isolation::kUncommitted)
+      : services_(services), call_(call), isolation_(isolation) {}
 
   void SetTopic(std::string_view name);
   // `epoch` is the leader's as the client knows it; -1 when it does not say.
@@ -56,10 +55,9 @@ class TargetFinder {
 
  private:
   const Services& services_;
-  const ClientIdentity& client_;
-  const security::Action action_;
+  const Call& call_;
   const broker::Isolation isolation_;
-  const security::AclOperation acl_;
+
   std::string_view name_;
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kTopicNotPermitted;
 };

@@ -8,17 +8,20 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "base/status_macros.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
+#include "operations/tenant_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
 
 using kafka::ErrorCode;
-using kafka::Refusal;
+
 using security::AclRule;
 
 // Kafka's codes of pattern types and permissions. kAclAny is the same in all enumerations.
@@ -42,7 +45,7 @@ kafka::AclRule ToWire(const AclRule& rule) {
           .permission = rule.deny ? kAclDeny : kAclAllow};
 }
 
-absl::StatusOr<AclRule> FromWire(const kafka::AclRule& wire, const security::UserTable& users) {
+absl::StatusOr<AclRule> FromWire(const kafka::AclRule& wire) {
   if ((wire.pattern != kAclLiteral && wire.pattern != kAclPrefixed) ||
       (wire.permission != kAclDeny && wire.permission != kAclAllow)) {
     return absl::InvalidArgumentError("an ACL is LITERAL or PREFIXED, and ALLOW or DENY");
@@ -54,7 +57,7 @@ absl::StatusOr<AclRule> FromWire(const kafka::AclRule& wire, const security::Use
                .host = std::string(wire.host),
                .operation = security::AclOperation{wire.operation},
                .deny = wire.permission == kAclDeny};
-  CAIRN_RETURN_IF_ERROR(CheckNewRule(rule, users));
+  CAIRN_RETURN_IF_ERROR(Validate(rule));
   return rule;
 }
 
@@ -96,33 +99,53 @@ absl::StatusOr<std::vector<const AclRule*>> FindAcls(const security::AclTable& t
   return found;
 }
 
-// `user`: the principal whose rules change, for the audit log.
-std::optional<Refusal> RefuseAclCall(const Services& services, const Call& call,
-                                     std::string_view operation, std::string_view user = {}) {
-  const security::Access* const access = services.guards.access;
-  if (access == nullptr || access->acl_options() == nullptr) {
-    return Refusal{ErrorCode::kSecurityDisabled,
+absl::Status CheckUsesAcls(const Call& call) {
+  if (call.client().uses_acls()) return absl::OkStatus();
+  return StatusOf({ErrorCode::kSecurityDisabled,
                    "this node does not use Kafka ACLs: start it with --acl-rules, or see `cairn "
-                   "acl --help` for Casbin policies"};
-  }
-  if (call.client().CheckCluster(operation, user)) return std::nullopt;
-  return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to manage ACLs"};
+                   "acl --help` for Casbin policies"});
 }
 
-// Runs the change, and gives its error to the rows that have none.
+// Commits the change, and gives its error to the rows that have none.
 template <typename Response>
-void RunAclChange(const Services& services, const Reply<Response>& reply,
-                  cluster::ChangeAcls change) {
-  if (change.add.empty() && change.remove.empty()) return;
-  services.node.tenants().ChangeAcls(std::move(change),
-                                     reply.Part([](auto& draft, const absl::Status& changed) {
-                                       if (changed.ok()) return;
-                                       for (auto& row : draft.response.results) {
-                                         if (row.error == 0)
-                                           draft.Refuse(row, "an ACL", RefusalOfChange(changed));
-                                       }
-                                     }));
+void CommitAclChange(const Reply<Response>& reply, operations::AclChange change) {
+  if (!reply->call->client().uses_acls()) return;
+  std::move(change).Commit(reply.Part([](auto& draft, const absl::Status& changed) {
+    if (changed.ok()) return;
+    for (auto& row : draft.response.results) {
+      if (row.error != 0) continue;
+      draft.Refuse(row, "an ACL", RefusalOfChange(changed));
+      if constexpr (std::is_same_v<Response, kafka::DeleteAclsResponse>) row.matches.clear();
+    }
+  }));
 }
+
+// The rules that DeleteAcls removes, filter by filter.
+class AclRemoval {
+ public:
+  AclRemoval(const Call& call, const security::AclTable& table, operations::AclChange& change)
+      : call_(call), table_(table), change_(change) {}
+
+  absl::Status Add(const kafka::AclFilter& filter, kafka::DeleteAclsResponse::Result& row) {
+    CAIRN_RETURN_IF_ERROR(CheckUsesAcls(call_));
+    CAIRN_RETURN_IF_ERROR(
+        call_.client().Require(call_.operation(), {.item = filter.principal.value_or("")}));
+    CAIRN_ASSIGN_OR_RETURN(const auto rules, FindAcls(table_, filter, comparisons_));
+    for (const AclRule* rule : rules) {
+      if (!removed_.insert(rule).second) continue;  // an earlier filter has it
+      CAIRN_RETURN_IF_ERROR(change_.Remove(*rule));
+      row.matches.push_back({.error = 0, .error_text = std::nullopt, .rule = ToWire(*rule)});
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  const Call& call_;
+  const security::AclTable& table_;
+  operations::AclChange& change_;
+  std::set<const AclRule*> removed_;
+  size_t comparisons_ = 0;
+};
 
 }  // namespace
 
@@ -130,9 +153,9 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeAclsRequest& request) {
   const Reply<kafka::DescribeAclsResponse> reply(call);
   kafka::DescribeAclsResponse& response = reply->response;
-  if (auto refusal = RefuseAclCall(services, *call, "ListAcls")) {
-    return reply->Refuse(response, "*", *std::move(refusal));
-  }
+  absl::Status permitted = CheckUsesAcls(*call);
+  if (permitted.ok()) permitted = call->client().Check(call->operation(), {});
+  if (!permitted.ok()) return reply->Refuse(response, "*", RefusalOfChange(permitted));
   const auto& view = reply->Keep(services.node.metadata());
   size_t comparisons = 0;
   const auto rules = FindAcls(view->metadata.acls, request.filter, comparisons);
@@ -152,18 +175,14 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::CreateAclsRequest& request) {
   const Reply<kafka::CreateAclsResponse> reply(call);
   reply->response.results.resize(request.creations.size());
-  cluster::ChangeAcls change;
+  const operations::Context context = ContextOf(services, *call, {});
+  operations::AclChange change(context);
   for (size_t i = 0; i < request.creations.size(); ++i) {
-    auto rule = FromWire(request.creations[i], services.node.metadata()->metadata.users);
-    auto refusal = RefuseAclCall(services, *call, "CreateAcls", rule.ok() ? Describe(*rule) : "");
-    if (!refusal && !rule.ok()) refusal = RefusalOfChange(rule.status());
-    if (refusal) {
-      reply->Refuse(reply->response.results[i], "*", *std::move(refusal));
-    } else {
-      change.add.push_back(*std::move(rule));
-    }
+    absl::Status added = CheckUsesAcls(*call);
+    if (added.ok()) added = change.Add(FromWire(request.creations[i]));
+    if (!added.ok()) reply->Refuse(reply->response.results[i], "*", RefusalOfChange(added));
   }
-  RunAclChange(services, reply, std::move(change));
+  CommitAclChange(reply, std::move(change));
 }
 
 void Handle(const Services& services, const CallPtr& call,
@@ -171,29 +190,17 @@ void Handle(const Services& services, const CallPtr& call,
   const Reply<kafka::DeleteAclsResponse> reply(call);
   reply->response.results.resize(request.filters.size());
   const auto& view = reply->Keep(services.node.metadata());
-  std::set<const AclRule*> removed;
-  cluster::ChangeAcls change;
-  size_t comparisons = 0;
+  const operations::Context context = ContextOf(services, *call, {});
+  operations::AclChange change(context);
+  AclRemoval removal(*call, view->metadata.acls, change);
+  bool has_filter = false;
   for (size_t i = 0; i < request.filters.size(); ++i) {
-    const kafka::AclFilter& filter = request.filters[i];
     kafka::DeleteAclsResponse::Result& row = reply->response.results[i];
-    if (auto refusal =
-            RefuseAclCall(services, *call, "DeleteAcls", filter.principal.value_or(""))) {
-      reply->Refuse(row, "*", *std::move(refusal));
-      continue;
-    }
-    const auto rules = FindAcls(view->metadata.acls, filter, comparisons);
-    if (!rules.ok()) {
-      reply->Refuse(row, "*", RefusalOfChange(rules.status()));
-      continue;
-    }
-    for (const AclRule* rule : *rules) {
-      if (!removed.insert(rule).second) continue;  // an earlier filter has it
-      row.matches.push_back({.error = 0, .error_text = std::nullopt, .rule = ToWire(*rule)});
-      change.remove.push_back(*rule);
-    }
+    const absl::Status found = removal.Add(request.filters[i], row);
+    has_filter = has_filter || found.ok();
+    if (!found.ok()) reply->Refuse(row, "*", RefusalOfChange(found));
   }
-  RunAclChange(services, reply, std::move(change));
+  if (has_filter) CommitAclChange(reply, std::move(change));
 }
 
 }  // namespace cairn::kafka_rpc

@@ -6,9 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "base/status_macros.h"
 #include "base/strings.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
+#include "operations/tenant_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -69,8 +70,7 @@ DescribeClientQuotasResponse::Entry QuotaEntryOf(const cluster::QuotaEntity& ent
   return entry;
 }
 
-absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest::Entry& entry,
-                                                  const security::UserTable& users) {
+absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest::Entry& entry) {
   cluster::SetQuota command;
   for (const auto& [type, name] : entry.entity) {
     auto& part = type == kUserEntity ? command.entity.user : command.entity.client_id;
@@ -88,11 +88,9 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest
           "controller_mutation_rate, each at most once; `cairn quota set` has further quotas");
     }
     std::optional<double>& limit = command.limits[*key];
-    if (operation.remove) continue;
-    CAIRN_RETURN_IF_ERROR(CheckNewQuota(command.entity, users));
-    limit = std::bit_cast<double>(operation.value);
+    if (!operation.remove) limit = std::bit_cast<double>(operation.value);
   }
-  CAIRN_RETURN_IF_ERROR(Validate(command));
+
   return command;
 }
 
@@ -101,8 +99,7 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest
 void Handle(const Services& services, const CallPtr& call,
             const DescribeClientQuotasRequest& request) {
   DescribeClientQuotasResponse response;
-  if (!call->client().Check(security::Action::kDescribe, security::kNoTopic,
-                            security::AclOperation::kDescribeConfigs)) {
+  if (!call->Permits()) {
     response.error = Code(ErrorCode::kClusterNotPermitted);
     return call->Answer(response);
   }
@@ -125,23 +122,18 @@ void Handle(const Services& services, const CallPtr& call,
             const AlterClientQuotasRequest& request) {
   const Reply<AlterClientQuotasResponse> reply(call);
   reply->response.entries.resize(request.entries.size());
+  const operations::Context context =
+      ContextOf(services, *call, {.validate_only = request.validate_only});
   for (size_t i = 0; i < request.entries.size(); ++i) {
     AlterClientQuotasResponse::Entry& row = reply->response.entries[i];
     row.entity = request.entries[i].entity;
-    auto command =
-        i < cluster::kMaxQuotas
-            ? ReadQuotaChange(request.entries[i], services.node.metadata()->metadata.users)
-            : absl::InvalidArgumentError("too many quotas in one request");
-    if (!call->client().CheckCluster("SetQuota", command.ok() ? Describe(command->entity) : "")) {
-      row.error = Code(ErrorCode::kClusterNotPermitted);
-    } else if (!command.ok()) {
-      reply->Refuse(row, "a quota", RefusalOfChange(command.status()));
-    } else if (!request.validate_only) {
-      services.node.commands().Run(
-          *std::move(command), reply.Part([&row](auto& draft, const auto& result) {
-            if (!result.ok()) draft.Refuse(row, "a quota", RefusalOfChange(result.status()));
-          }));
-    }
+    operations::SetQuota(context,
+                         i < cluster::kMaxQuotas
+                             ? ReadQuotaChange(request.entries[i])
+                             : absl::InvalidArgumentError("too many quotas in one request"),
+                         reply.Part([&row](auto& draft, const absl::Status& set) {
+                           if (!set.ok()) draft.Refuse(row, "a quota", RefusalOfChange(set));
+                         }));
   }
 }
 

@@ -1,16 +1,15 @@
-// DescribeUserScramCredentials, AlterUserScramCredentials and DescribeClientQuotas: the users of
-// the cluster, as Kafka's tools administer them.
-#include <deque>
+// DescribeUserScramCredentials and AlterUserScramCredentials: the users of the cluster.
+#include <algorithm>
 #include <map>
-#include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/error_info.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
+#include "operations/tenant_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -20,7 +19,7 @@ using kafka::AlterUserScramCredentialsResponse;
 using kafka::DescribeUserScramCredentialsRequest;
 using kafka::DescribeUserScramCredentialsResponse;
 using kafka::ErrorCode;
-using kafka::Refusal;
+
 using security::ScramHash;
 
 constexpr std::string_view kNotPermitted = "not permitted to do cluster to *";
@@ -42,129 +41,68 @@ DescribeUserScramCredentialsResponse::Result Describe(std::string_view name,
   return result;
 }
 
-// One running AlterUserScramCredentials: it runs the commands in turn, and gives an answer for each
-// user. Belongs to the call's loop.
-class UserChange : public std::enable_shared_from_this<UserChange> {
- public:
-  UserChange(const Services& services, CallPtr call,
-             const AlterUserScramCredentialsRequest& request)
-      : services_(services), call_(std::move(call)) {
-    std::map<std::string_view, Plan> plans;
-    for (const auto& deletion : request.deletions) Take(deletion, plans[deletion.name]);
-    for (const auto& upsertion : request.upsertions) Take(upsertion, plans[upsertion.name]);
-    for (auto& [name, plan] : plans) {
-      if (plan.refusal) {
-        Answer(name, *std::move(plan.refusal));
-        continue;
-      }
-      for (const ScramHash hash : plan.deleted) {
-        commands_.emplace_back(name, cluster::DeleteUser{std::string(name), hash});
-      }
-      if (!plan.set.passwords.empty()) commands_.emplace_back(name, std::move(plan.set));
-    }
-  }
+using PasswordPlan = absl::StatusOr<operations::PasswordChange>;
 
-  void Next() {
-    if (commands_.empty()) return Finish();
-    const std::string_view name = commands_.front().first;
-    cluster::Command command = std::move(commands_.front().second);
-    commands_.pop_front();
-    services_.node.commands().Run(
-        std::move(command),
-        [self = shared_from_this(), name](const absl::StatusOr<cluster::CommandResult>& done) {
-          self->call_->loop().Post([self, name, status = done.status()] {
-            self->NoteDone(name, status);
-            self->Next();
-          });
-        });
+// The mechanism of a change, if it is valid and the request does not name it twice for the user.
+absl::StatusOr<ScramHash> ReadMechanism(std::string_view name, int8_t mechanism,
+                                        const operations::PasswordChange& change) {
+  if (name.empty()) return StatusOf({ErrorCode::kUnacceptableCredential, "the user has no name"});
+  const auto hash = HashOf(mechanism);
+  if (!hash) return StatusOf({ErrorCode::kUnsupportedMechanism, "unknown mechanism"});
+  if (change.deleted.contains(*hash) || change.passwords.contains(*hash)) {
+    return StatusOf({ErrorCode::kDuplicateResource, "a mechanism is listed twice for the user"});
   }
+  return *hash;
+}
 
- private:
-  struct Plan {
-    std::set<ScramHash> deleted;
-    cluster::SetUser set;
-    std::optional<Refusal> refusal;
+absl::Status ReadCredential(const AlterUserScramCredentialsRequest::Deletion& deletion,
+                            operations::PasswordChange& change) {
+  CAIRN_ASSIGN_OR_RETURN(const ScramHash hash,
+                         ReadMechanism(deletion.name, deletion.mechanism, change));
+  change.deleted.insert(hash);
+  return absl::OkStatus();
+}
+
+absl::Status ReadCredential(const AlterUserScramCredentialsRequest::Upsertion& upsertion,
+                            operations::PasswordChange& change) {
+  CAIRN_ASSIGN_OR_RETURN(const ScramHash hash,
+                         ReadMechanism(upsertion.name, upsertion.mechanism, change));
+  security::PasswordRecord record = security::RecordOf(
+      hash, upsertion.salted_password.view, std::string(upsertion.salt.view), upsertion.iterations);
+  absl::Status valid = security::ValidateUserName(upsertion.name);
+  if (valid.ok()) valid = security::ValidateRecord(hash, record);
+  if (valid.ok() && upsertion.salted_password.view.size() != security::SizeOf(hash)) {
+    valid = absl::InvalidArgumentError("the salted password has the wrong length");
+  }
+  if (!valid.ok())
+    return StatusOf({ErrorCode::kUnacceptableCredential, std::string(valid.message())});
+  change.passwords.emplace(hash, std::move(record));
+  return absl::OkStatus();
+}
+
+// By user. The first error of a user counts.
+std::map<std::string_view, PasswordPlan> ReadPasswordChanges(
+    const AlterUserScramCredentialsRequest& request) {
+  std::map<std::string_view, PasswordPlan> plans;
+  const auto read = [&plans](const auto& credential) {
+    PasswordPlan& plan =
+        plans.try_emplace(credential.name, operations::PasswordChange{.keeps_others = true})
+            .first->second;
+    if (!plan.ok()) return;
+    if (absl::Status valid = ReadCredential(credential, *plan); !valid.ok())
+      plan = std::move(valid);
   };
-
-  // The mechanism of a change, if it is valid and the request does not name it twice for the user.
-  static std::optional<ScramHash> Begin(std::string_view name, int8_t mechanism, Plan& plan) {
-    const auto hash = HashOf(mechanism);
-    if (name.empty()) {
-      plan.refusal = {ErrorCode::kUnacceptableCredential, "the user has no name"};
-    } else if (!hash) {
-      plan.refusal = {ErrorCode::kUnsupportedMechanism, "unknown mechanism"};
-    } else if (plan.deleted.contains(*hash) || plan.set.passwords.contains(*hash)) {
-      plan.refusal = {ErrorCode::kDuplicateResource, "a mechanism is listed twice for the user"};
-    } else {
-      return hash;
-    }
-    return std::nullopt;
-  }
-
-  static void Take(const AlterUserScramCredentialsRequest::Deletion& deletion, Plan& plan) {
-    if (const auto hash = Begin(deletion.name, deletion.mechanism, plan)) {
-      plan.deleted.insert(*hash);
-    }
-  }
-
-  static void Take(const AlterUserScramCredentialsRequest::Upsertion& upsertion, Plan& plan) {
-    const auto hash = Begin(upsertion.name, upsertion.mechanism, plan);
-    if (!hash) return;
-    security::PasswordRecord record =
-        security::RecordOf(*hash, upsertion.salted_password.view, std::string(upsertion.salt.view),
-                           upsertion.iterations);
-    absl::Status may = security::ValidateUserName(upsertion.name);
-    if (may.ok()) may = security::ValidateRecord(*hash, record);
-    if (may.ok() && upsertion.salted_password.view.size() != security::SizeOf(*hash)) {
-      may = absl::InvalidArgumentError("the salted password has the wrong length");
-    }
-    if (!may.ok()) {
-      plan.refusal = {ErrorCode::kUnacceptableCredential,
-                      std::string(base::StdView(may.message()))};
-    }
-    plan.set.name = upsertion.name;
-    plan.set.keeps_others = true;
-    plan.set.passwords.emplace(*hash, std::move(record));
-  }
-
-  void NoteDone(std::string_view name, const absl::Status& status) {
-    if (status.ok()) return Answer(name, {});
-    const auto info = base::GetErrorInfo(status);
-    const bool unknown = info && info->reason == base::reason::kUnknownUser;
-    Answer(name, {unknown ? ErrorCode::kUnknownUser : CodeOf(status),
-                  std::string(base::StdView(status.message()))});
-  }
-
-  // The first error of a user counts.
-  void Answer(std::string_view name, Refusal refusal) {
-    const auto [at, is_new] = results_.try_emplace(name, refusal);
-    if (!is_new && at->second.code == ErrorCode::kNone) at->second = std::move(refusal);
-  }
-
-  void Finish() {
-    AlterUserScramCredentialsResponse response;
-    for (const auto& [name, refusal] : results_) {
-      call_->NoteRefused(name, refusal);
-      auto& result = response.results.emplace_back();
-      result.user = name;
-      result.error = Code(refusal.code);
-      if (refusal.code != ErrorCode::kNone) result.error_text = refusal.why;
-    }
-    call_->Answer(response);
-  }
-
-  const Services& services_;
-  const CallPtr call_;
-  std::deque<std::pair<std::string_view, cluster::Command>> commands_;
-  std::map<std::string_view, Refusal> results_;
-};
+  std::ranges::for_each(request.deletions, read);
+  std::ranges::for_each(request.upsertions, read);
+  return plans;
+}
 
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call,
             const DescribeUserScramCredentialsRequest& request) {
   DescribeUserScramCredentialsResponse response;
-  if (!call->client().CheckCluster("ListUsers")) {
+  if (!call->Permits()) {
     response.error = Code(ErrorCode::kClusterNotPermitted);
     response.error_text = kNotPermitted;
     return call->Answer(response);
@@ -196,28 +134,22 @@ void Handle(const Services& services, const CallPtr& call,
 
 void Handle(const Services& services, const CallPtr& call,
             const AlterUserScramCredentialsRequest& request) {
-  // Each user gets a line in the audit log.
-  bool may = true;
-  for (const auto& deletion : request.deletions) {
-    may = may && call->client().CheckCluster("DeleteUser", deletion.name);
+  const Reply<AlterUserScramCredentialsResponse> reply(call);
+  auto plans = ReadPasswordChanges(request);
+  reply->response.results.resize(plans.size());
+  const operations::Context context = ContextOf(services, *call, {});
+  size_t count = 0;
+  for (auto& [name, plan] : plans) {
+    auto& row = reply->response.results[count++];
+    row.user = name;
+    if (count > security::kMaxUsers)
+      plan = absl::InvalidArgumentError("too many users in one request");
+    operations::ChangePasswords(context, name, std::move(plan),
+                                reply.Part([&row](auto& draft, const absl::Status& changed) {
+                                  if (!changed.ok())
+                                    draft.Refuse(row, row.user, RefusalOfChange(changed));
+                                }));
   }
-  for (const auto& upsertion : request.upsertions) {
-    may = may && call->client().CheckCluster("SetUser", upsertion.name);
-  }
-  if (request.deletions.empty() && request.upsertions.empty()) {
-    may = call->client().CheckCluster("SetUser");
-  }
-  if (may) return std::make_shared<UserChange>(services, call, request)->Next();
-  std::set<std::string_view> names;
-  for (const auto& deletion : request.deletions) names.insert(deletion.name);
-  for (const auto& upsertion : request.upsertions) names.insert(upsertion.name);
-  AlterUserScramCredentialsResponse response;
-  for (const std::string_view name : names) {
-    response.results.push_back({.user = name,
-                                .error = Code(ErrorCode::kClusterNotPermitted),
-                                .error_text = kNotPermitted});
-  }
-  call->Answer(response);
 }
 
 }  // namespace cairn::kafka_rpc

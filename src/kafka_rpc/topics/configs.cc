@@ -8,11 +8,14 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
 #include "broker/topic_configs.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/cluster/node_throttles.h"
 #include "kafka_rpc/handlers.h"
+#include "operations/topic_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -65,15 +68,16 @@ class ConfigsAnswer {
       case ResourceKind::kNode:
         return DescribeNode(resource, told);
       case ResourceKind::kGroup:
-        return std::nullopt;  // groups have none
+        if (call_.Permits(operations::kDescribeGroupConfigs, resource.name))
+          return std::nullopt;  // groups have none
+        return Refusal{ErrorCode::kGroupNotPermitted, "not permitted to describe this group"};
     }
     return UnknownKind(resource.kind);
   }
 
   std::optional<Refusal> DescribeTopic(const DescribeConfigsRequest::Resource& resource,
                                        DescribeConfigsResponse::Result& told) {
-    if (!call_.client().Check(security::Action::kDescribe, resource.name,
-                              security::AclOperation::kDescribeConfigs)) {
+    if (!call_.Permits(resource.name)) {
       return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to describe this topic"};
     }
     const auto topic = services_.node.DescribeTopic(resource.name);
@@ -102,8 +106,7 @@ class ConfigsAnswer {
 
   std::optional<Refusal> DescribeNode(const DescribeConfigsRequest::Resource& resource,
                                       DescribeConfigsResponse::Result& told) {
-    if (!call_.client().Check(security::Action::kDescribe, security::kNoTopic,
-                              security::AclOperation::kDescribeConfigs)) {
+    if (!call_.Permits(operations::kDescribeNodeConfigs, {})) {
       return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to describe the cluster"};
     }
     if (resource.name.empty()) return std::nullopt;  // what is set for all nodes: nothing
@@ -232,16 +235,22 @@ std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change)
                  base::StrCat("unknown operation ", static_cast<int>(edit.operation))};
 }
 
-std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call, const Wanted& one,
-                                     std::optional<cluster::ConfigureNode>& planned) {
-  Refusal not_permitted{ErrorCode::kClusterNotPermitted, "not permitted to alter the cluster"};
-  const bool may_throttle = call.client().May(security::Action::kCluster, security::kNoTopic,
-                                              security::AclOperation::kAlterConfigs);
-  if (!may_throttle && !call.client().Check(security::Action::kAlter, security::kNoTopic,
-                                            security::AclOperation::kAlterConfigs)) {
-    return not_permitted;
+absl::Status CheckNamedOnce(const Wanted& one) {
+  std::set<std::string_view> names;
+  for (const Edit& edit : one.edits) {
+    if (!names.insert(edit.name).second) {
+      return absl::InvalidArgumentError(base::StrCat(edit.name, " is named twice"));
+    }
   }
-  const auto view = services.node.metadata();
+  return absl::OkStatus();
+}
+
+// Nullopt when nothing changes.
+absl::StatusOr<std::optional<cluster::ConfigureNode>> PlanNodeEdits(
+    const operations::Context& context, const Wanted& one) {
+  CAIRN_RETURN_IF_ERROR(context.guard.Require(operations::kValidateNodeConfigs, {}));
+  CAIRN_RETURN_IF_ERROR(CheckNamedOnce(one));
+  const auto view = context.node.metadata();
   ThrottleChange change(view->metadata, one.name, one.resets_others);
   for (const Edit& edit : one.edits) {
     if (edit.operation == ConfigOperation::kDelete) {
@@ -249,51 +258,47 @@ std::optional<Refusal> PlanNodeEdits(const Services& services, const Call& call,
       continue;
     }
     const bool sets = edit.operation == ConfigOperation::kSet && edit.value;
-    if (auto refusal = change.Set(edit.name, sets ? *edit.value : "")) return refusal;
+    if (auto refusal = change.Set(edit.name, sets ? *edit.value : "")) return StatusOf(*refusal);
   }
-  planned = change.command();
-  if (planned && !call.client().Check(security::Action::kCluster, security::kNoTopic,
-                                      security::AclOperation::kAlterConfigs)) {
-    return not_permitted;
+  if (change.command()) {
+    CAIRN_RETURN_IF_ERROR(
+        context.guard.Check(operations::kAlterNodeConfigs, {.dry_run = context.commit.dry_run}));
   }
-  return std::nullopt;
+  return change.command();
 }
 
-// Checks the edits, and sets `planned` if they change a topic, or `throttles` for a node.
-std::optional<Refusal> PlanEdits(const Services& services, const Call& call, const Wanted& one,
-                                 std::optional<broker::TopicSettingsChange>& planned,
-                                 std::optional<cluster::ConfigureNode>& throttles) {
-  std::set<std::string_view> names;
+absl::StatusOr<operations::Alteration> ReadTopicEdits(const cluster::Node& node,
+                                                      const Wanted& one) {
+  CAIRN_RETURN_IF_ERROR(CheckNamedOnce(one));
+  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, node.DescribeTopic(one.name));
+  broker::TopicConfigChange change(
+      {.replicas = topic.replication_factor, .has_archive = node.archive_reads() != nullptr},
+      topic.settings);
   for (const Edit& edit : one.edits) {
-    if (names.insert(edit.name).second) continue;
-    return Refusal{ErrorCode::kInvalidRequest, base::StrCat(edit.name, " is named twice")};
-  }
-  const auto kind = static_cast<ResourceKind>(one.kind);
-  if (kind == ResourceKind::kNode) return PlanNodeEdits(services, call, one, throttles);
-  if (kind != ResourceKind::kTopic) return UnknownKind(one.kind);
-  if (!call.client().Check(security::Action::kAlter, one.name,
-                           security::AclOperation::kAlterConfigs)) {
-    return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
-  }
-  const auto topic = services.node.DescribeTopic(one.name);
-  if (!topic.ok()) {
-    return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
-  }
-  broker::TopicConfigChange change({.replicas = topic->replication_factor,
-                                    .has_archive = services.node.archive_reads() != nullptr},
-                                   topic->settings);
-  for (const Edit& edit : one.edits) {
-    if (auto refusal = Take(edit, change)) return refusal;
+    if (auto refusal = Take(edit, change)) return StatusOf(*refusal);
   }
   if (one.resets_others) change.ResetOthers();
   const broker::TopicSettingsChange filled =
-      FillResets(change.change(), services.node.broker_options().default_settings);
-  if (auto refusal = broker::CheckConfigs(broker::Apply(topic->settings, filled))) return refusal;
-  if (const absl::Status may = broker::CheckMayAlter(*topic, filled); !may.ok()) {
-    return Refusal{CodeOf(may), std::string(base::StdView(may.message()))};
-  }
-  planned = change.change();
-  return std::nullopt;
+      FillResets(change.change(), node.broker_options().default_settings);
+  if (auto refusal = broker::CheckConfigs(broker::Apply(topic.settings, filled)))
+    return StatusOf(*refusal);
+  operations::Alteration alteration;
+  alteration.change.settings = change.change();
+  return alteration;
+}
+
+template <typename Response>
+void AlterNode(const operations::Context& context, const Reply<Response>& reply, const Wanted& one,
+               kafka::AlteredResource& row) {
+  const auto planned = PlanNodeEdits(context, one);
+  if (!planned.ok()) return reply->Refuse(row, RefusalOfChange(planned.status()));
+  const std::optional<cluster::ConfigureNode>& command = *planned;
+  if (!command) return;
+  context.node.commands().Run(*command, context.commit,
+                              reply.Part([&row](auto& draft, const auto& result) {
+                                if (!result.ok())
+                                  draft.Refuse(row, RefusalOfChange(result.status()));
+                              }));
 }
 
 template <typename Response>
@@ -302,24 +307,24 @@ void AlterResources(const Services& services, const CallPtr& call,
   const Reply<Response> reply(call);
   auto& rows = reply->response.results;
   for (const Wanted& one : wanted) rows.push_back({.kind = one.kind, .name = one.name});
+  const operations::Context context = ContextOf(services, *call, {.validate_only = validate_only});
   std::set<std::pair<int8_t, std::string_view>> seen;
   for (size_t i = 0; i < wanted.size(); ++i) {
     kafka::AlteredResource& row = rows[i];
-    std::optional<broker::TopicSettingsChange> planned;
-    std::optional<cluster::ConfigureNode> throttles;
+    const Wanted& one = wanted[i];
+    const auto kind = static_cast<ResourceKind>(one.kind);
     if (i >= kMaxAltered) {
       reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many resources in one request"});
     } else if (!seen.insert({row.kind, row.name}).second) {
       reply->Refuse(row, {ErrorCode::kInvalidRequest, "the resource is named twice"});
-    } else if (auto refusal = PlanEdits(services, *call, wanted[i], planned, throttles)) {
-      reply->Refuse(row, *std::move(refusal));
-    } else if (throttles && !validate_only) {
-      services.node.commands().Run(*throttles, reply.Part([&row](auto& draft, const auto& result) {
-        if (!result.ok()) draft.Refuse(row, result.status());
-      }));
-    } else if (planned && !validate_only) {
-      services.node.AlterTopic(
-          std::string(row.name), *std::move(planned), std::nullopt,
+    } else if (kind == ResourceKind::kNode) {
+      AlterNode(context, reply, one, row);
+    } else if (kind != ResourceKind::kTopic) {
+      reply->Refuse(row, UnknownKind(one.kind));
+    } else {
+      operations::AlterTopic(
+          context, one.name, operations::Alters::kSettings,
+          [&] { return ReadTopicEdits(services.node, one); },
           reply.Part([&row](auto& draft, const absl::StatusOr<broker::TopicInfo>& altered) {
             if (!altered.ok()) draft.Refuse(row, altered.status());
           }));

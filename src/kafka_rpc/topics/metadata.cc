@@ -12,9 +12,11 @@
 #include "cluster/plan/placement.h"
 #include "env/host_port.h"
 #include "groups/groups_topic.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/throttling.h"
 #include "kafka_rpc/topics/replica_list.h"
+#include "operations/authorized_operations.h"
+#include "operations/topic_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -28,27 +30,11 @@ constexpr int64_t kCreateWaitNs = 500'000'000;
 // Topics that one request makes; who asked for more asks again.
 constexpr size_t kMaxCreated = 100;
 
-// The operations of Kafka's ACLs, by the action that a policy allows them with.
-constexpr std::pair<security::Action, security::AclOperation> kOperations[] = {
-    {security::Action::kConsume, security::AclOperation::kRead},
-    {security::Action::kProduce, security::AclOperation::kWrite},
-    {security::Action::kCreate, security::AclOperation::kCreate},
-    {security::Action::kDelete, security::AclOperation::kDelete},
-    {security::Action::kAlter, security::AclOperation::kAlter},
-    {security::Action::kAlter, security::AclOperation::kAlterConfigs},
-    {security::Action::kDescribe, security::AclOperation::kDescribe},
-    {security::Action::kDescribe, security::AclOperation::kDescribeConfigs},
-    {security::Action::kCluster, security::AclOperation::kClusterAction},
+// The topics that a request was to create automatically.
+struct Creations {
+  std::set<std::string_view> started;  // those that are not there yet will be soon
+  std::map<std::string_view, kafka::Refusal> refused;
 };
-
-// One bit for each operation that the client may use.
-int32_t OperationsOn(std::string_view object, const ClientIdentity& client) {
-  uint32_t operations = 0;
-  for (const auto& [action, operation] : kOperations) {
-    if (client.May(action, object, operation)) operations |= 1U << static_cast<unsigned>(operation);
-  }
-  return static_cast<int32_t>(operations);
-}
 
 MetadataResponse::Topic Failed(ErrorCode code, const MetadataRequest::Topic& asked) {
   MetadataResponse::Topic topic;
@@ -73,19 +59,19 @@ class MetadataAnswer {
     return metadata_.FindTopic(services_.topic_ids.Names()->Find(asked.topic_id));
   }
 
-  // Topics of `created` that are not there yet will be soon.
-  void Fill(const MetadataRequest& request, const std::set<std::string_view>& created) {
+  void Fill(const MetadataRequest& request, const Creations& created) {
     AddNodes();
     if (!request.topics || (request.topics->empty() && call_.header().version == 0)) {
       for (const auto& [name, number] : metadata_.topic_names) {
-        if (!call_.client().May(security::Action::kDescribe, name)) continue;
+        if (!call_.client().May(operations::kListTopics, name)) continue;
         AddTopic(metadata_.topics.at(number), request);
       }
     } else {
       for (const MetadataRequest::Topic& asked : *request.topics) AddAsked(asked, request, created);
     }
     if (request.with_cluster_operations) {
-      response_.cluster_operations = OperationsOn(security::kNoTopic, call_.client());
+      response_.cluster_operations =
+          AuthorizedOperations(call_.client(), security::AclResource::kCluster, {});
     }
   }
 
@@ -155,10 +141,10 @@ class MetadataAnswer {
   }
 
   void AddAsked(const MetadataRequest::Topic& asked, const MetadataRequest& request,
-                const std::set<std::string_view>& created) {
+                const Creations& created) {
     const cluster::Topic* topic = Find(asked);
     const std::string_view name = topic != nullptr ? topic->name : asked.name.value_or("");
-    if (!name.empty() && !call_.client().Check(security::Action::kDescribe, name)) {
+    if (!name.empty() && !call_.Permits(name)) {
       response_.topics.push_back(Failed(ErrorCode::kTopicNotPermitted, asked));
     } else if (topic != nullptr) {
       AddTopic(*topic, request);
@@ -166,15 +152,11 @@ class MetadataAnswer {
       response_.topics.push_back(Failed(ErrorCode::kUnknownTopicId, asked));
     } else if (!broker::ValidateTopicName(*asked.name).ok()) {
       response_.topics.push_back(Failed(ErrorCode::kInvalidTopic, asked));
-    } else if (const absl::Status room = created.contains(name)
-                                             ? cluster::CheckPartitionQuotas(metadata_, name, 1)
-                                             : absl::OkStatus();
-               !room.ok()) {
-      services_.node.tenants().counters().AddRejection(cluster::QuotaKey::kPartitions);
-      call_.NoteRefused(name, {CodeOf(room), std::string(room.message())});
-      response_.topics.push_back(Failed(CodeOf(room), asked));
+    } else if (const auto refusal = created.refused.find(name); refusal != created.refused.end()) {
+      call_.NoteRefused(name, refusal->second);
+      response_.topics.push_back(Failed(refusal->second.code, asked));
     } else {
-      response_.topics.push_back(Failed(created.contains(*asked.name)
+      response_.topics.push_back(Failed(created.started.contains(*asked.name)
                                             ? ErrorCode::kLeaderNotAvailable
                                             : ErrorCode::kUnknownTopicOrPartition,
                                         asked));
@@ -186,7 +168,10 @@ class MetadataAnswer {
     told.name = topic.name;
     told.topic_id = topic.id;
     told.internal = broker::IsInternalName(topic.name);
-    if (request.with_topic_operations) told.operations = OperationsOn(topic.name, call_.client());
+    if (request.with_topic_operations) {
+      told.operations =
+          AuthorizedOperations(call_.client(), security::AclResource::kTopic, topic.name);
+    }
     told.partitions.reserve(topic.partitions.size());
     const auto factor = static_cast<size_t>(metadata_.ReplicationFactor(topic));
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -229,7 +214,7 @@ class MetadataAnswer {
 };
 
 void Tell(const Services& services, const CallPtr& call, const MetadataRequest& request,
-          const std::set<std::string_view>& created) {
+          const Creations& created) {
   MetadataAnswer answer(services, *call);
   answer.Fill(request, created);
   // Clients take an answer without nodes for a cluster that has none, and never ask again.
@@ -243,7 +228,7 @@ void Tell(const Services& services, const CallPtr& call, const MetadataRequest& 
 struct AutoCreation {
   CallPtr call;
   MetadataRequest request;
-  std::set<std::string_view> names;
+  Creations topics;
   env::Executor::TimerId timer = 0;
   bool told = false;
 };
@@ -251,27 +236,36 @@ struct AutoCreation {
 void FinishAutoCreation(const Services& services, const std::shared_ptr<AutoCreation>& creation) {
   if (std::exchange(creation->told, true)) return;
   creation->call->loop().Cancel(creation->timer);
-  Tell(services, creation->call, creation->request, creation->names);
+  Tell(services, creation->call, creation->request, creation->topics);
 }
 
-std::set<std::string_view> TopicsToMake(const Services& services, const Call& call,
-                                        const MetadataRequest& request) {
-  std::set<std::string_view> names;
+Creations TopicsToMake(const Services& services, const Call& call, const MetadataRequest& request) {
+  Creations names;
   if (!services.auto_create || !request.auto_create || !request.topics) return names;
   // Until it knows all of them, a node takes none for missing.
   if (absl::IsUnavailable(services.node.DescribeTopic(broker::kDefaultTopic).status()))
     return names;
   const auto view = services.node.metadata();
   for (const MetadataRequest::Topic& asked : *request.topics) {
-    if (names.size() == kMaxCreated) break;
+    if (names.started.size() == kMaxCreated) break;
     if (!asked.name || view->metadata.FindTopic(*asked.name) != nullptr) continue;
     if (!broker::ValidateTopicName(*asked.name).ok() || !groups::CheckMayCreate(*asked.name).ok()) {
       continue;
     }
-    // Audited as a creation only when it is one.
-    if (call.client().May(security::Action::kCreate, *asked.name) &&
-        call.client().Check(security::Action::kCreate, *asked.name)) {
-      names.insert(*asked.name);
+    const std::string_view name = *asked.name;
+    const ClientIdentity& client = call.client();
+    if (!client.May(operations::kSeeTopic, name)) continue;
+    if (!client.May(operations::kCreateTopic, name)) {
+      // Under a policy the topic is only missing, and its consumers wait for it.
+      if (client.uses_acls() && !call.Permits(operations::kCreateTopic, name)) {
+        names.refused[name] = {.code = ErrorCode::kTopicNotPermitted};
+      }
+    } else if (const absl::Status room = cluster::CheckPartitionQuotas(view->metadata, name, 1);
+               !room.ok()) {
+      services.node.tenants().counters().AddRejection(cluster::QuotaKey::kPartitions);
+      names.refused[name] = RefusalOfChange(room);
+    } else {
+      names.started.insert(name);
     }
   }
   return names;
@@ -281,23 +275,24 @@ std::set<std::string_view> TopicsToMake(const Services& services, const Call& ca
 
 void Handle(const Services& services, const CallPtr& call, MetadataRequest request) {
   auto names = TopicsToMake(services, *call, request);
-  if (names.empty()) return Tell(services, call, request, names);
+  if (names.started.empty()) return Tell(services, call, request, names);
   const auto creation = std::make_shared<AutoCreation>();
   creation->call = call;
   creation->request = std::move(request);
-  creation->names = std::move(names);
+  creation->topics = std::move(names);
   creation->timer = call->loop().PostAfter(
       kCreateWaitNs, [&services, creation] { FinishAutoCreation(services, creation); });
   const base::Gather<bool> created(env::On(call->loop(), [&services, creation](bool /*unused*/) {
     FinishAutoCreation(services, creation);
   }));
-  const auto view = services.node.metadata();
-  for (const std::string_view name : creation->names) {
-    if (!cluster::CheckPartitionQuotas(view->metadata, name, 1).ok()) continue;
-    Charge(services, *call, cluster::QuotaKey::kControllerMutationRate, 1);
+  operations::Context context = ContextOf(services, *call, {});
+  context.commit.timeout_ns = 0;  // clients repeat this request, so waiting ones would pile up
+  for (const std::string_view name : creation->topics.started) {
     // The metadata shows whether the topic exists now.
-    services.node.CreateTopic(std::string(name), 0, 0, {},
-                              created.Part([](bool /*unused*/, const auto& /*topic*/) {}));
+    operations::CreateTopic(
+        context, name, operations::EarlierRecords::kNowhere, [] { return operations::NewTopic(); },
+        created.Part([](bool /*unused*/, const auto& /*topic*/) {}));
+    PauseAfterMutation(services, *call, INT16_MAX, absl::OkStatus());
   }
 }
 

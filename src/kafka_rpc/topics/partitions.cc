@@ -7,9 +7,10 @@
 
 #include "base/strings.h"
 #include "groups/groups_topic.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/throttling.h"
 #include "kafka_rpc/topics/assignment.h"
+#include "operations/topic_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -24,19 +25,14 @@ constexpr size_t kMaxGrownTopics = 1000;
 constexpr int16_t kCreatePartitionsRejectsSince = 3;
 
 // The replicas of the new partitions are `assigned`; empty: the cluster chooses.
-std::optional<Refusal> Check(const Services& services, const Call& call,
-                             const CreatePartitionsRequest::Topic& asked,
-                             std::vector<std::vector<NodeId>>& assigned) {
-  if (!call.client().Check(security::Action::kAlter, asked.name)) {
-    return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to alter this topic"};
-  }
+std::optional<Refusal> ReadNewPartitions(const Services& services, const Call& call,
+                                         const CreatePartitionsRequest::Topic& asked,
+                                         std::vector<std::vector<NodeId>>& assigned) {
   if (const absl::Status may = groups::CheckMayCreate(asked.name); !may.ok()) {
     return Refusal{ErrorCode::kInvalidTopic, std::string(base::StdView(may.message()))};
   }
   const auto topic = services.node.DescribeTopic(asked.name);
-  if (!topic.ok()) {
-    return Refusal{CodeOf(topic.status()), std::string(base::StdView(topic.status().message()))};
-  }
+  if (!topic.ok()) return RefusalOfChange(topic.status());
   if (asked.count <= topic->partition_count || asked.count > broker::kMaxPartitionsPerTopic) {
     return Refusal{
         ErrorCode::kInvalidPartitions,
@@ -72,26 +68,31 @@ std::optional<Refusal> Check(const Services& services, const Call& call,
 void Handle(const Services& services, const CallPtr& call, const CreatePartitionsRequest& request) {
   const Reply<CreatePartitionsResponse> reply(call);
   for (const auto& topic : request.topics) reply->response.results.push_back({.name = topic.name});
+  const operations::Context context =
+      ContextOf(services, *call,
+                {.timeout_ms = request.timeout_ms,
+                 .validate_only = request.validate_only,
+                 .rejects_debt_since = kCreatePartitionsRejectsSince});
   for (size_t i = 0; i < request.topics.size(); ++i) {
     const CreatePartitionsRequest::Topic& topic = request.topics[i];
     auto& row = reply->response.results[i];
-    std::vector<std::vector<NodeId>> assigned;
-    auto refusal = i < kMaxGrownTopics
-                       ? Check(services, *call, topic, assigned)
-                       : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
-    if (!refusal && !request.validate_only) {
-      refusal = ChargeMutations(services, *call, kCreatePartitionsRejectsSince,
-                                topic.count - services.node.PartitionCountOf(topic.name));
+    if (i >= kMaxGrownTopics) {
+      reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many topics in one request"});
+      continue;
     }
-    if (refusal) {
-      reply->Refuse(row, *std::move(refusal));
-    } else if (!request.validate_only) {
-      services.node.topics().AddPartitions(std::string(topic.name), topic.count,
-                                           std::move(assigned),
-                                           reply.Part([&row](auto& draft, const auto& grown) {
-                                             if (!grown.ok()) draft.Refuse(row, grown.status());
-                                           }));
-    }
+    const auto decode = [&]() -> absl::StatusOr<operations::Alteration> {
+      operations::Alteration alteration;
+      alteration.change.partition_count = topic.count;
+      const auto refusal = ReadNewPartitions(services, *call, topic, alteration.placement);
+      if (refusal) return StatusOf(*refusal);
+      return alteration;
+    };
+    operations::AlterTopic(context, topic.name, operations::Alters::kLayout, decode,
+                           reply.Part([&services, &row](auto& draft, const auto& grown) {
+                             PauseAfterMutation(services, *draft.call,
+                                                kCreatePartitionsRejectsSince, grown.status());
+                             if (!grown.ok()) draft.Refuse(row, grown.status());
+                           }));
   }
 }
 

@@ -10,9 +10,10 @@
 #include "broker/topic.h"
 #include "broker/topic_configs.h"
 #include "groups/groups_topic.h"
+#include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/throttling.h"
 #include "kafka_rpc/topics/assignment.h"
+#include "operations/topic_changes.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -26,38 +27,31 @@ using kafka::Refusal;
 constexpr size_t kMaxTopics = 1000;
 constexpr int16_t kCreateTopicsRejectsSince = 6;
 
-// The topic to create. A refusal says why it is not created.
-struct Plan {
-  int32_t partitions = 0;
-  int32_t replicas = 0;
-  // The replicas of each partition, if the client chose them.
-  std::vector<std::vector<NodeId>> assigned;
-  broker::TopicSettingsChange settings;
-};
-
 // Reads the nodes that the client has chosen for the replicas.
 std::optional<Refusal> ReadAssignments(const cluster::Metadata& metadata,
-                                       const CreateTopicsRequest::Topic& topic, Plan& plan) {
+                                       const CreateTopicsRequest::Topic& topic,
+                                       operations::NewTopic& plan) {
   const size_t count = topic.assignments.size();
-  plan.assigned.resize(count);
+  plan.placement.resize(count);
   for (const CreateTopicsRequest::Assignment& one : topic.assignments) {
     if (one.partition < 0 || static_cast<size_t>(one.partition) >= count ||
-        !plan.assigned[static_cast<size_t>(one.partition)].empty()) {
+        !plan.placement[static_cast<size_t>(one.partition)].empty()) {
       return Refusal{ErrorCode::kInvalidReplicaAssignment,
                      "the assignment must list each partition exactly once, starting from 0"};
     }
     if (auto refusal = ReadReplicas(metadata, one.nodes, topic.assignments[0].nodes.size(),
-                                    plan.assigned[static_cast<size_t>(one.partition)])) {
+                                    plan.placement[static_cast<size_t>(one.partition)])) {
       return refusal;
     }
   }
-  plan.partitions = static_cast<int32_t>(count);
-  plan.replicas = static_cast<int32_t>(plan.assigned[0].size());
+  plan.partition_count = static_cast<int32_t>(count);
+  plan.replication_factor = static_cast<int32_t>(plan.placement[0].size());
   return std::nullopt;
 }
 
 std::optional<Refusal> ReadCounts(const cluster::Metadata& metadata,
-                                  const CreateTopicsRequest::Topic& topic, Plan& plan) {
+                                  const CreateTopicsRequest::Topic& topic,
+                                  operations::NewTopic& plan) {
   if (topic.partition_count == 0 || topic.partition_count < -1 ||
       topic.partition_count > broker::kMaxPartitionsPerTopic) {
     return Refusal{ErrorCode::kInvalidPartitions,
@@ -72,8 +66,8 @@ std::optional<Refusal> ReadCounts(const cluster::Metadata& metadata,
                    base::StrCat("replication factor ", topic.replication_factor,
                                 " is not possible with ", nodes, " nodes")};
   }
-  plan.partitions = std::max(topic.partition_count, 0);
-  plan.replicas = std::max<int32_t>(topic.replication_factor, 0);
+  plan.partition_count = std::max(topic.partition_count, 0);
+  plan.replication_factor = std::max<int32_t>(topic.replication_factor, 0);
   return std::nullopt;
 }
 
@@ -92,11 +86,9 @@ CreateTopicsRequest::Topic ForWholeCluster(CreateTopicsRequest::Topic topic) {
   return topic;
 }
 
-std::optional<Refusal> MakePlan(const Services& services, const Call& call,
-                                const CreateTopicsRequest::Topic& topic, Plan& plan) {
-  if (!call.client().Check(security::Action::kCreate, topic.name)) {
-    return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to create this topic"};
-  }
+std::optional<Refusal> ReadNewTopic(const Services& services,
+                                    const CreateTopicsRequest::Topic& topic,
+                                    operations::NewTopic& plan) {
   if (absl::Status name = broker::ValidateTopicName(topic.name); !name.ok()) {
     return Refusal{ErrorCode::kInvalidTopic, std::string(base::StdView(name.message()))};
   }
@@ -113,9 +105,9 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
     return refusal;
   }
   const broker::TopicSettings& defaults = services.node.broker_options().default_settings;
-  broker::TopicConfigChange change(
-      {.replicas = plan.replicas, .has_archive = services.node.archive_reads() != nullptr},
-      defaults);
+  broker::TopicConfigChange change({.replicas = plan.replication_factor,
+                                    .has_archive = services.node.archive_reads() != nullptr},
+                                   defaults);
   for (const CreateTopicsRequest::Config& config : topic.configs) {
     if (!config.value) {
       return Refusal{ErrorCode::kInvalidConfig, base::StrCat(config.name, " has no value")};
@@ -126,19 +118,14 @@ std::optional<Refusal> MakePlan(const Services& services, const Call& call,
   return broker::CheckConfigs(broker::NewTopicSettings(defaults, plan.settings));
 }
 
-// The controller checks the quota of a topic that is really created.
-std::optional<Refusal> CheckQuota(const Services& services, std::string_view name,
-                                  const Plan& plan) {
-  const auto view = services.node.metadata();
-  const absl::Status room = cluster::CheckPartitionQuotas(
-      view->metadata, name, static_cast<size_t>(std::max(plan.partitions, 1)));
-  if (room.ok()) return std::nullopt;
-  return Refusal{CodeOf(room), std::string(room.message())};
-}
-
 void DescribeCreated(const Services& services, const broker::TopicInfo& topic,
                      Draft<CreateTopicsResponse>& draft, CreateTopicsResponse::Topic& row) {
   row.topic_id = topic.id;
+  if (!draft.call->client().May(operations::kSeeNewConfigs, topic.name)) {
+    row.config_error.emplace(Code(ErrorCode::kTopicNotPermitted));
+    row.configs.emplace();
+    return;
+  }
   row.partition_count = topic.partition_count;
   row.replication_factor = static_cast<int16_t>(topic.replication_factor);
   row.configs.emplace();
@@ -152,20 +139,21 @@ void DescribeCreated(const Services& services, const broker::TopicInfo& topic,
   }
 }
 
-void StartCreation(const Services& services, const Reply<CreateTopicsResponse>& reply,
-                   CreateTopicsResponse::Topic& row, Plan plan) {
-  auto done =
+void StartCreation(const Services& services, const operations::Context& context,
+                   const Reply<CreateTopicsResponse>& reply,
+                   const CreateTopicsRequest::Topic& topic, CreateTopicsResponse::Topic& row) {
+  const auto decode = [&]() -> absl::StatusOr<operations::NewTopic> {
+    operations::NewTopic plan;
+    if (const auto refusal = ReadNewTopic(services, topic, plan)) return StatusOf(*refusal);
+    return plan;
+  };
+  operations::CreateTopic(
+      context, topic.name, operations::EarlierRecords::kNowhere, decode,
       reply.Part([&services, &row](auto& draft, const absl::StatusOr<broker::TopicInfo>& created) {
+        PauseAfterMutation(services, *draft.call, kCreateTopicsRejectsSince, created.status());
         if (!created.ok()) return draft.Refuse(row, created.status());
         DescribeCreated(services, *created, draft, row);
-      });
-  if (plan.assigned.empty()) {
-    services.node.CreateTopic(std::string(row.name), plan.partitions, plan.replicas,
-                              std::move(plan.settings), std::move(done));
-  } else {
-    services.node.topics().CreateTopicOn(std::string(row.name), std::move(plan.assigned),
-                                         std::move(plan.settings), std::move(done));
-  }
+      }));
 }
 
 }  // namespace
@@ -176,25 +164,17 @@ void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRe
   }
   const Reply<CreateTopicsResponse> reply(call);
   reply->response.topics.resize(request.topics.size());
+  const operations::Context context = ContextOf(services, *call,
+                                                {.timeout_ms = request.timeout_ms,
+                                                 .validate_only = request.validate_only,
+                                                 .rejects_debt_since = kCreateTopicsRejectsSince});
   for (size_t i = 0; i < request.topics.size(); ++i) {
-    const CreateTopicsRequest::Topic& topic = request.topics[i];
     CreateTopicsResponse::Topic& row = reply->response.topics[i];
-    row.name = topic.name;
-    Plan plan;
-    auto refusal = i < kMaxTopics
-                       ? MakePlan(services, *call, topic, plan)
-                       : Refusal{ErrorCode::kRequestTimedOut, "too many topics in one request"};
-    if (!refusal && request.validate_only) refusal = CheckQuota(services, topic.name, plan);
-    if (!refusal && !request.validate_only) {
-      refusal = ChargeMutations(services, *call, kCreateTopicsRejectsSince, plan.partitions);
-    }
-    if (refusal) {
-      reply->Refuse(row, *std::move(refusal));
-    } else if (request.validate_only) {
-      row.partition_count = topic.partition_count;
-      row.replication_factor = topic.replication_factor;
+    row.name = request.topics[i].name;
+    if (i < kMaxTopics) {
+      StartCreation(services, context, reply, request.topics[i], row);
     } else {
-      StartCreation(services, reply, row, std::move(plan));
+      reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many topics in one request"});
     }
   }
 }

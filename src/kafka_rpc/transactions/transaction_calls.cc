@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "groups/groups_topic.h"
-#include "kafka_rpc/groups/group_rights.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
 
@@ -60,7 +59,8 @@ bool ClosesConnection(Call& call, ErrorCode error) {
 
 void AskCoordinator(const Services& services, const CallPtr& call, transactions::Request request,
                     transactions::TransactionService::Done done) {
-  if (!MayTransact(*call, request.id)) return done({.error = ErrorCode::kTransactionNotPermitted});
+  if (!call->Permits(operations::kTransact, request.id))
+    return done({.error = ErrorCode::kTransactionNotPermitted});
   if (request.id.empty()) return done({.error = ErrorCode::kInvalidRequest});
   if (services.gateway == nullptr && !services.transactions.Coordinates(request.id)) {
     return done({.error = ErrorCode::kNotCoordinator});
@@ -78,14 +78,12 @@ void Handle(const Services& services, const CallPtr& call,
   transactions::Request add = RequestOf(*call, Operation::kAdd, request);
   kafka::AddPartitionsToTxnResponse response;
   const auto view = services.node.metadata();
-  const bool permitted =
-      call->client().May(security::Action::kProduce, transactions::PolicyObject(add.id));
+  const bool permitted = call->May(add.id);
   bool refused = false;
   for (const kafka::TransactionTopic& topic : request.topics) {
     const cluster::Topic* const known = view->metadata.FindTopic(topic.name);
-    const bool may_write =
-        !permitted || (call->client().Check(security::Action::kProduce, topic.name) &&
-                       groups::CheckMayWrite(services.node, topic.name).ok());
+    const bool may_write = !permitted || (call->Permits(operations::kProduce, topic.name) &&
+                                          groups::CheckMayWrite(services.node, topic.name).ok());
     auto& row = response.topics.emplace_back(kafka::TransactionTopicCodes{.name = topic.name});
     for (const int32_t partition : topic.partitions) {
       ErrorCode error = may_write ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
@@ -115,9 +113,8 @@ void Handle(const Services& services, const CallPtr& call,
   const auto answer = [call](const transactions::Answer& added) {
     call->Answer(kafka::AddOffsetsToTxnResponse{.error = Code(added.error)});
   };
-  const bool permitted = call->client().May(security::Action::kProduce,
-                                            transactions::PolicyObject(request.transaction));
-  if (permitted && !MayGroup(*call, security::Action::kConsume, request.group)) {
+  const bool permitted = call->May(request.transaction);
+  if (permitted && !call->Permits(operations::kUseGroup, request.group)) {
     return answer({.error = ErrorCode::kGroupNotPermitted});
   }
   if (request.group.empty()) return answer({.error = ErrorCode::kInvalidGroupId});

@@ -10,7 +10,6 @@
 
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/records/target.h"
-#include "kafka_rpc/transactions/transactional_requests.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -35,7 +34,7 @@ void FillTransaction(const cluster::Metadata& metadata, const Transaction& state
   row.epoch = state.producer.epoch;
   for (const GroupId partition : state.partitions) {
     const cluster::Topic* const topic = metadata.FindTopic(cluster::TopicOf(partition));
-    if (topic == nullptr || !draft.call->client().May(security::Action::kDescribe, topic->name)) {
+    if (topic == nullptr || !draft.call->client().May(operations::kDescribeTopic, topic->name)) {
       continue;
     }
     if (row.topics.empty() || row.topics.back().name != topic->name) {
@@ -90,7 +89,7 @@ void Handle(const Services& services, const CallPtr& call,
       if ((states.empty() || states.contains(StateName(one))) &&
           (producers.empty() || producers.contains(one.producer.id)) &&
           (longer_than_ms < 0 || is_long) && (!pattern || RE2::FullMatch(one.id, *pattern)) &&
-          call->client().May(security::Action::kDescribe, transactions::PolicyObject(one.id))) {
+          call->May(one.id)) {
         response.transactions.push_back({one.id, one.producer.id, StateName(one)});
       }
     }
@@ -108,7 +107,7 @@ void Handle(const Services& services, const CallPtr& call,
        std::set(request.transactions.begin(), request.transactions.end())) {
     auto& row = reply->response.transactions.emplace_back();
     row.transaction = id;
-    if (MaySeeTransaction(*call, id)) {
+    if (call->Permits(id)) {
       visible.ids.emplace_back(id);
     } else {
       row.error = Code(ErrorCode::kTransactionNotPermitted);
@@ -137,7 +136,7 @@ void Handle(const Services& services, const CallPtr& call,
   const Reply<DescribeProducersResponse> reply(call);
   std::vector<Target> targets;
   std::set<GroupId> described;  // a repeated partition must not multiply the response
-  TargetFinder finder(services, call->client(), security::Action::kConsume);
+  TargetFinder finder(services, *call);
   for (const kafka::TransactionTopic& topic : request.topics) {
     finder.SetTopic(topic.name);
     auto& row = reply->response.topics.emplace_back(DescribeProducersResponse::Topic{topic.name});
@@ -166,7 +165,7 @@ void Handle(const Services& services, const CallPtr& call,
 void Handle(const Services& services, const CallPtr& call,
             const kafka::WriteTxnMarkersRequest& request) {
   const Reply<kafka::WriteTxnMarkersResponse> reply(call);
-  const bool permitted = call->client().CheckCluster("WriteTxnMarkers");
+  const bool permitted = call->Permits();
   const auto view = services.node.metadata();
   for (const auto& marker : request.markers) {
     auto& rows = reply->response.markers.emplace_back();

@@ -11,17 +11,6 @@
 
 namespace cairn::kafka_rpc {
 
-inline bool MayTransact(const Call& call, std::string_view id) {
-  return call.client().Check(security::Action::kProduce, transactions::PolicyObject(id));
-}
-
-// A client that may use an id may see it, even where a rule forbids to describe it.
-inline bool MaySeeTransaction(const Call& call, std::string_view id) {
-  const std::string object = transactions::PolicyObject(id);
-  return call.client().May(security::Action::kProduce, object) ||
-         call.client().Check(security::Action::kDescribe, object);
-}
-
 // The code for an error of the coordinator, as the API and version of the call have it.
 kafka::ErrorCode TransactionErrorFor(const Call& call, kafka::ErrorCode error);
 

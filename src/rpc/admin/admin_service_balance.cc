@@ -61,7 +61,6 @@ void WriteBalance(const cluster::Metadata& metadata, const BalanceReport& report
 
 void AdminService::DescribeBalance(UnaryCall* call, const v1::DescribeBalanceRequest* request,
                                    v1::DescribeBalanceResponse* response) {
-  if (!call->May(security::Action::kDescribe)) return;
   context_.node.reassignments().Report(
       {.preview = request->preview()},
       [this, call, response](const absl::StatusOr<BalanceReport>& report) {
@@ -73,26 +72,23 @@ void AdminService::DescribeBalance(UnaryCall* call, const v1::DescribeBalanceReq
 void AdminService::MoveReplica(UnaryCall* call, const v1::MoveReplicaRequest* request,
                                v1::MoveReplicaResponse* /*response*/) {
   call->report().SetPartition(request->topic(), request->partition());
-  if (!call->May(security::Action::kCluster)) return;
   context_.node.reassignments().Move(request->topic(), PartitionId(request->partition()),
                                      NodeId(request->from_node()), NodeId(request->to_node()),
-                                     [call](absl::Status status) { call->End(std::move(status)); });
+                                     call->report().commit_options(), EndWithStatus(call));
 }
 
 void AdminService::CancelMove(UnaryCall* call, const v1::CancelMoveRequest* request,
                               v1::CancelMoveResponse* /*response*/) {
   call->report().SetPartition(request->topic(), request->partition());
-  if (!call->May(security::Action::kCluster)) return;
-  context_.node.reassignments().Cancel(
-      request->topic(), PartitionId(request->partition()),
-      [call](absl::Status status) { call->End(std::move(status)); });
+  context_.node.reassignments().Cancel(request->topic(), PartitionId(request->partition()),
+                                       call->report().commit_options(), EndWithStatus(call));
 }
 
 void AdminService::DemoteNode(UnaryCall* call, const v1::DemoteNodeRequest* request,
                               v1::DemoteNodeResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster)) return;
   context_.node.commands().Run(
       cluster::ConfigureNode{.node = NodeId(request->node()), .demoted = true},
+      call->report().commit_options(),
       [call](const absl::StatusOr<cluster::CommandResult>& result) { call->End(result.status()); });
 }
 

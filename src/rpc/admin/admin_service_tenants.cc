@@ -7,6 +7,7 @@
 
 #include "api/tenant_codec.h"
 #include "base/status_macros.h"
+#include "operations/tenant_changes.h"
 #include "rpc/admin_service.h"
 #include "rpc/unary_call.h"
 
@@ -33,21 +34,22 @@ void WriteAcl(const security::AclRule& rule, v1::Acl& acl) {
   acl.set_deny(rule.deny);
 }
 
-absl::StatusOr<cluster::ChangeAcls> ReadAclChange(const v1::ChangeAclsRequest& request) {
-  cluster::ChangeAcls change;
+// A rule that the request adds and removes is added.
+absl::Status CollectAcls(const v1::ChangeAclsRequest& request, operations::AclChange& change) {
+  std::set<security::AclRule> added;
   for (const v1::Acl& acl : request.add()) {
-    CAIRN_ASSIGN_OR_RETURN(change.add.emplace_back(), ReadAcl(acl));
+    const auto rule = ReadAcl(acl);
+    CAIRN_RETURN_IF_ERROR(change.Add(rule));
+    added.insert(*rule);
   }
-  const std::set<security::AclRule> added(change.add.begin(), change.add.end());
   for (const v1::Acl& acl : request.remove()) {
-    CAIRN_ASSIGN_OR_RETURN(security::AclRule rule, ReadAcl(acl));
-    if (!added.contains(rule)) change.remove.push_back(std::move(rule));
+    const auto rule = ReadAcl(acl);
+    if (!rule.ok() || !added.contains(*rule)) CAIRN_RETURN_IF_ERROR(change.Remove(rule));
   }
-  return change;
+  return absl::OkStatus();
 }
 
-absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& request,
-                                                  const security::UserTable& users) {
+absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& request) {
   cluster::SetQuota command{.entity = api::ReadQuotaEntity<cluster::QuotaEntity>(request.entity())};
   for (const std::string& name : request.remove()) {
     CAIRN_ASSIGN_OR_RETURN(const cluster::QuotaKey key, cluster::ParseQuotaKey(name));
@@ -57,8 +59,6 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& req
     CAIRN_ASSIGN_OR_RETURN(const cluster::QuotaKey key, cluster::ParseQuotaKey(limit.first));
     command.limits[key] = limit.second;
   }
-  CAIRN_RETURN_IF_ERROR(Validate(command));
-  if (!request.limits().empty()) CAIRN_RETURN_IF_ERROR(CheckNewQuota(command.entity, users));
   return command;
 }
 
@@ -73,7 +73,7 @@ bool KnowsMetadata(const ServiceContext& context, UnaryCall& call) {
 
 void AdminService::ListAcls(UnaryCall* call, const v1::ListAclsRequest* /*request*/,
                             v1::ListAclsResponse* response) {
-  if (!call->May(security::Action::kCluster) || !KnowsMetadata(context_, *call)) return;
+  if (!KnowsMetadata(context_, *call)) return;
   const auto view = context_.node.metadata();
   for (const auto& [principal, rules] : view->metadata.acls.by_principal) {
     for (const security::AclRule& rule : rules) WriteAcl(rule, *response->add_acls());
@@ -90,26 +90,18 @@ void AdminService::ListAcls(UnaryCall* call, const v1::ListAclsRequest* /*reques
 
 void AdminService::ChangeAcls(UnaryCall* call, const v1::ChangeAclsRequest* request,
                               v1::ChangeAclsResponse* response) {
-  auto change = ReadAclChange(*request);
-  const bool empty = !change.ok() || (change->add.empty() && change->remove.empty());
-  if (empty && !call->May(security::Action::kCluster)) return;
-  if (!change.ok()) return call->End(change.status());
-  // Each rule gets a line in the audit log.
-  for (const security::AclRule& rule : change->add) {
-    if (!call->May(security::Action::kCluster, Describe(rule))) return;
-  }
-  for (const security::AclRule& rule : change->remove) {
-    if (!call->May(security::Action::kCluster, "remove: " + Describe(rule))) return;
+  const operations::Context context = call->report().ForChange();
+  operations::AclChange change(context);
+  if (absl::Status collected = CollectAcls(*request, change); !collected.ok()) {
+    return call->End(std::move(collected));
   }
   response->set_in_use(context_.security.uses_acls());
-  if (empty) return call->End(absl::OkStatus());
-  context_.node.tenants().ChangeAcls(*std::move(change),
-                                     [call](absl::Status status) { call->End(std::move(status)); });
+  std::move(change).Commit(EndWithStatus(call));
 }
 
 void AdminService::ListQuotas(UnaryCall* call, const v1::ListQuotasRequest* /*request*/,
                               v1::ListQuotasResponse* response) {
-  if (!call->May(security::Action::kDescribe) || !KnowsMetadata(context_, *call)) return;
+  if (!KnowsMetadata(context_, *call)) return;
   cluster::Tenants& tenants = context_.node.tenants();
   std::map<std::pair<cluster::QuotaEntity, cluster::QuotaKey>, uint64_t> used;
   for (const auto& usage : tenants.Usage()) used[{usage.entity, usage.key}] = usage.used;
@@ -132,12 +124,7 @@ void AdminService::ListQuotas(UnaryCall* call, const v1::ListQuotasRequest* /*re
 
 void AdminService::SetQuota(UnaryCall* call, const v1::SetQuotaRequest* request,
                             v1::SetQuotaResponse* /*response*/) {
-  auto command = ReadQuotaChange(*request, context_.node.metadata()->metadata.users);
-  if (!call->May(security::Action::kCluster, command.ok() ? Describe(command->entity) : "")) return;
-  if (!command.ok()) return call->End(command.status());
-  context_.node.commands().Run(
-      *std::move(command),
-      [call](const absl::StatusOr<cluster::CommandResult>& done) { call->End(done.status()); });
+  operations::SetQuota(call->report().ForChange(), ReadQuotaChange(*request), EndWithStatus(call));
 }
 
 }  // namespace cairn::rpc

@@ -3,16 +3,14 @@
 #include <map>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "base/strings.h"
+#include "operations/tenant_changes.h"
 #include "rpc/admin_service.h"
 #include "rpc/unary_call.h"
 
 namespace cairn::rpc {
 namespace {
-
-auto EndCall(UnaryCall* call) {
-  return [call](const absl::StatusOr<cluster::CommandResult>& done) { call->End(done.status()); };
-}
 
 using PasswordRecords = std::map<security::ScramHash, security::PasswordRecord>;
 
@@ -33,36 +31,37 @@ absl::StatusOr<PasswordRecords> ReadPasswordRecords(
   return records;
 }
 
+absl::StatusOr<operations::PasswordChange> ReadPasswordChange(const cluster::Metadata& metadata,
+                                                              const v1::SetUserRequest& request) {
+  operations::PasswordChange change;
+  CAIRN_ASSIGN_OR_RETURN(change.passwords, ReadPasswordRecords(request.passwords()));
+  CAIRN_ASSIGN_OR_RETURN(const PasswordRecords current,
+                         ReadPasswordRecords(request.with_current_salts()));
+  // The command runs even if nothing seems to change, because this node's metadata may be stale.
+  const auto user = metadata.users.users.find(request.name());
+  if (user == metadata.users.users.end()) return change;
+  for (auto& [hash, record] : change.passwords) {
+    const auto stored = user->second.passwords.find(hash);
+    const auto offered = current.find(hash);
+    if (stored != user->second.passwords.end() && offered != current.end() &&
+        HaveSameKeys(stored->second, offered->second)) {
+      record = offered->second;
+    }
+  }
+  return change;
+}
+
 }  // namespace
 
 void AdminService::SetUser(UnaryCall* call, const v1::SetUserRequest* request,
                            v1::SetUserResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster, request->name())) return;
-  const auto fresh = ReadPasswordRecords(request->passwords());
-  const auto current = ReadPasswordRecords(request->with_current_salts());
-  if (!fresh.ok() || !current.ok())
-    return call->End(fresh.ok() ? current.status() : fresh.status());
-  cluster::SetUser command{.name = request->name()};
-  command.passwords = *fresh;
-  // The command runs even if nothing seems to change, because this node's metadata may be stale.
-  const auto view = context_.node.metadata();
-  const auto& users = view->metadata.users.users;
-  if (const auto user = users.find(request->name()); user != users.end()) {
-    for (auto& [hash, record] : command.passwords) {
-      const auto stored = user->second.passwords.find(hash);
-      const auto offered = current->find(hash);
-      if (stored != user->second.passwords.end() && offered != current->end() &&
-          HaveSameKeys(stored->second, offered->second)) {
-        record = offered->second;
-      }
-    }
-  }
-  context_.node.commands().Run(std::move(command), EndCall(call));
+  operations::ChangePasswords(call->report().ForChange(), request->name(),
+                              ReadPasswordChange(context_.node.metadata()->metadata, *request),
+                              EndWithStatus(call));
 }
 
 void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*request*/,
                              v1::ListUsersResponse* response) {
-  if (!call->May(security::Action::kCluster)) return;
   const auto view = context_.node.metadata();
   for (const auto& [name, user] : view->metadata.users.users) {
     v1::ListUsersResponse::User& row = *response->add_users();
@@ -82,8 +81,7 @@ void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*requ
 
 void AdminService::DeleteUser(UnaryCall* call, const v1::DeleteUserRequest* request,
                               v1::DeleteUserResponse* /*response*/) {
-  if (!call->May(security::Action::kCluster, request->name())) return;
-  context_.node.commands().Run(cluster::DeleteUser{request->name()}, EndCall(call));
+  operations::DeleteUser(call->report().ForChange(), request->name(), EndWithStatus(call));
 }
 
 }  // namespace cairn::rpc

@@ -50,7 +50,7 @@ absl::StatusOr<Offset> TargetOf(const DeleteRecordsRequest& request, const Found
 }  // namespace
 
 void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsRequest& request,
-                        v1::DeleteRecordsResponse& response,
+                        v1::DeleteRecordsResponse& response, cluster::CommitOptions commit,
                         absl::AnyInvocable<void(absl::Status)> done) {
   if (absl::Status status = Check(context, request); !status.ok()) return done(std::move(status));
   const auto places = PlacesOf(context, request.topic(), request.partitions());
@@ -61,7 +61,7 @@ void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsReques
   const bool by_time = request.before_case() == DeleteRecordsRequest::kTimestampMs;
   context.groups.FindOffsets(
       *places, by_time ? request.timestamp_ms() : -1,
-      [&context, &request, &response, places = *places, number = topic->number,
+      [&context, &request, &response, commit, places = *places, number = topic->number,
        done = std::move(done)](const absl::StatusOr<std::vector<FoundOffset>>& found) mutable {
         if (!found.ok()) return done(found.status());
         std::vector<cluster::DeleteRecords::Place> deletions;
@@ -77,7 +77,7 @@ void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsReques
           row.set_partition(places[i].partition);
           row.set_log_start(before->value());
         }
-        context.node.topics().DeleteRecords(std::move(deletions), std::move(done));
+        context.node.topics().DeleteRecords(std::move(deletions), commit, std::move(done));
       });
 }
 

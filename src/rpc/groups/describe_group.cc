@@ -73,7 +73,7 @@ class Describing : public std::enable_shared_from_this<Describing> {
     const cluster::Topic* topic = view->metadata.FindTopic(name);
     return topic != nullptr && partition >= 0 &&
            static_cast<size_t>(partition) < topic->partitions.size() &&
-           report_.guard().May(security::Action::kDescribe, name);
+           report_.May(operations::kDescribeTopic, name);
   }
 
   void TakeOffsets(const absl::StatusOr<std::vector<CommittedOffset>>& offsets) {
@@ -129,7 +129,7 @@ void ReadVisibleOffsets(
           // A topic that was made again begins without offsets.
           return topic == nullptr || topic->id != one.topic_id ||
                  static_cast<size_t>(one.partition) >= topic->partitions.size() ||
-                 !report.guard().May(security::Action::kDescribe, one.topic);
+                 !report.May(operations::kDescribeTopic, one.topic);
         });
         done(std::move(answer->offsets));
       });

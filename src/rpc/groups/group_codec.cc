@@ -31,8 +31,6 @@ absl::StatusOr<int32_t> ReadMs(std::string_view field, int32_t value, int32_t le
 
 }  // namespace
 
-std::string GroupObject(std::string_view group) { return base::StrCat("group:", group); }
-
 absl::Status CheckGroupName(std::string_view group) {
   if (group.empty()) return absl::InvalidArgumentError("`group` is empty; name the group");
   return CheckLength("group", base::UnescapeName(group));
@@ -67,7 +65,7 @@ absl::StatusOr<std::vector<groups::CommittedOffset>> ReadGroupOffsets(const Serv
     if (one.topic().empty())
       return absl::InvalidArgumentError("an offset names no `topic`; name it");
     if (one.topic() != allowed) {
-      CAIRN_RETURN_IF_ERROR(report.Check(security::Action::kConsume, one.topic()));
+      CAIRN_RETURN_IF_ERROR(report.Check(operations::kUseTopicInGroup, {.name = one.topic()}));
       allowed = one.topic();
     }
     const cluster::Topic* topic = view->metadata.FindTopic(one.topic());
@@ -120,7 +118,7 @@ absl::StatusOr<groups::MemberOptions> ReadMemberOptions(const ServiceContext& co
   }
   for (const std::string& topic : open.topics()) {
     if (topic.empty()) return absl::InvalidArgumentError("a name in `topics` is empty");
-    CAIRN_RETURN_IF_ERROR(report.Check(security::Action::kConsume, topic));
+    CAIRN_RETURN_IF_ERROR(report.Check(operations::kUseTopicInGroup, {.name = topic}));
     CAIRN_RETURN_IF_ERROR(context.broker.DescribeTopic(topic).status());
   }
   groups::MemberOptions options{.group = base::UnescapeName(open.group()),

@@ -16,9 +16,6 @@
 
 namespace cairn::rpc {
 
-// What the policy knows a group as; no topic can be called so.
-std::string GroupObject(std::string_view group);
-
 // Checks the `group` field of a request. Such fields hold names as base::EscapeName writes them.
 // Errors: INVALID_ARGUMENT for a name that is empty or longer than Kafka's clients could say.
 absl::Status CheckGroupName(std::string_view group);

@@ -12,7 +12,7 @@ class GroupsService final {
   explicit GroupsService(const ServiceContext& context) : context_(context) {}
 
   // What there is to call.
-  void AddTo(MethodTable& methods);
+  void AddTo(Methods& methods);
 
   void CommitOffsets(UnaryCall* call, const v1::CommitOffsetsRequest* request,
                      v1::CommitOffsetsResponse* response);

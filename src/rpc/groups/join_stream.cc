@@ -116,9 +116,9 @@ class JoinStream final
 
   absl::Status Check(const JoinRequest::Open& open) const {
     absl::Status may =
-        report_.Check(security::Action::kConsume, GroupObject(base::UnescapeName(open.group())));
+        report_.Check(operations::kUseGroup, {.name = base::UnescapeName(open.group())});
     for (int i = 0; may.ok() && i < open.topics_size(); ++i) {
-      may = report_.Check(security::Action::kConsume, open.topics(i));
+      may = report_.Check(operations::kUseTopicInGroup, {.name = open.topics(i)});
     }
     return may;
   }
@@ -151,7 +151,7 @@ class JoinStream final
     }
     const JoinRequest::Open& open = request_.open();
     absl::Status may =
-        report_.Check(security::Action::kConsume, GroupObject(base::UnescapeName(open.group())));
+        report_.Check(operations::kUseGroup, {.name = base::UnescapeName(open.group())});
     if (!may.ok()) return may;
     auto options = ReadMemberOptions(context_, report_, open);
     if (!options.ok()) return options.status();

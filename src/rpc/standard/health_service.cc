@@ -6,6 +6,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "grpc/health/v1/health.pb.h"
+#include "operations/catalog.h"
 #include "rpc/message_codec.h"
 
 namespace cairn::rpc {
@@ -104,12 +105,12 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
   bool finished_ CAIRN_GUARDED_BY(mutex_) = false;
 };
 
-void HealthService::AddTo(MethodTable& methods) {
+void HealthService::AddTo(Methods& methods) {
   methods.Add(
-      "/grpc.health.v1.Health/Check",
+      "/grpc.health.v1.Health/Check", operations::kCheckHealth,
       {.start = [this](ServerCall& call, std::string_view request) { StartCheck(call, request); }});
   methods.Add(
-      "/grpc.health.v1.Health/Watch",
+      "/grpc.health.v1.Health/Watch", operations::kCheckHealth,
       {.start = [this](ServerCall& call, std::string_view request) { StartWatch(call, request); }});
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/mutex.h"
+#include "rpc/methods.h"
 #include "rpc/server_call.h"
 
 namespace cairn::rpc {
@@ -16,7 +17,7 @@ namespace cairn::rpc {
 class HealthService {
  public:
   // What there is to call.
-  void AddTo(MethodTable& methods);
+  void AddTo(Methods& methods);
 
   // Tells who watches. A service is known from its first call on.
   void SetServing(std::string_view service, bool serving);

@@ -12,6 +12,7 @@
 #include "cairn/status/details.pb.h"
 #include "grpc/reflection/v1/reflection.pb.h"
 #include "grpc/reflection/v1alpha/reflection.pb.h"
+#include "operations/catalog.h"
 #include "rpc/stream_call.h"
 
 namespace cairn::rpc {
@@ -148,14 +149,15 @@ class ReflectionCall final : public StreamCall<Request, Response> {
 
 }  // namespace
 
-void AddReflection(MethodTable& methods, const Security& security, env::Workers& workers) {
-  methods.Add("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+void AddReflection(Methods& methods, const Security& security, env::Workers& workers) {
+  methods.Add("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", operations::kReflect,
               {.many_requests = true, .start = [&](ServerCall& call, std::string_view) {
                  namespace wire = grpc::reflection::v1;
                  new ReflectionCall<wire::ServerReflectionRequest, wire::ServerReflectionResponse>(
                      security, workers, call);
                }});
   methods.Add("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+              operations::kReflect,
               {.many_requests = true, .start = [&](ServerCall& call, std::string_view) {
                  namespace wire = grpc::reflection::v1alpha;
                  new ReflectionCall<wire::ServerReflectionRequest, wire::ServerReflectionResponse>(

@@ -4,11 +4,12 @@
 
 #include "env/worker_pool.h"
 #include "rpc/call_guard.h"
+#include "rpc/methods.h"
 #include "rpc/server_call.h"
 
 namespace cairn::rpc {
 
 // `security` and `workers` outlive the calls.
-void AddReflection(MethodTable& methods, const Security& security, env::Workers& workers);
+void AddReflection(Methods& methods, const Security& security, env::Workers& workers);
 
 }  // namespace cairn::rpc

@@ -27,10 +27,6 @@ using transactions::Operation;
 
 constexpr int32_t kDefaultTransactionTimeoutMs = 60'000;
 
-std::string TransactionObject(const std::string& id) {
-  return transactions::PolicyObject(base::UnescapeName(id));
-}
-
 absl::Status TransactionStatus(kafka::ErrorCode error, const std::string& id) {
   using absl::StatusCode;
   using kafka::ErrorCode;
@@ -76,7 +72,7 @@ absl::Status TransactionStatus(kafka::ErrorCode error, const std::string& id) {
 
 // Whether the caller may produce with the id, which must be valid. Ends the call if not.
 bool MayUseTransaction(UnaryCall& call, const std::string& id) {
-  if (!call.MayUse(security::Action::kProduce, TransactionObject(id))) return false;
+  if (!call.MayUse(base::UnescapeName(id))) return false;
   if (!id.empty()) return true;
   call.End(TransactionStatus(kafka::ErrorCode::kInvalidRequest, id));
   return false;
@@ -138,7 +134,7 @@ absl::StatusOr<std::vector<TransactionAppend>> ReadAppends(const ServiceContext&
       return absl::InvalidArgumentError(
           "a batch needs a `topic`, `records`, and a `base_sequence` of 0 or more");
     }
-    CAIRN_RETURN_IF_ERROR(report.Check(security::Action::kProduce, batch.topic()));
+    CAIRN_RETURN_IF_ERROR(report.Check(operations::kProduce, {.name = batch.topic()}));
     CAIRN_RETURN_IF_ERROR(groups::CheckMayWrite(context.broker, batch.topic()));
     CAIRN_RETURN_IF_ERROR(
         context.broker.FindPartition(batch.topic(), PartitionId(batch.partition())).status());
@@ -185,17 +181,24 @@ void AppendInTransaction(std::vector<TransactionAppend> appends, const transacti
 
 }  // namespace
 
-void TransactionsService::AddTo(MethodTable& methods) {
-  const auto add = [&](std::string_view path, auto run) {
-    AddUnary(methods, context_, path, this, run);
+void TransactionsService::AddTo(Methods& methods) {
+  const auto add = [&](std::string_view path, const operations::Operation& operation, auto run) {
+    AddUnary(methods, context_, path, operation, this, run);
   };
-  add("/cairn.v1.Transactions/InitProducer", &TransactionsService::InitProducer);
-  add("/cairn.v1.Transactions/WriteRecords", &TransactionsService::WriteRecords);
-  add("/cairn.v1.Transactions/WriteOffsets", &TransactionsService::WriteOffsets);
-  add("/cairn.v1.Transactions/EndTransaction", &TransactionsService::EndTransaction);
-  add("/cairn.v1.Transactions/ListTransactions", &TransactionsService::ListTransactions);
-  add("/cairn.v1.Transactions/DescribeTransaction", &TransactionsService::DescribeTransaction);
-  add("/cairn.v1.Transactions/AbortTransaction", &TransactionsService::AbortTransaction);
+  add("/cairn.v1.Transactions/InitProducer", operations::kTransact,
+      &TransactionsService::InitProducer);
+  add("/cairn.v1.Transactions/WriteRecords", operations::kProduceInTransaction,
+      &TransactionsService::WriteRecords);
+  add("/cairn.v1.Transactions/WriteOffsets", operations::kTransact,
+      &TransactionsService::WriteOffsets);
+  add("/cairn.v1.Transactions/EndTransaction", operations::kTransact,
+      &TransactionsService::EndTransaction);
+  add("/cairn.v1.Transactions/ListTransactions", operations::kListTransactions,
+      &TransactionsService::ListTransactions);
+  add("/cairn.v1.Transactions/DescribeTransaction", operations::kDescribeTransaction,
+      &TransactionsService::DescribeTransaction);
+  add("/cairn.v1.Transactions/AbortTransaction", operations::kTransact,
+      &TransactionsService::AbortTransaction);
 }
 
 void TransactionsService::InitProducer(UnaryCall* call, const v1::InitProducerRequest* request,
@@ -230,7 +233,7 @@ void TransactionsService::WriteOffsets(UnaryCall* call, const v1::WriteOffsetsRe
     return call->End(std::move(named));
   transactions::Request add = RequestOfProducer(Operation::kAdd, *request);
   add.groups = {base::UnescapeName(request->group())};
-  if (!call->MayUse(security::Action::kConsume, GroupObject(add.groups.front()))) return;
+  if (!call->May(operations::kUseGroup, {.name = add.groups.front()})) return;
   auto offsets = ReadGroupOffsets(context_, call->report(), request->offsets());
   if (!offsets.ok()) return call->End(offsets.status());
   transactions_.CommitOffsets(
@@ -255,25 +258,24 @@ void TransactionsService::EndTransaction(UnaryCall* call, const v1::EndTransacti
 void TransactionsService::ListTransactions(UnaryCall* call,
                                            const v1::ListTransactionsRequest* request,
                                            v1::ListTransactionsResponse* response) {
-  if (!call->IsKnown()) return;
-  transactions_.List(
-      {.unfinished_only = request->has_open_ms()},
-      [this, call, request, response](const transactions::ListAnswer& list) {
-        const CallGuard& guard = call->report().guard();
-        for (const transactions::Transaction& one : list.transactions) {
-          if (!guard.May(security::Action::kDescribe, transactions::PolicyObject(one.id))) continue;
-          v1::Transaction row;
-          Describe(guard, one, row);
-          if (row.open_ms() >= request->open_ms()) *response->add_transactions() = std::move(row);
-        }
-        call->End(TransactionStatus(list.error, ""));
-      });
+  transactions_.List({.unfinished_only = request->has_open_ms()},
+                     [this, call, request, response](const transactions::ListAnswer& list) {
+                       const CallGuard& guard = call->report().guard();
+                       for (const transactions::Transaction& one : list.transactions) {
+                         if (!guard.May(operations::kListTransactions, one.id)) continue;
+                         v1::Transaction row;
+                         Describe(guard, one, row);
+                         if (row.open_ms() >= request->open_ms())
+                           *response->add_transactions() = std::move(row);
+                       }
+                       call->End(TransactionStatus(list.error, ""));
+                     });
 }
 
 void TransactionsService::DescribeTransaction(UnaryCall* call,
                                               const v1::DescribeTransactionRequest* request,
                                               v1::DescribeTransactionResponse* response) {
-  if (!call->MayUse(security::Action::kDescribe, TransactionObject(request->id()))) return;
+  if (!call->MayUse(base::UnescapeName(request->id()))) return;
   transactions_.List(
       {.ids = {base::UnescapeName(request->id())}},
       [this, call, request, response](const transactions::ListAnswer& list) {
@@ -308,14 +310,13 @@ void TransactionsService::Describe(const CallGuard& guard, const transactions::T
   const auto view = context_.node.metadata();
   for (const GroupId partition : state.partitions) {
     const cluster::Topic* const topic = view->metadata.FindTopic(cluster::TopicOf(partition));
-    if (topic == nullptr || !guard.May(security::Action::kDescribe, topic->name)) continue;
+    if (topic == nullptr || !guard.May(operations::kDescribeTopic, topic->name)) continue;
     auto& row = *to.add_partitions();
     row.set_topic(topic->name);
     row.set_partition(cluster::PartitionOf(partition).value());
   }
   for (const std::string& group : state.groups) {
-    if (guard.May(security::Action::kDescribe, GroupObject(group)))
-      to.add_groups(base::EscapeName(group));
+    if (guard.May(operations::kDescribeGroup, group)) to.add_groups(base::EscapeName(group));
   }
 }
 

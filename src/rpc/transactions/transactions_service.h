@@ -14,7 +14,7 @@ class TransactionsService final {
   TransactionsService(const ServiceContext& context, transactions::TransactionService& transactions)
       : context_(context), transactions_(transactions) {}
 
-  void AddTo(MethodTable& methods);
+  void AddTo(Methods& methods);
 
  private:
   void InitProducer(UnaryCall* call, const v1::InitProducerRequest* request,

@@ -142,7 +142,7 @@ std::shared_ptr<const AclEnforcer::Compiled> AclEnforcer::PolicyOf(
   return policy;
 }
 
-bool AclEnforcer::Allows(const AclRequest& request, std::string* why) const {
+AclDecision AclEnforcer::Decide(const AclRequest& request, std::string* why) const {
   const std::string object = PolicyObjectOf(request.resource, request.name);
   bool allowed = false;
   if (why != nullptr) *why = "denied: no ACL allows it";
@@ -158,17 +158,17 @@ bool AclEnforcer::Allows(const AclRequest& request, std::string* why) const {
     if (!decision.ok()) {
       if (why != nullptr)
         *why = base::StrCat("denied: ", base::StdView(decision.status().message()));
-      return false;
+      return AclDecision::kDenied;
     }
     if (decision->rule < 0) continue;
     if (why != nullptr) {
       *why = base::StrCat(decision->allowed ? "allowed" : "denied", " by the ACL: ",
                           Describe(*policy->rule_of_row[static_cast<size_t>(decision->rule)]));
     }
-    if (!decision->allowed) return false;
+    if (!decision->allowed) return AclDecision::kDenied;
     allowed = true;
   }
-  return allowed;
+  return allowed ? AclDecision::kAllowed : AclDecision::kNoRule;
 }
 
 std::vector<AclRule> AclEnforcer::AllowRulesOf(const std::string& principal) const {

@@ -4,6 +4,7 @@
 // it is first needed, so a change costs only the principals that it concerns. Thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <span>
@@ -28,6 +29,8 @@ struct AclRequest {
   AclOperation operation = AclOperation::kUnspecified;
 };
 
+enum class AclDecision : uint8_t { kAllowed, kDenied, kNoRule };
+
 class AclEnforcer {
  public:
   // Returns whether the rules have changed.
@@ -35,7 +38,10 @@ class AclEnforcer {
 
   // A denial for any principal decides; otherwise a rule must allow the request. `why` gets the
   // deciding rule, unless it is null.
-  bool Allows(const AclRequest& request, std::string* why = nullptr) const;
+  AclDecision Decide(const AclRequest& request, std::string* why = nullptr) const;
+  bool Allows(const AclRequest& request, std::string* why = nullptr) const {
+    return Decide(request, why) == AclDecision::kAllowed;
+  }
 
   // The rules of the principal that allow something.
   std::vector<AclRule> AllowRulesOf(const std::string& principal) const;

@@ -27,6 +27,8 @@ AclRule Denial(AclRule rule) {
   return rule;
 }
 
+Permission ForTopic(Action action) { return PermissionFor(action, AclResource::kTopic); }
+
 class AclAccessTest : public testing::Test {
  protected:
   AclAccessTest() { access_.UseAcls({.super_users = SuperUsers({"admin", "Group:ops"})}); }
@@ -37,9 +39,10 @@ class AclAccessTest : public testing::Test {
   }
   bool May(std::string user, Action action, std::string_view object,
            std::string address = "10.0.0.1:9") {
+    const Resource resource = ParsePolicyObject(object);
     return access_
-        .Check({.subject = std::move(user), .address = std::move(address)}, action,
-               {.topic = object})
+        .Check({.subject = std::move(user), .address = std::move(address)},
+               PermissionFor(action, resource.kind), {.name = resource.name})
         .ok();
   }
 
@@ -49,11 +52,12 @@ class AclAccessTest : public testing::Test {
 
 TEST_F(AclAccessTest, ServesOnlySuperUsersUntilTheRulesAreKnown) {
   EXPECT_TRUE(May("admin", Action::kCluster, "*"));
-  EXPECT_TRUE(absl::IsUnavailable(access_.Check({.subject = "shop"}, Action::kConsume, {"t"})));
-  Add({});
   EXPECT_TRUE(
-      absl::IsPermissionDenied(access_.Check({.subject = "shop"}, Action::kConsume, {"t"})));
-  EXPECT_TRUE(absl::IsUnauthenticated(access_.Check({}, Action::kConsume, {"t"})));
+      absl::IsUnavailable(access_.Check({.subject = "shop"}, ForTopic(Action::kConsume), {"t"})));
+  Add({});
+  EXPECT_TRUE(absl::IsPermissionDenied(
+      access_.Check({.subject = "shop"}, ForTopic(Action::kConsume), {"t"})));
+  EXPECT_TRUE(absl::IsUnauthenticated(access_.Check({}, ForTopic(Action::kConsume), {"t"})));
 }
 
 TEST_F(AclAccessTest, ARuleForAllTopicsCoversNothingElse) {
@@ -65,13 +69,33 @@ TEST_F(AclAccessTest, ARuleForAllTopicsCoversNothingElse) {
   EXPECT_FALSE(May("shop", Action::kCluster, "*"));
 }
 
-TEST_F(AclAccessTest, CreateOnTheClusterAllowsEveryTopic) {
+TEST_F(AclAccessTest, AnOperationOnTheClusterCanStandInUnlessADenialIsFinal) {
   Add({{.resource = AclResource::kCluster,
         .name = "kafka-cluster",
         .principal = "User:shop",
-        .operation = AclOperation::kCreate}});
-  EXPECT_TRUE(May("shop", Action::kCreate, "orders"));
+        .operation = AclOperation::kCreate},
+       Denial(TopicRule("User:shop", AclOperation::kCreate, "ledger"))});
+  const Caller shop{.subject = "shop"};
+  Permission create = ForTopic(Action::kCreate);
+  EXPECT_FALSE(access_.May(shop, create, {.name = "orders"}));
+  create.or_on_cluster = AclOperation::kCreate;
+  EXPECT_TRUE(access_.May(shop, create, {.name = "orders"}));
+  EXPECT_TRUE(access_.May(shop, create, {.name = "ledger"}));
+  create.denial_is_final = true;
+  EXPECT_TRUE(access_.May(shop, create, {.name = "orders"}));
+  EXPECT_EQ(access_.Check(shop, create, {.name = "ledger"}).message(),
+            "shop not permitted to create to ledger (requires create on topic ledger, or create on "
+            "the cluster)");
   EXPECT_FALSE(May("shop", Action::kProduce, "orders"));
+}
+
+TEST_F(AclAccessTest, ATopicsNameNeverStandsForAnotherResource) {
+  Add({{.resource = AclResource::kGroup, .name = "*", .principal = "User:shop"},
+       {.resource = AclResource::kCluster, .name = "kafka-cluster", .principal = "User:shop"}});
+  for (const char* const name : {"group:g", "*"}) {
+    EXPECT_FALSE(access_.May({.subject = "shop"}, ForTopic(Action::kDescribe), {.name = name}));
+  }
+  EXPECT_FALSE(access_.CheckSomewhere({.subject = "shop"}, ForTopic(Action::kProduce)).ok());
 }
 
 TEST_F(AclAccessTest, ADenialForAnyPrincipalOfTheCallerDecides) {
@@ -87,8 +111,9 @@ TEST_F(AclAccessTest, ADenialForAnyPrincipalOfTheCallerDecides) {
     return Caller{.subject = "shop",
                   .principals = std::make_shared<std::vector<std::string>>(1, group)};
   };
-  EXPECT_FALSE(access_.May(in("Group:interns"), Action::kConsume, {"shop-ledger"}));
-  EXPECT_TRUE(access_.May(in("Group:ops"), Action::kCluster, {}));
+  EXPECT_FALSE(access_.May(in("Group:interns"), ForTopic(Action::kConsume), {"shop-ledger"}));
+  EXPECT_TRUE(
+      access_.May(in("Group:ops"), PermissionFor(Action::kCluster, AclResource::kCluster), {}));
 }
 
 TEST_F(AclAccessTest, ARemovedRuleStopsAtOnceAndRaisesTheVersion) {
@@ -112,7 +137,8 @@ TEST_F(AclAccessTest, AnIdempotentProducerNeedsWriteOnSomeTopic) {
        Denial(TopicRule("User:c", AclOperation::kAll, "x-*")),
        TopicRule("User:d", AclOperation::kRead, "*")});
   for (const auto& [user, may] : {std::pair("a", true), {"b", true}, {"c", false}, {"d", false}}) {
-    EXPECT_EQ(access_.CheckSomewhere({.subject = user}, Action::kProduce).ok(), may) << user;
+    EXPECT_EQ(access_.CheckSomewhere({.subject = user}, ForTopic(Action::kProduce)).ok(), may)
+        << user;
   }
 }
 

@@ -118,7 +118,7 @@ HttpPort::HttpPort(const Dependencies& dependencies)
                    base::RequestBudget::New(kMemoryBytes)) {
   log_.AddTo(services_);
   for (const std::string_view path : kMethods) {
-    const http2::Method& method = services_.Find(path)->second;
+    const http2::Method& method = services_.table().Find(path)->second;
     methods_.Add(path,
                  {.many_requests = method.many_requests,
                   .start = [this, &method](http2::ServerCall& call, std::string_view request) {

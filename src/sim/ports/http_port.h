@@ -58,7 +58,7 @@ class HttpPort {
   const rpc::Security security_;
   const rpc::ServiceContext context_;
   rpc::LogService log_;
-  http2::MethodTable services_;
+  rpc::Methods services_;
   http2::MethodTable methods_;       // the same methods, while the power is on
   std::map<uint64_t, Call*> calls_;  // running calls, in the order of their starts
   uint64_t next_call_ = 1;

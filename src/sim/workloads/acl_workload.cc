@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "cluster/plan/command.h"
+#include "operations/catalog.h"
 #include "sim/clients/kafka_client.h"
 #include "sim/workloads/feature_workload.h"
 
@@ -114,8 +115,9 @@ class AclWorkload final : public FeatureWorkload {
     return machine.up() && cluster_.Belongs(machine) && !machine.access().awaits_acls();
   }
   static bool Denies(const Machine& machine, size_t user) {
-    return user == 0 || !machine.access().May({.subject = FormerUser(user)},
-                                              security::Action::kConsume, {.topic = kKeptTopic});
+    return user == 0 ||
+           !machine.access().May({.subject = FormerUser(user)}, operations::kConsume.permission,
+                                 {.name = kKeptTopic});
   }
 
   void RevokeLater() {

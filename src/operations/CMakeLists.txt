@@ -1,0 +1,3 @@
+cairn_layer(operations
+  COLD authorized_operations.cc catalog.cc tenant_changes.cc topic_changes.cc
+  DEPENDS cairn::cluster cairn::groups cairn::archive cairn::security)
