@@ -55,7 +55,7 @@ TEST_F(ArchivedLogTest, WhatIsDamagedOnEveryDiskComesFromTheArchive) {
   ASSERT_NO_FATAL_FAILURE(Produce(15));
   ASSERT_TRUE(RunUntil([&] { return IsArchived(); }));
   for (size_t at = 0; at < cluster_.size(); ++at) {
-    ASSERT_TRUE(cluster_.machine(at).Rot(Machine::Rotting::kFirstEntry));
+    ASSERT_TRUE(cluster_.machine(at).Rot(Machine::Rotting::kFirstEntry, "/t~"));
     cluster_.machine(at).Crash(false);
   }
   for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).Boot();
