@@ -31,9 +31,9 @@ std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
   const auto view = core.metadata();
   std::vector<NodeId> nodes = {core.LeaderOf(group)};
   if (group == kControllerGroup) {
-    for (const auto& [node, info] : view->metadata.nodes) {
-      if (info.is_member()) nodes.push_back(node);
-    }
+    // Before the first snapshot, only the damaged log itself names the other nodes.
+    const std::vector<NodeId> others = core.KnownOthers();
+    nodes.insert(nodes.end(), others.begin(), others.end());
   } else if (const PartitionInfo* partition = view->metadata.FindPartition(group)) {
     nodes.insert(nodes.end(), partition->replicas.begin(), partition->replicas.end());
   }

@@ -1,6 +1,8 @@
 // A log that is damaged where it says which terms it holds, opened again after a fault of the disk.
 #include <gtest/gtest.h>
 
+#include <string>
+
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {
@@ -21,6 +23,24 @@ TEST_F(DamagedLogTest, IsRepairedBeforeItTakesPartAgain) {
     EXPECT_TRUE(RunUntil([&] { return !rotten.RotRemains() && Settled(); }))
         << cluster_.Unsettled(false);
   }
+}
+
+using DamagedControllerLogTest = SimClusterTest;
+
+// Without a snapshot, only the log's intact entries name the other nodes.
+TEST_F(DamagedControllerLogTest, IsRepairedBeforeItsFirstSnapshot) {
+  Machine& rotten = cluster_.machine(2);
+  for (int i = 0; !rotten.Rot(Machine::Rotting::kFirstEntry, "/controller/"); ++i) {
+    ASSERT_LT(i, 10);
+    cluster_.machine(0).node().CreateTopic("t" + std::to_string(i), 1, 0, {}, [](const auto&) {});
+    world_.fabric.RunFor(kSecond);
+  }
+  rotten.Crash(false);
+  rotten.Boot();
+  ASSERT_EQ(rotten.node().controller_replica(), nullptr);
+  ASSERT_TRUE(rotten.node().metadata()->metadata.nodes.empty());
+  EXPECT_TRUE(RunUntil([&] { return !rotten.RotRemains() && Settled(); }))
+      << cluster_.Unsettled(false);
 }
 
 }  // namespace
