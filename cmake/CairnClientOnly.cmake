@@ -9,7 +9,8 @@ cairn_layer(log EXCEPTIONS
   SOURCES src/log/compression.cc src/log/entry.cc src/log/gzip.cc src/log/portable_frames.cc src/log/records.cc src/log/snappy_codec.cc
   DEPENDS cairn::base absl::str_format PkgConfig::zstd PkgConfig::lz4 PkgConfig::zlib PkgConfig::snappy)
 cairn_layer(security EXCEPTIONS
-  SOURCES src/security/identity_error.cc src/security/tls/openssl.cc src/security/tls/peer_certificate.cc src/security/tls/refusal.cc
+  SOURCES src/security/identity_error.cc src/security/tls/distinguished_name.cc src/security/tls/openssl.cc
+          src/security/tls/peer_certificate.cc src/security/tls/refusal.cc
           src/security/tls/revocation_lists.cc src/security/tls/tls_context.cc
   DEPENDS cairn::env OpenSSL::SSL OpenSSL::Crypto)
 add_subdirectory(api)
