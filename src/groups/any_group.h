@@ -48,7 +48,7 @@ struct JoinRequest {
   int32_t session_ms = 0;
   int32_t rebalance_ms = 0;
   bool joins_twice = false;         // a new member is given its id, and joins again with it
-  bool may_skip_assigning = false;  // as leader, it can be told not to assign anew
+  bool may_skip_assigning = false;  // as leader, it can be told not to assign again
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
