@@ -27,9 +27,6 @@ if(NOT CAIRN_SANITIZE)
     cairn_script_test(house/every-check-belongs-to-a-suite
       COMMAND tests/house/suites_test ${PROJECT_BINARY_DIR} LABELS house TIMEOUT 120)
     cairn_script_test(house/suite-runner COMMAND tests/house/runner_test LABELS house TIMEOUT 300)
-    # One process per core.
-    cairn_script_test(house/tidy COMMAND scripts/tidy --build ${PROJECT_BINARY_DIR} LABELS house slow TIMEOUT 1800)
-    set_tests_properties(house/tidy PROPERTIES PROCESSORS ${all_slots})
   endif()
 endif()
 

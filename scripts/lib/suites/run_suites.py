@@ -8,6 +8,7 @@ import textwrap
 import time
 from pathlib import Path
 
+from background import Background
 from ctest_cases import run_cases
 from stamps import Stamp, tree_state
 from suite_run import SuiteRun
@@ -58,13 +59,17 @@ def meet_requirements(suite: Suite, run: SuiteRun) -> bool:
     return not any(RELEASE_BINARY in step for step in suite.steps) or run.prepare("scripts/build release cairn")
 
 
-def run_steps(suite: Suite, run: SuiteRun, table: list[Suite], again: bool) -> None:
+def run_steps(suite: Suite, run: SuiteRun, table: list[Suite], again: bool, background: Background) -> None:
     if not meet_requirements(suite, run):
         return
     for step in suite.steps:
         print(f"   {textwrap.shorten(step, 118, placeholder=' ...')}", flush=True)
         if selection := parse_selection(step):
             run_cases(run, selection, table, again)
+        elif step.endswith(" &"):
+            background.add(step.removesuffix(" &"))
+        elif step == "wait":
+            background.wait()
         elif not step.startswith("scripts/build "):
             run.check(step)
         elif not run.prepare(step):
@@ -73,16 +78,16 @@ def run_steps(suite: Suite, run: SuiteRun, table: list[Suite], again: bool) -> N
             run.passed += 1
 
 
-def run_suite(suite: Suite, table: list[Suite], options: argparse.Namespace) -> SuiteRun:
+def run_suite(suite: Suite, table: list[Suite], options: argparse.Namespace, background: Background) -> SuiteRun:
     run = SuiteRun(suite.name)
     if suite.tier != "long":
-        run_steps(suite, run, table, options.again)
+        run_steps(suite, run, table, options.again, background)
         return run
     stamp = Stamp(suite.name, tree_state(), options.fuzz_seconds, options.sim_seeds)
     if stamp.has_passed() and not options.again and not options.suites:
         run.unchanged += 1
     else:
-        run_steps(suite, run, table, again=True)
+        run_steps(suite, run, table, again=True, background=background)
         stamp.record(not run.failed and not run.skipped)
     return run
 
@@ -91,6 +96,23 @@ def print_left_out(table: list[Suite], chosen: list[Suite]) -> None:
     for tier in TIERS:
         if names := [suite.name for suite in table if suite.tier == tier and suite not in chosen]:
             print(textwrap.fill(f"Left out (scripts/test --{tier}): {', '.join(names)}", 120, subsequent_indent="  ", break_on_hyphens=False))
+
+
+def run_suites(chosen: list[Suite], table: list[Suite], options: argparse.Namespace) -> list[tuple[SuiteRun, bool]]:
+    """Returns each run, and whether a skip in it is a failure."""
+    runs = []
+    background = Background()
+    try:
+        for number, suite in enumerate(chosen, 1):
+            print(f"== {suite.name} ({number} of {len(chosen)})", flush=True)
+            run = run_suite(suite, table, options, background)
+            run.stop_clock()
+            print(f"   {run.summary()}", flush=True)
+            runs.append((run, suite.tier != "quick" or bool(os.environ.get("CI"))))
+        background.wait()
+    finally:
+        background.cancel()
+    return runs + ([(background.run, True)] if background.run else [])
 
 
 def main() -> int:
@@ -108,12 +130,9 @@ def main() -> int:
     began = time.monotonic()
     passed = failed = 0
     summary = []
-    for number, suite in enumerate(chosen, 1):
-        print(f"== {suite.name} ({number} of {len(chosen)})", flush=True)
-        run = run_suite(suite, table, options)
-        print(f"   {run.summary()}", flush=True)
+    for run, skip_fails in run_suites(chosen, table, options):
         passed += run.passed + run.unchanged
-        failed += len(run.failed) + (len(run.skipped) if suite.tier != "quick" or os.environ.get("CI") else 0)
+        failed += len(run.failed) + (len(run.skipped) if skip_fails else 0)
         summary.append(run.summary())
         summary += [f"    failed: {what} (see {run.log})" for what in run.failed]
         summary += [f"    skipped: {what}" for what in run.skipped]

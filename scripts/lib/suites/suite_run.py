@@ -17,6 +17,7 @@ class SuiteRun:
         self.log.parent.mkdir(parents=True, exist_ok=True)
         self.log.write_text("")
         self.began = time.monotonic()
+        self.ended: float | None = None
         self.passed = 0
         self.unchanged = 0  # passed before, and did not run
         self.failed: list[str] = []
@@ -24,7 +25,10 @@ class SuiteRun:
         self.times: list[tuple[float, str]] = []
 
     def seconds(self) -> int:
-        return round(time.monotonic() - self.began)
+        return round((self.ended or time.monotonic()) - self.began)
+
+    def stop_clock(self) -> None:
+        self.ended = time.monotonic()
 
     def execute(self, command: list[str], environment: dict[str, str] | None = None) -> tuple[int, str]:
         """Returns the exit status and the output. Prints the latest line of the output at intervals."""
@@ -39,7 +43,7 @@ class SuiteRun:
                     except subprocess.TimeoutExpired:
                         output += reader.read()
                         lines = [line for line in output[-4000:].splitlines() if not re.match(r"\s*(Start +\d+:|$)", line)]
-                        print(f"   {self.seconds():4} s  {' '.join(''.join(lines[-1:]).split())[:110]}", flush=True)
+                        print(f"   {self.name} {time.monotonic() - self.began:4.0f} s  {' '.join(''.join(lines[-1:]).split())[:100]}", flush=True)
 
     def fail(self, what: str, output: str = "") -> None:
         self.failed.append(what)
