@@ -46,8 +46,6 @@ class PatchedFile final : public env::File {
   absl::Status WriteAt(uint64_t, std::span<const std::string_view>) override { return ReadOnly(); }
   absl::Status Sync() override { return ReadOnly(); }
   absl::Status Truncate(uint64_t) override { return ReadOnly(); }
-  absl::Status Allocate(uint64_t) override { return ReadOnly(); }
-  absl::StatusOr<std::unique_ptr<env::Mapping>> Map(uint64_t) override { return ReadOnly(); }
 
  private:
   static absl::Status ReadOnly() { return absl::PermissionDeniedError("the file is read-only"); }

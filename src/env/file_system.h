@@ -1,5 +1,4 @@
-// The file system as cairn needs it: positional files, mappings, directories, and what makes each
-// durable.
+// The file system as cairn needs it: positional files, directories, and what makes each durable.
 //
 // Two implementations: PosixFileSystem (posix.h) and SimFileSystem (sim_file_system.h),
 // which forgets, tears and reorders whatever was not synced.
@@ -29,19 +28,6 @@
 
 namespace cairn::env {
 
-// Bytes of a file in memory, shared with the file system (MAP_SHARED). Stores reach the disk at any
-// time and in any order, page by page. The caller serialises access to each byte.
-class Mapping {
- public:
-  virtual ~Mapping() = default;
-
-  // Valid until the Mapping is destroyed; also after its File is closed.
-  virtual std::span<char> bytes() = 0;
-
-  // Makes the stores so far durable (msync). Blocking.
-  virtual absl::Status Sync() = 0;
-};
-
 // An open file. ReadAt may be called by any thread beside anything else; the other calls by one
 // thread at a time. Closed by the destructor, which makes nothing durable.
 class File {
@@ -68,15 +54,7 @@ class File {
   // Cuts or extends (with zeros, without space) to `size_bytes`.
   virtual absl::Status Truncate(uint64_t size_bytes) = 0;
 
-  // Extends to at least `size_bytes` with zeros and reserves the space, so that a store through a
-  // mapping cannot meet a full disk (which would end the process with SIGBUS).
-  virtual absl::Status Allocate(uint64_t size_bytes) = 0;
-
   virtual absl::StatusOr<uint64_t> Size() const = 0;
-
-  // Maps [0, size_bytes) for reading and writing. Errors: INVALID_ARGUMENT for 0 bytes or more than
-  // the file has; PERMISSION_DENIED when it was opened read-only.
-  virtual absl::StatusOr<std::unique_ptr<Mapping>> Map(uint64_t size_bytes) = 0;
 };
 
 // Held while it lives; released by the destructor and by the end of the process, however it ends.

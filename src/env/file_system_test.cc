@@ -96,17 +96,6 @@ TEST_P(FileSystemTest, TruncateCutsAndExtendsWithZeros) {
   EXPECT_EQ(file->Size().value(), 5u);
 }
 
-TEST_P(FileSystemTest, AllocateExtendsButNeverShrinks) {
-  const auto file = Create("f");
-  ASSERT_TRUE(Write(*file, 0, "abc").ok());
-  ASSERT_TRUE(file->Allocate(0).ok());
-  ASSERT_TRUE(file->Allocate(8192).ok());
-  EXPECT_EQ(file->Size().value(), 8192u);
-  ASSERT_TRUE(file->Allocate(10).ok());
-  EXPECT_EQ(file->Size().value(), 8192u);
-  EXPECT_EQ(Content("f").substr(0, 4), std::string("abc\0", 4));
-}
-
 TEST_P(FileSystemTest, SyncAllGivesEveryFileItsResult) {
   std::vector<std::unique_ptr<File>> owned;
   std::vector<File*> files;
@@ -120,45 +109,11 @@ TEST_P(FileSystemTest, SyncAllGivesEveryFileItsResult) {
   for (const absl::Status& result : results) EXPECT_TRUE(result.ok()) << result;
 }
 
-TEST_P(FileSystemTest, MappingIsSharedWithTheFileAndOutlivesIt) {
-  auto file = Create("f");
-  ASSERT_TRUE(file->Truncate(4096).ok());
-  const auto mapping = file->Map(4096).value();
-  ASSERT_TRUE(Write(*file, 3, "w").ok());
-  EXPECT_EQ(mapping->bytes()[3], 'w');
-  file.reset();
-  mapping->bytes()[7] = 'x';
-  EXPECT_TRUE(mapping->Sync().ok());
-  EXPECT_EQ(Content("f").substr(3, 5), std::string("w\0\0\0x", 5));
-}
-
-TEST_P(FileSystemTest, MappingsOfDifferentLengthShareTheirBytes) {
-  const auto file = Create("f");
-  ASSERT_TRUE(file->Allocate(4096).ok());
-  const auto small = file->Map(4096).value();
-  small->bytes()[1] = 'a';
-  ASSERT_TRUE(file->Allocate(65536).ok());
-  const auto large = file->Map(65536).value();
-  EXPECT_EQ(large->bytes()[1], 'a');
-  large->bytes()[2] = 'b';
-  EXPECT_EQ(small->bytes()[2], 'b');
-}
-
-TEST_P(FileSystemTest, RefusesToMapWhatIsNotThere) {
-  const auto file = Create("f");
-  ASSERT_TRUE(Write(*file, 0, "abc").ok());
-  EXPECT_TRUE(absl::IsInvalidArgument(file->Map(4).status()));
-  EXPECT_TRUE(absl::IsInvalidArgument(file->Map(0).status()));
-  const auto read_only = fs_->Open(Path("f"), OpenMode::kReadOnly).value();
-  EXPECT_TRUE(absl::IsPermissionDenied(read_only->Map(3).status()));
-}
-
 TEST_P(FileSystemTest, WritingThroughAReadOnlyFileIsAnError) {
   Create("f");
   const auto file = fs_->Open(Path("f"), OpenMode::kReadOnly).value();
   EXPECT_TRUE(absl::IsInternal(Write(*file, 0, "x")));
   EXPECT_FALSE(file->Truncate(0).ok());
-  EXPECT_FALSE(file->Allocate(10).ok());
 }
 
 TEST_P(FileSystemTest, OpenModesDifferInWhatTheyExpect) {

@@ -50,19 +50,9 @@ class LimitedFileSystem::SharedFile final : public File {
     CAIRN_ASSIGN_OR_RETURN(const auto file, Use(true));
     return file->Truncate(size_bytes);
   }
-  absl::Status Allocate(uint64_t size_bytes) override {
-    CAIRN_ASSIGN_OR_RETURN(const auto file, Use(true));
-    return file->Allocate(size_bytes);
-  }
   absl::StatusOr<uint64_t> Size() const override {
     CAIRN_ASSIGN_OR_RETURN(const auto file, Use(false));
     return file->Size();
-  }
-  absl::StatusOr<std::unique_ptr<Mapping>> Map(uint64_t size_bytes) override {
-    // A mapping outlives the descriptor: what is stored through it is not lost by a closing, and
-    // the kernel remembers how writing it went.
-    CAIRN_ASSIGN_OR_RETURN(const auto file, Use(false));
-    return file->Map(size_bytes);
   }
 
   absl::StatusOr<std::shared_ptr<File>> ToSync() {

@@ -87,17 +87,11 @@ class OverlayFile final : public File {
     return absl::OkStatus();
   }
 
-  absl::Status Allocate(uint64_t size_bytes) override {
-    return Truncate(std::max(size_bytes, *Size()));
-  }
   absl::StatusOr<uint64_t> Size() const override {
     const base::MutexLock lock(node_.mutex);
     return node_.size;
   }
   absl::Status Sync() override { return absl::OkStatus(); }
-  absl::StatusOr<std::unique_ptr<Mapping>> Map(uint64_t /*size_bytes*/) override {
-    return absl::UnimplementedError("a file of an overlay cannot be mapped");
-  }
 
  private:
   static uint64_t PageOf(uint64_t position) { return position - position % kOverlayPageBytes; }

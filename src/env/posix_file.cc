@@ -1,7 +1,6 @@
 #include "env/posix_file.h"
 
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -21,27 +20,6 @@ namespace {
 
 // IOV_MAX, the most buffers that one pwritev takes on Linux.
 constexpr size_t kMaxBuffersPerCall = 1024;
-
-class PosixMapping final : public Mapping {
- public:
-  PosixMapping(std::span<char> bytes, std::string path) : bytes_(bytes), path_(std::move(path)) {}
-  ~PosixMapping() override { ::munmap(bytes_.data(), bytes_.size()); }
-  PosixMapping(const PosixMapping&) = delete;
-  PosixMapping& operator=(const PosixMapping&) = delete;
-
-  std::span<char> bytes() override { return bytes_; }
-
-  absl::Status Sync() override {
-    if (::msync(bytes_.data(), bytes_.size(), MS_SYNC) != 0) {
-      return PosixError(errno, "msync", path_);
-    }
-    return absl::OkStatus();
-  }
-
- private:
-  const std::span<char> bytes_;
-  const std::string path_;
-};
 
 }  // namespace
 
@@ -113,30 +91,10 @@ absl::Status PosixFile::Truncate(uint64_t size_bytes) {
   return absl::OkStatus();
 }
 
-absl::Status PosixFile::Allocate(uint64_t size_bytes) {
-  if (size_bytes == 0) return absl::OkStatus();
-  int error;
-  do {
-    error = ::posix_fallocate(descriptor_, 0, static_cast<off_t>(size_bytes));
-  } while (error == EINTR);
-  return error == 0 ? absl::OkStatus() : PosixError(error, "allocate", path_);
-}
-
 absl::StatusOr<uint64_t> PosixFile::Size() const {
   struct stat info;
   if (::fstat(descriptor_, &info) != 0) return PosixError(errno, "stat", path_);
   return static_cast<uint64_t>(info.st_size);
-}
-
-absl::StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(uint64_t size_bytes) {
-  CAIRN_ASSIGN_OR_RETURN(const uint64_t file_size, Size());
-  if (size_bytes == 0 || size_bytes > file_size) {
-    return absl::InvalidArgumentError(
-        base::StrCat("map ", path_, ": ", size_bytes, " bytes of a file of ", file_size));
-  }
-  void* address = ::mmap(nullptr, size_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor_, 0);
-  if (address == MAP_FAILED) return PosixError(errno, "map", path_);
-  return std::make_unique<PosixMapping>(std::span(static_cast<char*>(address), size_bytes), path_);
 }
 
 }  // namespace cairn::env

@@ -81,7 +81,6 @@ TEST(PosixFileSignalTest, SignalsInterruptNoCall) {
     EXPECT_TRUE(file->Sync().ok());
     std::string into(text.size(), '\0');
     EXPECT_EQ(file->ReadAt(0, into).value(), text.size());
-    EXPECT_TRUE(file->Allocate(2 << 20).ok());
     EXPECT_TRUE(file->Truncate(0).ok());
   }
   stop = true;

@@ -40,9 +40,7 @@ class GatedFile final : public File {
   absl::StatusOr<size_t> ReadAt(uint64_t, std::span<char>) const override { return Unused(); }
   absl::Status WriteAt(uint64_t, std::span<const std::string_view>) override { return Unused(); }
   absl::Status Truncate(uint64_t) override { return Unused(); }
-  absl::Status Allocate(uint64_t) override { return Unused(); }
   absl::StatusOr<uint64_t> Size() const override { return Unused(); }
-  absl::StatusOr<std::unique_ptr<Mapping>> Map(uint64_t) override { return Unused(); }
 
  private:
   static absl::Status Unused() { return absl::UnimplementedError("not called by SyncPool"); }

@@ -50,11 +50,6 @@ bool CrashDice::Keep(uint64_t sequence, bool is_last) {
   return Coin(eighths_);
 }
 
-bool CrashDice::KeepPage() {
-  if (kind_ == CrashChoice::Kind::kRandom) return Coin(eighths_);
-  return kind_ != CrashChoice::Kind::kDropAll && !destroys_pages();
-}
-
 uint64_t CrashDice::Extend(uint64_t from, uint64_t to, uint64_t sequence, bool is_last) {
   if (!Keep(sequence, is_last)) return from;
   if (kind_ != CrashChoice::Kind::kRandom || (is_prefix_ && sequence != cut_)) return to;

@@ -42,9 +42,6 @@ class CrashDice {
   // later change was made to the same file, or to any directory.
   bool Keep(uint64_t sequence, bool is_last);
 
-  // Whether a page that was stored to through a mapping has reached the disk.
-  bool KeepPage();
-
   // The surviving length of a file that a change took from `from` to `to` bytes (from < to).
   uint64_t Extend(uint64_t from, uint64_t to, uint64_t sequence, bool is_last);
 

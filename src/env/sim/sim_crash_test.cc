@@ -118,56 +118,10 @@ TEST_F(SimCrashTest, WhatATruncationCutOffDoesNotComeBackOnceItSurvived) {
   EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("a", "a" + Zeros(3)));
 }
 
-TEST_F(SimCrashTest, AllocatedLengthMayBeForgotten) {
+TEST_F(SimCrashTest, AnExtendedLengthMayBeForgotten) {
   const auto file = DurableFile(fs_, "f", "a");
-  ASSERT_TRUE(file->Allocate(3).ok());
+  ASSERT_TRUE(file->Truncate(3).ok());
   EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("a", "a" + Zeros(2)));
-}
-
-TEST_F(SimCrashTest, EveryMappedPageIsOldOrNewByItself) {
-  const auto file = DurableFile(fs_, "f", std::string(3 * 4096, 'o'));
-  const auto mapping = file->Map(3 * 4096).value();
-  for (const size_t at : {0, 4000, 4096, 3 * 4096 - 1}) mapping->bytes()[at] = 'n';
-  std::set<std::string> seen;
-  ForEachCrash(fs_, 500, [&](SimFileSystem& image) {
-    const std::string content = Content(image, "f").value();
-    EXPECT_EQ(content[0], content[4000]) << "a page is torn";
-    EXPECT_EQ(content[1], 'o');
-    seen.insert({content[0], content[4096], content[3 * 4096 - 1]});
-  });
-  EXPECT_EQ(seen.size(), 8u);
-}
-
-TEST_F(SimCrashTest, StoresAreDurableAfterEitherSync) {
-  const auto file = DurableFile(fs_, "f", "..");
-  auto mapping = file->Map(2).value();
-  mapping->bytes()[0] = 'm';
-  ASSERT_TRUE(mapping->Sync().ok());
-  EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("m."));
-  mapping->bytes()[1] = 'f';
-  ASSERT_TRUE(file->Sync().ok());
-  EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("mf"));
-}
-
-TEST_F(SimCrashTest, UnmappingMakesNothingDurable) {
-  const auto file = DurableFile(fs_, "f", ".");
-  file->Map(1).value()->bytes()[0] = 'n';
-  EXPECT_EQ(Content(fs_, "f"), "n");
-  EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre(".", "n"));
-  ASSERT_TRUE(file->Sync().ok());
-  EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("n"));
-}
-
-TEST_F(SimCrashTest, AMappedFileLosesItsWritesAndStoresSeparately) {
-  const auto file = DurableFile(fs_, "f", std::string(8192, '.'));
-  const auto mapping = file->Map(8192).value();
-  ASSERT_TRUE(Write(*file, 0, "w").ok());
-  mapping->bytes()[4096] = 's';
-  std::set<std::string> seen;
-  for (const auto& content : CrashContents(fs_, "f")) {
-    seen.insert({content->at(0), content->at(4096)});
-  }
-  EXPECT_THAT(seen, UnorderedElementsAre("..", "w.", ".s", "ws"));
 }
 
 TEST_F(SimCrashTest, ANewNameMayBeForgottenThoughItsFileWasSynced) {
@@ -336,7 +290,6 @@ TEST_F(SimCrashTest, AnImageIsDurableAsItIs) {
 
 TEST_F(SimCrashTest, WhatWasOpenIsDeadAfterACrash) {
   const auto file = DurableFile(fs_, "f", "abc");
-  const auto mapping = file->Map(3).value();
   const auto lock = fs_.Lock("LOCK").value();
   fs_.Crash(CrashChoice::KeepAll());
   char byte;
@@ -345,10 +298,6 @@ TEST_F(SimCrashTest, WhatWasOpenIsDeadAfterACrash) {
   EXPECT_TRUE(absl::IsInternal(file->Sync()));
   EXPECT_TRUE(absl::IsInternal(file->Size().status()));
   EXPECT_TRUE(absl::IsInternal(file->Truncate(0)));
-  EXPECT_TRUE(absl::IsInternal(file->Allocate(9)));
-  EXPECT_TRUE(absl::IsInternal(file->Map(1).status()));
-  EXPECT_TRUE(absl::IsInternal(mapping->Sync()));
-  mapping->bytes()[0] = 'x';
   EXPECT_EQ(Content(fs_, "f"), "abc");
   EXPECT_TRUE(fs_.Lock("LOCK").ok());
 }
@@ -363,27 +312,24 @@ TEST_F(SimCrashTest, AHandleOfBeforeTheCrashDoesNotTouchThatOfAfter) {
 
 TEST_F(SimCrashTest, AKillLosesNothingAndSyncsNothing) {
   const auto file = DurableFile(fs_, "f", "..");
-  const auto mapping = file->Map(2).value();
   ASSERT_TRUE(Write(*file, 0, "w").ok());
-  mapping->bytes()[1] = 's';
+  ASSERT_TRUE(Write(*file, 1, "s").ok());
   ASSERT_TRUE(fs_.Open("g", OpenMode::kCreate).ok());
   fs_.Kill();
   EXPECT_TRUE(absl::IsInternal(file->Sync()));
   EXPECT_EQ(Content(fs_, "f"), "ws");
   EXPECT_EQ(Content(fs_, "g"), "");
-  // The page goes to the disk as a whole, with the written byte in it.
-  EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("..", "w.", "ws"));
+  EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("..", "w.", ".s", "ws"));
   EXPECT_THAT(CrashContents(fs_, "g"), UnorderedElementsAre(std::nullopt, ""));
   ASSERT_TRUE(fs_.Open("f", OpenMode::kReadWrite).value()->Sync().ok());
   EXPECT_THAT(CrashContents(fs_, "f"), UnorderedElementsAre("ws"));
 }
 
-TEST_F(SimCrashTest, AKillImageDoesNotFollowLaterStores) {
+TEST_F(SimCrashTest, AKillImageDoesNotFollowLaterWrites) {
   const auto file = DurableFile(fs_, "f", ".");
-  const auto mapping = file->Map(1).value();
-  mapping->bytes()[0] = '1';
+  ASSERT_TRUE(Write(*file, 0, "1").ok());
   const auto image = fs_.KillImage();
-  mapping->bytes()[0] = '2';
+  ASSERT_TRUE(Write(*file, 0, "2").ok());
   EXPECT_EQ(Content(*image, "f"), "1");
   EXPECT_THAT(CrashContents(*image, "f"), UnorderedElementsAre(".", "1"));
 }

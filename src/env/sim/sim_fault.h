@@ -14,10 +14,7 @@ enum class SimOp {
   kWrite,
   kSync,
   kTruncate,
-  kAllocate,
   kSize,
-  kMap,
-  kMappingSync,
   kStat,
   kList,
   kCreateDir,
@@ -28,7 +25,7 @@ enum class SimOp {
   kLock,
   kFreeBytes,
 };
-inline constexpr size_t kSimOps = 19;
+inline constexpr size_t kSimOps = 16;
 
 // Whether the call can change what a crash leaves behind.
 constexpr bool IsMutation(SimOp op) {
@@ -36,7 +33,6 @@ constexpr bool IsMutation(SimOp op) {
     case SimOp::kOpen:
     case SimOp::kRead:
     case SimOp::kSize:
-    case SimOp::kMap:
     case SimOp::kStat:
     case SimOp::kList:
     case SimOp::kFreeBytes:

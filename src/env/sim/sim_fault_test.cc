@@ -64,9 +64,7 @@ TEST_F(SimFaultTest, EveryCallCanFailAndThenChangesNothing) {
   EXPECT_TRUE(absl::IsInternal(file->ReadAt(0, {&byte, 1}).status()));
   EXPECT_TRUE(absl::IsInternal(Write(*file, 0, "x")));
   EXPECT_TRUE(absl::IsInternal(file->Truncate(1)));
-  EXPECT_TRUE(absl::IsInternal(file->Allocate(10)));
   EXPECT_TRUE(absl::IsInternal(file->Size().status()));
-  EXPECT_TRUE(absl::IsInternal(file->Map(3).status()));
   EXPECT_TRUE(absl::IsInternal(fs_.Stat("f").status()));
   EXPECT_TRUE(absl::IsInternal(fs_.List("/").status()));
   EXPECT_TRUE(absl::IsInternal(fs_.CreateDir("e")));
@@ -114,24 +112,6 @@ TEST_F(SimFaultTest, WhatAFailedSyncDroppedIsNotSyncedByTheNextOne) {
   EXPECT_TRUE(survived);
 }
 
-TEST_F(SimFaultTest, AFailedSyncOfAMappingDropsItsStores) {
-  bool dropped = false;
-  bool survived = false;
-  for (int i = 0; i < 100; ++i) {
-    SimFileSystem fs(i);
-    const auto file = DurableFile(fs, "f", ".");
-    const auto mapping = file->Map(1).value();
-    mapping->bytes()[0] = 'x';
-    fs.FailNext(SimOp::kMappingSync, "f", SimFault::kIoError);
-    ASSERT_TRUE(absl::IsInternal(mapping->Sync()));
-    ASSERT_TRUE(mapping->Sync().ok());
-    const std::string durable = Content(*fs.CrashImage(CrashChoice::KeepAll()), "f").value();
-    (durable == "x" ? survived : dropped) = true;
-  }
-  EXPECT_TRUE(dropped);
-  EXPECT_TRUE(survived);
-}
-
 TEST_F(SimFaultTest, AFailedSyncOfADirectoryDropsNamesForGood) {
   bool dropped = false;
   bool survived = false;
@@ -157,15 +137,12 @@ TEST_F(SimFaultTest, AFullDiskTakesWhatFitsAndRecovers) {
   EXPECT_TRUE(absl::IsResourceExhausted(Write(*file, 3, "defg")));
   EXPECT_EQ(Content(fs_, "f"), "aBCde");
   EXPECT_EQ(fs_.FreeBytes("/").value(), 0u);
-  EXPECT_TRUE(absl::IsResourceExhausted(file->Allocate(100)));
   EXPECT_TRUE(file->Truncate(100).ok()) << "a hole needs no space";
   EXPECT_TRUE(file->Truncate(3).ok());
   EXPECT_EQ(fs_.FreeBytes("/").value(), 2u);
   EXPECT_TRUE(Write(*file, 3, "de").ok());
   fs_.SetFreeBytes(1000);
   EXPECT_TRUE(Write(*file, 3, "defg").ok());
-  EXPECT_TRUE(file->Allocate(1000).ok());
-  EXPECT_EQ(fs_.FreeBytes("/").value(), 5u);
 }
 
 TEST_F(SimFaultTest, RemovedFilesGiveTheirSpaceBackWhenTheLastUserCloses) {

@@ -34,9 +34,7 @@ class SimFile final : public File {
   absl::Status WriteAt(uint64_t position, std::span<const std::string_view> buffers) override;
   absl::Status Sync() override;
   absl::Status Truncate(uint64_t size_bytes) override;
-  absl::Status Allocate(uint64_t size_bytes) override;
   absl::StatusOr<uint64_t> Size() const override;
-  absl::StatusOr<std::unique_ptr<Mapping>> Map(uint64_t size_bytes) override;
 
  private:
   const SimHandle handle_;

@@ -20,8 +20,7 @@ namespace cairn::env {
 //   * each piece of a write, by itself;
 //   * the new length, but for data beyond a lost length, which is lost with it; data that is lost
 //   below a
-//     surviving length reads as zeros, or as what was there before;
-//   * each page stored to through a mapping, as old or new.
+//     surviving length reads as zeros, or as what was there before.
 class SimFileData {
  public:
   static constexpr uint64_t kPageBytes = 4096;
@@ -30,16 +29,12 @@ class SimFileData {
   // All of `content` is on disk.
   explicit SimFileData(std::shared_ptr<std::string> content);
 
-  // An independent copy in the same state, as if the process had been killed: mappings are gone,
-  // what they wrote is not.
-  SimFileData KilledCopy() const;
-
   uint64_t size() const { return current_->size(); }
   size_t Read(uint64_t position, std::span<char> into) const;
   void Write(uint64_t position, std::string data, uint64_t sequence);
   void Resize(uint64_t size_bytes, uint64_t sequence);
 
-  // Everything done so far is on disk, stores through mappings as well (as fdatasync and msync do).
+  // Everything done so far is on disk.
   void Sync();
 
   // What ext4 leaves behind a failed fsync: some of it reached the disk, all of it counts as clean
@@ -49,10 +44,6 @@ class SimFileData {
 
   // The content after a power cut. Shared with this object when nothing was unsynced.
   std::shared_ptr<std::string> Survivors(CrashDice& dice) const;
-
-  // The bytes for a mapping, at an address that stays valid. One Unmap for every Map.
-  std::shared_ptr<std::string> Map();
-  void Unmap() { --mappings_; }
 
   // Rot: flips a bit in every version. `bit` is within the file.
   void FlipBit(uint64_t bit);
@@ -68,20 +59,10 @@ class SimFileData {
 
   // The string of `bytes`, made this object's own if others share it.
   std::string& Own(std::shared_ptr<std::string>& bytes);
-  std::string& OwnCurrent();
-  void ResizeCurrent(uint64_t size_bytes);
-
-  // Calls `page(begin, end)` for every page that was stored to and is not on disk.
-  template <typename PageFunction>
-  void ForEachDirtyPage(PageFunction page) const;
 
   std::shared_ptr<std::string> current_;
   std::shared_ptr<std::string> durable_;
   std::vector<Change> pending_;  // between durable_ and current_, in their order
-  // current_ as it would be without the stores through mappings that are not on disk; null when the
-  // file has not been mapped since it was last clean.
-  std::shared_ptr<std::string> clean_;
-  int mappings_ = 0;
 };
 
 }  // namespace cairn::env

@@ -26,8 +26,7 @@ namespace cairn::env {
 
 class SimTree;
 
-// Thread-safe, except that a Sync reads the bytes of the file's mappings: no other thread may store
-// to them at that time. Paths are taken from the root, with or without a leading '/'; ".." is not
+// Thread-safe. Paths are taken from the root, with or without a leading '/'; ".." is not
 // understood.
 class SimFileSystem final : public FileSystem {
  public:
@@ -51,8 +50,8 @@ class SimFileSystem final : public FileSystem {
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override;
   absl::StatusOr<uint64_t> UsedBytes(const std::string& path) override;
 
-  // The power fails and comes back. Every File, Mapping and FileLock given out is dead: calls
-  // return INTERNAL, locks are free, the bytes of a mapping are memory that nobody reads. They must
+  // The power fails and comes back. Every File and FileLock given out is dead: calls
+  // return INTERNAL, and locks are free. They must
   // still be destroyed. Called from the mutation hook, it also fails the call that was about to
   // change something.
   void Crash(const CrashChoice& choice);

@@ -13,8 +13,7 @@
 namespace cairn::env {
 namespace {
 
-// A small topic: `files` files of 16 KiB, of which the last has eight writes that were not synced,
-// and an un-synced mapped index.
+// A small topic: `files` files of 16 KiB, of which the last has eight writes that were not synced.
 struct Topic {
   explicit Topic(int64_t count) {
     (void)fs.CreateDir("topic");
@@ -26,10 +25,6 @@ struct Topic {
     (void)fs.SyncDir("topic");
     (void)fs.SyncDir("/");
     for (int i = 0; i < 8; ++i) Write(16384 + i * 300, std::string(300, 'y'));
-    index = fs.Open("topic/index", OpenMode::kCreate).value();
-    (void)index->Allocate(16384);
-    mapping = index->Map(16384).value();
-    mapping->bytes()[100] = 'z';
   }
   void Write(uint64_t position, const std::string& data) {
     const std::array<std::string_view, 1> buffers = {data};
@@ -37,8 +32,6 @@ struct Topic {
   }
   SimFileSystem fs{1};
   std::vector<std::unique_ptr<File>> files;
-  std::unique_ptr<File> index;
-  std::unique_ptr<Mapping> mapping;
 };
 
 void BM_CrashImage(benchmark::State& state) {

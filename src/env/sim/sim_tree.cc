@@ -20,7 +20,7 @@ class Copier {
     auto to = std::make_shared<SimInode>();
     at->second = to;
     to->is_directory = from->is_directory;
-    to->data = from->data.KilledCopy();
+    to->data = from->data;
     to->links = from->links;
     if (from->links > 0) to->allocated_bytes = from->allocated_bytes;
     used_bytes_ += to->allocated_bytes;
