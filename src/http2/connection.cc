@@ -284,10 +284,10 @@ void Connection::Reset(const Stream& stream) {
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream.id_, NGHTTP2_INTERNAL_ERROR);
 }
 
-base::RequestBudget::Share Connection::TakeMemory(const Stream& stream, size_t size_bytes) {
+base::MemoryPool::Share Connection::TakeMemory(const Stream& stream, size_t size_bytes) {
   return context_.budget->Take(
       size_bytes, [weak = weak_from_this(), id = stream.id_,
-                   &loop = context_.loop](base::RequestBudget::Share share) mutable {
+                   &loop = context_.loop](base::MemoryPool::Share share) mutable {
         loop.Post([weak = std::move(weak), id, share = std::move(share)]() mutable {
           const auto self = weak.lock();
           if (self == nullptr || self->socket_ == nullptr) return;

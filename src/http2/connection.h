@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/network.h"
@@ -52,7 +52,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     env::Executor& loop;
     const env::Clock& clock;
     Mailbox& mailbox;
-    const std::shared_ptr<base::RequestBudget>& budget;
+    const std::shared_ptr<base::MemoryPool>& budget;
     // Makes the stream for a request, which deletes itself.
     std::function<Stream*(Connection&, int32_t id, const RequestHead&)> begin;
     // Hears why a client was cut off.
@@ -97,7 +97,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void TellUnbelieved(const absl::Status& why) { context_.on_unbelieved(client_->address, why); }
   void SetDeadline(Stream& stream, int64_t at_ns);
   // From the memory that all connections share: the share, or an empty one, and OnMemory later.
-  base::RequestBudget::Share TakeMemory(const Stream& stream, size_t size_bytes);
+  base::MemoryPool::Share TakeMemory(const Stream& stream, size_t size_bytes);
   void Send(Stream& stream);
 
  private:

@@ -7,8 +7,7 @@
 namespace cairn::http2 {
 
 Connections::Connections(env::Executor& loop, const env::Clock& clock,
-                         const Application& application,
-                         std::shared_ptr<base::RequestBudget> budget)
+                         const Application& application, std::shared_ptr<base::MemoryPool> budget)
     : loop_(loop),
       application_(application),
       budget_(std::move(budget)),

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "http2/connection.h"
@@ -51,7 +51,7 @@ class Connections {
  public:
   // The referents outlive it.
   Connections(env::Executor& loop, const env::Clock& clock, const Application& application,
-              std::shared_ptr<base::RequestBudget> budget);
+              std::shared_ptr<base::MemoryPool> budget);
 
   // Serves a client of which `received` was read already. `place` is let go when it has left.
   void Serve(std::unique_ptr<env::Connection> socket, std::shared_ptr<const Caller> caller,
@@ -66,8 +66,8 @@ class Connections {
 
   env::Executor& loop_;
   const Application& application_;
-  const std::shared_ptr<base::RequestBudget> budget_;  // shared with the requests that hold some
-  const std::shared_ptr<Mailbox> mailbox_;             // shared with what is posted
+  const std::shared_ptr<base::MemoryPool> budget_;  // shared with the requests that hold some
+  const std::shared_ptr<Mailbox> mailbox_;          // shared with what is posted
   size_t calls_ = 0;
   const GrpcContext grpc_;
   const Connection::Context context_;

@@ -90,7 +90,7 @@ class ConnectionsTest : public testing::Test {
             return [] {};
           },
       .on_refused = [this](std::string_view /*peer*/, std::string_view why) { refused_ = why; }};
-  Connections connections_{executor_, clock_, application_, base::RequestBudget::New(4 << 20)};
+  Connections connections_{executor_, clock_, application_, base::MemoryPool::New(4 << 20)};
   std::unique_ptr<env::Listener> listener_;
 };
 

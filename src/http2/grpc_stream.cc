@@ -218,7 +218,7 @@ size_t GrpcStream::MessageIn(std::string_view bytes) {
   return 0;
 }
 
-void GrpcStream::OnMemory(base::RequestBudget::Share share) {
+void GrpcStream::OnMemory(base::MemoryPool::Share share) {
   awaits_memory_ = false;
   if (!wants_memory_) return;  // the message has come whole meanwhile
   memory_ns_ = connection()->now_ns();

@@ -50,7 +50,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   void OnRoom() override;
   void OnDeadline() override;
   void OnDismissed(const absl::Status& why) override { Abort(why); }
-  void OnMemory(base::RequestBudget::Share share) override;
+  void OnMemory(base::MemoryPool::Share share) override;
   void Look(int64_t now_ns) override;
   void OnClosed() override;
 
@@ -130,14 +130,14 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
 
   std::string input_;  // received bytes; those before input_taken_ are consumed
   size_t input_taken_ = 0;
-  base::RequestBudget::Share memory_;   // of a long message that is not whole yet
-  base::RequestBudget::Share backlog_;  // of the bytes that came before the service asked for them
-  bool awaits_memory_ = false;          // the memory was requested
-  bool wants_memory_ = false;           // the message is still not whole
-  int64_t memory_ns_ = 0;               // when the memory was granted or requested
-  size_t unconsumed_ = 0;               // of the stream's window
-  bool starting_ = false;               // the one request of the call is awaited
-  bool reading_ = false;                // the service awaits a message
+  base::MemoryPool::Share memory_;   // of a long message that is not whole yet
+  base::MemoryPool::Share backlog_;  // of the bytes that came before the service asked for them
+  bool awaits_memory_ = false;       // the memory was requested
+  bool wants_memory_ = false;        // the message is still not whole
+  int64_t memory_ns_ = 0;            // when the memory was granted or requested
+  size_t unconsumed_ = 0;            // of the stream's window
+  bool starting_ = false;            // the one request of the call is awaited
+  bool reading_ = false;             // the service awaits a message
   bool data_ended_ = false;
 
   bool responded_ = false;   // headers were sent

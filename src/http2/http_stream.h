@@ -48,8 +48,8 @@ class HttpStream final : public Stream {
   const HttpHandler& handler_;
   http::Request request_;
   const std::shared_ptr<Link> link_;
-  std::function<void()> abandon_;      // while an answer is awaited
-  base::RequestBudget::Share memory_;  // of a long body
+  std::function<void()> abandon_;   // while an answer is awaited
+  base::MemoryPool::Share memory_;  // of a long body
   bool answered_ = false;
   std::optional<http::Response> refusal_;  // waits for the end of the request
   size_t dropped_bytes_ = 0;

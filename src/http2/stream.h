@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 #include "http2/output_queue.h"
 
 namespace cairn::http2 {
@@ -40,7 +40,7 @@ class Stream {
   // The client is believed no more: to be told so at once.
   virtual void OnDismissed(const absl::Status& why) = 0;
   // The memory that was asked for.
-  virtual void OnMemory(base::RequestBudget::Share /*share*/) {}
+  virtual void OnMemory(base::MemoryPool::Share /*share*/) {}
   // From time to time.
   virtual void Look(int64_t /*now_ns*/) {}
   // The stream is over, answered or not. The connection does not know it any more; it deletes

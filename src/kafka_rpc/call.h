@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 #include "env/executor.h"
 #include "env/slice.h"
 #include "kafka/error_code.h"
@@ -61,7 +61,7 @@ class CallOwner {
 class Call : public std::enable_shared_from_this<Call> {
  public:
   // `frame` begins with its length. Begin comes next.
-  Call(std::string frame, base::RequestBudget::Share share, std::shared_ptr<CallOwner> owner,
+  Call(std::string frame, base::MemoryPool::Share share, std::shared_ptr<CallOwner> owner,
        std::shared_ptr<const ClientIdentity> client, env::Executor& loop, int64_t start_ns)
       : frame_(std::move(frame)),
         share_(std::move(share)),
@@ -184,7 +184,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void Finish(std::vector<env::Slice> answer);
 
   const std::string frame_;
-  const base::RequestBudget::Share share_;  // of the frame
+  const base::MemoryPool::Share share_;     // of the frame
   const std::shared_ptr<CallOwner> owner_;  // the connection; it forgets its calls when it closes
   const std::shared_ptr<const ClientIdentity> client_;
   env::Executor& loop_;

@@ -40,7 +40,7 @@ KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups,
       gateway_(GatewayOf(options_.gateway, here_)),
       services_(WithGateway(here_, gateway_)),
       loops_(LoopOptions()) {
-  const auto budget = base::RequestBudget::New(kMaxRequestBytes);
+  const auto budget = base::MemoryPool::New(kMaxRequestBytes);
   for (size_t i = 0; i < loops_.count(); ++i) {
     env::EventLoop& loop = loops_.loop(i);
     Connection::HttpHandler on_http;

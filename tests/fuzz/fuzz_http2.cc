@@ -59,7 +59,7 @@ void Run(uint64_t seed, std::string_view bytes) {
           },
       .max_message_bytes = kMemoryBytes,
       .on_refused = [](std::string_view, std::string_view) {}};
-  Connections connections(executor, clock, application, base::RequestBudget::New(kMemoryBytes));
+  Connections connections(executor, clock, application, base::MemoryPool::New(kMemoryBytes));
   auto listener = server_host->Listen("server:1").value();
   listener->Accept([&](absl::StatusOr<std::unique_ptr<env::Connection>> accepted) {
     connections.Serve(*std::move(accepted), nullptr, "", nullptr);

@@ -147,7 +147,7 @@ bool Connection::TakeMemory(size_t frame_bytes) {
   if (waits_for_memory_) return false;
   if (share_.size_bytes() > 0) return true;
   share_ = context_.budget->Take(
-      frame_bytes, [self = shared_from_this()](base::RequestBudget::Share share) mutable {
+      frame_bytes, [self = shared_from_this()](base::MemoryPool::Share share) mutable {
         env::Executor& loop = self->context_.loop;
         loop.Post([self = std::move(self), share = std::move(share)]() mutable {
           if (self->socket_ == nullptr) return;

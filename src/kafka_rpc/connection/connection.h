@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 #include "env/executor.h"
 #include "env/network.h"
 #include "kafka_rpc/call.h"
@@ -39,7 +39,7 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   struct Context {
     env::Executor& loop;
     const Services& services;
-    const std::shared_ptr<base::RequestBudget>& budget;
+    const std::shared_ptr<base::MemoryPool>& budget;
     // Told once, when the connection has closed.
     std::function<void(const Connection&)> on_closed;
     HttpHandler on_http;  // null: such clients are refused
@@ -133,7 +133,7 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   size_t begin_ = 0;  // what was read and not taken: [begin_, end_) of buffer_
   size_t end_ = 0;
   size_t needed_bytes_ = 0;
-  base::RequestBudget::Share share_;  // of the frame at begin_
+  base::MemoryPool::Share share_;  // of the frame at begin_
   bool waits_for_memory_ = false;
   bool first_ = true;
   bool node_started_ = false;

@@ -7,8 +7,7 @@
 namespace cairn::kafka_rpc {
 
 Connections::Connections(env::Executor& loop, const Services& services,
-                         std::shared_ptr<base::RequestBudget> budget,
-                         Connection::HttpHandler on_http)
+                         std::shared_ptr<base::MemoryPool> budget, Connection::HttpHandler on_http)
     : budget_(std::move(budget)),
       context_{.loop = loop,
                .services = services,

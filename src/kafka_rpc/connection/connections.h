@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/functional/any_invocable.h"
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 #include "env/executor.h"
 #include "kafka_rpc/connection/connection.h"
 #include "kafka_rpc/services.h"
@@ -19,8 +19,7 @@ class Connections {
  public:
   // `loop` and `services` outlive it.
   Connections(env::Executor& loop, const Services& services,
-              std::shared_ptr<base::RequestBudget> budget,
-              Connection::HttpHandler on_http = nullptr);
+              std::shared_ptr<base::MemoryPool> budget, Connection::HttpHandler on_http = nullptr);
 
   // Serves a client of which `received` was read already. `place` is let go when it has left.
   void Serve(std::unique_ptr<env::Connection> socket, ClientIdentity client, std::string received,
@@ -31,8 +30,7 @@ class Connections {
   void Stop(int64_t deadline_ms, absl::AnyInvocable<void()> done);
 
  private:
-  const std::shared_ptr<base::RequestBudget>
-      budget_;  // shared with the requests that hold some of it
+  const std::shared_ptr<base::MemoryPool> budget_;  // shared with the requests that hold some of it
   const Connection::Context context_;
   port::OpenClients<Connection> open_;
 };

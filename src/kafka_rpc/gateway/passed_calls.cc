@@ -77,7 +77,7 @@ void AnswerPassed(const Services& services, env::Executor& loop, std::string pay
                           ? std::make_shared<const std::vector<std::string>>(*request->principals)
                           : nullptr));
     const auto call =
-        std::make_shared<Call>(std::string(request->frame.view), base::RequestBudget::Share(),
+        std::make_shared<Call>(std::string(request->frame.view), base::MemoryPool::Share(),
                                std::make_shared<PassedCall>(
                                    services, loop, std::string(request->address), std::move(done)),
                                client, loop, services.clock.MonotonicNs());

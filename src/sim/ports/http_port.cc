@@ -114,8 +114,7 @@ HttpPort::HttpPort(const Dependencies& dependencies)
                 return [] {};
               },
           .on_refused = [](std::string_view /*peer*/, std::string_view /*why*/) {}},
-      connections_(loop_, dependencies.clock, application_,
-                   base::RequestBudget::New(kMemoryBytes)) {
+      connections_(loop_, dependencies.clock, application_, base::MemoryPool::New(kMemoryBytes)) {
   log_.AddTo(services_);
   for (const std::string_view path : kMethods) {
     const http2::Method& method = services_.table().Find(path)->second;

@@ -78,10 +78,9 @@ KafkaPort::KafkaPort(const Dependencies& dependencies)
       gateway_{.advertised = {.host = std::string(kGatewayHost), .port = kGatewayPort},
                .here = direct_services_},
       gateway_services_(direct_services_),
-      direct_clients_(loop_, direct_services_,
-                      base::RequestBudget::New(kafka_rpc::kMaxRequestBytes)),
+      direct_clients_(loop_, direct_services_, base::MemoryPool::New(kafka_rpc::kMaxRequestBytes)),
       gateway_clients_(loop_, gateway_services_,
-                       base::RequestBudget::New(kafka_rpc::kMaxRequestBytes)) {
+                       base::MemoryPool::New(kafka_rpc::kMaxRequestBytes)) {
   gateway_services_.gateway = &gateway_;
   auto listener = dependencies.network.Listen(base::StrCat(dependencies.host, ":", kGatewayPort));
   CAIRN_CHECK(listener.ok(), "a machine that starts has its ports to itself");

@@ -1,4 +1,4 @@
-// RequestBudget: how many bytes of requests all connections together may hold.
+// MemoryPool: how many bytes of requests all connections together may hold.
 //
 // A connection takes the bytes of a request before it reads it, and gives them back when the
 // request is answered. Who comes when nothing is left waits, first come, first served, so that
@@ -15,7 +15,7 @@
 namespace cairn::base {
 
 // Thread-safe. Shares keep it alive.
-class RequestBudget : public std::enable_shared_from_this<RequestBudget> {
+class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
  public:
   // Bytes that were taken; its end gives them back. Moved from: nothing.
   class Share {
@@ -30,14 +30,14 @@ class RequestBudget : public std::enable_shared_from_this<RequestBudget> {
     size_t size_bytes() const { return size_bytes_; }
 
    private:
-    friend class RequestBudget;
-    std::shared_ptr<RequestBudget> budget_;
+    friend class MemoryPool;
+    std::shared_ptr<MemoryPool> budget_;
     size_t size_bytes_ = 0;
   };
   using Granted = absl::AnyInvocable<void(Share)>;
 
-  static std::shared_ptr<RequestBudget> New(size_t limit_bytes) {
-    return std::shared_ptr<RequestBudget>(new RequestBudget(limit_bytes));
+  static std::shared_ptr<MemoryPool> New(size_t limit_bytes) {
+    return std::shared_ptr<MemoryPool>(new MemoryPool(limit_bytes));
   }
 
   // The share, when there are so many bytes and nobody waits. Otherwise an empty one, and `granted`
@@ -54,7 +54,7 @@ class RequestBudget : public std::enable_shared_from_this<RequestBudget> {
     Granted granted;
   };
 
-  explicit RequestBudget(size_t limit_bytes) : free_bytes_(limit_bytes), limit_(limit_bytes) {}
+  explicit MemoryPool(size_t limit_bytes) : free_bytes_(limit_bytes), limit_(limit_bytes) {}
 
   Share MakeShare(size_t size_bytes);
   void GiveBack(size_t size_bytes);

@@ -1,4 +1,4 @@
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,17 +11,17 @@ namespace {
 
 using testing::ElementsAre;
 
-TEST(RequestBudgetTest, WhoComesWhenNothingIsLeftWaitsItsTurn) {
-  const auto budget = RequestBudget::New(100);
+TEST(MemoryPoolTest, WhoComesWhenNothingIsLeftWaitsItsTurn) {
+  const auto budget = MemoryPool::New(100);
   std::vector<size_t> granted;
-  std::vector<RequestBudget::Share> shares;
+  std::vector<MemoryPool::Share> shares;
   const auto take = [&](size_t bytes) {
-    return budget->Take(bytes, [&](RequestBudget::Share share) {
+    return budget->Take(bytes, [&](MemoryPool::Share share) {
       granted.push_back(share.size_bytes());
       shares.push_back(std::move(share));
     });
   };
-  RequestBudget::Share first = take(60);
+  MemoryPool::Share first = take(60);
   EXPECT_EQ(first.size_bytes(), 60u);
   EXPECT_EQ(take(90).size_bytes(), 0u);
   EXPECT_EQ(take(10).size_bytes(), 0u) << "there is room for it, but another one came before";
@@ -35,12 +35,12 @@ TEST(RequestBudgetTest, WhoComesWhenNothingIsLeftWaitsItsTurn) {
   EXPECT_THAT(granted, ElementsAre(90u, 10u, 1u));
 }
 
-TEST(RequestBudgetTest, AShareGivesBackOnceWhateverIsMoved) {
-  const auto budget = RequestBudget::New(10);
-  const auto never = [](RequestBudget::Share) { FAIL(); };
+TEST(MemoryPoolTest, AShareGivesBackOnceWhateverIsMoved) {
+  const auto budget = MemoryPool::New(10);
+  const auto never = [](MemoryPool::Share) { FAIL(); };
   {
-    RequestBudget::Share share = budget->Take(10, never);
-    RequestBudget::Share other = std::move(share);
+    MemoryPool::Share share = budget->Take(10, never);
+    MemoryPool::Share other = std::move(share);
     share = std::move(other);
     share.Release();
     share.Release();

@@ -1,4 +1,4 @@
-#include "base/request_budget.h"
+#include "base/memory_pool.h"
 
 #include <utility>
 #include <vector>
@@ -8,7 +8,7 @@
 namespace cairn::base {
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only a failed allocation throws, and ends the process
-RequestBudget::Share& RequestBudget::Share::operator=(Share&& other) noexcept {
+MemoryPool::Share& MemoryPool::Share::operator=(Share&& other) noexcept {
   if (this != &other) {
     Release();
     budget_ = std::move(other.budget_);
@@ -17,20 +17,20 @@ RequestBudget::Share& RequestBudget::Share::operator=(Share&& other) noexcept {
   return *this;
 }
 
-void RequestBudget::Share::Release() {
+void MemoryPool::Share::Release() {
   if (const auto budget = std::exchange(budget_, nullptr)) {
     budget->GiveBack(std::exchange(size_bytes_, 0));
   }
 }
 
-RequestBudget::Share RequestBudget::MakeShare(size_t size_bytes) {
+MemoryPool::Share MemoryPool::MakeShare(size_t size_bytes) {
   Share share;
   share.budget_ = shared_from_this();
   share.size_bytes_ = size_bytes;
   return share;
 }
 
-RequestBudget::Share RequestBudget::Take(size_t size_bytes, Granted granted) {
+MemoryPool::Share MemoryPool::Take(size_t size_bytes, Granted granted) {
   CAIRN_CHECK(size_bytes > 0 && size_bytes <= limit_, "a share that can be granted");
   const base::MutexLock lock(mutex_);
   if (waiters_.empty() && free_bytes_ >= size_bytes) {
@@ -41,12 +41,12 @@ RequestBudget::Share RequestBudget::Take(size_t size_bytes, Granted granted) {
   return {};
 }
 
-bool RequestBudget::short_of_bytes() const {
+bool MemoryPool::short_of_bytes() const {
   const base::MutexLock lock(mutex_);
   return !waiters_.empty();
 }
 
-void RequestBudget::GiveBack(size_t size_bytes) {
+void MemoryPool::GiveBack(size_t size_bytes) {
   std::vector<Waiter> served;
   {
     const base::MutexLock lock(mutex_);
