@@ -6,7 +6,7 @@
 namespace cairn::base {
 
 // Checksum of A followed by B, from those of A and B and the size of B, without their bytes. Takes
-// some 40 ns for each bit that is set in `second_bytes`. Any thread.
+// a multiplication for each hexadecimal digit of `second_bytes`. Any thread.
 uint32_t CombineCrc32c(uint32_t first, uint32_t second, uint64_t second_bytes);
 
 }  // namespace cairn::base
