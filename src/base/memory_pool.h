@@ -1,13 +1,14 @@
-// MemoryPool: how many bytes of requests all connections together may hold.
+// MemoryPool: the bytes that one kind of work may hold on a node (docs/adr/0050).
 //
-// A connection takes the bytes of a request before it reads it, and gives them back when the
-// request is answered. Who comes when nothing is left waits, first come, first served, so that
-// large requests get their turn.
+// A user takes a share before it allocates, and keeps the share as long as the memory. When nothing
+// is left, users wait in the order of their arrival, so that large shares get their turn.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
 
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
@@ -17,7 +18,7 @@ namespace cairn::base {
 // Thread-safe. Shares keep it alive.
 class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
  public:
-  // Bytes that were taken; its end gives them back. Moved from: nothing.
+  // Bytes that were taken; its destructor returns them. Empty after a move.
   class Share {
    public:
     Share() = default;
@@ -27,26 +28,41 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
     Share& operator=(Share&& other) noexcept;
 
     void Release();
+    // Changes it to the size that was actually used, which may overdraw the pool. Requires a share
+    // that came from a pool.
+    void Resize(size_t size_bytes);
     size_t size_bytes() const { return size_bytes_; }
+    bool empty() const { return size_bytes_ == 0; }
 
    private:
     friend class MemoryPool;
-    std::shared_ptr<MemoryPool> budget_;
+    std::shared_ptr<MemoryPool> pool_;
     size_t size_bytes_ = 0;
   };
   using Granted = absl::AnyInvocable<void(Share)>;
 
   static std::shared_ptr<MemoryPool> New(size_t limit_bytes) {
-    return std::shared_ptr<MemoryPool>(new MemoryPool(limit_bytes));
+    return std::shared_ptr<MemoryPool>(new MemoryPool(std::max<size_t>(limit_bytes, 1)));
   }
 
-  // The share, when there are so many bytes and nobody waits. Otherwise an empty one, and `granted`
-  // is called later, on the thread that gave bytes back; it must not block. `size_bytes` is from 1
-  // to the limit.
+  // Returns the share if the bytes are free and nobody waits. Otherwise it returns an empty one,
+  // and calls `granted` later, on the thread that returns bytes; it must not block. A request
+  // beyond the limit gets the whole pool. `size_bytes` is not 0.
   Share Take(size_t size_bytes, Granted granted);
+  // For work that can do with less: up to `most_bytes`, and less as the pool fills, so that later
+  // users get some, too. Empty if the pool is full or somebody waits.
+  Share TakeSome(size_t most_bytes);
+  // For memory that is in use already. It succeeds even beyond the limit.
+  Share Overdraw(size_t size_bytes);
 
-  // Whether somebody waits.
-  bool short_of_bytes() const;
+  // Drops the waiting callbacks without calling them.
+  void DropWaiting();
+
+  bool short_of_bytes() const { return waiting() > 0; }
+  bool overdrawn() const { return used_bytes() > limit_; }
+  size_t waiting() const;
+  size_t used_bytes() const;
+  size_t limit_bytes() const { return limit_; }
 
  private:
   struct Waiter {
@@ -54,15 +70,18 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
     Granted granted;
   };
 
-  explicit MemoryPool(size_t limit_bytes) : free_bytes_(limit_bytes), limit_(limit_bytes) {}
+  explicit MemoryPool(size_t limit_bytes) : limit_(limit_bytes) {}
 
   Share MakeShare(size_t size_bytes);
-  void GiveBack(size_t size_bytes);
+  void Exchange(size_t returned_bytes, size_t taken_bytes);
+  std::optional<Waiter> NextServed();
+  size_t FreeBytes() const CAIRN_REQUIRES(mutex_) { return limit_ - std::min(used_, limit_); }
 
-  mutable base::Mutex mutex_;
-  size_t free_bytes_ CAIRN_GUARDED_BY(mutex_);
-  std::deque<Waiter> waiters_ CAIRN_GUARDED_BY(mutex_);
   const size_t limit_;
+  mutable base::Mutex mutex_;
+  size_t used_ CAIRN_GUARDED_BY(mutex_) = 0;
+  bool serving_ CAIRN_GUARDED_BY(mutex_) = false;  // a thread calls the waiters
+  std::deque<Waiter> waiters_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::base

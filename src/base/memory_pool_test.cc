@@ -48,5 +48,44 @@ TEST(MemoryPoolTest, AShareGivesBackOnceWhateverIsMoved) {
   EXPECT_EQ(budget->Take(10, never).size_bytes(), 10u);
 }
 
+TEST(MemoryPoolTest, SharesShrinkAsThePoolFillsAndNeverExceedIt) {
+  const auto pool = MemoryPool::New(128 << 20);
+  std::vector<MemoryPool::Share> shares;
+  for (auto share = pool->TakeSome(16 << 20); !share.empty(); share = pool->TakeSome(16 << 20)) {
+    shares.push_back(std::move(share));
+  }
+  EXPECT_EQ(shares.front().size_bytes(), 4u << 20);
+  EXPECT_EQ(shares.back().size_bytes(), 64u << 10);
+  EXPECT_GT(shares.size(), 150u);
+  EXPECT_FALSE(pool->overdrawn());
+}
+
+TEST(MemoryPoolTest, AnOverdraftStopsOthersUntilItIsReturned) {
+  const auto pool = MemoryPool::New(100);
+  MemoryPool::Share large = pool->TakeSome(10);
+  large.Resize(300);
+  EXPECT_TRUE(pool->overdrawn());
+  EXPECT_TRUE(pool->TakeSome(1).empty());
+  MemoryPool::Share later;
+  EXPECT_TRUE(pool->Take(50, [&](MemoryPool::Share share) { later = std::move(share); }).empty());
+  large.Resize(60);
+  EXPECT_TRUE(pool->TakeSome(1).empty()) << "it would overtake the waiter";
+  large.Resize(50);
+  EXPECT_EQ(later.size_bytes(), 50u);
+}
+
+TEST(MemoryPoolTest, ARequestBeyondTheLimitGetsTheWholePool) {
+  EXPECT_EQ(MemoryPool::New(100)->Take(1000, nullptr).size_bytes(), 100u);
+}
+
+TEST(MemoryPoolTest, ManyWaitersThatHaveLeftDoNotExhaustTheStack) {
+  const auto pool = MemoryPool::New(1);
+  MemoryPool::Share all = pool->TakeSome(1);
+  for (int i = 0; i < 200'000; ++i) pool->Take(1, [](MemoryPool::Share /*unused*/) {});
+  all.Release();
+  EXPECT_EQ(pool->waiting(), 0u);
+  EXPECT_EQ(pool->used_bytes(), 0u);
+}
+
 }  // namespace
 }  // namespace cairn::base

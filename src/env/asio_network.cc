@@ -1,6 +1,7 @@
 #include "env/asio_network.h"
 
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -78,6 +79,14 @@ std::string ToString(const tcp::endpoint& endpoint) {
 }
 
 void SetCloseOnExec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
+
+// The kernel charges its send buffers to the container, and would queue megabytes for each client
+// that reads slowly. Bytes in flight are not limited.
+void LimitUnsentBytes(int descriptor) {
+  constexpr int kUnsentBytes = 128 << 10;
+  // A failure only leaves the kernel's default.
+  ::setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes, sizeof(kUnsentBytes));
+}
 
 // Slices in one system call: the same number as Asio uses.
 constexpr size_t kSlicesAtOnce = 64;
@@ -226,6 +235,7 @@ class AsioListener final : public Listener {
       state->accepting = false;
       if (state->closed) return done(Cancelled("accept on", state->address));
       if (error) return done(NetworkError(error, "accept on", state->address));
+      LimitUnsentBytes(socket.native_handle());
       error_code gone;  // the peer may have reset the connection already
       const tcp::endpoint peer = socket.remote_endpoint(gone);
       done(std::make_unique<AsioConnection>(std::move(socket), gone ? "unknown" : ToString(peer)));

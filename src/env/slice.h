@@ -34,12 +34,19 @@ class Slice {
       size_bytes_ = owned_.size();
       shared_ = std::make_shared<const std::string>(std::move(owned_));
     }
-    return {shared_, position_ + position, size_bytes};
+    Slice part(shared_, position_ + position, size_bytes);
+    part.held_ = held_;
+    return part;
   }
+
+  // Keeps `held` alive as long as this slice and its parts.
+  void Hold(std::shared_ptr<void> held) { held_ = std::move(held); }
+  const std::shared_ptr<void>& held() const { return held_; }
 
  private:
   std::string owned_;
   std::shared_ptr<const std::string> shared_;  // shared with whoever else sends or caches it
+  std::shared_ptr<void> held_;
   size_t position_ = 0;
   size_t size_bytes_ = 0;
 };
@@ -98,5 +105,13 @@ class SliceBuffer {
   std::string tail_;  // what follows the slices
   size_t size_bytes_ = 0;
 };
+
+// Keeps `held`, such as a share of a memory pool, alive until `message` is written or dropped. Only
+// a slice that is too large to be copied can keep it, so a short message keeps nothing.
+inline void HoldUntilSent(std::vector<Slice>& message, std::shared_ptr<void> held) {
+  for (auto slice = message.rbegin(); slice != message.rend(); ++slice) {
+    if (slice->size() >= SliceBuffer::kCopyBelowBytes) return slice->Hold(std::move(held));
+  }
+}
 
 }  // namespace cairn::env

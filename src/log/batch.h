@@ -27,6 +27,8 @@ inline constexpr uint16_t kAppendTimeAttribute = 1 << 3;
 // The batch belongs to a transaction, or is the marker that ends one (transaction_marker.h).
 inline constexpr uint16_t kTransactionalAttribute = 1 << 4;
 inline constexpr uint16_t kMarkerAttribute = 1 << 5;
+// cairn's own: the producer has few batches in flight, so a partition remembers only its last ones.
+inline constexpr uint16_t kShortWindowAttribute = 1 << 13;
 // cairn's own, in reads and in the archive: readers of committed records do not get this batch.
 inline constexpr uint16_t kHiddenAttribute = 1 << 14;
 
@@ -74,6 +76,7 @@ struct Batch {
   bool may_begin_anywhere = false;
   // Sent by a Kafka client, for which the size limit has Kafka's meaning. Never stored.
   bool from_kafka = false;
+  bool short_window = false;  // stored as kShortWindowAttribute
   // The timestamp is a leader's, not the producer's (Kafka's LogAppendTime). All records have it.
   bool append_time = false;
   // Whose work it is, when that is traced: sampled, or nothing. Never stored.

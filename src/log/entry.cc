@@ -135,6 +135,17 @@ absl::StatusOr<EntryHeader> DecodeEntryHeader(std::string_view bytes, HeaderSeed
   return header;
 }
 
+size_t MemoryOf(std::span<const Entry> entries) {
+  size_t bytes = entries.size() * sizeof(Entry);
+  const std::string* last = nullptr;
+  for (const Entry& entry : entries) {
+    if (entry.header.body_bytes == 0 || entry.buffer.get() == last) continue;
+    last = entry.buffer.get();
+    bytes += last->size();
+  }
+  return bytes;
+}
+
 Entry MakeBatchEntry(Batch batch, Index index, Term term, Offset base_offset) {
   Entry entry;
   EntryHeader& header = entry.header;
@@ -147,6 +158,7 @@ Entry MakeBatchEntry(Batch batch, Index index, Term term, Offset base_offset) {
   }
   if (batch.transaction.role != TransactionRole::kNone)
     header.attributes |= kTransactionalAttribute;
+  if (batch.short_window) header.attributes |= kShortWindowAttribute;
   if (batch.transaction.is_marker()) header.attributes |= kMarkerAttribute;
   header.term = term;
   header.index = index;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -49,6 +50,7 @@ struct EntryHeader {
   // True for markers, too.
   bool transactional() const { return (attributes & kTransactionalAttribute) != 0; }
   bool is_marker() const { return (attributes & kMarkerAttribute) != 0; }
+  bool short_window() const { return (attributes & kShortWindowAttribute) != 0; }
   bool hidden() const { return (attributes & kHiddenAttribute) != 0; }
   // It stands for a marker or an aborted batch, in a read or a backup.
   bool is_transaction_gap() const { return hidden() && hollow(); }
@@ -95,6 +97,9 @@ struct Entry {
   // Bytes the entry takes in a store file.
   size_t size_bytes() const { return kEntryHeaderBytes + header.body_bytes; }
 };
+
+// The memory that the entries keep alive. A buffer that neighbours share counts once.
+size_t MemoryOf(std::span<const Entry> entries);
 
 // The entry that holds `batch` at the given place of the log; takes over the records without
 // copying. Computes the body CRC, unless the batch has it. The batch has passed ValidateBatch.

@@ -25,6 +25,7 @@ class KeyOffsets {
   std::optional<Offset> Find(std::string_view key) const;
 
   size_t size() const { return offsets_.size(); }
+  size_t used_bytes() const { return used_bytes_; }
 
  private:
   const size_t memory_bytes_;

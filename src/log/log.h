@@ -47,6 +47,7 @@ struct LogOptions {
   int64_t segment_ms = INT64_MAX;      // roll when the segment is older, by the wall clock
   // nullptr: no cache. Shared because a reader may keep a log longer than the node keeps its cache.
   std::shared_ptr<TailCache> tail_cache;
+  std::shared_ptr<IndexCache> index_cache;  // likewise
   Journal* journal = nullptr;  // outlives the writer; null: the log is always synced directly
   GroupId group = {};          // names the log in the journal
 };
@@ -209,8 +210,9 @@ class Log {
   // Batches with records at or behind `from`, below `limit`, about max_bytes of them and at least
   // one; none when from == limit, or when compaction has left no record there. From the tail cache
   // when it has them, otherwise from the store files. Blocking. Errors: OUT_OF_RANGE with log_start
-  // when from < start_offset(); DATA_LOSS (DamageError).
-  absl::StatusOr<std::vector<Entry>> Read(Offset from, Offset limit, size_t max_bytes) const;
+  // when from < start_offset(); DATA_LOSS (DamageError). `first_entry` applies to the store files.
+  absl::StatusOr<std::vector<Entry>> Read(Offset from, Offset limit, size_t max_bytes,
+                                          FirstEntry first_entry = FirstEntry::kAlways) const;
 
   // The same with the batches that compaction has emptied: each offset belongs to one. For their
   // headers. From the store files.
@@ -264,7 +266,7 @@ class Log {
   absl::StatusOr<Segments> LoadSegments(std::vector<Offset> bases, RecoveryReport& report);
   absl::StatusOr<std::string> ReadHeaderBlock(Offset base) const;
   absl::StatusOr<std::vector<Entry>> ReadFiles(Offset from, Offset limit, size_t max_bytes,
-                                               bool hollow) const;
+                                               bool hollow, FirstEntry first_entry) const;
   absl::Status RemoveLeftovers(std::vector<Offset>& bases, std::vector<Offset> kept,
                                std::string_view why, RecoveryReport& report);
   absl::Status RemoveReplaced(std::vector<Offset>& bases, RecoveryReport& report);

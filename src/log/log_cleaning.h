@@ -80,6 +80,7 @@ class LogCleaning {
   const CleanedFile& file() const { return file_; }
   Offset end() const { return end_; }
   std::optional<Offset> last_record() const { return last_record_; }
+  size_t key_bytes() const { return keys_.used_bytes(); }
   uint64_t read_bytes() const { return read_bytes_; }
   uint64_t written_bytes() const { return written_bytes_; }
   uint64_t removed_records() const { return removed_records_; }

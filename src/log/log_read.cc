@@ -75,20 +75,21 @@ uint32_t Log::generation() const {
   return segments_.front()->header().generation;
 }
 
-absl::StatusOr<std::vector<Entry>> Log::Read(Offset from, Offset limit, size_t max_bytes) const {
+absl::StatusOr<std::vector<Entry>> Log::Read(Offset from, Offset limit, size_t max_bytes,
+                                             FirstEntry first_entry) const {
   if (from >= start_offset() && from < limit) {
     if (auto cached = ReadCached(from, limit, max_bytes)) return *std::move(cached);
   }
-  return ReadFiles(from, limit, max_bytes, /*hollow=*/false);
+  return ReadFiles(from, limit, max_bytes, /*hollow=*/false, first_entry);
 }
 
 absl::StatusOr<std::vector<Entry>> Log::ReadAllBatches(Offset from, Offset limit,
                                                        size_t max_bytes) const {
-  return ReadFiles(from, limit, max_bytes, /*hollow=*/true);
+  return ReadFiles(from, limit, max_bytes, /*hollow=*/true, FirstEntry::kAlways);
 }
 
 absl::StatusOr<std::vector<Entry>> Log::ReadFiles(Offset from, Offset limit, size_t max_bytes,
-                                                  bool hollow) const {
+                                                  bool hollow, FirstEntry first_entry) const {
   if (from < start_offset()) return BeforeStart("offset", from.value(), start_offset().value());
   std::vector<Entry> entries;
   if (from >= limit) return entries;
@@ -110,13 +111,15 @@ absl::StatusOr<std::vector<Entry>> Log::ReadFiles(Offset from, Offset limit, siz
     options.hollow = hollow;
     options.limit_offset = limit;
     options.max_bytes = max_bytes - taken;
+    options.first = entries.empty() ? first_entry : FirstEntry::kIfFits;
+    options.index_cache = options_.index_cache.get();
     const size_t before = entries.size();
     Damage damage;
     const absl::Status status = segment.Read(options, entries, &damage);
     if (!status.ok()) {
       if (absl::IsDataLoss(status) && failed()) return UnreadableUntilReopened(segment);
       if (absl::IsDataLoss(status)) NoteDamage(segment, damage);
-      if (before > 0) return entries;  // the damage is for the next read
+      if (before > 0) return entries;  // the damage or the large entry is for the next read
       return status;
     }
     for (size_t i = before; i < entries.size(); ++i) taken += entries[i].size_bytes();
@@ -163,6 +166,7 @@ absl::StatusOr<std::vector<Entry>> Log::ReadByIndex(Index from, Index limit,
   options.from_index = from;
   options.limit_offset = Offset(UINT64_MAX);
   options.max_bytes = max_bytes;
+  options.index_cache = options_.index_cache.get();
   Damage damage;
   const absl::Status status = segment.Read(options, entries, &damage);
   if (absl::IsDataLoss(status)) {
@@ -198,7 +202,7 @@ absl::StatusOr<Offset> Log::FirstReadableAt(int64_t timestamp_ms, Offset limit) 
   Offset from = limit;
   for (const auto& segment : list) {
     if (segment->max_timestamp_ms() < timestamp_ms) continue;
-    const auto floor = segment->index().FloorTimestamp(timestamp_ms);
+    const auto floor = segment->index().FloorTimestamp(timestamp_ms, options_.index_cache.get());
     from = floor ? floor->offset : segment->base_offset();
     break;
   }

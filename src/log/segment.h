@@ -37,6 +37,12 @@ std::optional<Offset> ParseStoreFileName(std::string_view name);
 // Index entries are at least this far apart in the store: what a lookup may have to walk.
 inline constexpr uint32_t kIndexIntervalBytes = 4096;
 
+// What a read does with a first entry that exceeds its limit.
+enum class FirstEntry : uint8_t {
+  kAlways,  // returns it, so that the reader advances
+  kIfFits,  // fails with RESOURCE_EXHAUSTED, without reading its body
+};
+
 class Segment {
  public:
   // Creates both files; their names and the header block are durable on return. Blocking. On an
@@ -138,8 +144,10 @@ class Segment {
     std::optional<Index> from_index;  // entries of every kind
     // With from_offset: also batches whose records compaction has removed.
     bool hollow = false;
-    Offset limit_offset;   // entries that end behind it are not returned
-    size_t max_bytes = 0;  // about; at least one entry is returned
+    Offset limit_offset;  // entries that end behind it are not returned
+    size_t max_bytes = 0;
+    FirstEntry first = FirstEntry::kAlways;
+    IndexCache* index_cache = nullptr;
   };
   // Appends to `entries`. Nothing when the segment has no such entry below the limit.
   // Errors: DATA_LOSS (DamageError) when the first entry asked for is damaged or missing; then

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "base/uninitialized.h"
 #include "log/entry_run.h"
 #include "log/record_time.h"
 #include "log/segment.h"
@@ -14,8 +15,8 @@
 namespace cairn::log {
 namespace {
 
-// The least that is read at once: a lookup has to walk up to an index interval before the wanted
-// entry.
+// The least that is read at once where the index does not tell how far the walk is. A shorter read
+// is not worth a lookup of its end.
 constexpr size_t kMinReadBytes = 32 << 10;
 // The most, however much the caller would take; a larger entry is read on its own.
 constexpr size_t kMaxReadBytes = 4 << 20;
@@ -52,7 +53,12 @@ class Walk {
       }
       if (!Found() && Skips(*header)) return HoleBefore(*header);
       const size_t bytes = kEntryHeaderBytes + header->body_bytes;
-      if (Found() && !is_run && taken_ + bytes > options_.max_bytes) return absl::OkStatus();
+      if (!is_run && taken_ + bytes > options_.max_bytes) {
+        if (Found()) return absl::OkStatus();
+        if (options_.first == FirstEntry::kIfFits) {
+          return absl::ResourceExhaustedError("the first entry exceeds the limit of the read");
+        }
+      }
       CAIRN_RETURN_IF_ERROR(Fill(bytes));
       switch (is_run ? TakeRun(*header, bytes) : Take(*header, bytes)) {
         case Taken::kWhole:
@@ -96,10 +102,12 @@ class Walk {
   absl::Status FindStart() {
     position_ = kStoreHeaderBytes;
     const SparseIndex& index = segment_.index();
-    const auto floor = options_.from_index ? index.FloorIndex(*options_.from_index)
-                                           : index.FloorOffset(*options_.from_offset);
+    const auto floor = options_.from_index
+                           ? index.FloorIndex(*options_.from_index, options_.index_cache)
+                           : index.FloorOffset(*options_.from_offset, options_.index_cache);
     if (!floor || floor->position >= size_) return absl::OkStatus();
     position_ = floor->position;
+    indexed_at_ = position_;
     CAIRN_RETURN_IF_ERROR(Fill(kEntryHeaderBytes));
     const auto header = HeaderHere();
     if (!header.ok() || header->index != floor->index) position_ = kStoreHeaderBytes;
@@ -113,16 +121,28 @@ class Walk {
     if (buffer_ && position_ >= buffer_at_ && position_ + wanted <= buffer_at_ + buffer_->size()) {
       return absl::OkStatus();
     }
-    const size_t budget = options_.max_bytes - std::min(options_.max_bytes, taken_);
-    const size_t chunk =
-        std::max(bytes, std::clamp(budget + kIndexIntervalBytes, kMinReadBytes, kMaxReadBytes));
-    buffer_ = std::make_shared<std::string>();
-    buffer_->resize(static_cast<size_t>(std::min<uint64_t>(chunk, size_ - position_)));
+    const uint64_t end = std::max(position_ + bytes, PlannedEnd()) + kEntryHeaderBytes;
+    buffer_ = std::make_shared<std::string>(
+        base::UninitializedString(static_cast<size_t>(std::min(end, size_) - position_)));
     buffer_at_ = position_;
-    CAIRN_ASSIGN_OR_RETURN(const size_t got,
-                           file_.ReadAt(position_, {buffer_->data(), buffer_->size()}));
-    buffer_->resize(got);
-    return absl::OkStatus();
+    const auto got = file_.ReadAt(position_, {buffer_->data(), buffer_->size()});
+    buffer_->resize(got.value_or(0));
+    return got.status();
+  }
+
+  // The end of the entries that the read may still take.
+  uint64_t PlannedEnd() const {
+    const size_t room =
+        std::min(options_.max_bytes - std::min(options_.max_bytes, taken_), kMaxReadBytes);
+    const uint64_t end = position_ + room + (Found() ? 0 : kIndexIntervalBytes);
+    const bool is_near_index = indexed_at_ && position_ < *indexed_at_ + kIndexIntervalBytes;
+    if (!Found() && !is_near_index) return std::max(end, position_ + kMinReadBytes);
+    if (end >= size_ || room < kMinReadBytes) return end;
+    // An entry that ends more than an interval after the last indexed one before `end` also ends
+    // after `end`. Large batches would otherwise be read in part, and discarded.
+    const auto last = segment_.index().FloorPosition(end, options_.index_cache);
+    if (!last || last->position < position_) return end;
+    return std::min<uint64_t>(end, last->position + kIndexIntervalBytes);
   }
 
   std::string_view Here() const {
@@ -251,6 +271,7 @@ class Walk {
   const size_t already_;
   const uint64_t size_;
   uint64_t position_ = 0;
+  std::optional<uint64_t> indexed_at_;  // where the index has the walk begin
   size_t taken_ = 0;
   std::optional<Index> expected_;  // index of the next entry, once one was seen
   std::optional<Offset> walked_;   // where that one begins

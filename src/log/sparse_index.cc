@@ -12,6 +12,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/index_cache.h"
 #include "log/index_entry_codec.h"
 #include "log/synced_bytes.h"
 
@@ -22,7 +23,7 @@ using base::LoadLittleEndian;
 using base::StoreLittleEndian;
 
 // The file: a page with identity and marks, then entries of 32 bytes, none across a page boundary.
-constexpr size_t kPageBytes = 4096;
+constexpr size_t kPageBytes = IndexPage::kBytes;
 constexpr size_t kIdentityAt = 0;
 constexpr size_t kDurableMarkAt = 512;
 constexpr size_t kCloseMarkAt = 1024;
@@ -140,29 +141,55 @@ std::optional<IndexEntry> DecodeIndexEntry(const char* from, uint32_t i, const S
 // Reads entries, a page at a time: the last steps of a search stay within one.
 class SparseIndex::PageReader {
  public:
-  explicit PageReader(const SparseIndex& index) : index_(index) {}
+  explicit PageReader(const SparseIndex& index, IndexCache* cache = nullptr)
+      : index_(index), cache_(cache), id_(cache == nullptr ? 0 : IdIn(*cache)) {}
 
   // nullopt when the entry is damaged or cannot be read.
   std::optional<IndexEntry> At(uint32_t i) {
-    const uint32_t page = i / kEntriesInPage;
-    const uint64_t page_at = kEntriesAt + uint64_t{page} * kPageBytes;
-    if (page_ != page) {
-      const auto got = index_.file_->ReadAt(page_at, bytes_);
-      page_ = page;
-      read_ = got.value_or(0);
-      status_ = got.status();
-    }
-    const size_t in_page = size_t{i % kEntriesInPage} * kEntryBytes;
-    if (in_page + kEntryBytes > read_) return std::nullopt;
-    return DecodeIndexEntry(bytes_.data() + in_page, i, index_.store_);
+    const uint32_t number = i / kEntriesInPage;
+    const size_t end = size_t{i % kEntriesInPage + 1} * kEntryBytes;
+    if (number_ != number) Load(number, end);
+    if (end > page_->valid_bytes && cache_ != nullptr && status_.ok()) Load(number, end);
+    if (end > page_->valid_bytes) return std::nullopt;
+    return DecodeIndexEntry(page_->bytes.data() + end - kEntryBytes, i, index_.store_);
   }
   const absl::Status& status() const { return status_; }  // of reading the last entry's page
 
  private:
+  IndexCache::IndexId IdIn(IndexCache& cache) const {
+    IndexCache::IndexId id = index_.cache_id_.load();
+    if (id != 0) return id;
+    const IndexCache::IndexId fresh = cache.NewId();
+    return index_.cache_id_.compare_exchange_strong(id, fresh) ? fresh : id;
+  }
+
+  void Load(uint32_t number, size_t needed_bytes) {
+    number_ = number;
+    status_ = absl::OkStatus();
+    if (cache_ == nullptr) return Read(number, kPageBytes);
+    page_ = cache_->Find(id_, number);
+    if (page_ != nullptr && page_->valid_bytes >= needed_bytes) return;
+    // Bytes after the counted entries may still change, so they are not cached.
+    const size_t counted_bytes = size_t{index_.entry_count()} * kEntryBytes;
+    Read(number,
+         std::min(kPageBytes, counted_bytes - std::min(counted_bytes, number * kPageBytes)));
+    if (status_.ok()) cache_->Add(id_, number, page_);
+  }
+
+  void Read(uint32_t number, size_t size_bytes) {
+    auto page = std::make_shared<IndexPage>();
+    const auto got = index_.file_->ReadAt(kEntriesAt + uint64_t{number} * kPageBytes,
+                                          std::span(page->bytes).first(size_bytes));
+    page->valid_bytes = got.value_or(0);
+    status_ = got.status();
+    page_ = std::move(page);
+  }
+
   const SparseIndex& index_;
-  std::optional<uint32_t> page_;
-  std::array<char, kPageBytes> bytes_;
-  size_t read_ = 0;
+  IndexCache* const cache_;
+  const IndexCache::IndexId id_;
+  std::optional<uint32_t> number_;
+  std::shared_ptr<const IndexPage> page_;  // shared with the cache
   absl::Status status_;
 };
 
@@ -297,6 +324,7 @@ bool SparseIndex::Append(const IndexEntry& entry) {
 
 void SparseIndex::TruncateTo(uint32_t count) {
   count_.store(count, std::memory_order_release);
+  cache_id_.store(0);
   if (file_ == nullptr || removed_) return;
   const uint64_t end = kEntriesAt + uint64_t{count} * kEntryBytes;
   write_failed_ = write_failed_ || !file_->Truncate(end).ok();
@@ -375,8 +403,8 @@ std::optional<IndexEntry> SparseIndex::At(uint32_t i) const { return PageReader(
 // stepped over downwards: the answer is then further ahead of the target, which costs a longer walk
 // and nothing else.
 template <typename Before>
-std::optional<IndexEntry> SparseIndex::LastWhere(Before before) const {
-  PageReader reader(*this);
+std::optional<IndexEntry> SparseIndex::LastWhere(IndexCache* cache, Before before) const {
+  PageReader reader(*this, cache);
   uint32_t low = 0;  // entries below are known to be before
   uint32_t high = entry_count();
   std::optional<IndexEntry> best;
@@ -399,17 +427,23 @@ std::optional<IndexEntry> SparseIndex::LastWhere(Before before) const {
   return best;
 }
 
-std::optional<IndexEntry> SparseIndex::FloorOffset(Offset offset) const {
-  return LastWhere([offset](const IndexEntry& entry) { return entry.offset <= offset; });
+std::optional<IndexEntry> SparseIndex::FloorOffset(Offset offset, IndexCache* cache) const {
+  return LastWhere(cache, [offset](const IndexEntry& entry) { return entry.offset <= offset; });
 }
 
-std::optional<IndexEntry> SparseIndex::FloorIndex(Index index) const {
-  return LastWhere([index](const IndexEntry& entry) { return entry.index <= index; });
+std::optional<IndexEntry> SparseIndex::FloorIndex(Index index, IndexCache* cache) const {
+  return LastWhere(cache, [index](const IndexEntry& entry) { return entry.index <= index; });
 }
 
-std::optional<IndexEntry> SparseIndex::FloorTimestamp(int64_t timestamp_ms) const {
-  return LastWhere(
-      [timestamp_ms](const IndexEntry& entry) { return entry.max_timestamp_ms < timestamp_ms; });
+std::optional<IndexEntry> SparseIndex::FloorPosition(uint64_t position, IndexCache* cache) const {
+  return LastWhere(cache, [position](const IndexEntry& one) { return one.position <= position; });
+}
+
+std::optional<IndexEntry> SparseIndex::FloorTimestamp(int64_t timestamp_ms,
+                                                      IndexCache* cache) const {
+  return LastWhere(cache, [timestamp_ms](const IndexEntry& entry) {
+    return entry.max_timestamp_ms < timestamp_ms;
+  });
 }
 
 }  // namespace cairn::log

@@ -34,6 +34,8 @@
 
 namespace cairn::log {
 
+class IndexCache;
+
 // The first entry at or behind a multiple of the index interval.
 struct IndexEntry {
   Offset offset;  // first offset of the entry
@@ -112,11 +114,13 @@ class SparseIndex {
   std::optional<IndexEntry> At(uint32_t i) const;
 
   // Store position to start at to find the entry that holds the offset (or has the index): that of
-  // the last index entry at or before it, or nullopt to start at the beginning of the store.
-  std::optional<IndexEntry> FloorOffset(Offset offset) const;
-  std::optional<IndexEntry> FloorIndex(Index index) const;
+  // the last index entry at or before it, or nullopt to start at the beginning of the store. All
+  // lookups of an index use the same `cache`, or none.
+  std::optional<IndexEntry> FloorOffset(Offset offset, IndexCache* cache = nullptr) const;
+  std::optional<IndexEntry> FloorIndex(Index index, IndexCache* cache = nullptr) const;
+  std::optional<IndexEntry> FloorPosition(uint64_t position, IndexCache* cache = nullptr) const;
   // The last index entry with max_timestamp_ms < timestamp_ms: no record before it is late enough.
-  std::optional<IndexEntry> FloorTimestamp(int64_t timestamp_ms) const;
+  std::optional<IndexEntry> FloorTimestamp(int64_t timestamp_ms, IndexCache* cache = nullptr) const;
 
  private:
   class PageReader;
@@ -131,13 +135,15 @@ class SparseIndex {
   bool Write(uint64_t position, std::string_view bytes);
   absl::Status Remove();
   template <typename Before>
-  std::optional<IndexEntry> LastWhere(Before before) const;
+  std::optional<IndexEntry> LastWhere(IndexCache* cache, Before before) const;
 
   env::FileSystem& fs_;
   const std::string path_;
   const std::unique_ptr<env::File> file_;  // null: there is none
   const StoreHeader store_;
   std::atomic<uint32_t> count_{0};
+  // Of its pages in the cache; 0 until a lookup needs one. A cut resets it after count_.
+  mutable std::atomic<uint64_t> cache_id_{0};
 
   // The writer's.
   std::optional<DurableMark> durable_mark_;
