@@ -35,7 +35,10 @@ struct BrokerOptions {
   int32_t default_partitions = 1;
   uint64_t max_inflight_bytes =
       256 << 20;  // produce requests accepted and not answered; beyond: OVERLOADED
-  uint64_t tail_cache_bytes = 64 << 20;   // of all partitions together
+  uint64_t tail_cache_bytes = 64 << 20;       // of all partitions together
+  uint64_t index_cache_bytes = 16 << 20;      // likewise
+  uint64_t replication_bytes = 256 << 20;     // entries that followers have not written yet
+  uint64_t producer_state_bytes = 256 << 20;  // beyond it, idle producers are forgotten
   uint64_t journal_bytes = 256 << 20;     // of all shards together; 0: each log is synced directly
   size_t max_unsynced_stores = SIZE_MAX;  // of all shards together; each holds a descriptor
   int64_t retention_interval_ms = 30'000;

@@ -31,7 +31,11 @@ struct ProduceResult {
 };
 
 // Where ReadNow looks for records: only in memory, which never blocks, or on the disk, too.
-enum class ReadSource : uint8_t { kMemory, kDisk };
+enum class ReadSource : uint8_t {
+  kMemory,
+  kDisk,
+  kDiskIfFits,  // as kDisk, but a first batch beyond the limit is not read from the disk
+};
 
 // Which records of transactions a reader gets. A Partition object has one isolation. For a reader
 // of committed records the log ends at the last stable offset, the start of the oldest open
@@ -64,6 +68,7 @@ struct FetchResult {
   // Compaction may have dropped deletions of keys before this offset.
   Offset deletions_before;
   bool needs_disk = false;  // with ReadSource::kMemory: the records are on the disk
+  bool too_large = false;   // with ReadSource::kDiskIfFits: the first batch exceeds the limit
 };
 
 // A place in a log that a reader looks for.
@@ -91,6 +96,20 @@ enum class EndIs : uint8_t {
   kProven,  // includes every commit before the request, so the read is linearizable
 };
 
+// Decides when, and how much, a client may read. The steps of one read call it, one at a time.
+class ReadGate {
+ public:
+  virtual ~ReadGate() = default;
+
+  // Returns how many of `max_bytes` may be read now, and reserves them. nullopt: none yet.
+  virtual std::optional<size_t> Admit(size_t max_bytes) = 0;
+  // After a refusal. Calls `ready` once, on any thread: with OK when Admit may succeed, with
+  // CANCELLED, or with the reason why the read must end.
+  virtual RecordWait AwaitAdmission(absl::AnyInvocable<void(absl::Status)> ready) = 0;
+  // Returns the reservation, because the read has found no records.
+  virtual void Release() = 0;
+};
+
 // How long a read waits.
 struct ReadUntil {
   // The behaviour of a read that reaches the end of the log, or begins after it.
@@ -110,6 +129,7 @@ struct ReadUntil {
     kAsRead,        // as ReadNow returns them
   };
   Gaps gaps = Gaps::kSkipped;
+  ReadGate* gate = nullptr;  // outlives the read; null: it is admitted at once
 };
 
 class PartitionRead;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "base/error_info.h"
 #include "base/mutex.h"
 #include "base/status_macros.h"
@@ -90,13 +91,25 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
     if (absl::IsUnavailable(place.status()) && ++place_searches_ < kMaxPlaceSearches) {
       return partition_.AwaitPlace(where_, EndIs::kAny, ThenLook());
     }
-    if (!place.ok() || max_bytes_ == 0) return Finish(std::move(place));
+    if (!place.ok()) return Finish(std::move(place));
     const Offset from = place->from;
     const bool waits = until_.at_end == ReadUntil::AtEnd::kWait;
     where_ = LogPlace::At(from);
-    if (waits && from > place->high_watermark) return AwaitRecords(from);
+    if (max_bytes_ > 0 && waits && from > place->high_watermark) return AwaitRecords(from);
 
-    auto read = partition_.ReadNow(from, max_bytes_, ReadSource::kDisk);
+    // A read at the end of the log needs no admission, unless it finds records after all.
+    const bool is_gated = until_.gate != nullptr &&
+                          (max_bytes_ == 0 || found_records_ || from < place->high_watermark);
+    const std::optional<size_t> admitted = is_gated ? until_.gate->Admit(max_bytes_) : max_bytes_;
+    if (!admitted) return Await([this] { return until_.gate->AwaitAdmission(ThenLook()); });
+    if (max_bytes_ == 0) return Finish(std::move(place));
+
+    auto read = partition_.ReadNow(from, *admitted, ReadSource::kDisk);
+    found_records_ = read.ok() && !read->entries.empty();
+    if (until_.gate != nullptr) {
+      if (found_records_ && !is_gated) return LookSoon();
+      if (!found_records_) until_.gate->Release();
+    }
     if (read.ok() && !ShowGaps(from, *read)) return LookSoon();
     const bool at_end = read.ok() && read->entries.empty();
     // The read always waits for records that are in the archive or on another node.
@@ -154,6 +167,11 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   }
 
   void AwaitRecords(Offset from) {
+    if (until_.gate != nullptr) until_.gate->Release();
+    Await([&] { return partition_.AwaitRecords(from, ThenLook()); });
+  }
+
+  void Await(absl::FunctionRef<RecordWait()> begin) {
     if (until_.on_wait) std::exchange(until_.on_wait, nullptr)();
     uint64_t number = 0;
     {
@@ -161,7 +179,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
       number = ++waits_;
     }
     // From here on, another worker may run the next step.
-    RecordWait wait = partition_.AwaitRecords(from, ThenLook());
+    RecordWait wait = begin();
     {
       const base::MutexLock lock(mutex_);
       if (!cancelled_) {
@@ -186,6 +204,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   int place_searches_ = 0;
   std::optional<Offset> skipped_from_;  // where the read began, if it has skipped batches
   bool end_confirmed_ = false;
+  bool found_records_ = false;  // in the last step
 
   base::Mutex mutex_;
   bool cancelled_ CAIRN_GUARDED_BY(mutex_) = false;

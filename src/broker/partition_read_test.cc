@@ -124,5 +124,42 @@ TEST_F(PartitionReadTest, AnEndThatNoLeaderHasToldIsNoAnswer) {
   EXPECT_EQ(FirstRead(), Offset(11));
 }
 
+class ScriptedGate final : public ReadGate {
+ public:
+  std::optional<size_t> Admit(size_t max_bytes) override {
+    is_reserved = is_open;
+    return is_open ? std::optional(max_bytes) : std::nullopt;
+  }
+  RecordWait AwaitAdmission(Partition::Ready ready) override {
+    waiting = std::move(ready);
+    return {};
+  }
+  void Release() override { is_reserved = false; }
+
+  bool is_open = false;
+  bool is_reserved = false;
+  Partition::Ready waiting;
+};
+
+TEST_F(PartitionReadTest, RecordsWaitForTheGateButAnIdleReaderReservesNothing) {
+  ScriptedGate gate;
+  partition_->Read(LogPlace::End(), 1, {.at_end = ReadUntil::AtEnd::kWait, .gate = &gate}, workers_,
+                   [this](auto result) { result_ = std::move(result); });
+  RunTasks();
+  EXPECT_FALSE(gate.waiting);
+  partition_->end = Offset(12);
+  partition_->here = Offset(11);
+  Wake();
+  ASSERT_TRUE(gate.waiting);
+  gate.is_open = true;
+  std::exchange(gate.waiting, nullptr)(absl::OkStatus());
+  RunTasks();
+  EXPECT_FALSE(result_.has_value() || gate.is_reserved) << "the records are elsewhere";
+  partition_->here = Offset(5);
+  Wake();
+  EXPECT_EQ(FirstRead(), Offset(10));
+  EXPECT_TRUE(gate.is_reserved);
+}
+
 }  // namespace
 }  // namespace cairn::broker

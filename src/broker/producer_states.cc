@@ -91,7 +91,11 @@ absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
   if (same != window.end()) {
     return Stored{same->base_offset, same->base_offset + same->record_count};
   }
-  // A shorter window is all that there ever was.
+  // A shorter window is all that there ever was, unless this replica has forgotten the beginning.
+  if (window.size() < kSilentWindow && IsBefore(batch.base_sequence, first->base_sequence) &&
+      forgotten_.EpochOf(batch.producer_id) >= last.epoch) {
+    return CheckUnknown(batch, last.epoch);
+  }
   if (window.size() >= kSilentWindow && IsBefore(batch.base_sequence, first->base_sequence)) {
     return base::MakeError(
         absl::StatusCode::kAlreadyExists,
@@ -153,7 +157,10 @@ void ProducerStates::Commit(const log::EntryHeader& header) {
     });
     producer.committed -= static_cast<uint32_t>(current - begin);
     producer.window.erase(begin, current);
+    if (header.short_window()) KeepLast(producer, kShortWindow);
     if (producer.committed >= kProducerWindow + kWindowSlack) KeepLast(producer, kProducerWindow);
+    producer.active_ms = kActiveNow;
+    next_expiry_ms_ = INT64_MIN;
   }
   LetGo();
 }
@@ -163,7 +170,7 @@ void ProducerStates::KeepLast(Producer& producer, size_t batches) {
   if (producer.committed <= batches) return;
   const auto begin = producer.window.begin();
   producer.window.erase(begin, begin + static_cast<std::ptrdiff_t>(producer.committed - batches));
-  producer.window.shrink_to_fit();
+  if (producer.window.capacity() > 2 * producer.window.size()) producer.window.shrink_to_fit();
   producer.committed = static_cast<uint32_t>(batches);
 }
 
@@ -203,15 +210,47 @@ void ProducerStates::LetGo() {
   }
   while (!silent_.empty() && (silent_.size() > kSilentProducers ||
                               silent_.front().silent_since_ms < time_ms_ - kSilentProducerMs)) {
-    const auto it = producers_.find(silent_.front().producer_id);
-    Producer& producer = it->second;
-    forgotten_.Add(it->first, producer.window[producer.committed - 1].epoch);
-    silent_.pop_front();
-    // What is not committed yet was accepted while the producer was known.
-    producer.window.erase(producer.window.begin(), producer.window.begin() + producer.committed);
-    producer.committed = 0;
-    producer.silent = false;
-    if (producer.window.empty()) producers_.erase(it);
+    ForgetOldest(silent_);
+  }
+}
+
+void ProducerStates::ForgetOldest(Places& places) {
+  const auto it = producers_.find(places.front().producer_id);
+  Producer& producer = it->second;
+  forgotten_.Add(it->first, producer.window[producer.committed - 1].epoch);
+  places.pop_front();
+  // What is not committed yet was accepted while the producer was known.
+  producer.window.erase(producer.window.begin(), producer.window.begin() + producer.committed);
+  producer.committed = 0;
+  producer.silent = false;
+  if (producer.window.empty()) producers_.erase(it);
+}
+
+void ProducerStates::Expire(int64_t now_ms, Memory memory) {
+  const auto is_idle = [now_ms](const Producer& producer, int64_t for_ms) {
+    return producer.active_ms <= now_ms - for_ms;
+  };
+  const size_t before = producers_.size();
+  for (Places* places : {&silent_, &recent_}) {
+    while (memory == Memory::kShort && !places->empty() &&
+           is_idle(producers_.at(places->front().producer_id), kIdleProducerMs)) {
+      ForgetOldest(*places);
+    }
+  }
+  if (producers_.size() == before && now_ms < next_expiry_ms_) return;
+  if (producers_.size() < producers_.capacity() / 4) producers_.rehash(0);
+  // A node of a list or a map, with the overhead of its allocation.
+  constexpr size_t kNodeBytes = 64;
+  memory_bytes_ = producers_.capacity() * (sizeof(int64_t) + sizeof(Producer)) +
+                  (producers_.size() + forgotten_.range_count()) * kNodeBytes;
+  next_expiry_ms_ = INT64_MAX;
+  for (auto& [id, producer] : producers_) {
+    if (producer.active_ms == kActiveNow) producer.active_ms = now_ms;
+    if (is_idle(producer, kIdleWindowMs)) KeepLast(producer, kShortWindow);
+    if (producer.committed > kShortWindow) {
+      next_expiry_ms_ = std::min(next_expiry_ms_, producer.active_ms + kIdleWindowMs);
+    }
+    memory_bytes_ += producer.window.capacity() * sizeof(Appended);
   }
 }
 

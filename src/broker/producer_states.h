@@ -8,7 +8,9 @@
 //
 // A producer that has been silent for long is forgotten, all but its id: what it sends next is
 // refused with UNKNOWN_PRODUCER, because it may be a retry. The client library then goes on with a
-// new epoch. What is remembered follows from the committed entries alone, so all replicas agree.
+// new epoch. What is remembered follows from the committed entries, so replicas agree, except
+// that each drops idle producers by its own clock and memory. That can turn the answer to a late
+// retry into an error, but never stores it twice.
 #pragma once
 
 #include <cstdint>
@@ -36,8 +38,16 @@ inline constexpr size_t kProducerWindow = 512;
 // this many are remembered: each takes about 500 bytes of memory, 300 in a snapshot.
 inline constexpr size_t kSilentProducers = 65'536;
 inline constexpr size_t kSilentWindow = 16;
-// For how long, by the timestamps of the records in the log.
+// The window of a producer whose batches have log::kShortWindowAttribute. Kafka clients have at
+// most five batches in flight.
+inline constexpr size_t kShortWindow = kSilentWindow;
+// How long those are remembered, by the timestamps of the records in the log.
 inline constexpr int64_t kSilentProducerMs = 24 * 3'600'000;
+
+// After these times without a batch, by the node's clock, a producer keeps a short window, or is
+// forgotten if memory is short. Clients give up a batch after two to five minutes by default.
+inline constexpr int64_t kIdleWindowMs = 3'600'000;
+inline constexpr int64_t kIdleProducerMs = 600'000;
 
 // Thread-compatible. Moved, not copied.
 class ProducerStates {
@@ -77,6 +87,12 @@ class ProducerStates {
   // of producers that have been silent for too long.
   void Commit(const log::EntryHeader& header);
 
+  // Applies the idle times above, and updates memory_bytes. Call it periodically, with a monotonic
+  // time. It visits the producers only if one has written, or one is due.
+  enum class Memory : uint8_t { kAmple, kShort };
+  void Expire(int64_t now_ms, Memory memory);
+  size_t memory_bytes() const { return memory_bytes_; }
+
   // The states after all entries below `end_offset`, which are those that were committed, as bytes,
   // and back. Errors of Decode: DATA_LOSS.
   std::string Encode(Offset end_offset) const;
@@ -104,16 +120,19 @@ class ProducerStates {
     int64_t silent_since_ms = 0;  // in silent_ only: time_ms_ when it came there
   };
   using Places = std::list<Place>;  // least recently committed first
+  static constexpr int64_t kActiveNow = INT64_MAX;
   struct Producer {
     std::vector<Appended> window;  // oldest first; never empty
     uint32_t committed = 0;        // of them; 0: it has no place yet
     bool silent = false;           // its place is in silent_
     Places::iterator place;
+    int64_t active_ms = kActiveNow;  // the first Expire after its last batch
   };
 
   static void KeepLast(Producer& producer, size_t batches);
   void MoveToRecent(Producer& producer, int64_t producer_id);
   void LetGo();
+  void ForgetOldest(Places& places);
 
   void EncodePlaces(const Places& places, std::string& out) const;
   bool DecodePlaces(std::string_view& in, size_t limit, bool silent);
@@ -125,6 +144,8 @@ class ProducerStates {
   Places silent_;
   ForgottenProducers forgotten_;
   int64_t time_ms_ = 0;  // the largest timestamp that was committed
+  size_t memory_bytes_ = 0;
+  int64_t next_expiry_ms_ = INT64_MIN;  // of the next visit, unless memory is short
 };
 
 struct ProducerStates::Snapshot {

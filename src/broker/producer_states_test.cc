@@ -198,5 +198,52 @@ TEST_F(ProducerStatesTest, ASnapshotOfTheFirstFormatIsRead) {
   EXPECT_TRUE(IsNew(BatchOf(9, 1, 1, 9)));
 }
 
+TEST_F(ProducerStatesTest, AShortWindowIsSmallInMemoryAndInSnapshots) {
+  for (int32_t i = 0; i < 1000; ++i) {
+    log::EntryHeader header = Note(BatchOf(i));
+    header.attributes = log::kShortWindowAttribute;
+    states_.Commit(header);
+  }
+  EXPECT_TRUE(IsRetry(BatchOf(995)));
+  EXPECT_EQ(Refusal(BatchOf(900)), base::reason::kDuplicateSequence);
+  states_.Expire(0, ProducerStates::Memory::kAmple);
+  EXPECT_LT(states_.memory_bytes(), 1200u);
+  EXPECT_LT(states_.Encode(next_).size(), 400u);
+}
+
+TEST_F(ProducerStatesTest, AWideWindowShrinksOnlyAfterAnIdleHour) {
+  for (int32_t i = 0; i < 300; ++i) Store(BatchOf(i));
+  states_.Expire(5, ProducerStates::Memory::kAmple);
+  states_.Expire(kIdleWindowMs, ProducerStates::Memory::kAmple);
+  EXPECT_TRUE(IsRetry(BatchOf(0)));
+  const size_t wide_bytes = states_.memory_bytes();
+  states_.Expire(kIdleWindowMs + 5, ProducerStates::Memory::kAmple);
+  EXPECT_EQ(Refusal(BatchOf(0)), base::reason::kDuplicateSequence);
+  EXPECT_TRUE(IsNew(BatchOf(300)));
+  EXPECT_LT(states_.memory_bytes(), wide_bytes / 10);
+}
+
+TEST_F(ProducerStatesTest, WhenMemoryIsShortOnlyIdleProducersAreForgotten) {
+  Store(BatchOf(0, 1, 0, 1));
+  Store(BatchOf(0, 1, 0, 2));
+  states_.Expire(0, ProducerStates::Memory::kShort);
+  Store(BatchOf(1, 1, 0, 2));
+  states_.Expire(kIdleProducerMs, ProducerStates::Memory::kAmple);
+  EXPECT_TRUE(IsRetry(BatchOf(0, 1, 0, 1)));
+  states_.Expire(kIdleProducerMs, ProducerStates::Memory::kShort);
+  EXPECT_EQ(Refusal(BatchOf(0, 1, 0, 1)), base::reason::kUnknownProducer);
+  EXPECT_TRUE(IsRetry(BatchOf(0, 1, 0, 2)));
+}
+
+TEST_F(ProducerStatesTest, AReplicaThatHasForgottenAProducerNeverStoresItsRetry) {
+  Store(BatchOf(0));
+  states_.Expire(0, ProducerStates::Memory::kShort);
+  states_.Expire(kIdleProducerMs, ProducerStates::Memory::kShort);
+  Store(BatchOf(1));  // from a leader that still knew it
+  EXPECT_EQ(Refusal(BatchOf(0)), base::reason::kUnknownProducer);
+  EXPECT_TRUE(IsRetry(BatchOf(1)));
+  EXPECT_TRUE(IsNew(BatchOf(2)));
+}
+
 }  // namespace
 }  // namespace cairn::broker

@@ -52,8 +52,10 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
       options_(options),
       timeouts_(timeouts),
       tail_cache_(std::make_shared<log::TailCache>(options_.tail_cache_bytes)),
+      index_cache_(std::make_shared<log::IndexCache>(options_.index_cache_bytes)),
+      replication_memory_(base::MemoryPool::New(options_.replication_bytes)),
       store_(*dependencies_.fs, *dependencies_.clock, *dependencies_.stable,
-             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal),
+             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal, index_cache_),
       heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
                   dependencies_.random->Next()) {
   for (const ShardExecutors& e : dependencies_.shards) {
@@ -150,6 +152,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   partition.loop = shard.executors.loop;
   partition.counters = &counters_;
   partition.max_inflight_bytes = options_.max_inflight_bytes;
+  partition.producer_state_bytes = options_.producer_state_bytes;
   partition.tracer = dependencies_.tracer;
   partition.deleted_before = spec.deleted_before;
   if (dependencies_.admit_append && !IsInternal(spec.topic)) {
@@ -178,6 +181,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
       .heartbeats = shard.heartbeats};
   // Consumers must join their groups and commit offsets while records are rejected.
   const bool is_internal = IsInternal(spec.topic);
+  if (!is_internal) replica.unwritten_memory = replication_memory_.get();
   hosted->replica = std::make_shared<consensus::RaftReplica>(
       replica,
       consensus::RaftReplica::Options{.group = spec.group,

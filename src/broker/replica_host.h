@@ -17,6 +17,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "base/backoff.h"
+#include "base/memory_pool.h"
 #include "base/mutex.h"
 #include "broker/broker.h"
 #include "broker/node_counters.h"
@@ -31,6 +32,7 @@
 #include "env/executor.h"
 #include "env/file_system.h"
 #include "env/random.h"
+#include "log/index_cache.h"
 #include "log/tail_cache.h"
 
 namespace cairn::broker {
@@ -131,6 +133,8 @@ class ReplicaHost {
   // For the group of the controller, which lives beside the partitions.
   consensus::GroupCommit& group_commit(GroupId group);
   const std::shared_ptr<log::TailCache>& tail_cache() const { return tail_cache_; }
+  const log::IndexCache& index_cache() const { return *index_cache_; }
+  const base::MemoryPool& replication_memory() const { return *replication_memory_; }
   // Where the group's log is opened, closed and removed.
   env::Executor& opener(GroupId group) const;
   NodeCounters& counters() { return counters_; }
@@ -191,6 +195,8 @@ class ReplicaHost {
   const consensus::RaftTimeouts timeouts_;
   const std::shared_ptr<log::TailCache>
       tail_cache_;  // shared with the logs, which readers may keep
+  const std::shared_ptr<log::IndexCache> index_cache_;          // likewise
+  const std::shared_ptr<base::MemoryPool> replication_memory_;  // shared with its shares
   NodeCounters counters_;
   ReplicaStore store_;
   consensus::NodeHeartbeats heartbeats_;

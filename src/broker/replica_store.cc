@@ -124,6 +124,7 @@ log::LogOptions ReplicaStore::LogOptionsFor(const ReplicaSpec& spec, std::string
   options.segment_bytes = static_cast<uint64_t>(spec.topic.settings.segment_bytes);
   options.segment_ms = RollAfterMs(spec.topic.settings);
   options.tail_cache = std::move(tail_cache);
+  options.index_cache = index_cache_;
   options.journal = journal_;
   options.group = spec.group;
   return options;

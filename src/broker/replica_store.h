@@ -52,12 +52,14 @@ struct ReplicaSpec {
 class ReplicaStore {
  public:
   ReplicaStore(env::FileSystem& fs, env::Clock& clock, consensus::StableStore& stable,
-               std::string directory, log::Journal* journal = nullptr)
+               std::string directory, log::Journal* journal = nullptr,
+               std::shared_ptr<log::IndexCache> index_cache = nullptr)
       : fs_(fs),
         clock_(clock),
         stable_(stable),
         directory_(std::move(directory)),
-        journal_(journal) {}
+        journal_(journal),
+        index_cache_(std::move(index_cache)) {}
 
   // Finishes what interrupted creations and removals left, makes sure that what is here survives a
   // power cut, replays the journal, and lists the groups whose replicas or rows are here. Before
@@ -103,7 +105,8 @@ class ReplicaStore {
   env::Clock& clock_;
   consensus::StableStore& stable_;
   const std::string directory_;
-  log::Journal* const journal_;  // null: there is none
+  log::Journal* const journal_;                         // null: there is none
+  const std::shared_ptr<log::IndexCache> index_cache_;  // shared with the logs
   mutable base::Mutex mutex_;
   // Their creation failed, so a power cut may take away what is there of them.
   std::set<GroupId> unmade_ CAIRN_GUARDED_BY(mutex_);

@@ -1,4 +1,4 @@
-// ShardPartition: settings, producer states, retention and shutdown. shard_produce.cc has the write
+// ShardPartition: settings, retention and shutdown. shard_produce.cc has the write
 // path, and shard_reads.cc the read path.
 #include "broker/shard_partition.h"
 
@@ -100,6 +100,7 @@ consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
 void ShardPartition::OnLeader(NodeId leader) {
   leader_ = leader;
   ++leader_changes_;
+  dependencies_.counters->leader_changes.fetch_add(1, std::memory_order_release);
   if (leader.value() == 0 && !(readers_.empty() && committed_readers_.empty())) EndReadersLater();
   if (dependencies_.on_leader) dependencies_.on_leader(leader);
 }
@@ -142,6 +143,7 @@ void ShardPartition::ApplyRetention() {
 void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset below) {
   dependencies_.loop->Post([self = shared_from_this(), policy, below] {
     if (!self->CheckOpen().ok()) return;
+    self->ExpireProducers();
     const Offset limit = std::min(below, self->high_watermark());
     if (self->has_transactions()) self->ForgetAbortedBefore(self->replica_->log()->first().offset);
     // The producer states depend on the batches after the snapshot. Retention removes those only
@@ -157,35 +159,12 @@ void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset b
         // round tries again.
         [self, policy, limit, more](const absl::Status&) {
           if (!*more || !self->CheckOpen().ok()) return;
-          self->MaybeSnapshotProducers(true);
+          self->SaveProducers();
           self->replica_->RunOnLog(
               [policy, limit](log::Log& log) { return log.ApplyRetention(policy, limit); },
               [](const absl::Status&) {});
         });
   });
-}
-
-// Returns an operation that saves the producer states at `end`, the high watermark, beside the log.
-consensus::Replica::LogOperation ShardPartition::SnapshotProducers(Offset end) const {
-  return [fs = dependencies_.fs,
-          encoded = EncodeProducerSnapshot(states_, transactions_, end)](log::Log& log) {
-    return WriteProducerSnapshot(*fs, log.options().directory, encoded);
-  };
-}
-
-void ShardPartition::MaybeSnapshotProducers(bool now) {
-  if (!now || bytes_since_snapshot_ == 0 || !transactions_.complete()) return;
-  bytes_since_snapshot_ = 0;
-  const Offset end = std::max(high_watermark(), states_end_);
-  // A failure only makes a restart replay more. The next occasion tries again.
-  replica_->RunOnLog(SnapshotProducers(end),
-                     [self = shared_from_this(), end](const absl::Status& status) {
-                       if (status.ok()) {
-                         self->snapshot_end_ = end;
-                       } else {
-                         ++self->bytes_since_snapshot_;
-                       }
-                     });
 }
 
 void ShardPartition::DropWaiting() {
@@ -211,6 +190,7 @@ void ShardPartition::Stop(absl::Status reason, absl::AnyInvocable<void(absl::Sta
     self->readers_.TellUpTo(self->readers_.NewId(), reason);
     self->committed_readers_.TellUpTo(self->readers_.NewId(), reason);
     self->PlaceGathered();
+    self->CountProducerBytes(0);
     const bool saves = self->bytes_since_snapshot_ > 0 && self->transactions_.complete();
     self->replica_->Stop(
         saves ? self->SnapshotProducers(std::max(self->high_watermark(), self->states_end_))

@@ -42,6 +42,7 @@ class ShardPartition final : public Partition,
     env::Executor* loop;
     NodeCounters* counters;
     uint64_t max_inflight_bytes;
+    uint64_t producer_state_bytes = UINT64_MAX;  // of the node; see ProducerStates::Expire
     // Gets the new leader, or 0, on the loop. May be empty.
     std::function<void(NodeId leader)> on_leader = {};
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
@@ -186,9 +187,14 @@ class ShardPartition final : public Partition,
   void Answer();
   void Count(const Waiter& waiter, int64_t now_ns);
   void EndReadersLater();
-  consensus::Replica::LogOperation SnapshotProducers(Offset end) const;
   void LookForEnd(Ready ready);
-  void MaybeSnapshotProducers(bool now);
+
+  // ---- in shard_producer_upkeep.cc ----
+  consensus::Replica::LogOperation SnapshotProducers(Offset end);
+  void SaveProducers();
+  void SaveProducersWhenDue();
+  void ExpireProducers();
+  void CountProducerBytes(size_t bytes);
 
   const Dependencies dependencies_;
   std::shared_ptr<consensus::Replica> replica_;
@@ -235,6 +241,9 @@ class ShardPartition final : public Partition,
   NodeId leader_;                     // from the last OnLeader; 0: no leader
   uint64_t leader_changes_ = 0;       // calls of OnLeader
   uint64_t bytes_since_snapshot_ = 0;
+  size_t snapshot_bytes_ = 0;  // of the last one
+  bool snapshot_planned_ = false;
+  size_t counted_producer_bytes_ = 0;  // in the node's counters
 };
 
 }  // namespace cairn::broker

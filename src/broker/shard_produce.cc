@@ -12,9 +12,6 @@
 namespace cairn::broker {
 namespace {
 
-// The producer states are saved after this many bytes, which bounds the replay after a kill.
-constexpr uint64_t kSnapshotIntervalBytes = 64 << 20;
-
 // While this many waves are on their way to the disks, new requests wait and form the next wave. A
 // Raft step, a message to each follower and a round of the disks cost as much for one small request
 // as for many. With two waves, the disks have the next wave when they finish one. Requests to an
@@ -237,7 +234,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
   if (publishes) publish_at_.reset();
   while (!uncommitted_.empty() && uncommitted_.front().end_offset() <= high_watermark) {
     const log::EntryHeader& header = uncommitted_.front();
-    bytes_since_snapshot_ += header.body_bytes;
+    bytes_since_snapshot_ += log::kEntryHeaderBytes + header.body_bytes;
     if (header.base_offset >= counted_offset_) {
       counters.records_appended.fetch_add(header.record_count, std::memory_order_relaxed);
       counters.bytes_appended.fetch_add(header.body_bytes, std::memory_order_relaxed);
@@ -256,7 +253,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
   Answer();
   readers_.Wake(high_watermark);
   committed_readers_.Wake(stable_end());
-  MaybeSnapshotProducers(bytes_since_snapshot_ >= kSnapshotIntervalBytes);
+  SaveProducersWhenDue();
 }
 
 void ShardPartition::OnAppended(std::span<const log::Entry> batches) {

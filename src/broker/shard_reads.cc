@@ -80,7 +80,11 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
     if (result.needs_disk) return result;
     result.entries = *std::move(entries);
   } else {
-    auto entries = log->Read(from, result.high_watermark, max_bytes);
+    const bool is_strict = source == ReadSource::kDiskIfFits;
+    auto entries = log->Read(from, result.high_watermark, max_bytes,
+                             is_strict ? log::FirstEntry::kIfFits : log::FirstEntry::kAlways);
+    result.too_large = is_strict && absl::IsResourceExhausted(entries.status());
+    if (result.too_large) return result;
     // Retention has removed the records meanwhile.
     if (absl::IsOutOfRange(entries.status())) return OffsetOutOfRange(from);
     if (!entries.ok()) return entries.status();

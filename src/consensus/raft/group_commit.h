@@ -17,6 +17,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/memory_pool.h"
 #include "consensus/raft/raft_counters.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -41,6 +42,8 @@ struct LogWork {
   std::optional<Index> truncate_from;             // cut the entries with this index and later ones
   std::vector<log::Entry> entries;                // append
   uint64_t keep_free_bytes = kReservedFreeBytes;  // the entries are rejected if less is free
+  // Of a follower's entries. Shared by copies of the work.
+  std::shared_ptr<base::MemoryPool::Share> memory = nullptr;
 
   bool empty() const { return !reset && !truncate_from && entries.empty(); }
 };

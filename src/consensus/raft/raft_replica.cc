@@ -221,6 +221,11 @@ void RaftReplica::Receive(NodeId from, Message message) {
   CreditNodeHeartbeats();
   if (const auto* quiesce = std::get_if<Quiesce>(&message)) return ReceiveQuiesce(from, *quiesce);
   const auto* append = std::get_if<AppendEntries>(&message);
+  // The leader sends dropped entries again, at the pace of this node's disk.
+  if (append != nullptr && !append->entries.empty() && dependencies_.unwritten_memory != nullptr &&
+      dependencies_.unwritten_memory->overdrawn()) {
+    return;
+  }
   if (from == quiesced_by_ && !std::holds_alternative<Probe>(message)) quiesced_by_ = NodeId();
   // Only heartbeats of the known leader count. A new leader waits for the first answers.
   const bool is_heartbeat = append != nullptr && append->entries.empty() &&

@@ -107,6 +107,8 @@ class RaftReplica final : public Replica,
     std::function<void(GroupId group, const absl::Status& why)> on_closed = {};
     telemetry::Tracer* tracer = nullptr;    // null: nothing is traced
     ShardHeartbeats* heartbeats = nullptr;  // null: the group never quiesces
+    // For the entries that a follower has received and not written. Null: there is no limit.
+    base::MemoryPool* unwritten_memory = nullptr;
   };
   struct Options {
     GroupId group;

@@ -102,6 +102,15 @@ void RaftReplica::Store(StoreEntries store) {
     persisted_ = std::min(persisted_, store.first - 1);
   }
   stored_last_ = store.entries.back().header.index;
+  if (dependencies_.unwritten_memory != nullptr && !is_leader()) {
+    if (pending_.memory == nullptr) {
+      pending_.memory =
+          std::make_shared<base::MemoryPool::Share>(dependencies_.unwritten_memory->Overdraw(0));
+    }
+    size_t bytes = pending_.memory->size_bytes();
+    for (const log::Entry& entry : store.entries) bytes += sizeof(entry) + entry.header.body_bytes;
+    pending_.memory->Resize(bytes);
+  }
   std::move(store.entries.begin(), store.entries.end(), std::back_inserter(pending_.entries));
   ScheduleDisk();
 }

@@ -1,0 +1,84 @@
+// ShardPartition: when the producer states are saved, and how much memory they keep. On the loop.
+#include <algorithm>
+#include <utility>
+
+#include "broker/shard_partition.h"
+
+namespace cairn::broker {
+namespace {
+
+// A restart after a kill reads the log from the last snapshot on. So there is one after this many
+// bytes, and after this time for a log that has grown by more than a snapshot costs.
+constexpr uint64_t kSnapshotIntervalBytes = 64 << 20;
+constexpr int64_t kSnapshotDelayNs = 10'000'000'000;
+constexpr uint64_t kLeastSnapshotGainBytes = 256 << 10;
+constexpr uint64_t kSnapshotGainFactor = 8;
+// A snapshot takes two syncs, which delay the shard's writes. So a node's partitions take turns.
+constexpr int64_t kSnapshotTurnNs = 200'000'000;
+
+// Reserves the node's first free turn from `earliest_ns` on.
+int64_t TakeSnapshotTurn(std::atomic<int64_t>& next_ns, int64_t earliest_ns) {
+  int64_t free_ns = next_ns.load();
+  while (
+      !next_ns.compare_exchange_weak(free_ns, std::max(free_ns, earliest_ns) + kSnapshotTurnNs)) {
+  }
+  return std::max(free_ns, earliest_ns);
+}
+
+}  // namespace
+
+// Returns an operation that saves the producer states at `end`, the high watermark, beside the log.
+consensus::Replica::LogOperation ShardPartition::SnapshotProducers(Offset end) {
+  std::string snapshot = EncodeProducerSnapshot(states_, transactions_, end);
+  snapshot_bytes_ = snapshot.size();
+  return [fs = dependencies_.fs, encoded = std::move(snapshot)](log::Log& log) {
+    return WriteProducerSnapshot(*fs, log.options().directory, encoded);
+  };
+}
+
+void ShardPartition::SaveProducers() {
+  if (bytes_since_snapshot_ == 0 || !transactions_.complete()) return;
+  bytes_since_snapshot_ = 0;
+  const Offset end = std::max(high_watermark(), states_end_);
+  // A failure only makes a restart replay more. The next occasion tries again.
+  replica_->RunOnLog(SnapshotProducers(end),
+                     [self = shared_from_this(), end](const absl::Status& status) {
+                       if (status.ok()) {
+                         self->snapshot_end_ = end;
+                       } else {
+                         ++self->bytes_since_snapshot_;
+                       }
+                     });
+}
+
+void ShardPartition::SaveProducersWhenDue() {
+  if (bytes_since_snapshot_ >= kSnapshotIntervalBytes) return SaveProducers();
+  const uint64_t least_bytes =
+      std::max(kLeastSnapshotGainBytes, kSnapshotGainFactor * snapshot_bytes_);
+  if (bytes_since_snapshot_ < least_bytes || std::exchange(snapshot_planned_, true)) return;
+  const int64_t now_ns = dependencies_.clock->MonotonicNs();
+  const int64_t turn_ns =
+      TakeSnapshotTurn(dependencies_.counters->next_snapshot_ns, now_ns + kSnapshotDelayNs);
+  dependencies_.loop->PostAfter(turn_ns - now_ns, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr || !self->CheckOpen().ok()) return;
+    self->snapshot_planned_ = false;
+    self->SaveProducers();
+  });
+}
+
+void ShardPartition::ExpireProducers() {
+  const bool is_short =
+      dependencies_.counters->producer_state_bytes.load() > dependencies_.producer_state_bytes;
+  states_.Expire(dependencies_.clock->MonotonicNs() / 1'000'000,
+                 is_short ? ProducerStates::Memory::kShort : ProducerStates::Memory::kAmple);
+  CountProducerBytes(states_.memory_bytes());
+}
+
+void ShardPartition::CountProducerBytes(size_t bytes) {
+  // The difference wraps around when it is negative.
+  dependencies_.counters->producer_state_bytes +=
+      bytes - std::exchange(counted_producer_bytes_, bytes);
+}
+
+}  // namespace cairn::broker
