@@ -1,17 +1,22 @@
 // BlockCache: what was read from archives a moment ago, for all partitions of a node together.
 //
-// Thread-safe. What was not looked at for longest goes first.
+// A download reserves its room first. Its block is then pinned until a reader has reached its end,
+// so blocks never evict each other unread: when there is no room, downloads wait. A pin also ends
+// when nobody reads the block for a while. Unpinned blocks go in the order of their last use.
+//
+// Thread-safe. Times are monotonic.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "base/memory_pool.h"
 #include "base/mutex.h"
 #include "base/types.h"
 #include "log/entry.h"
@@ -29,21 +34,39 @@ struct Block {
 class BlockCache {
  public:
   using ChainId = uint64_t;
+  using Room = base::MemoryPool::Share;
 
-  explicit BlockCache(size_t max_bytes) : max_bytes_(max_bytes) {}
+  // How long a block stays pinned without a read: while downloads wait, and otherwise.
+  static constexpr int64_t kContendedPinMs = 5'000;
+  static constexpr int64_t kPinMs = 60'000;
+
+  // It always admits one block, however large.
+  explicit BlockCache(size_t max_bytes) : pinned_(base::MemoryPool::New(max_bytes)) {}
 
   ChainId NewChain();
   // The block that holds the offset, or null.
-  std::shared_ptr<const Block> Find(ChainId chain, Offset offset);
-  // The last one is kept however large it is.
-  void Add(ChainId chain, std::shared_ptr<const Block> block);
+  std::shared_ptr<const Block> Find(ChainId chain, Offset offset) const;
+  // A reader has used a block that Find returned. `is_finished`: it needs the block no more.
+  void NoteRead(ChainId chain, const Block& block, bool is_finished, int64_t now_ms);
+
+  // Notes that the chain is being read, which makes the blocks of all chains smaller.
+  void NoteReader(ChainId chain, int64_t now_ms);
+  // The size for the next download.
+  size_t block_bytes() const;
+
+  // Room for a block that a reader waits for. As base::MemoryPool::Take.
+  Room Reserve(size_t bytes, int64_t now_ms, base::MemoryPool::Granted granted);
+  // Room for a block that is read ahead. Empty unless that leaves half of the cache.
+  Room ReserveSpare(size_t bytes, int64_t now_ms);
+  // Ends the pins that have expired. Call it periodically while a Reserve waits.
+  void Expire(int64_t now_ms);
+
+  void Add(ChainId chain, std::shared_ptr<const Block> block, Room room, int64_t now_ms);
   void Drop(ChainId chain);
 
-  // A reader has used a block that Find returned.
-  void CountRead() { reads_.fetch_add(1, std::memory_order_relaxed); }
-  uint64_t reads() const { return reads_.load(std::memory_order_relaxed); }
-
-  size_t bytes() const;
+  uint64_t reads() const;
+  size_t bytes() const;  // includes running downloads
+  size_t waiting() const { return pinned_->waiting(); }
   // Of all blocks that were ever added.
   uint64_t added_bytes() const;
   uint64_t added_blocks() const;
@@ -52,18 +75,30 @@ class BlockCache {
   using Key = std::pair<ChainId, Offset>;  // of the first offset
   struct Kept {
     std::shared_ptr<const Block> block;  // shared with readers
-    std::list<Key>::iterator age;
+    Room pin;                            // empty: it is in unpinned_order_
+    int64_t used_ms = 0;
+    std::list<Key>::iterator place;
   };
+  using Blocks = std::map<Key, Kept>;
+  // Returned room may start other downloads, so it is released after the lock.
+  using Returned = std::vector<Room>;
 
-  void Remove(std::map<Key, Kept>::iterator one) CAIRN_REQUIRES(mutex_);
+  void Unpin(Kept& kept, Returned& returned) CAIRN_REQUIRES(mutex_);
+  Blocks::iterator Remove(Blocks::iterator one, Returned& returned) CAIRN_REQUIRES(mutex_);
+  void Evict();
 
-  const size_t max_bytes_;
-  std::atomic<uint64_t> reads_ = 0;
+  const std::shared_ptr<base::MemoryPool> pinned_;  // and running downloads; shared with them
   mutable base::Mutex mutex_;
   ChainId last_chain_ CAIRN_GUARDED_BY(mutex_) = 0;
-  std::map<Key, Kept> blocks_ CAIRN_GUARDED_BY(mutex_);
-  std::list<Key> by_age_ CAIRN_GUARDED_BY(mutex_);  // the one looked at last is first
-  size_t bytes_ CAIRN_GUARDED_BY(mutex_) = 0;
+  Blocks blocks_ CAIRN_GUARDED_BY(mutex_);
+  // The least recently used first.
+  std::list<Key> pinned_order_ CAIRN_GUARDED_BY(mutex_);
+  std::list<Key> unpinned_order_ CAIRN_GUARDED_BY(mutex_);
+  size_t unpinned_bytes_ CAIRN_GUARDED_BY(mutex_) = 0;
+  int64_t period_ CAIRN_GUARDED_BY(mutex_) = 0;
+  std::set<ChainId> readers_ CAIRN_GUARDED_BY(mutex_);   // in this period
+  size_t earlier_readers_ CAIRN_GUARDED_BY(mutex_) = 0;  // in the period before
+  uint64_t reads_ CAIRN_GUARDED_BY(mutex_) = 0;
   uint64_t added_blocks_ CAIRN_GUARDED_BY(mutex_) = 0;
   uint64_t added_bytes_ CAIRN_GUARDED_BY(mutex_) = 0;
 };

@@ -14,14 +14,13 @@
 namespace cairn::archive {
 namespace {
 
-// What is asked for at once: a store takes tens of milliseconds for it, and a reader as long.
-constexpr uint32_t kBlockBytes = 4 << 20;
 constexpr int kBlocksAhead = 2;
 // Ends of objects that are remembered: some 10 KB each.
 constexpr size_t kMaxOpened = 64;
 // A failure is told to all who ask within this time.
 constexpr int64_t kFailureMs = 1'000;
 constexpr int64_t kTimeMs = 10'000;
+constexpr int64_t kExpirePinsNs = 1'000'000'000;
 constexpr int64_t kCheckAgainNs = 100'000'000;
 
 // Offsets are below 2^63: a log ends long before.
@@ -41,6 +40,19 @@ absl::Status Unreachable(const absl::Status& why) {
                          base::reason::kArchiveUnreachable);
 }
 
+// Gives the batches a buffer of their own, so that a slow client does not keep their block alive.
+void CopyOutOfBlock(ChainReader::Batches& batches) {
+  const size_t begin = batches.front().body_position;
+  const size_t end = batches.back().body_position + batches.back().header.body_bytes;
+  const std::string& block = *batches.front().buffer;
+  if (2 * (end - begin) >= block.size()) return;
+  const auto copy = std::make_shared<const std::string>(block, begin, end - begin);
+  for (log::Entry& batch : batches) {
+    batch.buffer = copy;
+    batch.body_position -= begin;
+  }
+}
+
 }  // namespace
 
 // What the end of an object says of it.
@@ -53,7 +65,7 @@ struct ChainReader::Opened {
   ObjectSummary summary;
   Offset limit;  // what the chain has of it ends here
   log::StoreHeader header;
-  std::vector<Start> blocks;
+  std::vector<Start> starts;  // where a block may begin
   uint32_t store_bytes = 0;
 
   Opened(std::string n, const ObjectTail& tail, Offset chain_end)
@@ -62,37 +74,41 @@ struct ChainReader::Opened {
         limit(std::min(tail.summary.end.offset, chain_end)),
         header(StoreHeaderOf(tail.summary)),
         store_bytes(tail.store_bytes) {
-    blocks.push_back({summary.first_offset, log::kStoreHeaderBytes});
+    starts.push_back({summary.first_offset, log::kStoreHeaderBytes});
     for (const log::IndexEntry& entry : tail.index) {
-      if (entry.position >= blocks.back().position + kBlockBytes) {
-        blocks.push_back({entry.offset, entry.position});
-      }
+      if (entry.position > starts.back().position) starts.push_back({entry.offset, entry.position});
     }
   }
 
-  // Of the block that holds the offset: its place in `blocks`.
-  size_t BlockOf(Offset offset) const {
-    const auto behind = std::ranges::upper_bound(blocks, offset, {}, &Start::first);
-    return static_cast<size_t>(behind - blocks.begin()) - 1;
-  }
-  env::ByteRange BytesOf(size_t block) const {
-    const uint32_t end = block + 1 < blocks.size() ? blocks[block + 1].position : store_bytes;
-    return {.first = blocks[block].position, .size_bytes = end - blocks[block].position};
+  struct Span {
+    Offset first;
+    Offset end;
+    env::ByteRange range;
+  };
+  // The block of about `block_bytes` that begins with, or shortly before, the offset.
+  Span SpanOf(Offset offset, size_t block_bytes) const {
+    const auto start = std::ranges::upper_bound(starts, offset, {}, &Start::first) - 1;
+    const auto next = std::ranges::lower_bound(start + 1, starts.end(),
+                                               start->position + block_bytes, {}, &Start::position);
+    const Start end = next == starts.end() ? Start{limit, store_bytes} : *next;
+    return {.first = start->first,
+            .end = std::min(end.first, limit),
+            .range = {.first = start->position, .size_bytes = end.position - start->position}};
   }
 
-  absl::StatusOr<std::shared_ptr<const Block>> Parse(size_t number, std::string bytes) const;
+  absl::StatusOr<std::shared_ptr<const Block>> Parse(const Span& span, std::string bytes) const;
 };
 
-absl::StatusOr<std::shared_ptr<const Block>> ChainReader::Opened::Parse(size_t number,
+absl::StatusOr<std::shared_ptr<const Block>> ChainReader::Opened::Parse(const Span& span,
                                                                         std::string bytes) const {
-  const env::ByteRange range = BytesOf(number);
+  const env::ByteRange range = span.range;
   const auto damaged = [&](size_t at, std::string_view why) {
     return absl::DataLossError(base::StrCat(name, ": at byte ", range.first + at, ": ", why));
   };
   const auto buffer = std::make_shared<const std::string>(std::move(bytes));
   if (buffer->size() != range.size_bytes) return damaged(buffer->size(), "the object is truncated");
   auto block = std::make_shared<Block>();
-  block->first = block->end = blocks[number].first;
+  block->first = block->end = span.first;
   block->bytes = buffer->size();
   for (size_t at = 0; at < buffer->size();) {
     const std::string_view rest = std::string_view(*buffer).substr(at);
@@ -156,13 +172,16 @@ void ChainReader::Want(const Question& question) {
   dependencies_.loop->Post([self = shared_from_this()] { self->Work(); });
 }
 
-absl::StatusOr<std::optional<ChainReader::Batches>> ChainReader::Read(Offset from,
-                                                                      size_t max_bytes) {
+absl::StatusOr<std::optional<ChainReader::Batches>> ChainReader::Read(Offset from, size_t max_bytes,
+                                                                      Use use) {
+  const int64_t now_ms = NowMs();
+  dependencies_.cache->NoteReader(id_, now_ms);
   auto block = dependencies_.cache->Find(id_, from);
   // Compaction may have left no record there.
   while (block != nullptr && std::ranges::none_of(block->batches, [&](const log::Entry& batch) {
            return log::HoldsRecordFrom(batch, from);
          })) {
+    dependencies_.cache->NoteRead(id_, *block, /*is_finished=*/true, now_ms);
     from = block->end;
     block = dependencies_.cache->Find(id_, from);
   }
@@ -176,8 +195,6 @@ absl::StatusOr<std::optional<ChainReader::Batches>> ChainReader::Read(Offset fro
     Want(question);
     return std::nullopt;
   }
-  dependencies_.cache->CountRead();
-  ReadAhead(block->end);
   auto next = std::ranges::upper_bound(
       block->batches, from, {}, [](const log::Entry& one) { return one.header.base_offset; });
   if (next != block->batches.begin()) --next;
@@ -189,6 +206,11 @@ absl::StatusOr<std::optional<ChainReader::Batches>> ChainReader::Read(Offset fro
     if (!batches.empty() && bytes > max_bytes) break;
     batches.push_back(*next);
   }
+  const bool is_finished = use == Use::kOnce || next == block->batches.end();
+  dependencies_.cache->NoteRead(id_, *block, is_finished, now_ms);
+  if (use == Use::kOnce) return batches;
+  ReadAhead(block->end);
+  CopyOutOfBlock(batches);
   return batches;
 }
 
@@ -269,6 +291,11 @@ void ChainReader::Stop() {
 
 void ChainReader::Abandon() { TakeWaits(); }
 
+bool ChainReader::is_stopped() const {
+  const base::MutexLock lock(mutex_);
+  return stopped_;
+}
+
 std::map<ChainReader::WaitId, ChainReader::Wait> ChainReader::TakeWaits() {
   const base::MutexLock lock(mutex_);
   stopped_ = true;
@@ -294,7 +321,7 @@ bool ChainReader::IsAnswered(const Question& question) const {
 // Tells whoever has an answer, and asks the next thing for the others.
 void ChainReader::Work() {
   std::vector<Ready> answered;
-  std::set<Question> open;
+  std::map<Question, Need> open;
   {
     const base::MutexLock lock(mutex_);
     if (stopped_) return;
@@ -304,21 +331,22 @@ void ChainReader::Work() {
         answered.push_back(std::move(wait->second.ready));
         wait = waits_.erase(wait);
       } else {
-        open.insert((wait++)->second.question);
+        open.emplace((wait++)->second.question, Need::kAwaited);
       }
     }
     for (auto question = wanted_.begin(); question != wanted_.end();) {
       if (IsAnswered(*question)) {
         question = wanted_.erase(question);
       } else {
-        open.insert(*question++);
+        open.emplace(*question++, Need::kWanted);
       }
     }
   }
   for (Ready& one : answered) one(absl::OkStatus());
-  for (const auto& [kind, place] : open) {
+  for (const auto& [question, need] : open) {
+    const auto& [kind, place] = question;
     if (kind == Kind::kStart) AskForRange(OffsetOf(place));
-    if (kind == Kind::kRecords) AskForRecords(OffsetOf(place));
+    if (kind == Kind::kRecords) AskForRecords(OffsetOf(place), need);
     if (kind == Kind::kTime) AskForTime(place);
   }
 }
@@ -402,7 +430,7 @@ const ListedChain::Object* ChainReader::Holding(Offset from) const {
   return behind == objects.begin() ? nullptr : &*(behind - 1);
 }
 
-void ChainReader::AskForRecords(Offset from) {
+void ChainReader::AskForRecords(Offset from, Need need) {
   if (!listed_) return ListNames();
   const ListedChain::Object* const object = Holding(from);
   if (object == nullptr) {
@@ -413,7 +441,8 @@ void ChainReader::AskForRecords(Offset from) {
   const auto opened = opened_.find(object->first);
   if (opened == opened_.end()) return OpenObject(*object);
   const Offset end = opened->second->limit;
-  if (from < end && opened->second->summary.has_entries()) return ReadBlock(opened->second, from);
+  if (from < end && opened->second->summary.has_entries())
+    return ReadBlock(opened->second, from, need);
   if (from < end) {
     Forget();
     return Fail(from, from + 1,
@@ -499,29 +528,71 @@ void ChainReader::OpenObject(const ListedChain::Object& object) {
            });
 }
 
-void ChainReader::ReadBlock(const std::shared_ptr<const Opened>& object, Offset from) {
-  const size_t block = object->BlockOf(from);
-  const std::string what = base::StrCat(object->name, " ", block);
-  if (!Begin(what)) return;
+BlockCache::Room ChainReader::TakeRoom(Offset from, size_t bytes, Need need) {
+  BlockCache& cache = *dependencies_.cache;
+  if (need == Need::kWanted) {
+    BlockCache::Room room = cache.ReserveSpare(bytes, NowMs());
+    const base::MutexLock lock(mutex_);
+    if (room.empty()) wanted_.erase({Kind::kRecords, Place(from)});
+    return room;
+  }
+  if (!granted_.empty() || awaits_room_) return std::exchange(granted_, BlockCache::Room());
+  BlockCache::Room room =
+      cache.Reserve(bytes, NowMs(), [weak = weak_from_this()](BlockCache::Room later) {
+        const auto reader = weak.lock();
+        if (reader == nullptr || reader->is_stopped()) return;
+        reader->dependencies_.loop->Post([reader, granted = std::move(later)]() mutable {
+          reader->awaits_room_ = false;
+          reader->granted_ = std::move(granted);
+          reader->dependencies_.cache->Expire(reader->NowMs());
+          reader->Work();
+          reader->granted_.Release();  // if its readers have left
+        });
+      });
+  awaits_room_ = room.empty();
+  ExpirePinsWhileWaiting();
+  return room;
+}
+
+void ChainReader::ExpirePinsWhileWaiting() {
+  if (!awaits_room_ || is_stopped() || std::exchange(expires_pins_, true)) return;
+  dependencies_.loop->PostAfter(kExpirePinsNs, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr || self->is_stopped()) return;
+    self->expires_pins_ = false;
+    self->dependencies_.cache->Expire(self->NowMs());
+    self->ExpirePinsWhileWaiting();
+  });
+}
+
+void ChainReader::ReadBlock(const std::shared_ptr<const Opened>& object, Offset from, Need need) {
+  if (const auto next = loading_.upper_bound(from);
+      next != loading_.begin() && from < std::prev(next)->second) {
+    return;
+  }
+  const Opened::Span span = object->SpanOf(from, dependencies_.cache->block_bytes());
+  BlockCache::Room reserved = TakeRoom(from, span.range.size_bytes, need);
+  if (reserved.empty()) return;
+  loading_[span.first] = span.end;
   dependencies_.store->Get(
-      object->name, object->BytesOf(block),
-      [self = shared_from_this(), object, block, what](absl::StatusOr<std::string> bytes) {
-        self->End(what);
+      object->name, span.range,
+      [self = shared_from_this(), object, span,
+       room = std::move(reserved)](absl::StatusOr<std::string> bytes) mutable {
+        self->loading_.erase(span.first);
         if (absl::IsNotFound(bytes.status())) {
           self->Forget();
           return self->Work();
         }
-        const Offset first = object->blocks[block].first;
-        const Offset end =
-            block + 1 < object->blocks.size() ? object->blocks[block + 1].first : object->limit;
-        auto parsed = bytes.ok() ? object->Parse(block, *std::move(bytes)) : bytes.status();
+        const Offset first = span.first;
+        auto parsed = bytes.ok() ? object->Parse(span, *std::move(bytes)) : bytes.status();
         if (parsed.ok()) {
           self->read_again_.erase(first);
-          self->dependencies_.cache->Add(self->id_, *std::move(parsed));
+          self->dependencies_.cache->Add(self->id_, *std::move(parsed), std::move(room),
+                                         self->NowMs());
         } else if (!absl::IsDataLoss(parsed.status()) || !self->read_again_.insert(first).second) {
           // What is damaged is read twice: it may have been on the way.
           self->read_again_.erase(first);
-          self->Fail(first, end, parsed.status());
+          self->Fail(first, span.end, parsed.status());
         }
         self->Work();
       });

@@ -2,7 +2,7 @@
 // for a store.
 //
 // Says at once what is in memory. What is not is asked for, so that whoever looks again a little
-// later finds it, or waits to be told; two blocks are read ahead for those who go on in order.
+// later finds it, or waits to be told; two blocks are read ahead while the cache has room to spare.
 //
 // Thread-safe but for what is marked. Lives in a shared_ptr, which requests to the store keep.
 #pragma once
@@ -57,7 +57,9 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   // Batches from the one that holds `from` on, about max_bytes of them and at least one. `from` is
   // at or behind Start. nullopt: they are not in memory. Errors: as of Start; DATA_LOSS naming the
   // object that is damaged or missing.
-  absl::StatusOr<std::optional<Batches>> Read(Offset from, size_t max_bytes);
+  enum class Use : uint8_t { kSequential, kOnce };
+  absl::StatusOr<std::optional<Batches>> Read(Offset from, size_t max_bytes,
+                                              Use use = Use::kSequential);
 
   // The first offset whose record has a timestamp >= timestamp_ms; where the archive ends when
   // there is none. Otherwise as Read.
@@ -83,6 +85,7 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
     Question question;
     Ready ready;
   };
+  enum class Need : uint8_t { kWanted, kAwaited };
   // What is said of a question that no block answers, for a moment.
   struct Answer {
     absl::StatusOr<Offset> answer;
@@ -93,6 +96,7 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   WaitId Await(Question question, Ready ready);
   std::map<WaitId, Wait> TakeWaits();
+  bool is_stopped() const;
   const Answer* FindAnswer(const Question& question) const CAIRN_REQUIRES(mutex_);
   bool IsAnswered(const Question& question) const CAIRN_REQUIRES(mutex_);
   std::optional<Offset> KnownStart(Offset disk_start) const CAIRN_REQUIRES(mutex_);
@@ -103,7 +107,7 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   // ---- on the loop ----
   void Work();
   void AskForRange(Offset disk_start);
-  void AskForRecords(Offset from);
+  void AskForRecords(Offset from, Need need);
   void AskForTime(int64_t timestamp_ms);
   // Where the first object is; 0: there is none.
   void FindFirst(absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
@@ -112,7 +116,10 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   void ListNewNames();
   void TakeNames(const absl::Status& status);
   void OpenObject(const ListedChain::Object& object);
-  void ReadBlock(const std::shared_ptr<const Opened>& object, Offset from);
+  void ReadBlock(const std::shared_ptr<const Opened>& object, Offset from, Need need);
+  // Empty: the block is not read now.
+  BlockCache::Room TakeRoom(Offset from, size_t bytes, Need need);
+  void ExpirePinsWhileWaiting();
   // The object that holds the offset, or the last one; null when all begin behind it.
   const ListedChain::Object* Holding(Offset from) const;
   // One request at a time about each thing. False: there is one.
@@ -135,6 +142,10 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   std::optional<Offset> beyond_;   // looked for in vain behind the last name
   std::map<Offset, std::shared_ptr<const Opened>> opened_;  // shared with requests; a few
   std::set<std::string> under_way_;
+  std::map<Offset, Offset> loading_;  // the first and end offsets of running downloads
+  bool awaits_room_ = false;
+  bool expires_pins_ = false;    // a timer runs
+  BlockCache::Room granted_;     // for the next block that is awaited
   std::set<Offset> read_again_;  // blocks that were damaged when they were read first
 
   mutable base::Mutex mutex_;

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "archive/object_names.h"
 #include "archive/object_testing.h"
 #include "base/crc32c.h"
@@ -224,22 +226,84 @@ TEST_F(ChainReaderTest, WhoeverCancelsOrIsStoppedIsTold) {
   executor_.RunFor(kSecondNs);
 }
 
-TEST(BlockCacheTest, ForgetsWhatWasNotLookedAtForLongest) {
-  BlockCache cache(300);
-  const auto chain = cache.NewChain();
-  const auto add = [&](uint64_t first) {
-    cache.Add(chain,
-              std::make_shared<const Block>(Block{Offset(first), Offset(first + 10), {}, 100}));
+// Each of the readers takes a little in turn, as one consumer of many partitions does.
+TEST_F(ChainReaderTest, MoreReadersThanTheCacheHoldsDownloadEachByteOnce) {
+  AddObject(40, 50'000);
+  const auto cache = std::make_shared<BlockCache>(4 << 20);
+  struct Partition {
+    std::shared_ptr<ChainReader> reader;
+    Offset next;
+    bool waits = false;
   };
-  for (const uint64_t first : {0, 10, 20}) add(first);
-  EXPECT_NE(cache.Find(chain, Offset(5)), nullptr);
-  add(30);
-  EXPECT_NE(cache.Find(chain, Offset(9)), nullptr);
-  EXPECT_EQ(cache.Find(chain, Offset(10)), nullptr);
-  EXPECT_EQ(cache.Find(cache.NewChain(), Offset(0)), nullptr);
-  EXPECT_EQ(cache.bytes(), 300u);
-  cache.Drop(chain);
-  EXPECT_EQ(cache.bytes(), 0u);
+  std::vector<Partition> partitions(12);
+  for (Partition& one : partitions) {
+    one.reader = std::make_shared<ChainReader>(
+        ChainReader::Dependencies{&store_, &clock_, &executor_, cache,
+                                  [] { return std::optional(absl::OkStatus()); }},
+        folder_);
+    one.reader->AwaitStart(end_.offset, [](const absl::Status&) {});
+  }
+  size_t delivered = 0;
+  const auto is_done = [&](const Partition& one) { return one.next == end_.offset; };
+  for (int round = 0; round < 1'000 && !std::ranges::all_of(partitions, is_done); ++round) {
+    executor_.RunFor(kSecondNs / 5);
+    for (Partition& one : partitions) {
+      if (one.waits || is_done(one)) continue;
+      if (const auto batches = one.reader->Read(one.next, 300'000).value()) {
+        for (const log::Entry& batch : *batches) delivered += batch.size_bytes();
+        one.next = batches->back().header.end_offset();
+      } else {
+        one.waits = true;
+        one.reader->AwaitRecords(one.next, [&one](const absl::Status&) { one.waits = false; });
+      }
+    }
+    ASSERT_LE(cache->bytes(), 4u << 20);
+  }
+  EXPECT_TRUE(std::ranges::all_of(partitions, is_done));
+  EXPECT_EQ(cache->added_bytes(), delivered);
+}
+
+class BlockCacheTest : public testing::Test {
+ protected:
+  static std::shared_ptr<const Block> BlockAt(uint64_t first) {
+    return std::make_shared<const Block>(Block{Offset(first), Offset(first + 10), {}, 100});
+  }
+  // Adds the block as soon as there is room.
+  void Load(uint64_t first) {
+    const auto add = [this, first](BlockCache::Room room) {
+      cache_.Add(chain_, BlockAt(first), std::move(room), now_ms_);
+    };
+    if (auto room = cache_.Reserve(100, now_ms_, add); !room.empty()) add(std::move(room));
+  }
+  void Finish(uint64_t first) { cache_.NoteRead(chain_, *BlockAt(first), true, now_ms_); }
+  bool Has(uint64_t offset) const { return cache_.Find(chain_, Offset(offset)) != nullptr; }
+
+  BlockCache cache_{300};
+  const BlockCache::ChainId chain_ = cache_.NewChain();
+  int64_t now_ms_ = 100'000;
+};
+
+TEST_F(BlockCacheTest, ForgetsWhatWasNotLookedAtForLongest) {
+  for (const uint64_t first : {0, 10, 20}) Load(first);
+  for (const uint64_t first : {0, 10, 20, 0}) Finish(first);
+  Load(30);
+  EXPECT_TRUE(Has(9));
+  EXPECT_FALSE(Has(10));
+  EXPECT_EQ(cache_.Find(cache_.NewChain(), Offset(0)), nullptr);
+  EXPECT_EQ(cache_.bytes(), 300u);
+  cache_.Drop(chain_);
+  EXPECT_EQ(cache_.bytes(), 0u);
+}
+
+TEST_F(BlockCacheTest, ADownloadWaitsUntilABlockIsReadOrAbandoned) {
+  for (const uint64_t first : {0, 10, 20, 30, 40}) Load(first);
+  EXPECT_FALSE(Has(30));
+  EXPECT_TRUE(cache_.ReserveSpare(1, now_ms_).empty());
+  Finish(10);
+  EXPECT_TRUE(Has(0) && Has(20) && Has(30));
+  EXPECT_FALSE(Has(40));
+  cache_.Expire(now_ms_ += BlockCache::kContendedPinMs);
+  EXPECT_TRUE(Has(40));
 }
 
 }  // namespace

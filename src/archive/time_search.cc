@@ -63,7 +63,7 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
   }
 
   void Read(Offset from) {
-    const auto read = reader_->Read(from, kReadBytes);
+    const auto read = reader_->Read(from, kReadBytes, ChainReader::Use::kOnce);
     if (!read.ok()) return done_(read.status());
     if (!*read) {
       reader_->AwaitRecords(from, [self = shared_from_this(), from](const absl::Status& status) {

@@ -67,7 +67,7 @@ http::RouteTable::Abandon RecordsEndpoint::Ask(const http::Request& request,
     return [] {};
   }
   env::Executor& executor = *dependencies_.executor;
-  executor.PostAfter(ChargeRead(*dependencies_.quotas, request, {.requests = 1}),
+  executor.PostAfter(ChargeRequest(*dependencies_.quotas, request),
                      [self = shared_from_this(), poll] { self->Begin(poll); });
   return [self = shared_from_this(), poll] {
     self->dependencies_.executor->Post(
@@ -158,7 +158,9 @@ absl::Status RecordsEndpoint::CheckAgain(Poll& poll) const {
 }
 
 void RecordsEndpoint::Answer(const PollPtr& poll) {
-  ChargeRead(*dependencies_.quotas, poll->request, {.sent_bytes = poll->writer->bytes()});
+  const absl::Status charged =
+      ChargeRecords(*dependencies_.quotas, poll->request, poll->writer->bytes());
+  if (!charged.ok()) return Finish(poll, charged);
   poll->partition->CountConsumed(poll->writer->records(), poll->writer->bytes());
   Finish(poll, absl::OkStatus(), poll->writer->Json());
 }

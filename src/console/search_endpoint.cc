@@ -51,7 +51,7 @@ http::RouteTable::Abandon SearchEndpoint::Ask(const http::Request& request,
   }
   ++admitted_;
   dependencies_.executor->PostAfter(
-      ChargeRead(*dependencies_.quotas, request, {.requests = 1}),
+      ChargeRequest(*dependencies_.quotas, request),
       [self = shared_from_this(), search, respond = std::move(respond)]() mutable {
         if (!search->abandoned) respond(self->Run(*search));
         --self->admitted_;
@@ -101,9 +101,10 @@ http::Response SearchEndpoint::Run(const Search& search) const {
     return refuse(dependencies_.broker->FindPartition(query.topic, *query.partition).status());
   }
   found.Run();
-  Report(search, absl::OkStatus());
   std::string json = found.Json();
-  ChargeRead(*dependencies_.quotas, search.request, {.sent_bytes = json.size()});
+  const absl::Status charged = ChargeRecords(*dependencies_.quotas, search.request, json.size());
+  if (!charged.ok()) return refuse(charged);
+  Report(search, absl::OkStatus());
   return JsonAnswer(std::move(json));
 }
 

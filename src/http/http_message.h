@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,6 +45,7 @@ struct Response {
   std::string body;
   // Beside those that every answer has. `Cache-Control` replaces "no-store".
   Headers headers = {};
+  std::shared_ptr<void> held = nullptr;  // kept until the response is sent, such as its memory
 };
 
 // The bytes of `response` in HTTP/1.1. With `head_only`, the body is left out and its length kept.

@@ -366,13 +366,13 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   void Send(const Response& response, bool keep_alive, bool head_only, std::function<void()> then) {
     state_ = State::kAnswering;
     StartTimer(shared_->limits.write_timeout_ns);
-    connection_->Write(
-        Serialize(shared_->Complete(response), keep_alive, head_only),
-        [self = shared_from_this(), then = std::move(then)](const absl::Status& sent) {
-          if (self->connection_ == nullptr) return;
-          if (!sent.ok()) return self->Close();
-          then();
-        });
+    connection_->Write(Serialize(shared_->Complete(response), keep_alive, head_only),
+                       [self = shared_from_this(), then = std::move(then),
+                        held = response.held](const absl::Status& sent) {
+                         if (self->connection_ == nullptr) return;
+                         if (!sent.ok()) return self->Close();
+                         then();
+                       });
   }
 
   const std::shared_ptr<Shared> shared_;

@@ -160,6 +160,7 @@ struct Connection::Callbacks {
     Stream& stream = *static_cast<Stream*>(source->ptr);
     Self(user).output_.Append(View(head, kFrameHeadBytes));
     stream.output_.Take(size, Self(user).output_);
+    stream.stalled_looks_ = 0;
     if (stream.full_ && stream.output_.size_bytes() < kStreamOutputBytes) {
       stream.full_ = false;
       stream.OnRoom();
@@ -383,11 +384,21 @@ void Connection::CloseWhenDone() {
   Flush();
 }
 
+bool Connection::HoldsUpOthers() {
+  bool is_stalled = false;
+  for (Stream* stream : streams_) {
+    if (stream->output_.size_bytes() > 0) ++stream->stalled_looks_;
+    is_stalled = is_stalled || stream->stalled_looks_ >= kMaxStalledLooks;
+  }
+  return is_stalled && context_.responses != nullptr && context_.responses->short_of_bytes();
+}
+
 void Connection::Look(int64_t now) {
   if (socket_ == nullptr) return;
   if (writing_ && now - write_began_ns_ > kWriteTimeoutNs) {
     return Refuse("the client is not reading");
   }
+  if (HoldsUpOthers()) return Refuse("the client is not reading while others wait for memory");
   for (Stream* stream : std::vector<Stream*>(streams_)) stream->Look(now);
   if (!greeted_ && now - started_ns_ > kGreetingNs) return Refuse("timed out waiting for settings");
   if (std::exchange(pings_, 0) > kMaxPings) return Refuse("too many pings");

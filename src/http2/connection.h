@@ -53,6 +53,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     const env::Clock& clock;
     Mailbox& mailbox;
     const std::shared_ptr<base::MemoryPool>& budget;
+    const base::MemoryPool* responses;  // may be null
     // Makes the stream for a request, which deletes itself.
     std::function<Stream*(Connection&, int32_t id, const RequestHead&)> begin;
     // Hears why a client was cut off.
@@ -113,6 +114,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void Begin(int32_t id, bool ends);
   void ForgetStream(Stream& stream);
   void LookAtDeadlines();
+  // Counts the looks at which streams were stalled. True if one keeps others from their memory.
+  bool HoldsUpOthers();
 
   const Context& context_;
   std::unique_ptr<env::Connection> socket_;  // null once closed

@@ -31,7 +31,7 @@ struct Application {
   LogIn log_in = nullptr;
   // Requests that are no calls.
   HttpHandler http;
-  size_t max_message_bytes = 4 << 20;  // at most what the budget has
+  size_t max_message_bytes = 4 << 20;
   // Hears why a client was cut off. On the loops.
   std::function<void(std::string_view peer, std::string_view why)> on_refused;
   // Hears which limit a request was over.
@@ -44,6 +44,8 @@ struct Application {
   // The quotas of gRPC clients. Null: there are none.
   Throttle throttle = nullptr;
   port::AdmitUser admit_user = nullptr;
+  // The pool that responses hold shares of. Null: there is none.
+  const base::MemoryPool* responses = nullptr;
 };
 
 // Belongs to the loop.

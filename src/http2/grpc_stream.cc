@@ -131,11 +131,6 @@ void GrpcStream::ResumeReading() {
   if (reading_) ConsumeAll();
 }
 
-void GrpcStream::ResumeWriting() {
-  write_paused_ = false;
-  if (output().size_bytes() < kStreamOutputBytes) OnRoom();
-}
-
 void GrpcStream::Start() {
   if (!AdmitUser()) return;
   if (connection()->now_ns() - opened_ns_ < kMaxStartPauseNs && Pause({}, &GrpcStream::StartLate)) {
@@ -312,9 +307,7 @@ void GrpcStream::Apply(Operation operation) {
       Respond(true);
       Send();
       write_owed_ = true;
-      // A stream of requests is paused by not reading it, so its responses are not delayed.
-      write_paused_ = !method_->second.many_requests && Pause({}, &GrpcStream::ResumeWriting);
-      if (!write_paused_) ResumeWriting();
+      if (output().size_bytes() < kStreamOutputBytes) OnRoom();
       return;
     case Kind::kAnswer:
       if (connection() != nullptr && !answered_) Append(std::move(operation.message));
@@ -329,13 +322,12 @@ void GrpcStream::Apply(Operation operation) {
 }
 
 void GrpcStream::OnRoom() {
-  if (!write_paused_ && std::exchange(write_owed_, false)) events_->OnWritten(true);
+  if (std::exchange(write_owed_, false)) events_->OnWritten(true);
 }
 
 void GrpcStream::Append(Message message) {
   size_t size = 0;
   for (const env::Slice& slice : message) size += slice.size();
-  Charge({.sent_bytes = size});
   output().Append(MessagePrefix(size));
   for (env::Slice& slice : message) output().Append(std::move(slice));
 }

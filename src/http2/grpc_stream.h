@@ -96,7 +96,6 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   bool Pause(const Traffic& traffic, void (GrpcStream::*resume)());
   void Charge(const Traffic& traffic) const;
   void ResumeReading();
-  void ResumeWriting();
   // Hands the service the complete messages that it waits for.
   void Deliver();
   // The length of the next message in `bytes`, with its prefix; 0 while the message is incomplete.
@@ -125,8 +124,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   std::shared_ptr<Link> link_;  // shared with the password check and with timers
   int64_t opened_ns_;
   int64_t timeout_ns_ = 0;
-  bool read_paused_ = false;   // the service awaits a message, but a quota holds it back
-  bool write_paused_ = false;  // the same for an OnWritten
+  bool read_paused_ = false;  // the service awaits a message, but a quota holds it back
 
   std::string input_;  // received bytes; those before input_taken_ are consumed
   size_t input_taken_ = 0;

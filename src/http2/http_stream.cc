@@ -103,7 +103,11 @@ void HttpStream::Answer(http::Response response) {
   }
   if (!caching) headers.emplace_back("cache-control", "no-store");
   const bool body = request_.method != "HEAD" && !response.body.empty();
-  if (body) output().Append(env::Slice(std::move(response.body)));
+  if (body) {
+    env::Slice slice(std::move(response.body));
+    slice.Hold(std::move(response.held));
+    output().Append(std::move(slice));
+  }
   connection()->Respond(*this, headers, body);
   if (body) EndOutput({});
 }

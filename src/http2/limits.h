@@ -46,6 +46,9 @@ inline constexpr int64_t kMaxIdleNs = 15LL * 60 * 1'000'000'000;
 // The client's settings must come within this, and it must read what it is sent.
 inline constexpr int64_t kGreetingNs = 10'000'000'000;
 inline constexpr int64_t kWriteTimeoutNs = 60'000'000'000;
+// While other clients wait for the memory of responses, a connection is closed when one of its
+// streams has taken nothing for so many looks.
+inline constexpr int kMaxStalledLooks = 10;
 // For the last words to a client that is believed no more, as security::kTlsGoodbyeNs.
 inline constexpr int64_t kDismissalNs = 1'000'000'000;
 // Pings that a client may send between two looks; more is abuse and ends the connection.

@@ -7,10 +7,9 @@ namespace cairn::http2 {
 
 Server::Server(const env::Clock& clock, Application application, ServerOptions options)
     : application_(std::move(application)), options_(std::move(options)), loops_(LoopOptions()) {
-  const auto budget = base::MemoryPool::New(options_.memory_bytes);
   for (size_t i = 0; i < loops_.count(); ++i) {
     connections_.push_back(
-        std::make_unique<Connections>(loops_.loop(i), clock, application_, budget));
+        std::make_unique<Connections>(loops_.loop(i), clock, application_, options_.requests));
   }
 }
 

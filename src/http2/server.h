@@ -19,8 +19,8 @@ namespace cairn::http2 {
 
 struct ServerOptions {
   size_t loops = 1;
-  // Bytes of requests that are on their way in, of all connections.
-  size_t memory_bytes = 256 << 20;
+  // For the requests that are on their way in, of all connections. Shared with their shares.
+  std::shared_ptr<base::MemoryPool> requests = base::MemoryPool::New(256 << 20);
   // With it, connections begin with a handshake. Outlives the server.
   const security::CurrentTls* tls = nullptr;
   // Who is behind a certificate, in PEM with those that were sent with it; "" when none was shown.

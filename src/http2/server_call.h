@@ -83,17 +83,18 @@ class ServerCall {
   virtual std::optional<std::string_view> header(std::string_view name) const = 0;
   // How long the client waits for the call, from its start. 0: it has not said.
   virtual int64_t timeout_ns() const { return 0; }
+  // How long a read may wait for a quota or for memory. 0: until the call is cancelled.
+  virtual int64_t admission_wait_ns() const { return 0; }
 
  protected:
   ~ServerCall() = default;
 };
 
 // Charges a call's traffic to its client's quotas, and returns how long the call must pause before
-// its next message, in nanoseconds. Without traffic, it only returns the pause. Thread-safe.
+// its next request, in nanoseconds. Without traffic, it only returns the pause. Thread-safe.
 struct Traffic {
   size_t requests = 0;
   size_t received_bytes = 0;
-  size_t sent_bytes = 0;
 };
 using Throttle = std::function<int64_t(const ServerCall& call, const Traffic& traffic)>;
 // The longest that a call waits for its start. Other calls of its client may keep it in debt.

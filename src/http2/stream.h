@@ -68,6 +68,7 @@ class Stream {
   int64_t deadline_ns_ = std::numeric_limits<int64_t>::max();
   OutputQueue output_;
   std::optional<Headers> trailers_;  // set: the output ends
+  int stalled_looks_ = 0;            // with unsent output, since some was sent
   bool input_ended_ = false;
   bool output_ended_ = false;
   bool deferred_ = false;  // nghttp2 waits until there is more output

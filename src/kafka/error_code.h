@@ -69,6 +69,8 @@ enum class ErrorCode : int16_t {
   kUnknownProducer = 59,
   kNonEmptyGroup = 68,
   kUnknownGroup = 69,
+  kUnknownFetchSession = 70,
+  kInvalidFetchSessionEpoch = 71,
   kFencedLeaderEpoch = 74,
   kUnknownLeaderEpoch = 75,
   kUnsupportedCompression = 76,

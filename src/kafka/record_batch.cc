@@ -30,6 +30,7 @@ constexpr int8_t kMagic = 2;
 
 // Bits of the attributes.
 constexpr uint16_t kCodecBits = 7;
+constexpr uint16_t kOwnAttributes = log::kHiddenAttribute | log::kShortWindowAttribute;
 
 constexpr int32_t kMaxRecords = 1 << 20;  // as log::BatchLimits
 
@@ -131,8 +132,7 @@ void EncodeBatchHeader(const log::EntryHeader& entry, char* to) {
                  static_cast<uint32_t>(kBatchHeaderBytes - kLeaderEpochAt) + entry.body_bytes);
   StoreBigEndian(to + kLeaderEpochAt, entry.term.value());
   StoreBigEndian(to + kMagicAt, kMagic);
-  StoreBigEndian(to + kAttributesAt,
-                 static_cast<uint16_t>(entry.attributes & ~log::kHiddenAttribute));
+  StoreBigEndian(to + kAttributesAt, static_cast<uint16_t>(entry.attributes & ~kOwnAttributes));
   StoreBigEndian(to + kLastOffsetDeltaAt, entry.record_count - 1);
   StoreBigEndian(to + kBaseTimestampAt, entry.base_timestamp_ms);
   StoreBigEndian(to + kMaxTimestampAt, entry.max_timestamp_ms);

@@ -4,7 +4,7 @@ cairn_layer(kafka_rpc
           connection/connection.cc connection/connections.cc connection/sasl.cc
           gateway/pass_on.cc gateway/passed_calls.cc
           groups/consumer_group_calls.cc groups/group_calls.cc groups/group_lists.cc groups/offset_calls.cc
-          records/delete_records.cc records/end_marker.cc records/fetch.cc records/fetch_waits.cc records/list_offsets.cc
+          records/delete_records.cc records/end_marker.cc records/fetch.cc records/fetch_reader.cc records/fetch_session.cc records/list_offsets.cc
           records/produce.cc records/producer_ids.cc records/rack_reads.cc records/target.cc
           tenants/acls.cc tenants/client_quotas.cc tenants/users.cc
           topics/assignment.cc topics/configs.cc topics/delete_topics.cc topics/metadata.cc topics/partitions.cc
@@ -16,7 +16,7 @@ cairn_test(kafka_rpc
   SOURCES kafka_server_test.cc repeats_test.cc
           gateway/passed_calls_test.cc
           groups/consumer_group_calls_test.cc groups/group_calls_test.cc
-          records/delete_records_test.cc records/fetch_waits_test.cc records/refused_partitions_test.cc
+          records/delete_records_test.cc records/fetch_session_test.cc records/fetch_test.cc records/refused_partitions_test.cc
           topics/configs_test.cc topics/partitions_test.cc topics/replica_list_test.cc
   DEPENDS cairn::env_testing)
 cairn_test_with_server(gateway/kafka_gateway_test.cc kafka_port_test.cc)

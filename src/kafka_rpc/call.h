@@ -29,7 +29,7 @@
 namespace cairn::kafka_rpc {
 
 class Call;
-class FetchWaits;
+class FetchSession;
 class SaslLogin;
 class FetchedTopics;
 
@@ -42,7 +42,7 @@ class CallOwner {
   virtual void OnNextAllowed() = 0;
   virtual void Refuse(std::string_view why) = 0;
   // Of the one Fetch that may be under way.
-  virtual FetchWaits& fetch_waits() = 0;
+  virtual FetchSession& fetch_session() = 0;
   virtual FetchedTopics& fetched_topics() = 0;
   virtual SaslLogin& login() = 0;
   // The client is this user from the next request on.
@@ -81,6 +81,8 @@ class Call : public std::enable_shared_from_this<Call> {
   // The message, behind the header.
   std::string_view body() const { return body_; }
   const ClientIdentity& client() const { return *client_; }
+  // Another object after each login.
+  const std::shared_ptr<const ClientIdentity>& shared_client() const { return client_; }
   // The operation that the request's API is served with.
   const operations::Operation& operation() const { return *operation_; }
   // Whether the client may do that operation, or a further one, to the resource. Audited.
@@ -110,22 +112,26 @@ class Call : public std::enable_shared_from_this<Call> {
   int64_t paused_until_ns() const { return paused_until_ns_; }
 
   // One of these, once. The answer is sent when all requests before it have theirs.
+  // `held` lives until then.
   template <typename Response>
-  void Answer(const Response& response) {
-    AnswerInVersion(header_.version, response);
+  void Answer(const Response& response, std::shared_ptr<void> held = nullptr) {
+    AnswerInVersion(header_.version, response, std::move(held));
   }
   template <typename Response>
-  void AnswerInVersion(int16_t version, const Response& response) {
+  void AnswerInVersion(int16_t version, const Response& response,
+                       std::shared_ptr<void> held = nullptr) {
     env::SliceBuffer body;
     if constexpr (requires { response.throttle_ms; }) {
       if (const int32_t pause_ms = throttle_ms_; pause_ms > response.throttle_ms) {
         Response throttled = response;
         throttled.throttle_ms = pause_ms;
-        return AnswerInVersion(version, throttled);
+        return AnswerInVersion(version, throttled, std::move(held));
       }
     }
     kafka::Encode(response, version, body);
-    Finish(kafka::FrameAnswer(header_, std::move(body)));
+    std::vector<env::Slice> answer = kafka::FrameAnswer(header_, std::move(body));
+    if (held != nullptr) env::HoldUntilSent(answer, std::move(held));
+    Finish(std::move(answer));
   }
   // A whole frame, which another node has made for this request.
   void AnswerFrame(std::string frame) {
@@ -145,7 +151,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void AllowNext();
   bool holds_next() const { return holds_next_; }
 
-  FetchWaits& fetch_waits() const { return owner_->fetch_waits(); }
+  FetchSession& fetch_session() const { return owner_->fetch_session(); }
   FetchedTopics& fetched_topics() const { return owner_->fetched_topics(); }
   BrokerView& broker_view() const { return owner_->broker_view; }
   SaslLogin& login() const { return owner_->login(); }

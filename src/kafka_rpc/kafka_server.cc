@@ -40,7 +40,6 @@ KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups,
       gateway_(GatewayOf(options_.gateway, here_)),
       services_(WithGateway(here_, gateway_)),
       loops_(LoopOptions()) {
-  const auto budget = base::MemoryPool::New(kMaxRequestBytes);
   for (size_t i = 0; i < loops_.count(); ++i) {
     env::EventLoop& loop = loops_.loop(i);
     Connection::HttpHandler on_http;
@@ -52,7 +51,7 @@ KafkaServer::KafkaServer(cluster::Node& node, groups::Coordinators& groups,
       };
     }
     connections_.push_back(
-        std::make_unique<Connections>(loop, services_, budget, std::move(on_http)));
+        std::make_unique<Connections>(loop, services_, options_.requests, std::move(on_http)));
   }
 }
 

@@ -26,6 +26,7 @@
 #include "kafka_rpc/connection/connections.h"
 #include "kafka_rpc/gateway/passed_calls.h"
 #include "kafka_rpc/kafka_observer.h"
+#include "kafka_rpc/limits.h"
 #include "kafka_rpc/services.h"
 #include "port/client_loops.h"
 
@@ -34,6 +35,8 @@ namespace cairn::kafka_rpc {
 struct KafkaServerOptions {
   size_t loops = 1;
   size_t workers = 2;
+  // Shared with the node's other server, and with the requests.
+  std::shared_ptr<base::MemoryPool> requests = base::MemoryPool::New(kMaxRequestBytes);
   Guards guards;            // with `tls`, connections begin with a handshake
   bool auto_create = true;  // clients may make topics by asking for them
   // Clients reach the cluster through this address alone (gateway.h).

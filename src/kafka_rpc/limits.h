@@ -13,8 +13,8 @@ inline constexpr size_t kMaxFirstFrameBytes = (8u << 20) - 1;
 inline constexpr size_t kMaxLoginFrameBytes = 64u << 10;
 // Later ones may carry batches: a few of the largest that a topic takes by default (8 MiB).
 inline constexpr size_t kMaxFrameBytes = 64u << 20;
-// Requests of all connections, from before they are read until they are answered. Beyond, the next
-// one waits, first come, first served.
+// Requests of all connections, from before they are read until they are answered; less on a node
+// with little memory. Beyond, the next one waits, first come, first served.
 inline constexpr size_t kMaxRequestBytes = 128u << 20;
 
 // Produce requests of one connection that are carried out at a time: idempotent producers have five
@@ -30,6 +30,12 @@ inline constexpr size_t kReadBytes = 4096;
 // Records in the answer to one Fetch. The first batch comes whatever its size.
 inline constexpr size_t kMaxFetchBytes = 16u << 20;
 inline constexpr int32_t kMaxFetchWaitMs = 60'000;
+// While other responses wait for memory, a Fetch still gets this much of the newest records.
+inline constexpr size_t kUnreservedFetchBytes = 16u << 10;
+// What a Fetch gets that had to wait: little, so that the others soon get their turn.
+inline constexpr size_t kAwaitedFetchBytes = 256u << 10;
+// In a request or a session: all partitions of a cluster.
+inline constexpr size_t kMaxFetchPartitions = 100'000;
 
 // From the first byte of the first request to its end.
 inline constexpr int64_t kFirstRequestNs = 10'000'000'000;
@@ -45,6 +51,9 @@ inline constexpr int64_t kIdleNs = 600'000'000'000;
 // second for each so many bytes.
 inline constexpr int64_t kStalledNs = 30'000'000'000;
 inline constexpr int64_t kMinBytesPerSecond = 64 << 10;
+// The same for a response while others wait for memory.
+inline constexpr int64_t kContendedStalledNs = 10'000'000'000;
+inline constexpr int64_t kContendedBytesPerSecond = 512 << 10;
 // How often connections are looked at for that.
 inline constexpr int64_t kLookNs = 1'000'000'000;
 

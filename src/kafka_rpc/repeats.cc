@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -45,11 +44,6 @@ void AppendItems(Items& first, const Items& later) {
   first.insert(first.end(), later.begin(), later.end());
 }
 
-template <typename Items, typename Predicate>
-void EraseIf(Items& items, Predicate predicate) {
-  items.erase(std::remove_if(items.begin(), items.end(), predicate), items.end());
-}
-
 // A null list selects everything.
 template <typename Items>
 void UniteSelections(std::optional<Items>& first, const std::optional<Items>& later) {
@@ -73,18 +67,6 @@ void DropRepeats(kafka::MetadataRequest& request) {
   KeepFirstOfEach(*request.topics, [](const auto& topic) {
     return std::pair(topic.name, (topic.name ? base::Uuid() : topic.topic_id).bytes());
   });
-}
-
-// Clients order the partitions for fairness (KIP-74), and may name a topic several times for that.
-void DropRepeats(kafka::FetchRequest& request) {
-  if (request.topics.size() == 1 && request.topics[0].partitions.size() == 1) return;
-  std::map<std::pair<std::string_view, base::Uuid>, std::set<int32_t>> seen;
-  for (auto& topic : request.topics) {
-    std::set<int32_t>& partitions = seen[{topic.name, topic.topic_id}];
-    EraseIf(topic.partitions,
-            [&](const auto& one) { return !partitions.insert(one.partition).second; });
-  }
-  EraseIf(request.topics, [](const auto& topic) { return topic.partitions.empty(); });
 }
 
 void DropRepeats(kafka::OffsetFetchRequest& request) {

@@ -7,13 +7,13 @@
 namespace cairn::kafka_rpc {
 
 void DropRepeats(kafka::MetadataRequest& request);
-void DropRepeats(kafka::FetchRequest& request);
 void DropRepeats(kafka::OffsetFetchRequest& request);
 void DropRepeats(kafka::DescribeConfigsRequest& request);
 void DropRepeats(kafka::DescribeGroupsRequest& request);
 void DropRepeats(kafka::ConsumerGroupDescribeRequest& request);
 
-// The response to any other request is proportional to the request.
+// The response to any other request is proportional to the request. FetchSession does this for
+// Fetch.
 template <typename Request>
 void DropRepeats(Request& /*request*/) {}
 

@@ -13,11 +13,10 @@ namespace cairn::operations {
 struct Traffic {
   size_t requests = 0;
   size_t received_bytes = 0;
-  size_t sent_bytes = 0;
 };
 
 // Returns how long the client must pause, in nanoseconds; without traffic, only that. The changes
-// of topics charge their partitions themselves. Thread-safe.
+// of topics charge their partitions themselves, and reads their bytes. Thread-safe.
 inline int64_t ChargeTraffic(cluster::ClientQuotas& quotas, const cluster::QuotaClient& client,
                              const Operation& operation, const Traffic& traffic) {
   if (operation.rate == Rate::kExempt || !quotas.has_rates()) return 0;
@@ -30,7 +29,7 @@ inline int64_t ChargeTraffic(cluster::ClientQuotas& quotas, const cluster::Quota
       return std::max(pause_ns,
                       charge(cluster::QuotaKey::kProducerByteRate, traffic.received_bytes));
     case Rate::kConsumedBytes:
-      return std::max(pause_ns, charge(cluster::QuotaKey::kConsumerByteRate, traffic.sent_bytes));
+      return std::max(pause_ns, quotas.PauseNs(cluster::QuotaKey::kConsumerByteRate, client));
     default:
       return pause_ns;
   }

@@ -17,10 +17,9 @@ http2::Throttle ThrottleBy(cluster::ClientQuotas& quotas, const Methods& methods
     const cluster::QuotaClient client{
         .user = *user, .principals = caller == nullptr ? nullptr : caller->principals()};
     const operations::Operation& operation = methods.OperationOf(call.method());
-    const int64_t pause_ns = ChargeTraffic(quotas, client, operation,
-                                           {.requests = traffic.requests,
-                                            .received_bytes = traffic.received_bytes,
-                                            .sent_bytes = traffic.sent_bytes});
+    const int64_t pause_ns =
+        ChargeTraffic(quotas, client, operation,
+                      {.requests = traffic.requests, .received_bytes = traffic.received_bytes});
     if (operation.rate != operations::Rate::kMutations) return pause_ns;
     return std::max(pause_ns, operations::MutationPauseNs(quotas, client));
   };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/error_info.h"
+#include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "rpc/consume_start.h"
@@ -16,10 +17,31 @@
 namespace cairn::rpc {
 namespace {
 
+// The handle of a read, which one thread sets and another may use. Thread-safe.
+class Cancellation {
+ public:
+  void Set(broker::Reading reading) {
+    const base::MutexLock lock(mutex_);
+    reading_ = std::move(reading);
+  }
+  void Cancel() {
+    broker::Reading reading;
+    {
+      const base::MutexLock lock(mutex_);
+      reading = reading_;
+    }
+    reading.Cancel();
+  }
+
+ private:
+  base::Mutex mutex_;
+  broker::Reading reading_ CAIRN_GUARDED_BY(mutex_);
+};
+
 class ConsumeCall final : public CallEvents {
  public:
   ConsumeCall(const ServiceContext& context, ServerCall& call)
-      : context_(context), call_(call), report_(context, call) {
+      : context_(context), call_(call), report_(context, call), gate_(context.GateFor(call)) {
     call.TellTo(*this);
   }
 
@@ -36,19 +58,25 @@ class ConsumeCall final : public CallEvents {
     input_ = *std::move(input);
     partition_ = *std::move(found);
     input_.stop_at_end = false;  // has no meaning for a unary call
-    partition_->Read(PlaceOf(input_), input_.max_bytes,
-                     {.end = EndNeededBy(input_),
-                      .at_end = broker::ReadUntil::AtEnd::kConfirm,
-                      .gaps = input_.gaps},
-                     context_.readers, [this](absl::StatusOr<broker::FetchResult> fetched) {
-                       End(fetched.ok() ? Build(*std::move(fetched)) : fetched.status());
-                     });
+    // One record needs one batch.
+    const size_t max_bytes = input_.mode == ConsumeMode::kSingleRecord ? 1 : input_.max_bytes;
+    // The call may end, and be deleted, before Read returns.
+    const auto cancellation = cancellation_;
+    cancellation->Set(
+        partition_->Read(PlaceOf(input_), max_bytes,
+                         {.end = EndNeededBy(input_),
+                          .at_end = broker::ReadUntil::AtEnd::kConfirm,
+                          .gaps = input_.gaps,
+                          .gate = &gate_},
+                         context_.readers, [this](absl::StatusOr<broker::FetchResult> fetched) {
+                           End(fetched.ok() ? Build(*std::move(fetched)) : fetched.status());
+                         }));
   }
 
   void OnMessage(std::string_view /*message*/) override {}
   void OnNoMessage() override {}
   void OnWritten(bool /*ok*/) override {}
-  void OnCancel() override {}  // a started read runs to its end
+  void OnCancel() override { cancellation_->Cancel(); }
   void OnDone() override {
     report_.Done(status_, 1, status_.ok() ? 1 : 0);
     delete this;
@@ -68,6 +96,8 @@ class ConsumeCall final : public CallEvents {
     CAIRN_RETURN_IF_ERROR(builder.Build(responses, 1));
     report_.SetRecords(builder.CountConsumed(*partition_));
     response_ = responses.empty() ? builder.EmptyResponse() : std::move(responses.front());
+    const size_t bytes = SizeOf(response_);
+    env::HoldUntilSent(response_, gate_.Settle(bytes, builder.TakeMemoryBytes(bytes)));
     return absl::OkStatus();
   }
 
@@ -80,6 +110,8 @@ class ConsumeCall final : public CallEvents {
   const ServiceContext& context_;
   ServerCall& call_;
   CallReport report_;
+  ClientReadGate gate_;
+  const std::shared_ptr<Cancellation> cancellation_ = std::make_shared<Cancellation>();
   Message response_;
   ConsumeInput input_;
   std::shared_ptr<broker::Partition> partition_;

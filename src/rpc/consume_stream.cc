@@ -36,7 +36,11 @@ struct ConsumeWork {
 class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, CallEvents> {
  public:
   ConsumeStream(const ServiceContext& context, ServerCall& call)
-      : SteppedStream(context.streams), context_(context), call_(call), report_(context, call) {
+      : SteppedStream(context.streams),
+        context_(context),
+        call_(call),
+        report_(context, call),
+        gate_(context.GateFor(call)) {
     call.TellTo(*this);
   }
 
@@ -87,6 +91,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     // Set in the last response of a fetch: the offset after it. A fetch counts as sent only when
     // all its responses are, so a client that reads nothing shows as lagging.
     std::optional<Offset> end;
+    std::shared_ptr<void> memory = nullptr;  // of the whole fetch; likewise
   };
 
   absl::Status Open(std::string_view request) {
@@ -123,7 +128,8 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
                             builder_->empty() ? input_.max_bytes : 0,
                             {.at_end = at_end,
                              .on_wait = [self = shared_from_this()] { self->OnWait(); },
-                             .gaps = input_.gaps},
+                             .gaps = input_.gaps,
+                             .gate = &gate_},
                             context_.readers, std::move(done));
   }
 
@@ -139,9 +145,13 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     if (status.ok()) {
       status = builder_.has_value() ? Build(*std::move(fetched), built) : Begin(*fetched);
     }
+    size_t bytes = 0;
+    for (const Message& response : built) bytes += SizeOf(response);
+    auto memory = gate_.Settle(bytes, built.empty() ? 0 : builder_->TakeMemoryBytes(bytes));
     Advance([&]() CAIRN_REQUIRES(mutex_) {
       fetching_ = false;
       for (Message& response : built) ready_.push_back({std::move(response), {}});
+      if (!built.empty()) ready_.back().memory = std::move(memory);
       if (!input_.stop_at_end && builder_.has_value() && !finished_) {
         if (position_ == nullptr) {
           position_ = context_.positions.Follow(input_.topic, input_.partition, partition_, start_);
@@ -202,6 +212,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
       if (!ready_.empty()) {
         outgoing_ = std::move(ready_.front().message);
         outgoing_end_ = ready_.front().end;
+        env::HoldUntilSent(outgoing_, std::move(ready_.front().memory));
         ready_.pop_front();
         writing_ = true;
         ++responses_;
@@ -235,6 +246,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   const ServiceContext& context_;
   ServerCall& call_;
   CallReport report_;
+  ClientReadGate gate_;  // used by the running fetch
   ConsumeInput input_;
   std::atomic<uint64_t> security_version_{0};  // the version of the last permission check
   std::shared_ptr<broker::Partition> partition_;

@@ -23,6 +23,8 @@ using google::protobuf::io::CodedOutputStream;
 using logapi::v1::ConsumeResponse;
 using logapi::v1::RecordBatch;
 
+constexpr size_t kKeptBufferBytes = 64 << 10;
+
 // The tag and length of a field of wire type "length-delimited" (protobuf encoding, "Message
 // Structure").
 void AppendLengthDelimitedTag(int field, size_t length, std::string& to) {
@@ -71,6 +73,7 @@ ResponseBuilder::ResponseBuilder(const ConsumeInput& input, Offset position,
       end_(end) {}
 
 void ResponseBuilder::Add(broker::FetchResult fetched) {
+  added_bytes_ = log::MemoryOf(fetched.entries);
   log_start_ = fetched.log_start;
   high_watermark_ = fetched.high_watermark;
   deletions_before_ = std::max(deletions_before_, fetched.deletions_before);
@@ -95,7 +98,26 @@ absl::Status ResponseBuilder::Build(std::deque<Message>& out, size_t max_respons
     position_ = entry.header.end_offset();
   }
   if (response_bytes_ > 0 && out.size() < stop_at) Flush(out);
+  // A stream that has caught up may be idle for long.
+  if (entries_.empty() && position_ >= high_watermark_ &&
+      std::max(largest_bytes_, scratch_.size()) > kKeptBufferBytes) {
+    ConsumeResponse().Swap(&response_);
+    std::string().swap(scratch_);
+    largest_bytes_ = 0;
+  }
   return absl::OkStatus();
+}
+
+size_t ResponseBuilder::TakeMemoryBytes(size_t built_bytes) {
+  const size_t added_bytes = empty() ? std::exchange(added_bytes_, 0) : added_bytes_;
+  if (mode_ == ConsumeMode::kBatches) return std::max(added_bytes, built_bytes);
+  return (empty() ? 0 : added_bytes) + built_bytes + largest_bytes_ + scratch_.size();
+}
+
+size_t SizeOf(const Message& message) {
+  size_t bytes = 0;
+  for (const env::Slice& slice : message) bytes += slice.size();
+  return bytes;
 }
 
 uint64_t ResponseBuilder::CountConsumed(broker::Partition& partition) {
@@ -204,7 +226,7 @@ void ResponseBuilder::Flush(std::deque<Message>& out) {
   SetPositions();
   out.push_back(ToMessage(response_));
   response_.Clear();
-  response_bytes_ = 0;
+  largest_bytes_ = std::max(largest_bytes_, std::exchange(response_bytes_, 0));
 }
 
 void ResponseBuilder::SetPositions() {

@@ -34,6 +34,10 @@ class ResponseBuilder {
   // headers, or whole batches. Returns the number of these records.
   uint64_t CountConsumed(broker::Partition& partition);
 
+  // About the memory that the added entries and `built_bytes` of responses keep alive. Call it once
+  // after each Build.
+  size_t TakeMemoryBytes(size_t built_bytes);
+
   // Whether everything added has been built into responses.
   bool empty() const { return entries_.empty(); }
 
@@ -75,10 +79,14 @@ class ResponseBuilder {
   // Reused: protobuf keeps the memory of cleared messages.
   logapi::v1::ConsumeResponse response_;
   size_t response_bytes_ = 0;
+  size_t added_bytes_ = 0;    // the memory of the entries that were added last
+  size_t largest_bytes_ = 0;  // of a response since response_ was new
   uint64_t counted_records_ = 0;
   uint64_t counted_bytes_ = 0;
   log::RecordView record_;
   std::string scratch_;
 };
+
+size_t SizeOf(const Message& message);
 
 }  // namespace cairn::rpc

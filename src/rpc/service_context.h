@@ -15,6 +15,7 @@
 #include "operations/catalog.h"
 #include "operations/context.h"
 #include "rpc/call_guard.h"
+#include "rpc/client_read_gate.h"
 #include "rpc/consumer_positions.h"
 #include "rpc/rpc_observer.h"
 #include "rpc/rpc_span.h"
@@ -32,11 +33,20 @@ struct ServiceContext {
   env::Clock& clock;
   RpcObserver& observer;
   env::Workers& readers;
+  env::Executor& timers;
   StreamRegistry& streams;
   ConsumerPositions& positions;
   const Security& security;
   telemetry::HeadTracer* tracer = nullptr;  // null: nothing is traced
   uint64_t crowded_bytes = 0;               // see ServicesOptions
+
+  ClientReadGate GateFor(const ServerCall& call) const {
+    return ClientReadGate({.quotas = node.tenants().client_quotas(),
+                           .memory = node.response_memory(),
+                           .clock = clock,
+                           .timers = timers},
+                          call);
+  }
 
   // Whether the node has so much unanswered that clients should be read more slowly.
   bool IsCrowded() const {

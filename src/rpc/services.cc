@@ -32,6 +32,7 @@ class Services::Impl {
                  .clock = clock,
                  .observer = observer,
                  .readers = readers_,
+                 .timers = timers,
                  .streams = streams,
                  .positions = positions,
                  .security = security_,

@@ -436,12 +436,18 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"archive_delay_ms", "MS", "Maximum time that records are batched before they are archived",
      SetInteger<&C::archive_delay_ms, 0, 86'400'000>, ShowInteger<&C::archive_delay_ms>},
     {"archive_cache_bytes", "BYTES",
-     "Size of the in-memory cache for records read from the archive",
+     "Size of the in-memory cache for records read from the archive; the default is capped at 8 % "
+     "of the node's memory",
      SetInteger<&C::archive_cache_bytes, 0, kMaxBytes>, ShowInteger<&C::archive_cache_bytes>},
     {"shards", "N", "Number of threads that serve partitions; 0 for one per hardware thread",
      SetInteger<&C::shards, 0, kMaxShards>, ShowInteger<&C::shards>},
+    {"memory_limit_bytes", "BYTES",
+     "Memory that the node divides among its buffers and caches; 0 for the limit of its cgroup, or "
+     "the machine's memory",
+     SetInteger<&C::memory_limit_bytes, 0, kMaxBytes>, ShowInteger<&C::memory_limit_bytes>},
     {"tail_cache_bytes", "BYTES",
-     "Size of the in-memory cache of recent records, shared by all partitions",
+     "Size of the in-memory cache of recent records, shared by all partitions; the default is "
+     "capped at 7 % of the node's memory",
      SetInteger<&C::tail_cache_bytes, 0, kMaxBytes>, ShowInteger<&C::tail_cache_bytes>},
     {"journal_bytes", "BYTES",
      "Maximum size of the journal, which lets small writes to many partitions share one sync. At "
@@ -449,13 +455,13 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      SetInteger<&C::journal_bytes, 0, kMaxBytes>, ShowInteger<&C::journal_bytes>},
     {"max_inflight_bytes", "BYTES",
      "Maximum total size of unacknowledged produce requests across all clients, capped at a "
-     "quarter of the node's memory",
+     "quarter of the node's memory, and the default at 12 %",
      SetInteger<&C::max_inflight_bytes, 1 << 20, kMaxBytes>, ShowInteger<&C::max_inflight_bytes>},
     {"retention_interval_ms", "MS", "Interval between retention checks",
      SetInteger<&C::retention_interval_ms, 10, 86'400'000>, ShowInteger<&C::retention_interval_ms>},
     {"compaction_memory_mib", "MIB",
      "Memory for the key map used in log compaction; 128 MiB holds about 1.6 million short keys. "
-     "More keys require several passes",
+     "More keys require several passes. The default is capped at 5 % of the node's memory",
      SetInteger<&C::compaction_memory_mib, 1, 1 << 20>, ShowInteger<&C::compaction_memory_mib>},
     {"compaction_rate_mib", "MIB",
      "Limit on compaction reads and writes, in MiB per second; 0 for no limit",

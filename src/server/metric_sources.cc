@@ -92,6 +92,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
         AddTransactionMetrics(samples, *sources.transactions);
         AddQuotaMetrics(samples, sources.node->tenants());
         if (sources.logins != nullptr) sources.logins->AddTo(samples);
+        AddMemoryMetrics(samples, sources.memory, *sources.node, sources.archive);
         monitoring::AddProcessMetrics(samples, start_ms);
         monitoring::AddLogMetrics(samples, *sources.logger);
         sources.exporter->AddTo(samples);

@@ -13,6 +13,7 @@
 #include "monitoring/rpc_metrics.h"
 #include "rpc/services.h"
 #include "security/audit_log.h"
+#include "server/memory_metrics.h"
 #include "server/port.h"
 #include "server/security_files.h"
 #include "server/server_archive.h"
@@ -39,6 +40,7 @@ struct MetricSources {
   monitoring::Logger* logger;
   monitoring::Exporter* exporter;
   const ServerArchive* archive;  // null: there is none
+  MemorySources memory;
   std::function<std::vector<http::HealthCheck>()> health;
 };
 

@@ -1,11 +1,9 @@
 #include "server/node_options.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "env/host_port.h"
 #include "server/local_peers.h"
-#include "server/memory_limit.h"
 
 namespace cairn::server {
 namespace {
@@ -23,7 +21,7 @@ bool ClusterMayExpect(const ServerConfig& config, const std::string& advertised)
 
 }  // namespace
 
-cluster::NodeOptions NodeOptionsFor(const ServerConfig& config,
+cluster::NodeOptions NodeOptionsFor(const ServerConfig& config, const MemoryBudget& memory,
                                     cluster::NodeDescription description) {
   cluster::NodeOptions node;
   node.description = std::move(description);
@@ -32,15 +30,19 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config,
   node.bootstrap_expect = config.bootstrap_expect;
   if (ClusterMayExpect(config, node.description.rpc_address)) node.found_after_ms = kFoundAfterMs;
   node.timeouts = {.election_ms = config.election_timeout_ms, .heartbeat_ms = config.heartbeat_ms};
-  node.compaction = {.memory_bytes = size_t{config.compaction_memory_mib} << 20,
+  node.compaction = {.memory_bytes = memory.compaction,
                      .bytes_per_second = uint64_t{config.compaction_rate_mib} << 20};
+  node.response_bytes = memory.responses;
+  node.forwarded_bytes = memory.forwarded_reads;
   broker::BrokerOptions& options = node.broker;
   options.data_dir = config.data_dir;
   options.default_settings = config.default_settings;
   options.default_partitions = config.default_partitions;
-  // A quarter of the memory is for messages on their way here (StartHttp2), another for these.
-  options.max_inflight_bytes = std::min(config.max_inflight_bytes, MemoryLimit() / 4);
-  options.tail_cache_bytes = config.tail_cache_bytes;
+  options.max_inflight_bytes = memory.writes;
+  options.replication_bytes = memory.replication;
+  options.tail_cache_bytes = memory.tail_cache;
+  options.index_cache_bytes = memory.index_cache;
+  options.producer_state_bytes = memory.producer_state;
   options.retention_interval_ms = config.retention_interval_ms;
   return node;
 }

@@ -11,7 +11,6 @@
 #include "monitoring/process_metrics.h"
 #include "server/leave_cluster.h"
 #include "server/membership_options.h"
-#include "server/memory_limit.h"
 #include "server/process_tuning.h"
 #include "server/revocation_warnings.h"
 #include "server/server_impl.h"
@@ -47,7 +46,13 @@ Server::Impl::Impl(const ServerConfig& config, monitoring::Logger& logger, EndCa
 absl::Status Server::Impl::Start() {
   CAIRN_RETURN_IF_ERROR(ValidateConfig(config_));
   TuneProcess();
-  base::GiveMemoryBackWithin(MemoryLimit());
+  base::GiveMemoryBackWithin(memory_.limit);
+  if (memory_.Sum() > memory_.limit) {
+    logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
+                "the configured caches and buffers can exceed the memory limit",
+                {{"pool_bytes", static_cast<int64_t>(memory_.Sum())},
+                 {"limit_bytes", static_cast<int64_t>(memory_.limit)}});
+  }
   monitoring::UseOfProcess();  // opens its files while descriptors are available
   const int64_t start_ns = env::SystemClock().MonotonicNs();
   CAIRN_RETURN_IF_ERROR(OpenSecurity());
@@ -59,7 +64,7 @@ absl::Status Server::Impl::Start() {
   CAIRN_RETURN_IF_ERROR(OpenNode(std::move(membership)));
   if (tokens_ != nullptr) tokens_->Start();
   if (!config_.archive.url.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(archive_, ServerArchive::Start(config_, *fs_, *node_, logger_));
+    CAIRN_ASSIGN_OR_RETURN(archive_, ServerArchive::Start(config_, memory_, *fs_, *node_, logger_));
   }
   groups_ = std::make_unique<ServerGroups>(config_, *node_, groups_loop_, reader_, logger_);
   groups_here_ = groups_.get();

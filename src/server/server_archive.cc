@@ -42,6 +42,7 @@ struct ServerArchive::Parts {
 };
 
 absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const ServerConfig& config,
+                                                                    const MemoryBudget& memory,
                                                                     env::FileSystem& fs,
                                                                     cluster::Node& node,
                                                                     monitoring::Logger& logger) {
@@ -68,7 +69,8 @@ absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const Server
       .node = &node,
       .delay_ms = config.archive_delay_ms,
       .least_age_ms = config.archive_delay_ms,
-      .cache_bytes = config.archive_cache_bytes,
+      .cache_bytes = memory.archive_cache,
+      .upload_bytes = memory.archive_uploads,
       .trim_every_ms = config.retention_interval_ms,
       .events = [&logger](cluster::EventLevel level, const std::string& event,
                           const cluster::EventFields& fields) {
@@ -94,6 +96,8 @@ void ServerArchive::Stop() {
 void ServerArchive::Drain() {
   parts_->RunOnLoop([] {});
 }
+
+cluster::ArchiveStatus ServerArchive::status() const { return parts_->service->status(); }
 
 absl::Status ServerArchive::Check() const { return parts_->service->status().Check(delay_ms_); }
 

@@ -12,6 +12,7 @@
 #include "cluster/node/node.h"
 #include "env/file_system.h"
 #include "monitoring/logger.h"
+#include "server/memory_budget.h"
 #include "server/server_config.h"
 #include "telemetry/samples.h"
 
@@ -24,6 +25,7 @@ class ServerArchive {
   // arguments outlive the archive. Errors: INVALID_ARGUMENT naming the setting; of the credentials
   // file.
   static absl::StatusOr<std::unique_ptr<ServerArchive>> Start(const ServerConfig& config,
+                                                              const MemoryBudget& memory,
                                                               env::FileSystem& fs,
                                                               cluster::Node& node,
                                                               monitoring::Logger& logger);
@@ -43,6 +45,7 @@ class ServerArchive {
   // Answers an inquiry for cluster::Inquiry::What::kArchive; `archive` null: there is none.
   static void Answer(ServerArchive* archive, const std::vector<std::string>& names,
                      cluster::InquiryDone done);
+  cluster::ArchiveStatus status() const;  // any thread
 
  private:
   struct Parts;

@@ -92,7 +92,8 @@ struct ServerConfig {
   int64_t archive_delay_ms = 600'000;  // how long records wait to be archived together
   uint64_t archive_cache_bytes = 256 << 20;
 
-  uint32_t shards = 0;  // 0 means one per hardware thread
+  uint32_t shards = 0;              // 0 means one per hardware thread
+  uint64_t memory_limit_bytes = 0;  // 0: that of the cgroup or the machine
   uint64_t tail_cache_bytes = 64 << 20;
   uint64_t journal_bytes = 256 << 20;
   uint64_t max_inflight_bytes = 256 << 20;

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/memory_pool.h"
 #include "base/strings.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/node/node.h"
@@ -38,6 +39,8 @@
 #include "server/audit.h"
 #include "server/descriptors.h"
 #include "server/health.h"
+#include "server/memory_budget.h"
+#include "server/memory_limit.h"
 #include "server/metric_sources.h"
 #include "server/port.h"
 #include "server/security_files.h"
@@ -111,6 +114,12 @@ class Server::Impl {
   std::function<void(const std::string& peer, const absl::Status& why)> TlsRefused();
 
   const ServerConfig config_;
+  const MemoryBudget memory_ = DivideMemory(config_, MemoryLimit());
+  // Shared with their shares.
+  const std::shared_ptr<base::MemoryPool> kafka_requests_ =
+      base::MemoryPool::New(memory_.kafka_requests);
+  const std::shared_ptr<base::MemoryPool> http2_requests_ =
+      base::MemoryPool::New(memory_.http2_requests);
   monitoring::Logger& logger_;
   const EndCallback on_end_;
   monitoring::RpcLog rpc_log_;

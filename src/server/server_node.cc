@@ -99,7 +99,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
     executors.push_back(
         {.loop = &shards_.back()->loop, .disk = &shards_.back()->disk, .reader = &reader_});
   }
-  cluster::NodeOptions node = NodeOptionsFor(config_, Description());
+  cluster::NodeOptions node = NodeOptionsFor(config_, memory_, Description());
   node.description.gossip_address = membership->address();
   constexpr uint64_t kMinRingBytes = 4 << 20;
   node.broker.journal_bytes =

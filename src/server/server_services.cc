@@ -11,7 +11,6 @@
 #include "rpc/limits.h"
 #include "server/cpu_limit.h"
 #include "server/membership_options.h"
-#include "server/memory_limit.h"
 #include "server/server_impl.h"
 #include "server/stop_endpoint.h"
 
@@ -44,7 +43,7 @@ port::AdmitUser Server::Impl::AdmitUser() {
 void Server::Impl::StartServices() {
   rpc::ServicesOptions options;
   options.reader_threads = std::max(2u, CpuLimit());
-  options.crowded_bytes = config_.max_inflight_bytes / 2;
+  options.crowded_bytes = memory_.writes / 2;
   options.access = security_->access();
   options.access_from_cluster = config_.acl_from_cluster;
   options.tls = IsTls() ? security_->tls() : nullptr;
@@ -76,7 +75,8 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
                                    std::string_view why) { refusals_.Tell(peer, why); },
       .on_unbelieved = TlsRefused(),
       .throttle = services_->throttle(),
-      .admit_user = AdmitUser()};
+      .admit_user = AdmitUser(),
+      .responses = &node_->response_memory()};
   if (logins_ != nullptr) {
     application.log_in = [this](std::string_view authorization, const std::string& address,
                                 std::function<void(std::shared_ptr<const rpc::Caller>)> done) {
@@ -85,8 +85,7 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
   }
   http2::ServerOptions options;
   options.loops = shards_.size();
-  // Another quarter is for the records' way to the disk.
-  options.memory_bytes = std::max<size_t>(MemoryLimit() / 4, 2 * size_t{rpc::kMaxRequestBytes});
+  options.requests = http2_requests_;
   options.tls = tls;
   if (services_->identities() != nullptr) {
     options.identify = [this](std::string pem) {
@@ -110,6 +109,7 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
     std::optional<env::HostPort> gateway) {
   kafka_rpc::KafkaServerOptions options;
   options.gateway = std::move(gateway);
+  options.requests = kafka_requests_;
   options.loops = shards_.size();
   options.workers = std::max(2u, CpuLimit());
   options.guards = {.access = security_->access(),
@@ -204,6 +204,9 @@ MetricSources Server::Impl::Sources() {
           .logger = &logger_,
           .exporter = &exporter_,
           .archive = archive_.get(),
+          .memory = {.budget = &memory_,
+                     .kafka_requests = kafka_requests_.get(),
+                     .http2_requests = http2_requests_.get()},
           .health = [this] { return Health(); }};
 }
 

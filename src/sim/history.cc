@@ -16,8 +16,9 @@ constexpr size_t kReadBytes = 256 << 10;
 uint64_t HashOf(const log::Entry& entry, bool compacted) {
   const log::EntryHeader& h = entry.header;
   uint64_t hash = compacted ? 0 : HashBytes(entry.body());
+  // The archive sets the first, and Kafka consumers see neither.
   const uint64_t attributes =
-      h.attributes & ~uint64_t{log::kHiddenAttribute};  // the archive sets it
+      h.attributes & ~uint64_t{log::kHiddenAttribute | log::kShortWindowAttribute};
   for (const uint64_t field :
        {static_cast<uint64_t>(h.kind), compacted ? 0 : attributes,
         static_cast<uint64_t>(h.term.value()), h.index.value(), h.base_offset.value(),

@@ -24,6 +24,7 @@ constexpr Names<1> kTransactionOutcome = {"outcome"};
 constexpr Names<1> kProtocol = {"protocol"};
 constexpr Names<2> kProtocolAndResult = {"protocol", "result"};
 constexpr Names<1> kOutcome = {"outcome"};
+constexpr Names<1> kPool = {"pool"};
 constexpr Names<1> kQuota = {"quota"};
 constexpr Names<2> kQuotaAndPrefix = {"quota", "prefix"};
 constexpr Names<1> kDirection = {"direction"};
@@ -112,6 +113,14 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "1 if the wall clock is trusted; 0 if time-based retention is suspended"},
     {Metric::kTailCache, "cairn_tail_cache_bytes", kGauge, "bytes",
      "Size of the in-memory cache of recent batches"},
+    {Metric::kMemoryLimit, "cairn_memory_limit_bytes", kGauge, "bytes",
+     "Memory that the node divides among its pools"},
+    {Metric::kMemoryPoolUsed, "cairn_memory_pool_used_bytes", kGauge, "bytes",
+     "Memory that a pool has in use", kPool},
+    {Metric::kMemoryPoolLimit, "cairn_memory_pool_limit_bytes", kGauge, "bytes",
+     "A pool's share of the node's memory", kPool},
+    {Metric::kMemoryPoolWaiting, "cairn_memory_pool_waiting", kGauge, "request",
+     "Requests and downloads that wait for memory of a pool", kPool},
     {Metric::kReplicas, "cairn_replicas", kGauge, "replica",
      "Partition replicas on this node, by role: leader, candidate, follower, or closed after a "
      "fault",

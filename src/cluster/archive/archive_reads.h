@@ -64,6 +64,8 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
   // Reads that were served from memory.
   uint64_t cache_hits() const { return cache_->reads(); }
 
+  const archive::BlockCache& cache() const { return *cache_; }
+
   // Fails the waiting readers and all later reads.
   void Stop();
 

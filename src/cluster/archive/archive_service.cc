@@ -24,7 +24,7 @@ std::string InWords(const archive::ChainRetention::Missing& missing, const std::
                       missing.to ? base::StrCat(" to ", missing.to->value()) : " on");
 }
 
-// Objects written at a time. They take 256 MiB of memory and all connections of the S3 client.
+// Objects written at a time. They take all connections of the S3 client.
 constexpr size_t kMaxWrites = 4;
 constexpr size_t kMaxRemovals = 2;
 
@@ -467,13 +467,21 @@ void ArchiveService::WriteDue() {
   std::ranges::sort(due);
   for (const auto& [since_ms, group] : due) {
     if (writing_ >= kMaxWrites) return;
-    ++writing_;
     archive::Archiver& archiver = *work_.at(group).archiver;
+    // An archiver that does not know the end of its chain yet may have a whole object to write.
+    const archive::ArchiverStatus before = archiver.status();
+    const uint64_t bytes = before.archived_end
+                               ? std::min(before.waiting_bytes, archive::kObjectBytes)
+                               : archive::kObjectBytes;
+    if (writing_ > 0 && totals_.upload_bytes + bytes > dependencies_.upload_bytes) return;
+    ++writing_;
+    totals_.upload_bytes += bytes;
     // Weak, because an answer that never comes must not keep both alive.
-    archiver.Write([weak = weak_from_this(), &archiver, group = group, before = archiver.status()] {
+    archiver.Write([weak = weak_from_this(), &archiver, group = group, before, bytes] {
       const auto self = weak.lock();
       if (self == nullptr) return;
       --self->writing_;
+      self->totals_.upload_bytes -= bytes;
       self->Count(before, archiver.status(), group);
       self->dependencies_.loop->Post([self] { self->WriteDue(); });
     });
@@ -527,6 +535,8 @@ void ArchiveService::Publish() {
   totals_.read_bytes = reads_->read_bytes();
   totals_.read_blocks = reads_->read_blocks();
   totals_.cache_hits = reads_->cache_hits();
+  totals_.cache_bytes = reads_->cache().bytes();
+  totals_.waiting_downloads = reads_->cache().waiting();
   reads_->SetArchivedEnds(std::move(ends));
   reads_->SetTrouble(std::string(totals_.Check(dependencies_.delay_ms).message()));
   const base::MutexLock lock(mutex_);

@@ -50,10 +50,11 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
     env::Clock* clock;
     env::Random* random;
     Node* node;
-    int64_t delay_ms;                // see archive::Archiver
-    int64_t least_age_ms;            // see archive::ChainRetention
-    size_t cache_bytes = 256 << 20;  // for reading
-    int64_t trim_every_ms = 60'000;  // how often the local disk is trimmed
+    int64_t delay_ms;                   // see archive::Archiver
+    int64_t least_age_ms;               // see archive::ChainRetention
+    size_t cache_bytes = 256 << 20;     // for reading
+    uint64_t upload_bytes = 256 << 20;  // objects being written; one is always allowed
+    int64_t trim_every_ms = 60'000;     // how often the local disk is trimmed
     archive::BaseOptions bases = {};
     EventSink events;
   };

@@ -22,7 +22,10 @@ struct ArchiveStatus {
   uint64_t read_bytes = 0;  // old records read for consumers
   uint64_t read_blocks = 0;
   uint64_t cache_hits = 0;  // reads that found them in memory
-  absl::Status trouble;     // the error of the last failed write
+  uint64_t cache_bytes = 0;
+  uint64_t waiting_downloads = 0;  // for room in the cache
+  uint64_t upload_bytes = 0;       // an estimate of the objects being written
+  absl::Status trouble;            // the error of the last failed write
 
   // Returns OK or the worst fault. Records may wait for `delay_ms` by design.
   absl::Status Check(int64_t delay_ms) const;

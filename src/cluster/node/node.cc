@@ -48,6 +48,8 @@ Node::Node(Dependencies dependencies, NodeOptions options)
 // No reader waits after a Stop. After a simulated crash, a waiting reader and its partition would
 // keep each other alive.
 Node::~Node() {
+  core_.response_memory->DropWaiting();
+  core_.forwarded_memory->DropWaiting();
   routes_.DropWaiting();
   if (core_.host != nullptr) core_.host->DropWaiting();
   if (core_.controller != nullptr) core_.controller->DropWaiting();

@@ -79,6 +79,8 @@ class Node final : public broker::Broker {
   LossAcceptance& loss_acceptance() { return loss_acceptance_; }
   const HealthCheck& health() const { return health_; }
   broker::ReplicaHost& host() { return *core_.host; }
+  base::MemoryPool& response_memory() const { return *core_.response_memory; }
+  const base::MemoryPool& forwarded_memory() const { return *core_.forwarded_memory; }
   // Requires NodeDependencies::membership.
   GossipMembership& membership() const { return *core_.dependencies.membership; }
   // The corrected clock that all parts of this node use.

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_pool.h"
 #include "base/mutex.h"
 #include "broker/data_directory.h"
 #include "cluster/membership/gossip_owner.h"
@@ -142,6 +143,11 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   consensus::CopyBudget copies{options.copies};  // of all partitions
   // The metadata waits for no partition, and has no rate limit.
   consensus::CopyBudget controller_copies{options.copies};
+  // Shared with their shares, which may outlive the node.
+  const std::shared_ptr<base::MemoryPool> response_memory =
+      base::MemoryPool::New(options.response_bytes);
+  const std::shared_ptr<base::MemoryPool> forwarded_memory =
+      base::MemoryPool::New(options.forwarded_bytes);
   std::unique_ptr<broker::DataDirectory> directory;
   std::unique_ptr<env::KeyValueStore> store;
   std::unique_ptr<consensus::StableStore> stable;

@@ -32,6 +32,8 @@ struct NodeOptions {
   MetadataLogOptions metadata_log;
   CompactionLimits compaction;
   consensus::CopyLimits copies;
+  size_t response_bytes = 256 << 20;  // records on their way to the clients of all protocols
+  size_t forwarded_bytes = 64 << 20;  // records that were read from other nodes for them
   const ReplicationSteps* replication_steps =
       nullptr;                              // outlives the node; null: the standard steps
   NodeDescription description;              // name, rpc_address, rack, version

@@ -64,6 +64,7 @@ void PartitionRoutes::OnProduce(ForwardedProduce produce, broker::Partition::Pro
   PeerSpan span(core_.dependencies.tracer, *core_.dependencies.clock, telemetry::SpanKind::kServer,
                 produce.batch.trace);
   produce.batch.trace = span.context();
+  ChooseWindow(core_, produce.batch);
   // A forwarded append is never forwarded again: a follower refuses it.
   hosted->partition->Produce(
       std::move(produce.batch), produce.expected_offset,
@@ -83,7 +84,8 @@ std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_l
             .ask =
                 [this](const ReadRequest& request, RemoteLog::Answered answered) {
                   AskForRecords(request, std::move(answered));
-                }},
+                },
+            .memory = core_.forwarded_memory},
         group, of_leader, isolation);
   });
 }
@@ -155,6 +157,11 @@ void PartitionRoutes::ReadHere(const ReadRequest& request, RemoteLog::Answered a
        .reader = shard.reader != nullptr ? shard.reader : shard.disk,
        .log_end = [hosted] { return hosted->replica->log()->end_offset(); }},
       request, std::move(answered));
+}
+
+void ChooseWindow(const NodeCore& core, log::Batch& batch) {
+  batch.short_window = batch.from_kafka && batch.producer_id != log::kNoProducerId &&
+                       Has(core.metadata()->metadata, feature::kShortWindows);
 }
 
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata) {

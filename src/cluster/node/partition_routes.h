@@ -53,6 +53,10 @@ class PartitionRoutes {
   RemoteLogs remote_logs_;
 };
 
+// Gives the batch of a Kafka producer a short window, unless a node would pass the attribute on to
+// consumers. Call it on the node that appends the batch.
+void ChooseWindow(const NodeCore& core, log::Batch& batch);
+
 // True if the local replica may serve a compacted topic: it leads, or is the only voter. A follower
 // may still show a key whose deletion the leader has dropped.
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata);

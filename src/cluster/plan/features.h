@@ -50,6 +50,7 @@ inline constexpr Feature kFollowerFetch{4, "fetching from followers"};
 inline constexpr Feature kTransactions{4, "transactions"};
 inline constexpr Feature kTenants{4, "ACL rules and quotas"};
 inline constexpr Feature kFeatureLevels{4, "feature levels"};
+inline constexpr Feature kShortWindows{5, "short producer windows"};
 inline constexpr Feature kAcceptLoss{5, "accepting a loss"};
 inline constexpr Feature kAtomicChanges{5, "this change as a single command"};
 inline constexpr Feature kRequestIds{5, "request ids"};

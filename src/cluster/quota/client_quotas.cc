@@ -84,9 +84,11 @@ ClientQuotas::Bucket& ClientQuotas::BucketOf(Rate& rate, int64_t now_ns) {
   }
   const auto [entry, is_new] = buckets_.try_emplace(rate.bucket);
   Bucket& bucket = entry->second;
-  bucket = {.tokens = is_new ? rate.burst : std::min(tokens_now(bucket), rate.burst),
+  const double tokens = is_new ? rate.burst : std::min(tokens_now(bucket), rate.burst);
+  bucket = {.tokens = tokens,
             .filled_ns = now_ns,
-            .per_second = rate.per_second};
+            .per_second = rate.per_second,
+            .refused_reads = tokens < rate.burst ? bucket.refused_reads : 0};
   return bucket;
 }
 
@@ -95,15 +97,18 @@ int64_t ClientQuotas::Charge(QuotaKey key, const QuotaClient& client, double amo
   const base::MutexLock lock(mutex_);
   std::optional<Rate> rate = RateOf(key, client);
   if (!rate) return 0;
-  Bucket& bucket = BucketOf(*rate, clock_.MonotonicNs());
+  return Take(key, BucketOf(*rate, clock_.MonotonicNs()), amount);
+}
+
+int64_t ClientQuotas::Bucket::PauseFor(double amount) const {
+  return static_cast<int64_t>(
+      std::min(amount / per_second * kNsPerSecond, static_cast<double>(kMaxPauseNs)));
+}
+
+int64_t ClientQuotas::Take(QuotaKey key, Bucket& bucket, double amount) {
   bucket.tokens -= amount;
-  if (bucket.tokens >= 0) return 0;
-  const auto as_pause = [&bucket](double tokens) {
-    return static_cast<int64_t>(
-        std::min(tokens / bucket.per_second * kNsPerSecond, static_cast<double>(kMaxPauseNs)));
-  };
-  counters_.AddPause(key, as_pause(std::min(amount, -bucket.tokens)));
-  return as_pause(-bucket.tokens);
+  if (bucket.tokens < 0) counters_.AddPause(key, bucket.PauseFor(std::min(amount, -bucket.tokens)));
+  return bucket.DebtNs();
 }
 
 void ClientQuotas::Refund(QuotaKey key, const QuotaClient& client, double amount) {
@@ -113,11 +118,32 @@ void ClientQuotas::Refund(QuotaKey key, const QuotaClient& client, double amount
   }
 }
 
-std::optional<double> ClientQuotas::BurstOf(QuotaKey key, const QuotaClient& client) const {
-  if (!has_rates()) return std::nullopt;
+ClientQuotas::ReadAllowance ClientQuotas::AllowRead(const QuotaClient& client) {
+  if (!has_rates()) return {};
   const base::MutexLock lock(mutex_);
-  const std::optional<Rate> rate = RateOf(key, client);
-  return rate ? std::optional(rate->burst) : std::nullopt;
+  std::optional<Rate> rate = RateOf(QuotaKey::kConsumerByteRate, client);
+  if (!rate) return {};
+  Bucket& bucket = BucketOf(*rate, clock_.MonotonicNs());
+  const int64_t pause_ns = bucket.DebtNs();
+  if (pause_ns > 0) ++bucket.refused_reads;
+  return {.pause_ns = pause_ns,
+          .max_bytes = static_cast<size_t>(std::clamp(rate->burst, 1.0, double{UINT32_MAX}))};
+}
+
+ClientQuotas::ReadCharge ClientQuotas::ChargeRead(const QuotaClient& client, size_t bytes,
+                                                  InDebt in_debt) {
+  if (!has_rates() || bytes == 0) return {};
+  const base::MutexLock lock(mutex_);
+  std::optional<Rate> rate = RateOf(QuotaKey::kConsumerByteRate, client);
+  if (!rate) return {};
+  Bucket& bucket = BucketOf(*rate, clock_.MonotonicNs());
+  if (in_debt == InDebt::kRefuse && bucket.DebtNs() > 0) {
+    ++bucket.refused_reads;
+    return {.refused = true, .pause_ns = bucket.DebtNs()};
+  }
+  if (Take(QuotaKey::kConsumerByteRate, bucket, static_cast<double>(bytes)) == 0) return {};
+  const double turns = 1.0 + std::exchange(bucket.refused_reads, 0);
+  return {.pause_ns = bucket.PauseFor(-bucket.tokens * turns)};
 }
 
 // A connection counts under each name, because a quota may be set for any of them later.

@@ -51,8 +51,23 @@ class ClientQuotas {
   // Returns an amount that was charged for work that was not done.
   void Refund(QuotaKey key, const QuotaClient& client, double amount);
   int64_t PauseNs(QuotaKey key, const QuotaClient& client) { return Charge(key, client, 0); }
-  // The amount that the client may use at once; nullopt without a quota.
-  std::optional<double> BurstOf(QuotaKey key, const QuotaClient& client) const;
+
+  // ---- reads: a client in debt gets no records, however many connections it opens ----
+
+  struct ReadAllowance {
+    int64_t pause_ns = 0;  // not 0: the client is in debt, and may read nothing
+    size_t max_bytes = SIZE_MAX;
+  };
+  // Call it before records are read.
+  ReadAllowance AllowRead(const QuotaClient& client);
+
+  enum class InDebt : uint8_t { kCharge, kRefuse };
+  struct ReadCharge {
+    bool refused = false;  // nothing was charged, and the records must not be sent
+    // Longer than the debt if other readers of the bucket were refused, so that they come first.
+    int64_t pause_ns = 0;
+  };
+  ReadCharge ChargeRead(const QuotaClient& client, size_t bytes, InDebt in_debt);
 
   // Counts a connection of the user until the result is destroyed, which may be after this object.
   // Errors: QuotaExceeded.
@@ -72,10 +87,16 @@ class ClientQuotas {
     double tokens = 0;
     int64_t filled_ns = 0;
     double per_second = 0;
+    uint32_t refused_reads = 0;  // since the last read
+
+    // The time that it takes to earn `amount`, up to kMaxPauseNs.
+    int64_t PauseFor(double amount) const;
+    int64_t DebtNs() const { return tokens >= 0 ? 0 : PauseFor(-tokens); }
   };
   struct Connections;
 
   std::optional<Rate> RateOf(QuotaKey key, const QuotaClient& client) const CAIRN_REQUIRES(mutex_);
+  int64_t Take(QuotaKey key, Bucket& bucket, double amount) CAIRN_REQUIRES(mutex_);
   Bucket& BucketOf(Rate& rate, int64_t now_ns) CAIRN_REQUIRES(mutex_);
 
   const env::Clock& clock_;

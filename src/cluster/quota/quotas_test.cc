@@ -13,12 +13,16 @@ namespace {
 class QuotasTest : public testing::Test {
  protected:
   static constexpr int64_t kOneSecondNs = 1'000'000'000;
-  static constexpr QuotaKey kRate = QuotaKey::kProducerByteRate;
+  static constexpr QuotaKey kRate = QuotaKey::kConsumerByteRate;
 
   void Set(const QuotaEntity& entity, QuotaKey key, double limit) {
     ASSERT_EQ(Change(table_, {entity, {{key, limit}}}), absl::OkStatus());
     clients_.SetTable(table_);
     storage_.SetTable(table_);
+  }
+
+  double BurstOf(const QuotaClient& client) {
+    return static_cast<double>(clients_.AllowRead(client).max_bytes);
   }
 
   env::SimClock clock_;
@@ -50,7 +54,7 @@ TEST_F(QuotasTest, TheMostSpecificRateApplies) {
                                                             {.user = "u", .client_id = ""},
                                                             {.user = "u", .client_id = "c"}}) {
     Set(entity, kRate, ++limit);
-    EXPECT_EQ(clients_.BurstOf(kRate, {"u", "c"}), limit) << Describe(entity);
+    EXPECT_EQ(BurstOf({"u", "c"}), limit) << Describe(entity);
   }
 }
 
@@ -66,12 +70,10 @@ TEST_F(QuotasTest, TheFullNameOfACertificateTakesPrecedenceOverItsCommonName) {
   double limit = 0;
   for (const char* const user : {"", "bulk", "CN=bulk,O=Example"}) {
     Set({.user = user}, kRate, ++limit);
-    EXPECT_EQ(clients_.BurstOf(kRate, {"bulk", "c", full}), limit) << user;
+    EXPECT_EQ(BurstOf({"bulk", "c", full}), limit) << user;
   }
-  EXPECT_EQ(clients_.BurstOf(kRate, {"bulk"}), 2);
-  EXPECT_EQ(clients_.BurstOf(
-                kRate, {"a", "c", security::PrincipalsOf({security::Principal::Group("bulk")})}),
-            1);
+  EXPECT_EQ(BurstOf({"bulk"}), 2);
+  EXPECT_EQ(BurstOf({"a", "c", security::PrincipalsOf({security::Principal::Group("bulk")})}), 1);
 
   auto first = clients_.Connect("bulk", full).value();
   Set({.user = "CN=bulk,O=Example"}, QuotaKey::kConnections, 1);
@@ -129,6 +131,22 @@ TEST_F(QuotasTest, EachCoordinatorAllowsItsShareOfTheGroupBytes) {
   storage_.MeasureGroups(holding(10));
   storage_.Measure({}, 0);
   EXPECT_EQ(storage_.usage().at(0).used, 800U);
+}
+
+TEST_F(QuotasTest, ReadersInDebtGetNothingAndThoseThatWaitedComeFirst) {
+  constexpr auto kRefuse = ClientQuotas::InDebt::kRefuse;
+  Set({.user = "bulk"}, kRate, 100);
+  EXPECT_EQ(clients_.ChargeRead({"bulk"}, 200, kRefuse).pause_ns, kOneSecondNs);
+  EXPECT_EQ(clients_.AllowRead({"bulk"}).pause_ns, kOneSecondNs);
+  EXPECT_TRUE(clients_.ChargeRead({"bulk"}, 100, kRefuse).refused);
+  EXPECT_EQ(clients_.PauseNs(kRate, {"bulk"}), kOneSecondNs) << "a refusal adds no debt";
+  EXPECT_EQ(clients_.AllowRead({"shop"}).pause_ns, 0);
+  clock_.Advance(kOneSecondNs);
+  EXPECT_EQ(clients_.ChargeRead({"bulk"}, 100, kRefuse).pause_ns, 3 * kOneSecondNs);
+  EXPECT_EQ(clients_.AllowRead({"bulk"}).pause_ns, kOneSecondNs);
+  clock_.Advance(10 * kOneSecondNs);
+  EXPECT_EQ(clients_.ChargeRead({"bulk"}, 200, kRefuse).pause_ns, kOneSecondNs)
+      << "it is alone again";
 }
 
 }  // namespace

@@ -100,6 +100,9 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
     held.taken = held.taken || end == held.entries->back().header.end_offset();
     result.high_watermark = std::max(result.high_watermark, end);
     result.deletions_before = deletions_before_;
+    if (held.taken && dependencies_.memory->short_of_bytes()) {
+      held_.erase(held_.begin() + static_cast<std::ptrdiff_t>(i));
+    }
     return result;
   }
   return result;
@@ -107,13 +110,45 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
 
 RemoteLog::WaitId RemoteLog::Await(Offset from, Ready ready) {
   WaitId id = 0;
+  bool has_backlog = false;
   {
     const base::MutexLock lock(mutex_);
     id = ++last_wait_;
     waits_.emplace(id, Wait{.from = from, .ready = std::move(ready)});
+    has_backlog = from < high_watermark_;
+    if (has_backlog && dependencies_.memory->short_of_bytes()) {
+      std::erase_if(held_, [](const Held& one) { return one.taken; });
+    }
+  }
+  // A wait at the end of the log may last for hours, so it reserves nothing.
+  if (has_backlog) {
+    AskWithMemory(id, from, kAskedBytes);
+  } else {
+    AskRecords(id, from);
+  }
+  return id;
+}
+
+void RemoteLog::AskWithMemory(WaitId id, Offset from, size_t bytes) {
+  base::MemoryPool::Share share =
+      dependencies_.memory->Take(bytes, [weak = weak_from_this(), loop = dependencies_.loop, id,
+                                         from](base::MemoryPool::Share later) {
+        if (weak.expired()) return;
+        loop->Post([weak, id, from, granted = std::move(later)]() mutable {
+          if (const auto self = weak.lock()) self->OnMemory(id, from, std::move(granted));
+        });
+      });
+  if (!share.empty()) OnMemory(id, from, std::move(share));
+}
+
+void RemoteLog::OnMemory(WaitId id, Offset from, base::MemoryPool::Share share) {
+  {
+    const base::MutexLock lock(mutex_);
+    const auto wait = waits_.find(id);
+    if (wait == waits_.end()) return;
+    wait->second.reserved = std::move(share);
   }
   AskRecords(id, from);
-  return id;
 }
 
 void RemoteLog::Cancel(WaitId wait) {
@@ -181,12 +216,20 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
     const base::MutexLock lock(mutex_);
     const auto wait = waits_.find(id);
     const bool found = answer.ok() && !answer->entries.empty();
+    base::MemoryPool::Share reserved;
+    if (wait != waits_.end()) reserved = std::move(wait->second.reserved);
     if (answer.ok()) {
       Note(*answer);
       deletions_before_ = std::max(deletions_before_, answer->found);
-      if (found) Hold(from, std::move(answer->entries));
     }
+    const bool lacks_memory = found && !HoldRecords(from, answer->entries, std::move(reserved));
     if (wait == waits_.end()) return;
+    if (lacks_memory) {
+      return dependencies_.loop->Post(
+          [weak = weak_from_this(), id, from, bytes = log::MemoryOf(answer->entries)] {
+            if (const auto self = weak.lock()) self->AskWithMemory(id, from, bytes);
+          });
+    }
     if (answer.ok() && !found) {
       wait->second.silent_since_ms = -1;
       return AskLater(id, from, now_ms - asked_ms < kPauseMs ? kPauseMs : 0);
@@ -198,7 +241,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
       if (now_ms - since_ms < kPatienceMs) return AskLater(id, from, kPauseMs);
       outcome = Silent(answer.status());
     } else if (!answer.ok()) {
-      Hold(from, answer.status());  // for Fetch
+      Hold({.from = from, .entries = answer.status(), .at_ms = now_ms});  // for Fetch
       outcome = answer.status();
     }
     ready = std::move(wait->second.ready);
@@ -221,10 +264,40 @@ void RemoteLog::NoteEnds(Offset high_watermark, const broker::LogEnds& ends) {
            .readable = std::max(ends_.readable, ends.readable)};
 }
 
-void RemoteLog::Hold(Offset from, absl::StatusOr<std::vector<log::Entry>> entries) {
+bool RemoteLog::HoldRecords(Offset from, std::vector<log::Entry>& entries,
+                            base::MemoryPool::Share reserved) {
+  const size_t bytes = log::MemoryOf(entries);
+  if (reserved.empty()) reserved = dependencies_.memory->TakeSome(bytes);
+  if (reserved.empty()) return false;
+  reserved.Resize(bytes);
+  Hold({.from = from,
+        .entries = std::move(entries),
+        .at_ms = NowMs(),
+        .memory = std::move(reserved)});
+  return true;
+}
+
+void RemoteLog::Hold(Held held) {
   std::erase_if(held_, [](const Held& one) { return one.taken || !one.entries.ok(); });
   if (held_.size() == kMaxHeld) held_.pop_front();
-  held_.push_back({.from = from, .entries = std::move(entries), .at_ms = NowMs()});
+  held_.push_back(std::move(held));
+  DropExpiredLater();
+}
+
+void RemoteLog::DropExpiredLater() {
+  if (held_.empty() || std::exchange(drops_expired_, true)) return;
+  const int64_t delay_ms = held_.front().at_ms + kHeldMs + 1 - NowMs();
+  dependencies_.loop->PostAfter(
+      std::max<int64_t>(delay_ms, 0) * 1'000'000, [weak = weak_from_this()] {
+        const auto self = weak.lock();
+        if (self == nullptr) return;
+        const base::MutexLock lock(self->mutex_);
+        self->drops_expired_ = false;
+        std::erase_if(self->held_, [now_ms = self->NowMs()](const Held& one) {
+          return now_ms - one.at_ms > kHeldMs;
+        });
+        self->DropExpiredLater();
+      });
 }
 
 void RemoteLog::DropWaiting() {

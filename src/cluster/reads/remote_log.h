@@ -19,6 +19,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/memory_pool.h"
 #include "base/mutex.h"
 #include "base/types.h"
 #include "broker/partition.h"
@@ -40,6 +41,8 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
     env::Executor* loop;  // runs the callbacks
     // Asks the node that has the records. `answered` runs on the loop, once.
     std::function<void(const ReadRequest& request, Answered answered)> ask;
+    // For the records that it holds. Shared with the other remote logs.
+    std::shared_ptr<base::MemoryPool> memory = base::MemoryPool::New(SIZE_MAX);
   };
   // `of_leader`: see ReadRequest.
   RemoteLog(Dependencies dependencies, GroupId group, bool of_leader,
@@ -82,11 +85,13 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
     absl::StatusOr<std::vector<log::Entry>> entries;
     int64_t at_ms;
     bool taken = false;  // a reader has read it all; the next answer evicts it
+    base::MemoryPool::Share memory = {};
   };
   struct Wait {
     Offset from;
     Ready ready;
-    int64_t silent_since_ms = -1;  // -1: the last request was answered
+    int64_t silent_since_ms = -1;           // -1: the last request was answered
+    base::MemoryPool::Share reserved = {};  // for the next answer
   };
   // Limit of the cached answers. More readers at different offsets evict each other's records, and
   // ask again.
@@ -99,11 +104,18 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   void AskRecords(WaitId id, Offset from);
+  // Asks when there is memory for an answer of `bytes`.
+  void AskWithMemory(WaitId id, Offset from, size_t bytes);
+  void OnMemory(WaitId id, Offset from, base::MemoryPool::Share share);
   void AskLater(WaitId id, Offset from, int64_t pause_ms);
   void OnRecords(WaitId id, Offset from, int64_t asked_ms, absl::StatusOr<ReadAnswer> answer);
   void Note(const ReadAnswer& answer) CAIRN_REQUIRES(mutex_);
   void NoteEnds(Offset high_watermark, const broker::LogEnds& ends) CAIRN_REQUIRES(mutex_);
-  void Hold(Offset from, absl::StatusOr<std::vector<log::Entry>> entries) CAIRN_REQUIRES(mutex_);
+  // False if there is no memory for them.
+  bool HoldRecords(Offset from, std::vector<log::Entry>& entries, base::MemoryPool::Share reserved)
+      CAIRN_REQUIRES(mutex_);
+  void Hold(Held held) CAIRN_REQUIRES(mutex_);
+  void DropExpiredLater() CAIRN_REQUIRES(mutex_);
 
   const Dependencies dependencies_;
   const GroupId group_;
@@ -116,7 +128,8 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   Offset deletions_before_ CAIRN_GUARDED_BY(mutex_);
   int64_t told_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // of the last answer; -1: none
   bool asks_for_ends_ CAIRN_GUARDED_BY(mutex_) = false;
-  std::deque<Held> held_ CAIRN_GUARDED_BY(mutex_);  // the newest last
+  bool drops_expired_ CAIRN_GUARDED_BY(mutex_) = false;  // a timer runs
+  std::deque<Held> held_ CAIRN_GUARDED_BY(mutex_);       // the newest last
   std::map<WaitId, Wait> waits_ CAIRN_GUARDED_BY(mutex_);
   WaitId last_wait_ CAIRN_GUARDED_BY(mutex_) = 0;
 };

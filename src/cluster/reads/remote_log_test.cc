@@ -47,13 +47,15 @@ class RemoteLogTest : public testing::Test {
   env::SimExecutor executor_{clock_};
   std::vector<Question> questions_;
   std::optional<absl::Status> outcome_;
+  const std::shared_ptr<base::MemoryPool> memory_ = base::MemoryPool::New(64 << 20);
   std::shared_ptr<RemoteLog> log_ = std::make_shared<RemoteLog>(
       RemoteLog::Dependencies{.clock = &clock_,
                               .loop = &executor_,
                               .ask =
                                   [this](const ReadRequest& request, RemoteLog::Answered answered) {
                                     questions_.push_back({request, std::move(answered)});
-                                  }},
+                                  },
+                              .memory = memory_},
       GroupId(7), false);
 };
 
@@ -165,6 +167,23 @@ TEST_F(RemoteLogTest, OldRecordsAreAskedForAgain) {
   Answer(Entries(3, 6));
   executor_.RunFor(2'000'000'000);
   EXPECT_TRUE(log_->Fetch(Offset(3), 1 << 20)->entries.empty());
+}
+
+TEST_F(RemoteLogTest, HoldsRecordsOnlyWithinItsMemoryAndNotForLong) {
+  base::MemoryPool::Share others = memory_->Overdraw(memory_->limit_bytes());
+  Await(3);
+  Answer(Entries(3, 6));
+  executor_.RunFor(1'000'000'000);
+  EXPECT_TRUE(log_->Fetch(Offset(3), 1 << 20)->entries.empty());
+  EXPECT_TRUE(questions_.empty() && !outcome_.has_value());
+  others.Release();
+  executor_.RunFor(1);
+  Answer(Entries(3, 6));
+  EXPECT_TRUE(outcome_.has_value());
+  EXPECT_EQ(log_->Fetch(Offset(3), 1 << 20)->entries.size(), 3u);
+  EXPECT_GT(memory_->used_bytes(), 0u);
+  executor_.RunFor(2'000'000'000);
+  EXPECT_EQ(memory_->used_bytes(), 0u);
 }
 
 }  // namespace

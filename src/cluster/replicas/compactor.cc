@@ -82,6 +82,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   void Step() {
     const uint64_t before = cleaning_->read_bytes() + cleaning_->written_bytes();
     const auto progress = cleaning_->Step();
+    owner_->dependencies_.counters->key_bytes = cleaning_->key_bytes();
     if (!progress.ok()) return Finish(progress.status());
     if (*progress == log::LogCleaning::Progress::kAdopt)
       adopted_bytes_ = cleaning_->written_bytes();
@@ -155,6 +156,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
     if (owner_->scope_.stopped()) return;
     if (cleaning_ != nullptr) {
       CompactionCounters& counters = *owner_->dependencies_.counters;
+      counters.key_bytes = 0;
       counters.passes += status.ok() ? 1 : 0;
       counters.read_bytes += cleaning_->read_bytes();
       counters.written_bytes += cleaning_->written_bytes();

@@ -32,6 +32,11 @@ int64_t AllowedNs(size_t bytes) {
   return kStalledNs + static_cast<int64_t>(bytes) / kMinBytesPerSecond * 1'000'000'000;
 }
 
+int64_t ContendedAllowedNs(size_t bytes) {
+  return kContendedStalledNs +
+         static_cast<int64_t>(bytes) / kContendedBytesPerSecond * 1'000'000'000;
+}
+
 }  // namespace
 
 Connection::Connection(const Context& context, std::unique_ptr<env::Connection> socket,
@@ -41,7 +46,7 @@ Connection::Connection(const Context& context, std::unique_ptr<env::Connection> 
       client_(std::make_shared<const ClientIdentity>(std::move(client))),
       place_(std::move(place)),
       login_(context.services.guards.logins, client_->address()),
-      fetch_waits_(std::make_shared<FetchWaits>(context.loop)) {}
+      fetch_session_(std::make_shared<FetchSession>(context.loop)) {}
 
 void Connection::Start(std::string received, int64_t opened_ns) {
   origin = context_.services.transactions.NewOrigin(opened_ns);
@@ -352,6 +357,7 @@ void Connection::ForEachUnanswered(Do what) {
 void Connection::Look(int64_t now) {
   ForEachUnanswered([now](Call& call) { call.Look(now); });
   if (socket_ == nullptr) return;
+  fetch_session_->Look();
   if (polls_node_) return;
   if (first_ && end_ == 0) {
     if (now - started_ns_ > kIdleNs) Close();
@@ -360,7 +366,12 @@ void Connection::Look(int64_t now) {
   } else if (client_->has_to_log_in() && now - started_ns_ > kLoginNs) {
     Refuse("no login in time");
   } else if (writing_) {
-    if (now - write_began_ns_ > AllowedNs(writing_bytes_)) Refuse("the client does not read");
+    if (now - write_began_ns_ > AllowedNs(writing_bytes_)) {
+      Refuse("the client does not read");
+    } else if (now - write_began_ns_ > ContendedAllowedNs(writing_bytes_) &&
+               context_.services.node.response_memory().short_of_bytes()) {
+      Refuse("the client is not reading while others wait for memory");
+    }
   } else if (share_.size_bytes() > 0) {
     // Whoever waits for the memory of a frame that does not come would wait for ever.
     if (now - frame_began_ns_ > AllowedNs(share_.size_bytes()) &&
@@ -409,7 +420,7 @@ void Connection::Close() {
   // This may be a callback of the socket's.
   context_.loop.Post([socket = std::move(socket_)] {});
   for (const auto& call : std::exchange(unanswered_, {})) call->Abandon();
-  fetch_waits_->Stop();
+  fetch_session_->Stop();
   answers_.clear();
   share_.Release();
   place_.reset();

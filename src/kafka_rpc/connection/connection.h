@@ -22,7 +22,7 @@
 #include "env/network.h"
 #include "kafka_rpc/call.h"
 #include "kafka_rpc/connection/sasl_login.h"
-#include "kafka_rpc/records/fetch_waits.h"
+#include "kafka_rpc/records/fetch_session.h"
 #include "kafka_rpc/records/fetched_topics.h"
 #include "kafka_rpc/services.h"
 #include "port/user_places.h"
@@ -65,7 +65,7 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   void OnAnswered(const std::shared_ptr<Call>& call) override;
   void OnNextAllowed() override { Advance(); }
   void Refuse(std::string_view why) override;
-  FetchWaits& fetch_waits() override { return *fetch_waits_; }
+  FetchSession& fetch_session() override { return *fetch_session_; }
   FetchedTopics& fetched_topics() override { return fetched_topics_; }
   SaslLogin& login() override { return login_; }
   void LogIn(const security::Login& login) override;
@@ -126,7 +126,7 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   int64_t paused_until_ns_ = 0;  // 0: not paused
   bool awaits_pause_ = false;
   RefusedPartitions refused_;
-  const std::shared_ptr<FetchWaits> fetch_waits_;  // shared with callbacks on their way
+  const std::shared_ptr<FetchSession> fetch_session_;  // shared with callbacks on their way
   FetchedTopics fetched_topics_;
 
   std::string buffer_;

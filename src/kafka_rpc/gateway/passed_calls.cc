@@ -6,7 +6,7 @@
 #include "base/strings.h"
 #include "kafka/field_codec.h"
 #include "kafka_rpc/connection/sasl_login.h"
-#include "kafka_rpc/records/fetch_waits.h"
+#include "kafka_rpc/records/fetch_session.h"
 #include "kafka_rpc/records/fetched_topics.h"
 #include "kafka_rpc/served.h"
 
@@ -20,7 +20,7 @@ class PassedCall final : public CallOwner {
       : services_(services),
         done_(std::move(done)),
         login_(nullptr, std::move(address)),
-        fetch_waits_(std::make_shared<FetchWaits>(loop)) {}
+        fetch_session_(std::make_shared<FetchSession>(loop)) {}
   ~PassedCall() override { Finish(absl::UnavailableError("this node is stopping")); }
   PassedCall(const PassedCall&) = delete;
   PassedCall& operator=(const PassedCall&) = delete;
@@ -39,7 +39,7 @@ class PassedCall final : public CallOwner {
   void OnNextAllowed() override {}
   void LogIn(const security::Login& /*login*/) override {}
   void EndConnection() override {}
-  FetchWaits& fetch_waits() override { return *fetch_waits_; }
+  FetchSession& fetch_session() override { return *fetch_session_; }
   FetchedTopics& fetched_topics() override { return fetched_topics_; }
   SaslLogin& login() override { return login_; }
   RefusedPartitions& refused() override { return refused_; }
@@ -52,7 +52,7 @@ class PassedCall final : public CallOwner {
   const Services& services_;
   PassedDone done_;
   SaslLogin login_;
-  const std::shared_ptr<FetchWaits> fetch_waits_;  // shared as it is by connections
+  const std::shared_ptr<FetchSession> fetch_session_;  // shared as it is by connections
   FetchedTopics fetched_topics_;
   RefusedPartitions refused_;
 };

@@ -2,23 +2,21 @@
 // log the request waits for more.
 #include <algorithm>
 #include <cstdint>
-#include <limits>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "base/gather.h"
+#include "base/strings.h"
 #include "env/scope.h"
-#include "kafka/record_batch.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
-#include "kafka_rpc/records/end_marker.h"
-#include "kafka_rpc/records/fetch_waits.h"
+#include "kafka_rpc/records/fetch_reader.h"
+#include "kafka_rpc/records/fetch_session.h"
 #include "kafka_rpc/records/fetched_topics.h"
 #include "kafka_rpc/records/rack_reads.h"
 #include "kafka_rpc/records/target.h"
 #include "kafka_rpc/throttling.h"
-#include "log/portable_frames.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -28,107 +26,172 @@ using kafka::FetchRequest;
 using kafka::FetchResponse;
 
 constexpr int16_t kFirstVersionWithIds = 13;
+// How often a request that holds records, and waits for more, checks whether others need the
+// memory.
+constexpr int64_t kHeldRecordsCheckNs = 1'000'000'000;
 
-size_t BytesOf(const std::vector<log::Entry>& entries) {
-  size_t bytes = 0;
-  for (const log::Entry& entry : entries) {
-    bytes += kafka::kBatchHeaderBytes + entry.header.body_bytes;
-  }
-  return bytes;
-}
+bool NamesTopicsById(const Call& call) { return call.header().version >= kFirstVersionWithIds; }
 
-bool NeedsRecompression(const log::Entry& entry) {
-  return !log::HasPortableFrames(entry.header.codec(), entry.body());
-}
-
-// Earlier releases stored frames that some clients cannot read. Their replacements may be much
-// larger, so the batches that no longer fit into `room` are dropped, except the first.
-absl::Status RecompressWithin(size_t room, std::vector<log::Entry>& entries) {
-  size_t bytes = 0;
-  for (size_t i = 0; i < entries.size(); ++i) {
-    if (NeedsRecompression(entries[i])) {
-      if (absl::Status status = log::MakeFramesPortable(entries[i]); !status.ok()) return status;
-    }
-    bytes += kafka::kBatchHeaderBytes + entries[i].header.body_bytes;
-    if (bytes > room) entries.resize(std::max<size_t>(i, 1));
-  }
-  return absl::OkStatus();
-}
-
-// Aborted batches are not sent, so clients need no list of them. A marker takes the place of the
-// last one, or the client would not get past it.
-void DropTransactionGaps(std::vector<log::Entry>& entries, Term term) {
-  if (!entries.empty() && entries.back().header.is_transaction_gap()) {
-    const log::EntryHeader gap = entries.back().header;
-    entries.back() = MakeEndMarker(gap.end_offset() - 1, gap.term == Term() ? term : gap.term);
-  }
-  std::erase_if(entries, [](const log::Entry& entry) { return entry.header.is_transaction_gap(); });
-}
-
-// One running request. It collects the available records. When they are not enough, it waits in its
-// partitions, and collects anew when a partition has more. Belongs to the call's loop, except
-// Collect, which a worker runs while the loop leaves the request alone.
+// One running request. It reads the ready partitions of the session. When their records are not
+// enough, it waits until others become ready. Belongs to the call's loop, except ReadDue, which a
+// worker may run while the loop leaves the request alone.
 class FetchRound : public std::enable_shared_from_this<FetchRound> {
  public:
-  FetchRound(const Services& services, CallPtr call, FetchRequest request)
-      : services_(services), call_(std::move(call)), request_(std::move(request)) {
-    const int64_t wait_ms = std::clamp(request_.max_wait_ms, 0, kMaxFetchWaitMs);
-    deadline_ns_ = services_.clock.MonotonicNs() + wait_ms * 1'000'000;
-    TargetFinder finder(services_, *call_, IsolationOf(request_));
-    const bool by_id = call_->header().version >= kFirstVersionWithIds;
-    if (by_id) names_ = services_.topic_ids.Names();
-    for (const FetchRequest::Topic& topic : request_.topics) {
-      const std::string_view name = by_id ? names_->Find(topic.topic_id) : topic.name;
-      const bool unknown = by_id && name.empty();
-      if (!unknown) finder.SetTopic(name);
-      for (const FetchRequest::Partition& partition : topic.partitions) {
-        parts_.push_back({.target = unknown
-                                        ? Target{.error = ErrorCode::kUnknownTopicId}
-                                        : finder.Find(partition.partition, partition.current_epoch),
-                          .topic = name,
-                          .asked = partition.offset});
-        Target& target = parts_.back().target;
-        rack_reads_.Route(name, partition, target);
-        if (target.error != ErrorCode::kNone) continue;
-        const bool was_another =
-            call_->fetched_topics().WasAnother(name, partition.partition, target.group);
-        if (was_another && partition.offset > 0) target.error = ErrorCode::kOffsetOutOfRange;
-      }
-    }
-  }
+  FetchRound(const Services& services, CallPtr call, const FetchRequest& request)
+      : services_(services),
+        call_(std::move(call)),
+        session_(call_->fetch_session()),
+        isolation_(IsolationOf(request)),
+        min_bytes_(static_cast<size_t>(std::max(request.min_bytes, 0))),
+        max_bytes_(std::min(static_cast<size_t>(std::max(request.max_bytes, 0)), kMaxFetchBytes)),
+        deadline_ns_(services_.clock.MonotonicNs() +
+                     int64_t{std::clamp(request.max_wait_ms, 0, kMaxFetchWaitMs)} * 1'000'000),
+        rack_reads_(services_, request.rack_id, isolation_),
+        reader_(services_.node, isolation_) {}
 
   void Start() {
     call_->OnDrain([self = shared_from_this()] {
       self->hurry_ = true;
       if (!self->collecting_) self->Finish();
     });
-    for (const Part& part : parts_) {
-      if (IsElsewhere(part))
-        part.target.partition->Find(broker::LogPlace::End()).IgnoreError();  // asks
+    CheckBasis();
+    for (FetchSession::Topic* const topic : session_.named_topics()) {
+      LookUp(*topic);
+      if (topic->refusal == ErrorCode::kUnknownTopicId) continue;
+      // The audit log gets the topics that a request names.
+      if (call_->Permits(topic->found_name) != (topic->refusal == ErrorCode::kNone)) {
+        session_.Invalidate();
+      }
     }
-    if (std::ranges::none_of(parts_, [this](const Part& part) { return IsBeyondLog(part); })) {
-      return Collect();
-    }
-    ConfirmLeads();
+    Collect();
   }
 
  private:
-  struct Part {
-    Target target;
-    std::string_view topic;  // lives in the request or in names_
-    int64_t asked = 0;       // the client's position
-    Offset seen = {};  // where it waits for more: the high watermark, or where the archive is asked
-  };
+  using Slot = FetchSession::Slot;
 
-  bool IsBeyondLog(const Part& part) const {
+  // ---- which partitions, and where they are ----
+
+  uint64_t AccessVersion() const {
+    return services_.guards.access == nullptr ? 0 : services_.guards.access->version();
+  }
+
+  void CheckBasis() {
+    FetchSession::Basis& basis = session_.basis();
+    const auto metadata = services_.node.metadata();
+    const uint64_t leader_changes = services_.node.host().counters().leader_changes;
+    const uint64_t access_version = AccessVersion();
+    if (basis.metadata.lock() == metadata && basis.client.lock() == call_->shared_client() &&
+        basis.leader_changes == leader_changes && basis.access_version == access_version) {
+      return;
+    }
+    basis = {.metadata = metadata,
+             .client = call_->shared_client(),
+             .leader_changes = leader_changes,
+             .access_version = access_version};
+    session_.Invalidate();
+  }
+
+  void LookUp(FetchSession::Topic& topic) const {
+    if (topic.refusal) return;
+    const bool by_id = NamesTopicsById(*call_);
+    topic.found_name = by_id ? services_.topic_ids.Names()->Find(topic.id) : topic.name;
+    if (by_id && topic.found_name.empty()) {
+      topic.refusal = ErrorCode::kUnknownTopicId;
+    } else {
+      topic.refusal =
+          call_->May(topic.found_name) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
+    }
+  }
+
+  Target TargetOf(Slot& slot) {
+    FetchSession::Topic& topic = *slot.topic;
+    LookUp(topic);
+    if (topic.refusal != ErrorCode::kNone) return {.error = *topic.refusal};
+    Target& target = slot.target;
+    // A route by rack depends on the offset.
+    if (target.partition != nullptr && target.error == ErrorCode::kNone && !rack_reads_.applies()) {
+      target.leads = services_.node.LeadershipOf(target.group);
+      target.error = CheckLeads(services_, target.leads, slot.asked.current_epoch);
+      return target;
+    }
+    const GroupId earlier = target.group;
+    TargetFinder finder(services_, *call_, isolation_);
+    finder.SetPermittedTopic(topic.found_name);
+    target = finder.Find(slot.asked.partition, slot.asked.current_epoch);
+    rack_reads_.Route(topic.found_name, slot.asked, target);
+    if (target.group != earlier) session_.CancelWait(slot);
+    if (target.error == ErrorCode::kNone &&
+        call_->fetched_topics().WasAnother(topic.found_name, slot.asked.partition, target.group) &&
+        slot.asked.offset > 0) {
+      target.error = ErrorCode::kOffsetOutOfRange;
+    }
+    return target;
+  }
+
+  // While the request waited, another node may have begun to lead, and the client may have lost its
+  // permission.
+  void CheckAgain(FetchPart& part) const {
+    if (part.target.error != ErrorCode::kNone) return;
+    LookUp(*part.slot->topic);
+    part.target.error = *part.slot->topic->refusal;
+    if (part.target.error != ErrorCode::kNone) return;
+    part.target.leads = services_.node.LeadershipOf(part.target.group);
+    if (part.target.reads != Target::Reads::kAsFound && rack_reads_.ServesAsFollower(part.target))
+      return;
+    part.target.error = CheckLeads(services_, part.target.leads, kafka::kNoEpoch);
+  }
+
+  // Whether the records come from the leader on another node.
+  bool IsElsewhere(const FetchPart& part) const {
+    return (services_.gateway != nullptr || part.target.reads == Target::Reads::kThroughLeader) &&
+           part.target.error == ErrorCode::kNone && !part.target.leads.serves_here;
+  }
+
+  bool IsBeyondLog(const FetchPart& part) const {
+    const int64_t offset = part.asked.offset;
     return part.target.error == ErrorCode::kNone && part.target.leads.serves_here &&
-           part.asked > static_cast<int64_t>(part.target.partition->high_watermark().value()) &&
-           part.asked > static_cast<int64_t>(LogEnd(part.target.group).value());
+           offset > static_cast<int64_t>(part.target.partition->high_watermark().value()) &&
+           offset > static_cast<int64_t>(reader_.LogEnd(part.target.group).value());
+  }
+
+  // Adds the ready partitions to due_. Returns the new ones whose leader has to be confirmed.
+  std::vector<size_t> AddReady() {
+    std::vector<size_t> unconfirmed;
+    const std::vector<Slot*> ready = session_.TakeReady();
+    if (parts_.empty()) parts_.reserve(ready.size());
+    for (Slot* const slot : ready) {
+      if (slot->part) {
+        FetchPart& part = parts_[*slot->part];
+        CheckAgain(part);
+        if (std::exchange(part.state, FetchPart::State::kDue) == FetchPart::State::kDue) continue;
+      } else {
+        slot->part = parts_.size();
+        parts_.push_back({.slot = slot, .target = TargetOf(*slot), .asked = slot->asked});
+        const FetchPart& part = parts_.back();
+        if (IsElsewhere(part))
+          part.target.partition->Find(broker::LogPlace::End()).IgnoreError();  // asks
+        if (IsBeyondLog(part)) unconfirmed.push_back(*slot->part);
+      }
+      due_.push_back(*slot->part);
+    }
+    std::ranges::sort(due_, {}, [this](size_t part) { return parts_[part].slot->order; });
+    return unconfirmed;
+  }
+
+  // ---- reading ----
+
+  void Collect() {
+    if (call_->abandoned()) return End();
+    session_.SetWake(nullptr);
+    CheckBasis();
+    const std::vector<size_t> unconfirmed = AddReady();
+    if (unconfirmed.empty()) return Read();
+    ConfirmLeads(unconfirmed);
   }
 
   // A leader that was replaced without noticing lacks its successor's records. OFFSET_OUT_OF_RANGE
   // would reset the consumer, so a majority confirms the leader first.
-  void ConfirmLeads() {
+  void ConfirmLeads(const std::vector<size_t>& unconfirmed) {
     using Errors = std::vector<std::pair<size_t, ErrorCode>>;  // by the place in parts_
     collecting_ = true;
     const base::Gather<Errors> round(
@@ -139,263 +202,227 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
             target.leads = self->services_.node.LeadershipOf(target.group);
           }
           self->collecting_ = false;
-          self->Collect();
+          if (self->call_->abandoned()) return self->End();
+          self->Read();
         }));
-    for (size_t i = 0; i < parts_.size(); ++i) {
-      if (!IsBeyondLog(parts_[i])) continue;
-      parts_[i].target.partition->AwaitPlace(
+    for (const size_t place : unconfirmed) {
+      parts_[place].target.partition->AwaitPlace(
           broker::LogPlace::End(), broker::EndIs::kProven,
-          round.Part([i](Errors& errors, const absl::Status& status) {
-            if (!status.ok()) errors.emplace_back(i, kafka::CodeOf(status));
+          round.Part([place](Errors& errors, const absl::Status& status) {
+            if (!status.ok()) errors.emplace_back(place, kafka::CodeOf(status));
           }));
     }
   }
 
-  void Collect() {
-    if (call_->abandoned()) return End();
-    call_->fetch_waits().SetWake(nullptr);
-    for (Part& part : parts_) CheckAgain(part);
-    if (Fill(broker::ReadSource::kMemory)) return Decide();
+  void Read() {
+    const auto allowance = quotas().AllowRead(QuotaClientOf(*call_));
+    const bool is_paused = allowance.pause_ns > 0;
+    Pause(allowance.pause_ns);
+    hurry_ = hurry_ || is_paused;
+    const size_t max_bytes = std::min(max_bytes_, allowance.max_bytes);
+    base::MemoryPool::Share reserved = session_.TakeMemory();
+    // Small batches take more memory than they take on the wire.
+    if (reserved.empty()) reserved = memory().TakeSome(2 * max_bytes + kAwaitedFetchBytes);
+    reader_.BeginPass(max_bytes, std::move(reserved), is_paused);
+    next_due_ = 0;
+    if (ReadDue(broker::ReadSource::kMemory)) return Decide();
     collecting_ = true;
     const bool queued = services_.workers.Submit([self = shared_from_this()] {
-      self->Fill(broker::ReadSource::kDisk);
+      self->ReadDue(broker::ReadSource::kDisk);
       self->call_->loop().Post([self] {
         self->collecting_ = false;
         self->Decide();
       });
     });
     if (queued) return;
+    // The client gets the records from memory, and asks again.
     collecting_ = false;
-    Finish();  // with the records from memory; the client asks again
+    reader_.BeginPass(0, {}, /*is_paused=*/true);
+    ReadDue(broker::ReadSource::kMemory);
+    Finish();
   }
 
-  // While the request waited, another node may have begun to lead, and the client may have lost its
-  // right.
-  void CheckAgain(Part& part) const {
-    if (part.target.error != ErrorCode::kNone) return;
-    if (!call_->May(part.topic)) {
-      part.target.error = ErrorCode::kTopicNotPermitted;
-      return;
+  // Continues the pass. False if it has stopped, because the disk has to be read.
+  bool ReadDue(broker::ReadSource source) {
+    for (; next_due_ < due_.size(); ++next_due_) {
+      if (!reader_.Read(parts_[due_[next_due_]], source)) return false;
     }
-    part.target.leads = services_.node.LeadershipOf(part.target.group);
-    if (part.target.reads != Target::Reads::kAsFound && rack_reads_.ServesAsFollower(part.target))
-      return;
-    part.target.error = CheckLeads(services_, part.target.leads, kafka::kNoEpoch);
-  }
-
-  // Builds the response from the beginning. False when the disk has to be read for it.
-  bool Fill(broker::ReadSource source) {
-    response_ = {};
-    bytes_ = 0;
-    failed_ = false;
-    has_backlog_ = false;
-    bool complete = true;
-    size_t place = 0;
-    for (const FetchRequest::Topic& topic : request_.topics) {
-      FetchResponse::Topic& told = response_.topics.emplace_back();
-      told.name = topic.name;
-      told.topic_id = topic.topic_id;
-      told.partitions.reserve(topic.partitions.size());
-      for (const FetchRequest::Partition& partition : topic.partitions) {
-        FetchResponse::Partition& out = told.partitions.emplace_back();
-        out.partition = partition.partition;
-        out.records.emplace();
-        complete = FillPartition(partition, source, parts_[place++], out) && complete;
-        failed_ = failed_ || out.error != 0 || out.read_replica >= 0;
-      }
-    }
-    return complete;
-  }
-
-  bool FillPartition(const FetchRequest::Partition& asked, broker::ReadSource source, Part& part,
-                     FetchResponse::Partition& out) {
-    if (part.target.error != ErrorCode::kNone) {
-      out.error = Code(part.target.error);
-      out.current_leader = part.target.CurrentLeader();
-      return true;
-    }
-    broker::Partition& partition = *part.target.partition;
-    const size_t room = std::min(max_bytes_ - std::min(max_bytes_, bytes_),
-                                 static_cast<size_t>(std::max(asked.max_bytes, 0)));
-    part.seen = partition.high_watermark();
-    SetEnds(partition, partition.log_start(), part.seen, out);
-    if (reads_committed()) out.aborted.emplace();
-    if (part.target.read_replica != NodeId()) out.read_replica = part.target.read_replica.value();
-    // The first batch comes whatever its size, or a small limit would stop a consumer for ever.
-    if ((bytes_ > 0 && room == 0) || out.read_replica >= 0) {
-      has_backlog_ |= asked.offset < static_cast<int64_t>(part.seen.value());
-      SetStableWithoutBatch(asked.offset, out);
-      return true;
-    }
-    const Offset from(static_cast<uint64_t>(asked.offset));
-    auto fetched = partition.ReadNow(from, room, source);
-    if (!fetched.ok()) {
-      out.error = Code(CodeOfRead(fetched.status()));
-      // An offset that the leader holds but has not committed yet is no error: consumers would
-      // reset their position.
-      if (out.error == Code(ErrorCode::kOffsetOutOfRange) && asked.offset >= 0 &&
-          from >= part.seen && from <= LogEnd(part.target.group)) {
-        out.error = Code(ErrorCode::kNone);
-      }
-      if (out.error == Code(ErrorCode::kOffsetOutOfRange) &&
-          part.target.reads == Target::Reads::kAsFollower) {
-        out.error = Code(ErrorCode::kNotLeader);
-      }
-      return true;
-    }
-    if (fetched->needs_disk) return false;
-    if (fetched->entries.empty() && from < fetched->from &&
-        fetched->from == fetched->high_watermark) {
-      fetched->entries.push_back(MakeEndMarker(fetched->from - 1, part.target.leads.term));
-    }
-    DropTransactionGaps(fetched->entries, part.target.leads.term);
-    if (std::ranges::any_of(fetched->entries, NeedsRecompression)) {
-      if (source == broker::ReadSource::kMemory) return false;  // too slow for the loop
-      out.error = Code(CodeOf(RecompressWithin(room, fetched->entries)));
-      if (out.error != 0) return true;
-    }
-    part.seen = fetched->entries.empty() ? fetched->from : fetched->high_watermark;
-    SetEnds(partition, fetched->log_start, fetched->high_watermark, out);
-    const bool no_room =
-        bytes_ > 0 && !fetched->entries.empty() &&
-        kafka::kBatchHeaderBytes + fetched->entries.front().header.body_bytes > room;
-    has_backlog_ |=
-        no_room || (!fetched->entries.empty() &&
-                    fetched->entries.back().header.end_offset() < fetched->high_watermark);
-    if (fetched->entries.empty() || no_room) {
-      SetStableWithoutBatch(asked.offset, out);
-      return true;
-    }
-    bytes_ += BytesOf(fetched->entries);
-    out.records->entries = std::move(fetched->entries);
+    reader_.EndPass();
     return true;
-  }
-
-  bool reads_committed() const { return IsolationOf(request_) == broker::Isolation::kCommitted; }
-
-  // `end` is where the log ends for this reader.
-  void SetEnds(const broker::Partition& partition, Offset log_start, Offset end,
-               FetchResponse::Partition& out) const {
-    const broker::LogEnds ends = partition.ends();
-    const bool is_open = ends.last_stable < ends.high_watermark;
-    const Offset high = reads_committed() && is_open ? std::max(end, ends.high_watermark) : end;
-    const Offset stable = !reads_committed() && is_open ? std::min(end, ends.last_stable) : end;
-    out.log_start = static_cast<int64_t>(log_start.value());
-    out.high_watermark = static_cast<int64_t>(high.value());
-    out.stable_offset = static_cast<int64_t>(stable.value());
-  }
-
-  // Sets the stable offset of an answer without a batch, although there may be records that have no
-  // room or come later. Some clients (brod) then take the records below the stable offset for
-  // removed by compaction, and skip them. Others (librdkafka) take a stable offset at their
-  // position for the end.
-  static void SetStableWithoutBatch(int64_t position, FetchResponse::Partition& out) {
-    if (position < out.stable_offset) out.stable_offset = kafka::kNoOffset;
-  }
-
-  // Whether the records come from the leader on another node.
-  bool IsElsewhere(const Part& part) const {
-    return (services_.gateway != nullptr || part.target.reads == Target::Reads::kThroughLeader) &&
-           part.target.error == ErrorCode::kNone && !part.target.leads.serves_here;
-  }
-
-  // The end of a log on another node is reported as unknown, not as an old value. With an old
-  // value, clients would think that they have read everything.
-  void SetEndsElsewhere(const Part& part, FetchResponse::Partition& out) const {
-    broker::Partition& partition = *part.target.partition;
-    if (!partition.Find(broker::LogPlace::End()).ok()) {
-      out.log_start = out.high_watermark = out.stable_offset = kafka::kNoOffset;
-      return;
-    }
-    SetEnds(partition, partition.log_start(), partition.high_watermark(), out);
-    SetStableWithoutBatch(part.asked, out);
-  }
-
-  Offset LogEnd(GroupId group) const {
-    const auto hosted = services_.node.host().Find(group);
-    return hosted == nullptr || hosted->replica == nullptr ? Offset()
-                                                           : hosted->replica->log()->end_offset();
   }
 
   void Decide() {
     if (done_) return;
     if (call_->abandoned()) return End();
-    const int64_t now_ns = services_.clock.MonotonicNs();
-    if (failed_ || has_backlog_ || hurry_ || now_ns >= deadline_ns_ ||
-        bytes_ >= static_cast<size_t>(std::max(request_.min_bytes, 0))) {
-      return Finish();
+    const bool is_satisfied = IsSatisfied();
+    for (const size_t place : due_) {
+      FetchPart& part = parts_[place];
+      // A partition whose records are sent now stays ready, and needs no wait.
+      if (part.state == FetchPart::State::kDrained && (part.bytes == 0 || !is_satisfied)) {
+        session_.Await(*part.slot, *part.target.partition, part.seen);
+      }
     }
-    if (timer_ == 0) {
-      timer_ = call_->loop().PostAfter(deadline_ns_ - now_ns, [self = shared_from_this()] {
-        self->hurry_ = true;
-        if (!self->collecting_) self->Finish();
+    std::erase_if(due_, [this](size_t one) { return parts_[one].state != FetchPart::State::kDue; });
+    if (reader_.lacks_memory()) session_.AwaitMemory(memory(), kAwaitedFetchBytes);
+    if (is_satisfied) return Finish();
+    if (timer_ == 0) WaitForDeadline();
+    if (session_.has_news()) {
+      // In a task of its own, so that a busy partition cannot keep the loop.
+      collecting_ = true;
+      return call_->loop().Post([self = shared_from_this()] {
+        self->collecting_ = false;
+        self->Collect();
       });
     }
-    Wait();
+    session_.SetWake([self = shared_from_this()] { self->Collect(); });
   }
 
-  void Wait() {
-    FetchWaits& waits = call_->fetch_waits();
-    waits.SetWake([self = shared_from_this()] { self->Collect(); });
-    for (const Part& part : parts_) {
-      waits.Add(part.target.group, part.target.partition, part.seen);
-    }
+  bool IsSatisfied() const {
+    if (hurry_ || reader_.failed() || reader_.bytes() >= min_bytes_) return true;
+    if (reader_.bytes() > 0 && (reader_.has_backlog() || memory().short_of_bytes())) return true;
+    return services_.clock.MonotonicNs() >= deadline_ns_;
   }
+
+  void WaitForDeadline() {
+    const int64_t left_ns = std::max<int64_t>(deadline_ns_ - services_.clock.MonotonicNs(), 0);
+    const bool is_last = min_bytes_ <= 1 || left_ns <= kHeldRecordsCheckNs;
+    timer_ = call_->loop().PostAfter(
+        is_last ? left_ns : kHeldRecordsCheckNs, [self = shared_from_this(), is_last] {
+          if (self->done_) return;
+          self->hurry_ = self->hurry_ || is_last;
+          if (!self->collecting_ && (self->call_->abandoned() || self->IsSatisfied()))
+            return self->Finish();
+          if (!is_last) self->WaitForDeadline();
+        });
+  }
+
+  // ---- the response ----
 
   void End() {
     done_ = true;
-    call_->fetch_waits().SetWake(nullptr);
+    session_.SetWake(nullptr);
     if (timer_ != 0) call_->loop().Cancel(timer_);
   }
 
   void Finish() {
     if (done_) return;
     End();
-    size_t place = 0;
-    size_t sent_bytes = 0;
-    for (FetchResponse::Topic& topic : response_.topics) {
-      for (FetchResponse::Partition& partition : topic.partitions) {
-        const Part& part = parts_[place++];
-        if (IsElsewhere(part) && partition.records->entries.empty()) {
-          SetEndsElsewhere(part, partition);
-        }
-        uint64_t records = 0;
-        uint64_t bytes = 0;
-        for (const log::Entry& entry : partition.records->entries) {
-          if (!entry.header.is_marker()) records += entry.header.records_left();
-          bytes += entry.header.body_bytes;
-        }
-        if (records > 0) part.target.partition->CountConsumed(records, bytes);
-        sent_bytes += bytes;
-      }
+    if (call_->abandoned()) return;
+    if (session_.basis().access_version != AccessVersion()) DropDeniedRecords();
+    ChargeRecords();
+    for (FetchPart& part : parts_) {
+      if (part.entries.empty()) reader_.FinishEmpty(part, IsElsewhere(part));
     }
-    Charge(services_, *call_, {.sent_bytes = sent_bytes});
-    call_->Answer(response_);
+    FetchResponse response;
+    response.session_id = session_.id();
+    if (session_.is_incremental()) {
+      for (FetchPart& part : parts_) {
+        if (HasChanged(part)) AddTo(response, *part.slot);
+      }
+    } else {
+      for (Slot* const slot : session_.named_slots()) AddTo(response, *slot);
+    }
+    for (FetchPart& part : parts_) Conclude(part);
+    // This may begin the next request.
+    call_->Answer(response, reader_.TakeMemory());
   }
 
-  // A response has one burst of the client's quota at most.
-  size_t MaxBytes() const {
-    const auto burst = services_.node.tenants().client_quotas().BurstOf(
-        cluster::QuotaKey::kConsumerByteRate, QuotaClientOf(*call_));
-    const size_t asked =
-        std::min(static_cast<size_t>(std::max(request_.max_bytes, 0)), kMaxFetchBytes);
-    return burst && *burst < static_cast<double>(asked) ? static_cast<size_t>(*burst) : asked;
+  void DropDeniedRecords() {
+    for (FetchPart& part : parts_) {
+      if (part.entries.empty() || call_->May(part.slot->topic->found_name)) continue;
+      part.target.error = ErrorCode::kTopicNotPermitted;
+      reader_.Read(part, broker::ReadSource::kMemory);
+    }
   }
+
+  // Other connections of the user may have used up the quota since the read.
+  void ChargeRecords() {
+    const auto charge = quotas().ChargeRead(QuotaClientOf(*call_), reader_.bytes(),
+                                            cluster::ClientQuotas::InDebt::kRefuse);
+    Pause(charge.pause_ns);
+    for (FetchPart& part : parts_) {
+      if (part.entries.empty()) continue;
+      if (charge.refused) {
+        reader_.DropRecords(part);
+        continue;
+      }
+      uint64_t records = 0;
+      uint64_t bytes = 0;
+      for (const log::Entry& entry : part.entries) {
+        if (!entry.header.is_marker()) records += entry.header.records_left();
+        bytes += entry.header.body_bytes;
+      }
+      if (records > 0) part.target.partition->CountConsumed(records, bytes);
+    }
+  }
+
+  static bool HasChanged(const FetchPart& part) {
+    return part.bytes > 0 || part.error != ErrorCode::kNone ||
+           part.target.read_replica != NodeId() || part.slot->sent != part.ends;
+  }
+
+  void AddTo(FetchResponse& response, const Slot& slot) {
+    const FetchSession::Topic& topic = *slot.topic;
+    if (std::exchange(last_topic_, &topic) != &topic) {
+      response.topics.push_back({.name = topic.name, .topic_id = topic.id, .partitions = {}});
+    }
+    FetchResponse::Partition& out = response.topics.back().partitions.emplace_back();
+    FetchPart* const part = slot.part ? &parts_[*slot.part] : nullptr;
+    const FetchEnds ends = part != nullptr ? part->ends : slot.sent.value_or(FetchEnds());
+    out.partition = slot.asked.partition;
+    out.log_start = ends.log_start;
+    out.high_watermark = ends.high_watermark;
+    out.stable_offset = ends.stable_offset;
+    out.records.emplace();
+    if (part != nullptr && part->target.error != ErrorCode::kNone && part->bytes == 0) {
+      out.error = Code(part->target.error);
+      out.current_leader = part->target.CurrentLeader();
+      return;
+    }
+    if (isolation_ == broker::Isolation::kCommitted) out.aborted.emplace();
+    if (part == nullptr) return;
+    out.error = Code(part->error);
+    if (part->target.read_replica != NodeId()) out.read_replica = part->target.read_replica.value();
+    out.records->entries = std::move(part->entries);
+  }
+
+  // Leaves the slot to the next request. It stays ready unless the client knows all about it: the
+  // client may discard records and ask for them again, without naming the partition.
+  void Conclude(FetchPart& part) {
+    Slot& slot = *part.slot;
+    slot.part.reset();
+    slot.sent = part.ends;
+    if (part.error != ErrorCode::kNone || part.target.error != ErrorCode::kNone) {
+      slot.target.partition = nullptr;
+    }
+    if (part.bytes > 0) session_.MoveToEnd(slot);
+    if (part.state != FetchPart::State::kDrained || part.bytes > 0 || slot.wait_number == 0 ||
+        part.ends.high_watermark == kafka::kNoOffset) {
+      session_.MarkReady(slot);
+    }
+  }
+
+  void Pause(int64_t pause_ns) {
+    if (pause_ns > 0) call_->Throttle(pause_ns, services_.clock.MonotonicNs());
+  }
+  cluster::ClientQuotas& quotas() const { return services_.node.tenants().client_quotas(); }
+  base::MemoryPool& memory() const { return services_.node.response_memory(); }
 
   const Services& services_;
   const CallPtr call_;
-  const FetchRequest request_;
-  const size_t max_bytes_ = MaxBytes();
-  const RackReads rack_reads_{services_, request_.rack_id, IsolationOf(request_)};
-  std::shared_ptr<const TopicNames> names_;  // of topics that the request names by id; shared
-  std::vector<Part> parts_;                  // in the order of the request
-  int64_t deadline_ns_ = 0;
-  FetchResponse response_;
-  size_t bytes_ = 0;          // of the records in response_
-  bool failed_ = false;       // a partition in response_ has an error, or is to be read elsewhere
-  bool has_backlog_ = false;  // records did not fit, so waiting for min_bytes only delays them
-  bool hurry_ = false;        // no more waiting
-  bool collecting_ = false;   // a worker runs Collect, or ConfirmLeads waits
+  FetchSession& session_;  // of the call's connection
+  const broker::Isolation isolation_;
+  const size_t min_bytes_;
+  const size_t max_bytes_;
+  const int64_t deadline_ns_;
+  const RackReads rack_reads_;
+  FetchReader reader_;
+  std::vector<FetchPart> parts_;  // in the order of their first visits
+  std::vector<size_t> due_;       // places in parts_, in the order in which they are served
+  size_t next_due_ = 0;
+  const FetchSession::Topic* last_topic_ = nullptr;  // of the response
+  bool hurry_ = false;                               // no more waiting
+  bool collecting_ = false;  // a worker reads, or another step is on its way
   bool done_ = false;
   env::Executor::TimerId timer_ = 0;
 };
@@ -403,7 +430,16 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::FetchRequest request) {
-  std::make_shared<FetchRound>(services, call, std::move(request))->Start();
+  const ErrorCode error = call->fetch_session().Begin(request, NamesTopicsById(*call));
+  if (error == ErrorCode::kInvalidRequest) {
+    return call->Refuse(base::StrCat("a Fetch of more than ", kMaxFetchPartitions, " partitions"));
+  }
+  if (error != ErrorCode::kNone) {
+    FetchResponse response;
+    response.error = Code(error);
+    return call->Answer(response);
+  }
+  std::make_shared<FetchRound>(services, call, request)->Start();
 }
 
 }  // namespace cairn::kafka_rpc

@@ -23,6 +23,8 @@ class RackReads {
         rack_(services.gateway == nullptr ? rack : std::string_view()),
         isolation_(isolation) {}
 
+  // Whether Route can change a target.
+  bool applies() const { return !rack_.empty(); }
   // Amends what TargetFinder found for the partition of `topic` that is `asked` for.
   void Route(std::string_view topic, const kafka::FetchRequest::Partition& asked,
              Target& target) const;

@@ -50,6 +50,11 @@ class TargetFinder {
       : services_(services), call_(call), isolation_(isolation) {}
 
   void SetTopic(std::string_view name);
+  // For a reader whose permission the caller has checked.
+  void SetPermittedTopic(std::string_view name) {
+    name_ = name;
+    refusal_ = kafka::ErrorCode::kNone;
+  }
   // `epoch` is the leader's as the client knows it; -1 when it does not say.
   Target Find(int32_t partition, int32_t epoch = kafka::kNoEpoch) const;
 

@@ -151,8 +151,10 @@ class ConnectCall final : public ServerCall {
   }
   void Answer(Message message) override {
     std::string bytes;
-    for (const env::Slice& slice : message) bytes.append(slice.view());
-    Charge({.sent_bytes = bytes.size()});
+    for (const env::Slice& slice : message) {
+      bytes.append(slice.view());
+      if (slice.held() != nullptr) held_ = slice.held();
+    }
     if (IsWeb(*wire_)) return End(WebAnswer(*wire_, bytes));
     if (*wire_ == ConnectWire::kProto) {
       return End({.content_type = "application/proto", .body = std::move(bytes)});
@@ -184,6 +186,7 @@ class ConnectCall final : public ServerCall {
   }
 
   int64_t timeout_ns() const override { return timeout_ns_; }
+  int64_t admission_wait_ns() const override { return kMaxConnectPauseNs; }
 
   ~ConnectCall() = default;
 
@@ -255,6 +258,7 @@ class ConnectCall final : public ServerCall {
 
   void Respond(http::Response response) {
     timers_.Cancel(timer_);
+    response.held = std::move(held_);
     reply_->Give(std::move(response));
   }
 
@@ -278,6 +282,7 @@ class ConnectCall final : public ServerCall {
   const std::shared_ptr<Reply> reply_;  // shared with the timer
   env::Executor::TimerId timer_ = 0;    // 0: the client has no deadline
   int64_t timeout_ns_ = 0;
+  std::shared_ptr<void> held_;  // the memory of the answer
   const MethodDescriptor* descriptor_ = nullptr;
   CallEvents* events_ = nullptr;
 };

@@ -24,8 +24,32 @@ namespace {
 constexpr size_t kReadBytes = 17 << 10;
 // Encrypted at once, and written before there is more: what a writer costs beside its data.
 constexpr size_t kWriteBytes = 256 << 10;
+// More than the header and the tag of a record.
+constexpr size_t kRecordOverheadBytes = 64;
 
 absl::Status Cancelled() { return absl::CancelledError("the connection was closed"); }
+
+// A BIO that appends to `to`. OpenSSL's memory BIO would need another copy, and keep its largest
+// size for the life of the connection.
+BIO* NewAppendingBio(std::string& to) {
+  static const BIO_METHOD* const kMethod = [] {
+    BIO_METHOD* const method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "append");
+    CAIRN_CHECK(method != nullptr, "OpenSSL has memory for a method");
+    BIO_meth_set_write(method, [](BIO* bio, const char* bytes, int size) {
+      static_cast<std::string*>(BIO_get_data(bio))->append(bytes, static_cast<size_t>(size));
+      return size;
+    });
+    BIO_meth_set_ctrl(method, [](BIO*, int command, long, void*) -> long {
+      return command == BIO_CTRL_FLUSH ? 1 : 0;
+    });
+    return method;
+  }();
+  BIO* const bio = BIO_new(kMethod);
+  CAIRN_CHECK(bio != nullptr, "OpenSSL has memory for a connection");
+  BIO_set_data(bio, &to);
+  BIO_set_init(bio, 1);
+  return bio;
+}
 
 }  // namespace
 
@@ -38,12 +62,10 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
         connection_(std::move(connection)),
         peer_address_(connection_->peer_address()),
         ssl_(SSL_new(context_->get())),
-        in_(BIO_new(BIO_s_mem())),
-        out_(BIO_new(BIO_s_mem())) {
-    CAIRN_CHECK(ssl_ != nullptr && in_ != nullptr && out_ != nullptr,
-                "OpenSSL has no memory for a connection");
+        in_(BIO_new(BIO_s_mem())) {
+    CAIRN_CHECK(ssl_ != nullptr && in_ != nullptr, "OpenSSL has no memory for a connection");
     BIO_set_mem_eof_return(in_, -1);
-    SSL_set_bio(ssl_.get(), in_, out_);  // they are its own now
+    SSL_set_bio(ssl_.get(), in_, NewAppendingBio(out_));  // they are its own now
     NoteRefusalsIn(ssl_.get(), &refusal_);
   }
 
@@ -91,7 +113,7 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
     if (connection_ == nullptr) return;
     executor_.Cancel(timer_);
     if (!handshaken_ && failure_.ok() && !flushing_ && SSL_shutdown(ssl_.get()) >= 0 &&
-        BIO_pending(out_) > 0) {
+        !out_.empty()) {
       // The last words; they are given up when nobody takes them.
       std::shared_ptr<env::Connection> leaving = std::move(connection_);
       const auto timer = executor_.PostAfter(kTlsGoodbyeNs, [weak = std::weak_ptr(leaving)] {
@@ -169,15 +191,11 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
                     static_cast<int>(bytes.size()),
                 "OpenSSL has no memory for what was received");
   }
-  std::string TakeOut() {
-    std::string bytes(static_cast<size_t>(BIO_pending(out_)), '\0');
-    if (!bytes.empty()) BIO_read(out_, bytes.data(), static_cast<int>(bytes.size()));
-    return bytes;
-  }
+  std::string TakeOut() { return std::exchange(out_, std::string()); }
 
   // Writes what TLS wants to say, then goes on with what waits for it.
   void Flush() {
-    if (connection_ == nullptr || flushing_ || BIO_pending(out_) == 0) return;
+    if (connection_ == nullptr || flushing_ || out_.empty()) return;
     flushing_ = true;
     connection_->Write(TakeOut(), [self = shared_from_this()](const absl::Status& status) {
       self->flushing_ = false;
@@ -293,10 +311,17 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
     if (!write_done_ || handshaken_) return;
     if (!failure_.ok()) return FailAll();
     if (flushing_) return;  // goes on when that is written
+    encrypted_.clear();
+    size_t planned = 0;
+    for (auto next = to_write_.begin(); next != to_write_.end() && planned < kWriteBytes; ++next) {
+      planned += next->size() + kRecordOverheadBytes;
+    }
+    planned = std::min(planned, kWriteBytes);
+    out_.reserve(out_.size() + planned + planned / kRecordOverheadBytes);
     size_t encrypted = 0;
     while (!to_write_.empty() && encrypted < kWriteBytes) {
       const std::string_view rest = to_write_.front().view().substr(written_of_first_);
-      const size_t size = std::min(rest.size(), kWriteBytes);
+      const size_t size = std::min(rest.size(), kWriteBytes - encrypted);
       if (size > 0) {
         ERR_clear_error();
         const int done = SSL_write(ssl_.get(), rest.data(), static_cast<int>(size));
@@ -309,12 +334,14 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
       encrypted += size;
       written_of_first_ += size;
       if (written_of_first_ == to_write_.front().view().size()) {
+        encrypted_.push_back(std::move(to_write_.front()));
         to_write_.pop_front();
         written_of_first_ = 0;
       }
     }
-    if (encrypted == 0) return std::exchange(write_done_, nullptr)(absl::OkStatus());
-    Flush();
+    if (encrypted > 0) return Flush();
+    encrypted_.clear();
+    std::exchange(write_done_, nullptr)(absl::OkStatus());
   }
 
   // The connection is good for nothing any more.
@@ -327,6 +354,7 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
     if (handshaken_) FinishHandshake(failure_);
     if (read_done_) std::exchange(read_done_, nullptr)(failure_);
     to_write_.clear();
+    encrypted_.clear();
     if (write_done_) std::exchange(write_done_, nullptr)(failure_);
   }
 
@@ -336,9 +364,9 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
   std::unique_ptr<env::Connection> closed_connection_;  // until its callbacks have come
   const std::string peer_address_;
   Refusal refusal_;  // of the other side's certificate
+  std::string out_;  // encrypted, and not handed to the connection yet
   const SslPtr ssl_;
   BIO* const in_;
-  BIO* const out_;
   std::array<char, kReadBytes> buffer_;
   bool filling_ = false;
   bool flushing_ = false;
@@ -354,6 +382,7 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
   std::span<char> read_into_;
   ReadCallback read_done_;
   std::deque<env::Slice> to_write_;
+  std::vector<env::Slice> encrypted_;  // they hold their share of memory until they are written
   size_t written_of_first_ = 0;
   WriteCallback write_done_;
 };

@@ -96,6 +96,7 @@ HttpPort::HttpPort(const Dependencies& dependencies)
                .clock = dependencies.clock,
                .observer = observer_,
                .readers = readers_,
+               .timers = loop_,
                .streams = streams_,
                .positions = positions_,
                .security = security_},
@@ -113,7 +114,8 @@ HttpPort::HttpPort(const Dependencies& dependencies)
                 respond({.status = 404});
                 return [] {};
               },
-          .on_refused = [](std::string_view /*peer*/, std::string_view /*why*/) {}},
+          .on_refused = [](std::string_view /*peer*/, std::string_view /*why*/) {},
+          .responses = &dependencies.node.response_memory()},
       connections_(loop_, dependencies.clock, application_, base::MemoryPool::New(kMemoryBytes)) {
   log_.AddTo(services_);
   for (const std::string_view path : kMethods) {

@@ -1,0 +1,96 @@
+// FetchReader: reads the records of one Fetch response, within its limits and its memory.
+//
+// It reads no batch from the disk that the response cannot take. A partition can be read again
+// while the request waits; that adds its new records.
+//
+// Thread-compatible: the connection's loop uses it, or a worker while the loop leaves it alone.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "base/memory_pool.h"
+#include "broker/partition.h"
+#include "cluster/node/node.h"
+#include "kafka/messages.h"
+#include "kafka_rpc/records/fetch_session.h"
+#include "kafka_rpc/records/target.h"
+
+namespace cairn::kafka_rpc {
+
+// A partition that a request visits.
+struct FetchPart {
+  enum class State : uint8_t {
+    kDue,      // it is to be read
+    kSkipped,  // it has an error, or may have records that the response cannot take
+    kDrained,  // it was read up to `seen`
+  };
+
+  FetchSession::Slot* slot = nullptr;  // only for the loop, while the connection is open
+  Target target;
+  kafka::FetchRequest::Partition asked;
+  State state = State::kDue;
+
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // of the target, or of a read
+  FetchEnds ends = {};
+  std::vector<log::Entry> entries = {};
+  size_t bytes = 0;  // of `entries` in the response
+  Offset seen = {};  // where it waits for more: the high watermark, or where the archive is asked
+};
+
+class FetchReader {
+ public:
+  // `node` outlives it.
+  FetchReader(cluster::Node& node, broker::Isolation isolation)
+      : node_(node), isolation_(isolation) {}
+
+  // Begins a pass over the parts. The response may grow to `max_bytes`, and by `reserved`.
+  // Without a reservation it takes only a few records from memory. With `is_paused` it takes none.
+  void BeginPass(size_t max_bytes, base::MemoryPool::Share reserved, bool is_paused);
+  // False, with kMemory, if the disk has to be read for it. The part stays due when memory lacks.
+  bool Read(FetchPart& part, broker::ReadSource source);
+  // Returns the reservation, apart from what the records hold.
+  void EndPass();
+
+  void DropRecords(FetchPart& part);
+  // Sets the ends of a part that has no records.
+  void FinishEmpty(FetchPart& part, bool is_elsewhere) const;
+  // The end of the local log, including uncommitted records.
+  Offset LogEnd(GroupId group) const;
+
+  size_t bytes() const { return bytes_; }
+  // Records did not fit, so waiting for min_bytes only delays them.
+  bool has_backlog() const { return has_backlog_; }
+  bool lacks_memory() const { return lacks_memory_; }
+  // A part has an error, or is to be read elsewhere.
+  bool failed() const { return failed_; }
+  // The memory of the records. Null if there are none.
+  std::shared_ptr<void> TakeMemory();
+
+ private:
+  size_t RoomInResponse() const;
+  void Fail(FetchPart& part, kafka::ErrorCode error);
+  void Skip(FetchPart& part, bool has_records);
+  void OnReadError(FetchPart& part, Offset from, const absl::Status& status);
+  void Take(FetchPart& part, broker::FetchResult fetched);
+  FetchEnds EndsOf(const broker::Partition& partition, Offset log_start, Offset end) const;
+
+  cluster::Node& node_;
+  const broker::Isolation isolation_;
+  size_t bytes_ = 0;
+  size_t memory_bytes_ = 0;
+  base::MemoryPool::Share memory_;  // for memory_bytes_, after each pass
+  bool has_backlog_ = false;
+  bool failed_ = false;
+
+  // Of the running pass.
+  size_t max_bytes_ = 0;
+  size_t max_memory_bytes_ = 0;
+  base::MemoryPool::Share reserved_;
+  bool is_full_ = false;
+  bool lacks_memory_ = false;
+};
+
+}  // namespace cairn::kafka_rpc

@@ -1,0 +1,56 @@
+// ClientReadGate: holds the reads of one call to its client's quota and to the node's memory.
+//
+// A client in debt reads nothing. Memory is reserved before the read, and stays taken until the
+// response is sent. Thread-compatible: a call has one read at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/memory_pool.h"
+#include "broker/partition.h"
+#include "cluster/quota/client_quotas.h"
+#include "env/clock.h"
+#include "env/executor.h"
+#include "rpc/server_call.h"
+
+namespace cairn::rpc {
+
+class ClientReadGate final : public broker::ReadGate {
+ public:
+  // The referents outlive the gate and its waits.
+  struct Dependencies {
+    cluster::ClientQuotas& quotas;
+    base::MemoryPool& memory;
+    const env::Clock& clock;
+    env::Executor& timers;
+  };
+  ClientReadGate(Dependencies dependencies, const ServerCall& call);
+
+  std::optional<size_t> Admit(size_t max_bytes) override;
+  // Errors: RESOURCE_EXHAUSTED with OVERLOADED after the call's admission_wait_ns.
+  broker::RecordWait AwaitAdmission(absl::AnyInvocable<void(absl::Status)> ready) override;
+  void Release() override { reserved_.Release(); }
+
+  // Call it on the read's thread, as soon as the responses are built. Charges `sent_bytes` to the
+  // quota, and exchanges the reservation for `held_bytes`, which the result keeps.
+  std::shared_ptr<void> Settle(size_t sent_bytes, size_t held_bytes);
+
+ private:
+  class Wait;
+
+  cluster::QuotaClient client() const { return {.user = user_, .principals = principals_}; }
+
+  const Dependencies dependencies_;
+  std::string user_;
+  security::Principals principals_;
+  int64_t deadline_ns_ = INT64_MAX;
+  int64_t paused_until_ns_ = 0;
+  size_t wanted_bytes_ = 0;  // not 0: the last refusal was for lack of memory
+  base::MemoryPool::Share reserved_;
+};
+
+}  // namespace cairn::rpc

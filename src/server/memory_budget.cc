@@ -1,0 +1,44 @@
+#include "server/memory_budget.h"
+
+#include <algorithm>
+
+#include "kafka_rpc/limits.h"
+#include "log/entry.h"
+
+namespace cairn::server {
+
+uint64_t MemoryBudget::Sum() const {
+  return kafka_requests + http2_requests + writes + replication + responses + forwarded_reads +
+         tail_cache + index_cache + producer_state + archive_cache + archive_uploads + compaction;
+}
+
+// The shares add up to 82 %. The rest is for the code, connections, partitions and the allocator.
+MemoryBudget DivideMemory(const ServerConfig& config, uint64_t detected_bytes) {
+  const ServerConfig defaults;
+  const uint64_t limit =
+      config.memory_limit_bytes != 0 ? config.memory_limit_bytes : detected_bytes;
+  const auto percent = [limit](uint64_t share) { return limit / 100 * share; };
+  const auto cache = [&](uint64_t configured, uint64_t standard, uint64_t share) {
+    return configured == standard ? std::min(standard, percent(share)) : configured;
+  };
+  // The largest batch must fit.
+  const uint64_t writes =
+      std::max<uint64_t>(cache(config.max_inflight_bytes, defaults.max_inflight_bytes, 12),
+                         std::min<uint64_t>(config.max_inflight_bytes, log::kMaxBodyBytes));
+  return {.limit = limit,
+          .kafka_requests = std::min<uint64_t>(percent(6), kafka_rpc::kMaxRequestBytes),
+          .http2_requests = percent(10),
+          .writes = std::min(writes, limit / 4),
+          .replication = percent(8),
+          .responses = percent(12),
+          .forwarded_reads = percent(3),
+          .tail_cache = cache(config.tail_cache_bytes, defaults.tail_cache_bytes, 7),
+          .index_cache = percent(1),
+          .producer_state = percent(4),
+          .archive_cache = cache(config.archive_cache_bytes, defaults.archive_cache_bytes, 8),
+          .archive_uploads = percent(6),
+          .compaction = cache(uint64_t{config.compaction_memory_mib} << 20,
+                              uint64_t{defaults.compaction_memory_mib} << 20, 5)};
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,34 @@
+// MemoryBudget: how a node divides its memory. docs/ops/sizing.md has the table.
+#pragma once
+
+#include <cstdint>
+
+#include "server/server_config.h"
+
+namespace cairn::server {
+
+// All in bytes.
+struct MemoryBudget {
+  uint64_t limit = 0;
+
+  uint64_t kafka_requests = 0;
+  uint64_t http2_requests = 0;
+  uint64_t writes = 0;
+  uint64_t replication = 0;
+  uint64_t responses = 0;
+  uint64_t forwarded_reads = 0;
+  uint64_t tail_cache = 0;
+  uint64_t index_cache = 0;
+  uint64_t producer_state = 0;
+  uint64_t archive_cache = 0;
+  uint64_t archive_uploads = 0;
+  uint64_t compaction = 0;
+
+  uint64_t Sum() const;  // of the pools
+};
+
+// `detected_bytes` is the limit unless the configuration has one. A cache whose setting has its
+// default shrinks to its share; any other setting applies as it is.
+MemoryBudget DivideMemory(const ServerConfig& config, uint64_t detected_bytes);
+
+}  // namespace cairn::server
