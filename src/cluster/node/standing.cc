@@ -147,7 +147,8 @@ std::optional<bool> Standing::IsUnused() const {
     return std::nullopt;
   }
   if (metadata.nodes.size() != 1 || metadata.access_policy.version != 0 ||
-      metadata.users.changes != 0 || metadata.acls.rules != 0 || !metadata.quotas.empty()) {
+      metadata.users.changes != 0 || metadata.acls.rules != 0 || !metadata.quotas.empty() ||
+      !metadata.group_settings.empty()) {
     return false;
   }
   const Topic* topic = metadata.FindTopic(broker::kDefaultTopic);

@@ -485,6 +485,11 @@ Result ApplyTo(Metadata& metadata, const SetQuota& c) {
   return CommandResult{};
 }
 
+Result ApplyTo(Metadata& metadata, const ConfigureGroup& c) {
+  CAIRN_RETURN_IF_ERROR(Change(metadata.group_settings, c));
+  return CommandResult{};
+}
+
 Result ApplyTo(Metadata& metadata, const SetFeatureLevel& c) {
   // An older node may have registered since the command was planned.
   for (const auto& [id, node] : metadata.nodes) {

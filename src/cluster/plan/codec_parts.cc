@@ -319,4 +319,20 @@ void FromJson(JsonMember member, QuotaTable& value) {
   }
 }
 
+// ---- settings of groups ----
+
+Json ToJson(const GroupSettingsTable& value) {
+  Json list = Json::array();
+  for (const auto& [group, settings] : value) {
+    list.push_back(JsonWriter::Object(ConfigureGroup{group, {settings.begin(), settings.end()}}));
+  }
+  return list;
+}
+void FromJson(JsonMember member, GroupSettingsTable& value) {
+  size_t index = 0;
+  for (const auto& group : JsonReader::Rows<ConfigureGroup>(member, kMaxConfiguredGroups)) {
+    CheckElement(member, index++, Change(value, group));
+  }
+}
+
 }  // namespace cairn::cluster

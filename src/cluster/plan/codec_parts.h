@@ -138,6 +138,8 @@ Json ToJson(const QuotaChanges& value);
 void FromJson(JsonMember member, QuotaChanges& value);
 Json ToJson(const QuotaTable& value);
 void FromJson(JsonMember member, QuotaTable& value);
+Json ToJson(const GroupSettingsTable& value);
+void FromJson(JsonMember member, GroupSettingsTable& value);
 // Only its partitions, whose replicas and offsets are in separate lists in memory.
 Json ToJson(const CreateTopic& value);
 void FromJson(JsonMember member, CreateTopic& value);

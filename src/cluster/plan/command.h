@@ -23,6 +23,7 @@
 #include "cluster/plan/balance_commands.h"
 #include "cluster/plan/cluster_settings.h"
 #include "cluster/plan/features.h"
+#include "cluster/plan/group_settings.h"
 #include "cluster/plan/json_rule.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/tenant_commands.h"
@@ -317,7 +318,7 @@ using Command =
     std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode, CreateTopic,
                  AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
-                 SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota>;
+                 SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota, ConfigureGroup>;
 
 inline bool AddsPartitions(const Command& command) {
   const auto* const alter = std::get_if<AlterTopic>(&command);

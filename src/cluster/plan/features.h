@@ -54,6 +54,9 @@ inline constexpr Feature kShortWindows{5, "short producer windows"};
 inline constexpr Feature kAcceptLoss{5, "accepting a loss"};
 inline constexpr Feature kAtomicChanges{5, "this change as a single command"};
 inline constexpr Feature kRequestIds{5, "request ids"};
+inline constexpr Feature kGroupSettings{5, "settings of consumer groups"};
+inline constexpr Feature kGroupRecordTags{5, "assignment epochs and racks of group members"};
+inline constexpr Feature kNewerKafkaVersions{5, "the request versions of Kafka 4"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

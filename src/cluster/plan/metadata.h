@@ -18,6 +18,7 @@
 #include "broker/topic.h"
 #include "cluster/plan/cluster_settings.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/plan/group_settings.h"
 #include "cluster/plan/json_rule.h"
 #include "cluster/plan/quota.h"
 #include "security/acl/acl_table.h"
@@ -196,6 +197,7 @@ struct Metadata {
   security::UserTable users;
   security::AclTable acls;
   QuotaTable quotas;
+  GroupSettingsTable group_settings;
   // The store that has what the nodes' disks have no more; nil: all is on disks.
   base::Uuid archive_store;
   // Every member supports the features up to this level (features.h). 0: none was committed.
@@ -245,6 +247,7 @@ struct Metadata {
     v("users", self.users, field::IfSet());
     v("acls", self.acls, field::IfSet());
     v("quotas", self.quotas, field::IfSet());
+    v("group_settings", self.group_settings, field::IfSet());
     v("archive_store", self.archive_store, field::IfSet());
     v("feature_level", self.feature_level, field::kFeatureLevel.IfSet());
     v("reassigned_ms", self.reassigned_ms, field::kPositive.IfSet());
