@@ -366,6 +366,11 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   }
   tenants_.Follow(view->metadata);
   standing_.DescribeSelf(view->metadata);
+  // The clock is judged as soon as the members are known, and not only with the next tidying.
+  if (core_.member && core_.clock.AwaitsJudgement() &&
+      view->applied >= core_.controller->replica().log()->end_offset()) {
+    core_.clock_watch->Look(view->metadata);
+  }
   if (UsesTransactions(view->metadata)) RequireTransactions();
   core_.arranger->Follow(view);
 }

@@ -85,6 +85,7 @@ class Node final : public broker::Broker {
   GossipMembership& membership() const { return *core_.dependencies.membership; }
   // The corrected clock that all parts of this node use.
   env::Clock& clock() { return core_.clock; }
+  bool AwaitsClockJudgement() const { return core_.clock.AwaitsJudgement(); }
   // Null before the node is a member.
   std::shared_ptr<consensus::RaftReplica> controller_replica() const {
     return core_.controller->shared_replica();
@@ -174,6 +175,10 @@ class Node final : public broker::Broker {
   // Free space on the data directory's disk. Blocking. Errors: those of the FileSystem.
   absl::StatusOr<uint64_t> FreeDiskBytes() const {
     return core_.dependencies.fs->FreeBytes(core_.options.broker.data_dir);
+  }
+  // The space in use on that disk, by anybody. As FreeDiskBytes.
+  absl::StatusOr<uint64_t> UsedDiskBytes() const {
+    return core_.dependencies.fs->UsedBytes(core_.options.broker.data_dir);
   }
   const CompactionCounters& compaction() const { return compaction_counters_; }
   consensus::PeerCounters peer_counters() const { return core_.transport->counters(); }

@@ -92,7 +92,9 @@ const ReplicationSteps& NodeCore::replication_steps() const {
 std::string NodeCore::AddressOf(NodeId node) const {
   const auto view = metadata();
   const NodeInfo* info = view->metadata.FindNode(node);
-  return info == nullptr ? "" : info->description.rpc_address;
+  if (info == nullptr) return "";
+  // After a restart, the metadata has this node's previous address until the change is committed.
+  return node == id() ? options.description.rpc_address : info->description.rpc_address;
 }
 
 std::vector<NodeId> NodeCore::OtherMembers() const {

@@ -16,7 +16,8 @@ namespace cairn::cluster {
 class NodeClock final : public env::Clock {
  public:
   // `machine` outlives this.
-  explicit NodeClock(const env::Clock& machine) : machine_(machine) {}
+  explicit NodeClock(const env::Clock& machine)
+      : machine_(machine), created_ns_(machine.MonotonicNs()) {}
 
   int64_t WallMs() const override {
     return machine_.WallMs() + error_ms_.load(std::memory_order_relaxed);
@@ -31,6 +32,12 @@ class NodeClock final : public env::Clock {
   }
   bool IsSynchronized() const override { return machine_.IsSynchronized(); }
 
+  // True in a node's first moments, while the first judgement is probably on its way. Timestamps of
+  // records are not checked then.
+  bool AwaitsJudgement() const {
+    return !judged_.load(std::memory_order_acquire) && MonotonicNs() - created_ns_ < kJudgementNs;
+  }
+
   // The uncorrected clock, for comparisons.
   const env::Clock& machine() const { return machine_; }
   // The machine's wall time, moved back to monotonic time 0. It changes when the wall clock jumps.
@@ -41,10 +48,16 @@ class NodeClock final : public env::Clock {
     error_ms_.store(error_ms, std::memory_order_relaxed);
     right_at_zero_ms_.store(AtZeroMs(), std::memory_order_relaxed);
     right_.store(right, std::memory_order_release);
+    judged_.store(true, std::memory_order_release);
   }
 
  private:
+  // A node that hears no other clock is never judged, and must still serve.
+  static constexpr int64_t kJudgementNs = 5'000'000'000;
+
   const env::Clock& machine_;
+  const int64_t created_ns_;
+  std::atomic<bool> judged_{false};
   std::atomic<bool> right_{false};  // false until the first judgement
   std::atomic<int64_t> error_ms_{0};
   std::atomic<int64_t> right_at_zero_ms_{0};
