@@ -25,6 +25,28 @@ std::set<std::string> TopicsOf(const ConsumerRecord& member) {
   return topics;
 }
 
+void RestoreAssignmentEpochs(ConsumerGroup::Member& member) {
+  const std::vector<int32_t> epochs =
+      std::exchange(member.stored.assignment_epochs, {}).value_or(std::vector<int32_t>());
+  size_t next = 0;
+  for (const Places* has : {&member.assigned, &member.revoking}) {
+    for (const Place& place : *has) {
+      member.assignment_epochs[place] = next < epochs.size() ? epochs[next++] : member.stored.epoch;
+    }
+  }
+}
+
+ConsumerRecord RecordOfMember(const ConsumerGroup::Member& member) {
+  ConsumerRecord record = member.stored;
+  record.assigned = ByTopic(member.assigned);
+  record.revoking = ByTopic(member.revoking);
+  std::vector<int32_t>& epochs = record.assignment_epochs.emplace();
+  for (const Places* has : {&member.assigned, &member.revoking}) {
+    for (const Place& place : *has) epochs.push_back(member.assignment_epochs.at(place));
+  }
+  return record;
+}
+
 }  // namespace
 
 std::vector<ConsumerRecord::Topic> ByTopic(const Places& places) {
@@ -51,6 +73,7 @@ ConsumerGroup::ConsumerGroup(std::string id, int32_t epoch,
     if (!stored.instance.empty()) ids_[stored.instance] = stored.id;
     epoch_ = std::max(epoch_, stored.epoch);
     Hold(member, ToPlaces(stored.assigned), ToPlaces(stored.revoking));
+    RestoreAssignmentEpochs(member);
     member.target = member.assigned;
     member.revoke_by_ns = now_ns + int64_t{stored.rebalance_ms} * kNsPerMs;
     Renew(member, now_ns);
@@ -89,7 +112,8 @@ void ConsumerGroup::Beat(ConsumerBeat beat, int64_t now_ns, ConsumerDone done) {
   const bool has_all = member->revoking.empty() && member->assigned == member->target &&
                        member->stored.epoch == epoch_;
   answer.epoch = member->stored.epoch;
-  answer.heartbeat_ms = has_all ? kConsumerHeartbeatMs : kConsumerHurryMs;
+  answer.heartbeat_ms = Setting(cluster::kConsumerHeartbeatInterval);
+  if (!has_all) answer.heartbeat_ms = std::min(answer.heartbeat_ms, kConsumerHurryMs);
   if (said == kJoins || member->assigned != before ||
       (beat.owned && *beat.owned != member->assigned)) {
     answer.assigned = member->assigned;
@@ -167,6 +191,10 @@ bool ConsumerGroup::TakeOver(Member& member, ConsumerBeat& beat) {
   if (take(stored.regex, beat.regex)) member.matched_version = -1;
   wants_change = take(stored.assignor, beat.assignor) || wants_change;
   take(stored.rebalance_ms, beat.rebalance_ms);
+  if (beat.rack && stored.rack.value_or("") != *beat.rack) {
+    stored.rack.emplace(*std::move(beat.rack));
+    Change(member);
+  }
   if (stored.client_id != beat.client_id || stored.client_host != beat.client_host) {
     stored.client_id = beat.client_id;
     stored.client_host = beat.client_host;
@@ -219,6 +247,17 @@ ErrorCode ConsumerGroup::MayCommit(const MemberRef& who) const {
   if (member == members_.end()) return ErrorCode::kUnknownMember;
   if (member->second.stored.epoch == who.generation) return ErrorCode::kNone;
   return member->second.is_classic() ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
+}
+
+bool ConsumerGroup::OwnsSince(const MemberRef& who,
+                              const std::vector<CommittedOffset>& offsets) const {
+  const auto member = members_.find(who.member);
+  if (member == members_.end() || who.generation > member->second.stored.epoch) return false;
+  const std::map<Place, int32_t>& epochs = member->second.assignment_epochs;
+  return std::ranges::all_of(offsets, [&](const CommittedOffset& offset) {
+    const auto since = epochs.find({offset.topic_id, offset.partition});
+    return since != epochs.end() && since->second <= who.generation;
+  });
 }
 
 // ---- assigning partitions ----
@@ -312,10 +351,18 @@ void ConsumerGroup::Hold(Member& member, Places assigned, Places revoking) {
   for (const Places* had : {&member.assigned, &member.revoking}) {
     for (const Place& place : *had) holders_.erase(place);
   }
+  // A partition that returns after its revocation is a new one.
+  for (const Place& place : InBoth(member.revoking, assigned))
+    member.assignment_epochs.erase(place);
+  const std::map<Place, int32_t> epochs = std::exchange(member.assignment_epochs, {});
   member.assigned = std::move(assigned);
   member.revoking = std::move(revoking);
   for (const Places* has : {&member.assigned, &member.revoking}) {
-    for (const Place& place : *has) holders_[place] = member.stored.id;
+    for (const Place& place : *has) {
+      holders_[place] = member.stored.id;
+      const auto since = epochs.find(place);
+      member.assignment_epochs[place] = since == epochs.end() ? epoch_ : since->second;
+    }
   }
   Change(member);
 }
@@ -343,9 +390,13 @@ void ConsumerGroup::Reconcile(Member& member, const std::optional<Places>& owned
 
 // ---- heartbeats and timeouts ----
 
+int32_t ConsumerGroup::Setting(const cluster::GroupSetting& setting) const {
+  return options_.settings_of ? ValueOf(options_.settings_of(id_), setting) : setting.default_value;
+}
+
 void ConsumerGroup::Renew(Member& member, int64_t now_ns) {
-  const int32_t session_ms =
-      member.is_classic() ? member.stored.classic->session_ms : kConsumerSessionMs;
+  const int32_t session_ms = member.is_classic() ? member.stored.classic->session_ms
+                                                 : Setting(cluster::kConsumerSessionTimeout);
   member.expires_ns = now_ns + session_ms * kNsPerMs;
   LookAt(member.expires_ns);
 }
@@ -386,10 +437,7 @@ void ConsumerGroup::Save(absl::AnyInvocable<void(ErrorCode error)> done) {
       records.emplace_back(ConsumerGoneRecord{.group = id_, .id = id});
       continue;
     }
-    ConsumerRecord record = member->second.stored;
-    record.assigned = ByTopic(member->second.assigned);
-    record.revoking = ByTopic(member->second.revoking);
-    records.emplace_back(std::move(record));
+    records.emplace_back(RecordOfMember(member->second));
   }
   if (records.empty()) {
     // The state in this answer may still be on its way to the disk.
@@ -439,6 +487,7 @@ GroupRecord ConsumerGroup::Record(int64_t now_ms) const {
                      .stored_ms = now_ms};
   if (members_.empty()) return record;
   record.protocol = assignor_;
+  const int32_t session_ms = Setting(cluster::kConsumerSessionTimeout);
   std::map<base::Uuid, std::string> names = TopicNames();
   for (const auto& [id, member] : members_) {
     const std::set<std::string> topics = TopicsOf(member.stored);
@@ -451,7 +500,7 @@ GroupRecord ConsumerGroup::Record(int64_t now_ms) const {
          .instance = member.stored.instance,
          .client_id = member.stored.client_id,
          .client_host = member.stored.client_host,
-         .session_ms = kConsumerSessionMs,
+         .session_ms = session_ms,
          .rebalance_ms = member.stored.rebalance_ms,
          .protocols = {{assignor_, kafka::EncodeSubscription({topics.begin(), topics.end()})}},
          .assignment = kafka::EncodeAssignment(has)});

@@ -7,7 +7,8 @@
 //   a member:  joins ─▶ has its target ─the target changes─▶ gives up ─▶ has its target
 //
 // *Epoch*: the version of the targets. A member's epoch is that of the last target for which it had
-// nothing to give up. A commit with another epoch is refused.
+// nothing to give up. A commit with an earlier epoch is accepted only for partitions that the
+// member has had since then (KIP-1251).
 //
 // Members of the classic protocol may take part while a group migrates (consumer_group_classic.cc).
 // Their generation is their epoch. They move towards their target when they rejoin, and their
@@ -61,6 +62,7 @@ struct ConsumerBeat {
   MemberRef who;  // its epoch is the generation
   std::string client_id;
   std::string client_host;
+  std::optional<std::string> rack;
   std::optional<int32_t> rebalance_ms;
   std::optional<std::vector<std::string>> topics;
   std::optional<std::string> regex;
@@ -86,11 +88,12 @@ class ConsumerGroup final : public AnyGroup {
     Places assigned;
     Places revoking;
     Places target;
-    int64_t expires_ns = 0;        // the end of its session
-    int64_t revoke_by_ns = 0;      // it is removed if it has not revoked by then
-    int64_t matched_version = -1;  // of the catalog
-    bool must_rejoin = false;      // a classic member was told to, and has until revoke_by_ns
-    bool must_sync = false;        // a classic member has joined and not fetched its assignment
+    std::map<Place, int32_t> assignment_epochs;  // of `assigned` and `revoking`
+    int64_t expires_ns = 0;                      // the end of its session
+    int64_t revoke_by_ns = 0;                    // it is removed if it has not revoked by then
+    int64_t matched_version = -1;                // of the catalog
+    bool must_rejoin = false;  // a classic member was told to, and has until revoke_by_ns
+    bool must_sync = false;    // a classic member has joined and not fetched its assignment
 
     bool has_deadline() const { return must_rejoin || !revoking.empty(); }
     bool is_classic() const { return stored.classic.has_value(); }
@@ -112,6 +115,8 @@ class ConsumerGroup final : public AnyGroup {
   // Checks whether the member may store and read offsets.
   ErrorCode MayCommit(const MemberRef& who) const;
   ErrorCode MayCommit(const MemberRef& who, int64_t /*now_ns*/) override { return MayCommit(who); }
+  // True if the member has had the partitions of these offsets ever since the epoch that it names.
+  bool OwnsSince(const MemberRef& who, const std::vector<CommittedOffset>& offsets) const;
 
   // ---- members of the classic protocol ----
   // `new_id` becomes the id of a member that has none.
@@ -170,6 +175,7 @@ class ConsumerGroup final : public AnyGroup {
   std::vector<Places> ShareUniformly() const;
   void Reconcile(Member& member, const std::optional<Places>& owned, int64_t now_ns);
   void Hold(Member& member, Places assigned, Places revoking);
+  int32_t Setting(const cluster::GroupSetting& setting) const;
   void Renew(Member& member, int64_t now_ns);
   void Change(const Member& member) { changed_.insert(member.stored.id); }
   void LookAt(int64_t ns) { next_look_ns_ = next_look_ns_ < ns ? next_look_ns_ : ns; }

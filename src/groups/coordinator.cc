@@ -75,13 +75,18 @@ void Coordinator::End(ErrorCode error) {
 
 // ---- offsets ----
 
-ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who) {
+ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who,
+                                 const std::vector<CommittedOffset>& offsets) {
   const std::shared_ptr<Live> live = FindLive(group);
   if (live == nullptr) {
     const bool as_member = who.generation >= 0 || !who.member.empty();
     return as_member ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
   }
-  return live->group->MayCommit(who, now_ns());
+  const ErrorCode error = live->group->MayCommit(who, now_ns());
+  const ConsumerGroup* const consumers = ConsumersOf(live);
+  const bool still_owns = error == ErrorCode::kStaleMemberEpoch && consumers != nullptr &&
+                          consumers->OwnsSince(who, offsets);
+  return still_owns ? ErrorCode::kNone : error;
 }
 
 bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const {
@@ -95,7 +100,7 @@ bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t rec
 
 void Coordinator::Commit(const std::string& group, const MemberRef& who,
                          std::vector<CommittedOffset> offsets, Done done) {
-  const ErrorCode error = MayCommit(group, who);
+  const ErrorCode error = MayCommit(group, who, offsets);
   if (error != ErrorCode::kNone || offsets.empty()) return done(error);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   const size_t growth = table_.GrowthBy(group, offsets);
@@ -106,10 +111,9 @@ void Coordinator::Commit(const std::string& group, const MemberRef& who,
 }
 
 void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done) {
-  // Clients from before KIP-447 name no member.
+  // Clients from before KIP-447 name no member, nor do applications that know only the group's id.
   const bool anonymous = who.generation < 0 && who.member.empty() && who.instance.empty();
-  const bool checks = !anonymous || FindConsumers(record.group) != nullptr;
-  ErrorCode error = checks ? MayCommit(record.group, who) : ErrorCode::kNone;
+  ErrorCode error = anonymous ? ErrorCode::kNone : MayCommit(record.group, who, record.offsets);
   // Producers take these two for fatal. The member's generation is still current in the first.
   if (error == ErrorCode::kRebalanceInProgress) error = ErrorCode::kNone;
   if (error == ErrorCode::kStaleMemberEpoch) error = ErrorCode::kIllegalGeneration;
@@ -159,9 +163,12 @@ Coordinator::Description Coordinator::Describe(const std::string& group) const {
   return description;
 }
 
+bool Coordinator::Has(const std::string& group) const {
+  return live_.contains(group) || table_.Find(group) != nullptr;
+}
+
 const ConsumerGroup* Coordinator::FindConsumers(const std::string& group) const {
-  const auto* consumers = ConsumersOf(FindLive(group));
-  return consumers != nullptr && consumers->has_members() ? consumers : nullptr;
+  return ConsumersOf(FindLive(group));
 }
 
 std::vector<Coordinator::Description> Coordinator::List() const {
@@ -177,7 +184,7 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
                          Done done) {
   const std::shared_ptr<Live> live = FindLive(group);
   const bool whole = offsets.empty();
-  if (live == nullptr && table_.Find(group) == nullptr) return done(ErrorCode::kUnknownGroup);
+  if (!Has(group)) return done(ErrorCode::kUnknownGroup);
   if (whole && live != nullptr && live->group->has_members())
     return done(ErrorCode::kNonEmptyGroup);
   if (const auto* entry = table_.Find(group); whole && entry && entry->pending_bytes() > 0) {
@@ -188,7 +195,9 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
     dependencies_.executor.Cancel(live->timer);
     live_.erase(group);
   }
-  Write({Encode(GoneRecord{.group = group, .offsets = std::move(offsets)})}, std::move(done));
+  GoneRecord gone{.group = group, .offsets = std::move(offsets)};
+  if (!whole && MayWriteTags()) gone.with_pending.emplace(true);
+  Write({Encode(gone)}, std::move(done));
 }
 
 void Coordinator::Expire() {
@@ -225,6 +234,10 @@ bool Coordinator::HasRoomFor(size_t bytes) const {
   if (table_.size_bytes() + log_.queued_bytes() + bytes <= kMaxStateBytes) return true;
   if (dependencies_.on_full) dependencies_.on_full();
   return false;
+}
+
+bool Coordinator::MayWriteTags() const {
+  return !dependencies_.may_write_tags || dependencies_.may_write_tags();
 }
 
 bool Coordinator::IsWithinQuota(const std::string& group) const {

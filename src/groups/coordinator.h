@@ -51,6 +51,8 @@ class Coordinator final : public GroupStore,
     std::function<bool(const std::string& group, const GroupTable& table)> admit_group = {};
     // Called when a request is rejected because the coordinator is full. May be empty.
     std::function<void()> on_full = {};
+    // True if every node knows the tags of release 0.5 in the records. Empty: they do.
+    std::function<bool()> may_write_tags = {};
   };
   using Task = absl::AnyInvocable<void(Coordinator* coordinator, ErrorCode error)>;
   using Done = absl::AnyInvocable<void(ErrorCode error)>;
@@ -95,11 +97,13 @@ class Coordinator final : public GroupStore,
     GroupRecord group;
   };
   Description Describe(const std::string& group) const;
-  // Returns null unless this is a KIP-848 group.
+  bool Has(const std::string& group) const;
+  // Returns null unless this is a KIP-848 group. An empty one is a classic group after a failover.
   const ConsumerGroup* FindConsumers(const std::string& group) const;
   std::vector<Description> List() const;
   const GroupTable& table() const { return table_; }
-  // Deletes the given offsets, or the whole group if the list is empty.
+  // Deletes the given offsets, also from open transactions, or the whole group if the list is
+  // empty.
   void Forget(const std::string& group, std::vector<GoneRecord::Offset> offsets, Done done);
 
   // ---- for groups ----
@@ -136,7 +140,9 @@ class Coordinator final : public GroupStore,
   // For the requests of KIP-848 groups. Null for no group, or one of another kind.
   static ConsumerGroup* ConsumersOf(const std::shared_ptr<Live>& live);
   void Schedule(const std::shared_ptr<Live>& live);
-  ErrorCode MayCommit(const std::string& group, const MemberRef& who);
+  ErrorCode MayCommit(const std::string& group, const MemberRef& who,
+                      const std::vector<CommittedOffset>& offsets);
+  bool MayWriteTags() const;
   // True if the group has room for these offsets, in a record of this size.
   bool HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const;
   // True if the partition has room for this many more bytes.

@@ -13,6 +13,12 @@ constexpr size_t kMaxNewGroups = 1000;
 // Of the members of one group whose coordinator assigns: they are written anew together.
 constexpr size_t kMaxConsumerBytes = 4 << 20;
 
+ConsumerRecord WithoutNewerTags(ConsumerRecord member) {
+  member.assignment_epochs.reset();
+  member.rack.reset();
+  return member;
+}
+
 }  // namespace
 
 // ---- groups ----
@@ -198,7 +204,12 @@ void Coordinator::Keep(const ConsumerGroup& group, const std::vector<AnyRecord>&
                        absl::AnyInvocable<void(ErrorCode error)> done) {
   std::vector<std::string> bytes;
   bytes.reserve(records.size() + 1);
-  for (const AnyRecord& record : records) bytes.push_back(Encode(record));
+  const bool with_tags = MayWriteTags();
+  for (const AnyRecord& record : records) {
+    const auto* const member = std::get_if<ConsumerRecord>(&record);
+    bytes.push_back(member == nullptr || with_tags ? Encode(record)
+                                                   : Encode(WithoutNewerTags(*member)));
+  }
   if (!group.has_members()) bytes.push_back(Encode(group.Record(dependencies_.clock.WallMs())));
   Write(std::move(bytes), [live = FindLive(group.id()),
                            done = std::move(done)](ErrorCode error) mutable { done(error); });

@@ -33,12 +33,18 @@ cluster::StorageQuotas::GroupMeter MeterOf(const GroupTable& table) {
 }
 
 Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& from,
-                                           const CoordinatorOptions& options) {
+                                           CoordinatorOptions options) {
+  options.group.settings_of = [&node = from.node](const std::string& group) {
+    return cluster::SettingsOfGroup(node.metadata()->metadata.group_settings, group);
+  };
   auto create = [from, options, topics = NodeTopics(from.node)](
                     std::shared_ptr<broker::Partition> log, Term term, auto on_failure) {
     const auto may_mix = [&node = from.node] {
       const auto view = node.metadata();
       return Has(view->metadata, cluster::feature::kMixedGroups);
+    };
+    const auto may_write_tags = [&node = from.node] {
+      return Has(node.metadata()->metadata, cluster::feature::kGroupRecordTags);
     };
     cluster::Tenants& tenants = from.node.tenants();
     const auto admit_group = [&tenants](const std::string& group, const GroupTable& table) {
@@ -53,7 +59,8 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
                                   .may_mix_protocols = may_mix,
                                   .on_failure = std::move(on_failure),
                                   .admit_group = admit_group,
-                                  .on_full = [&tenants] { tenants.NoteFullCoordinator(); }},
+                                  .on_full = [&tenants] { tenants.NoteFullCoordinator(); },
+                                  .may_write_tags = may_write_tags},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});
   };
   return {.routing = {.topic = kGroupsTopic,

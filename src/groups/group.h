@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "cluster/plan/group_settings.h"
 #include "env/random.h"
 #include "groups/any_group.h"
 #include "groups/group_records.h"
@@ -41,11 +43,13 @@ enum class GroupState : uint8_t { kEmpty, kPreparing, kCompleting, kStable };
 // Kafka's name of the state.
 std::string_view ToString(GroupState state);
 
-// How long the members of an empty group wait for each other, and the limit of members.
+// How long the members of an empty group wait for each other, the limits, and the settings.
 struct GroupOptions {
   int64_t initial_delay_ms = 500;
   size_t max_members = 1000;
   size_t max_record_bytes = 4 << 20;
+  // Returns the current settings of a group. Empty: every group has the defaults.
+  std::function<cluster::GroupSettings(const std::string& group)> settings_of = {};
 };
 
 class Group final : public AnyGroup {

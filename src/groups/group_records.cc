@@ -38,6 +38,7 @@ std::string Encode(const AnyRecord& record) {
 
 // Tagged fields have no equality operator.
 bool operator==(const ConsumerRecord& a, const ConsumerRecord& b) { return Encode(a) == Encode(b); }
+bool operator==(const GoneRecord& a, const GoneRecord& b) { return Encode(a) == Encode(b); }
 
 absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("empty consumer group record");

@@ -141,13 +141,15 @@ struct GoneRecord {
   };
   std::string group;
   std::vector<Offset> offsets;
+  kafka::Tagged<bool> with_pending = {};  // also those of open transactions
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("group", self.group);
     v("offsets", self.offsets);
+    v("with_pending", self.with_pending, kafka::FieldRule().Tag(0));
   }
-  friend bool operator==(const GoneRecord&, const GoneRecord&) = default;
+  friend bool operator==(const GoneRecord& a, const GoneRecord& b);
 };
 
 // A node coordinates from here on.
@@ -207,6 +209,10 @@ struct ConsumerRecord {
   std::vector<Topic> assigned;
   std::vector<Topic> revoking;  // what it still has and is to give up
   kafka::Tagged<ClassicMemberState> classic = {};
+  // The epoch in which it got each partition of `assigned`, and then of `revoking`. Absent:
+  // `epoch`.
+  kafka::Tagged<std::vector<int32_t>> assignment_epochs = {};
+  kafka::Tagged<std::string> rack = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -225,6 +231,8 @@ struct ConsumerRecord {
     v("assigned", self.assigned);
     v("revoking", self.revoking);
     v("classic", self.classic, kafka::FieldRule().Tag(0));
+    v("assignment_epochs", self.assignment_epochs, kafka::FieldRule().Tag(1));
+    v("rack", self.rack, kafka::FieldRule().Tag(2));
   }
   friend bool operator==(const ConsumerRecord& a, const ConsumerRecord& b);
 };

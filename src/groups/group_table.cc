@@ -173,6 +173,9 @@ void GroupTable::Apply(const GoneRecord& record, std::string_view /*bytes*/) {
   if (entry == entries_.end()) return;
   auto& offsets = entry->second.offsets;
   for (const GoneRecord::Offset& gone : record.offsets) {
+    if (record.with_pending.value_or(false)) {
+      DropPending(entry->second, {.topic = gone.topic, .partition = gone.partition}, INT64_MAX);
+    }
     const auto offset = offsets.find({gone.topic, gone.partition});
     if (offset == offsets.end()) continue;
     entry->second.offset_bytes -= SizeOf(offset->second);

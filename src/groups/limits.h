@@ -4,15 +4,17 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "cluster/plan/group_settings.h"
+
 namespace cairn::groups {
 
 // How long a member may be silent.
 inline constexpr int32_t kMinSessionMs = 6'000;
 inline constexpr int32_t kMaxSessionMs = 1'800'000;
-// Of members whose coordinator assigns: how long they may be silent, how often they are to speak,
-// and how often while partitions are on their way to them.
-inline constexpr int32_t kConsumerSessionMs = 45'000;
-inline constexpr int32_t kConsumerHeartbeatMs = 3'000;
+// Of members whose coordinator assigns: how long they may be silent and how often they are to
+// speak, unless their group has settings; and how often while partitions are on their way to them.
+inline constexpr int32_t kConsumerSessionMs = cluster::kConsumerSessionTimeout.default_value;
+inline constexpr int32_t kConsumerHeartbeatMs = cluster::kConsumerHeartbeatInterval.default_value;
 inline constexpr int32_t kConsumerHurryMs = 300;
 // As long as Kafka's protocol lets one be.
 inline constexpr size_t kMaxNameBytes = 32'767;
