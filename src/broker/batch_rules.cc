@@ -8,6 +8,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/bad_records.h"
 #include "broker/topic_setting_table.h"
 #include "log/compression.h"
 
@@ -98,6 +99,34 @@ absl::Status CheckTimestamps(const BatchRules& rules, const log::BatchFacts& fac
   return absl::OkStatus();
 }
 
+// Only Kafka's protocol has a place for the positions of bad records.
+absl::Status NameRecordsWithoutKey(absl::Status error, const log::Batch& batch,
+                                   const log::BatchLimits& limits) {
+  if (!batch.from_kafka || !base::HasReason(error, base::reason::kRecordWithoutKey)) return error;
+  const auto lacks_key = [](const log::RecordView& record) { return !record.key; };
+  if (batch.codec == log::Codec::kNone) {
+    return WithBadRecords(std::move(error), batch.records, 0, lacks_key);
+  }
+  CAIRN_ASSIGN_OR_RETURN(
+      const std::string plain,
+      log::Decompress(batch.codec, batch.records,
+                      limits.max_decompressed_bytes.value_or(limits.max_batch_bytes)));
+  return WithBadRecords(std::move(error), plain, 0, lacks_key);
+}
+
+absl::Status CheckRecordTimes(const BatchRules& rules, const log::Batch& batch,
+                              const log::BatchFacts& facts, int64_t now_ms) {
+  absl::Status error = CheckTimestamps(rules, facts, now_ms);
+  if (error.ok() || !batch.from_kafka) return error;
+  return WithBadRecords(std::move(error),
+                        batch.codec == log::Codec::kNone ? batch.records : facts.plain,
+                        batch.base_timestamp_ms, [&](const log::RecordView& record) {
+                          return FurtherApart(now_ms, record.timestamp_ms, rules.max_after_ms) ||
+                                 (record.timestamp_ms != log::kNoRecordTimestampMs &&
+                                  FurtherApart(record.timestamp_ms, now_ms, rules.max_before_ms));
+                        });
+}
+
 absl::Status Recode(log::Codec codec, log::BatchFacts& facts, log::TimestampDeltas deltas,
                     log::Batch& batch) {
   std::string plain = std::move(batch.codec == log::Codec::kNone ? batch.records : facts.plain);
@@ -176,9 +205,13 @@ absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<
   // A restore keeps the offsets of a topic that is or was compacted.
   limits.may_lack_records = limits.may_lack_records || has_offset;
   log::BatchFacts facts;
-  CAIRN_RETURN_IF_ERROR(log::ValidateBatch(batch, limits, &facts));
+  if (absl::Status valid = log::ValidateBatch(batch, limits, &facts); !valid.ok()) {
+    return NameRecordsWithoutKey(std::move(valid), batch, limits);
+  }
   batch.max_timestamp_ms = facts.max_timestamp_ms;
-  if (!rules.append_time && now_ms) CAIRN_RETURN_IF_ERROR(CheckTimestamps(rules, facts, *now_ms));
+  if (!rules.append_time && now_ms) {
+    CAIRN_RETURN_IF_ERROR(CheckRecordTimes(rules, batch, facts, *now_ms));
+  }
   batch.append_time = batch.append_time || rules.append_time;
   if (batch.removed == batch.record_count) return absl::OkStatus();  // it has no body
   const log::Codec codec = rules.codec.value_or(batch.codec);

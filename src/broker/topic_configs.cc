@@ -176,7 +176,8 @@ std::optional<Refusal> TopicConfigChange::Set(std::string_view name, std::string
     const int32_t replicas = context_.replicas > 0 ? context_.replicas : kUsualReplicas;
     int64_t wanted = 0;
     ParseWhole(value, wanted);
-    if (wanted > MajorityOf(replicas)) {
+    // Kafka 4 caps the value at the replication factor, so 2 holds with any number of replicas.
+    if (wanted > std::max(MajorityOf(replicas), 2)) {
       return InvalidConfig(base::StrCat(name, " is ", value, ", but with ", replicas,
                                         " replicas a record is acknowledged once a majority of ",
                                         MajorityOf(replicas), " has it"));
