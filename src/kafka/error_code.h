@@ -96,8 +96,11 @@ enum class ErrorCode : int16_t {
   kUnreleasedInstance = 111,
   kUnsupportedAssignor = 112,
   kStaleMemberEpoch = 113,
+  kMismatchedEndpointType = 114,
+  kUnsupportedEndpointType = 115,
   kTransactionAbortable = 120,
   kInvalidRegex = 128,
+  kRebootstrapRequired = 129,
 };
 
 // The code that clients of topics get for an error of the layers below. What has none is

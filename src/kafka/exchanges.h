@@ -55,11 +55,14 @@ using Exchanges = std::tuple<
     Exchange<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>,
     Exchange<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
     Exchange<DescribeQuorumRequest, DescribeQuorumResponse>,
+    Exchange<DescribeClusterRequest, DescribeClusterResponse>,
     Exchange<DescribeProducersRequest, DescribeProducersResponse>,
     Exchange<DescribeTransactionsRequest, DescribeTransactionsResponse>,
     Exchange<ListTransactionsRequest, ListTransactionsResponse>,
     Exchange<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
-    Exchange<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>>;
+    Exchange<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>,
+    Exchange<ListConfigResourcesRequest, ListConfigResourcesResponse>,
+    Exchange<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>>;
 static_assert(std::tuple_size_v<Exchanges> == kApis.size(), "each call has its messages");
 
 // Calls visitor(Exchange<…>()) for each call.

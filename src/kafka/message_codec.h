@@ -48,11 +48,13 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(DeleteTopics) \
   PLAIN(DescribeAcls) \
   PLAIN(DescribeClientQuotas) \
+  PLAIN(DescribeCluster) \
   PLAIN(DescribeConfigs) \
   MERGED(DescribeGroups) \
-  PLAIN(DescribeLogDirs) \
+  MERGED(DescribeLogDirs) \
   MERGED(DescribeProducers) \
   PLAIN(DescribeQuorum) \
+  PLAIN(DescribeTopicPartitions) \
   PLAIN(DescribeTransactions) \
   PLAIN(DescribeUserScramCredentials) \
   PLAIN(ElectLeaders) \
@@ -64,6 +66,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(InitProducerId) \
   PLAIN(JoinGroup) \
   PLAIN(LeaveGroup) \
+  PLAIN(ListConfigResources) \
   MERGED(ListGroups) \
   MERGED(ListOffsets) \
   PLAIN(ListPartitionReassignments) \

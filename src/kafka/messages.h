@@ -17,6 +17,7 @@
 #include "kafka/api_table.h"
 #include "kafka/messages_acls.h"
 #include "kafka/messages_admin.h"
+#include "kafka/messages_cluster.h"
 #include "kafka/messages_configs.h"
 #include "kafka/messages_consume.h"
 #include "kafka/messages_consumer_group.h"

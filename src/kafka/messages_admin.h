@@ -21,11 +21,16 @@ struct ApiVersionsRequest {
 
   std::string_view software;
   std::string_view software_version;
+  // The node that the client expects at this address (KIP-1242): both or none.
+  std::optional<std::string_view> cluster_id = {};
+  int32_t node_id = -1;
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("software", self.software, Since(3));
     v("software_version", self.software_version, Since(3));
+    v("cluster_id", self.cluster_id, Since(5));
+    v("id", self.node_id, Since(5));
   }
 };
 
@@ -177,6 +182,7 @@ struct MetadataResponse {
   int32_t controller_id = -1;
   std::vector<Topic> topics;
   int32_t cluster_operations = kNoOperations;
+  int16_t error = 0;
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -186,6 +192,7 @@ struct MetadataResponse {
     v("controller_id", self.controller_id, Since(1));
     v("topics", self.topics);
     v("operations", self.cluster_operations, Since(8).Until(10));
+    v("error", self.error, Since(13));
   }
 };
 

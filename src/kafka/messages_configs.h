@@ -12,10 +12,22 @@
 namespace cairn::kafka {
 
 // Whose settings they are.
-enum class ResourceKind : int8_t { kTopic = 2, kNode = 4, kGroup = 32 };
+enum class ResourceKind : int8_t {
+  kTopic = 2,
+  kNode = 4,
+  kNodeLogger = 8,
+  kClientMetrics = 16,
+  kGroup = 32
+};
 
 // Where the value of a setting comes from.
-enum class ConfigSource : int8_t { kTopic = 1, kDynamicNode = 2, kNode = 4, kDefault = 5 };
+enum class ConfigSource : int8_t {
+  kTopic = 1,
+  kDynamicNode = 2,
+  kNode = 4,
+  kDefault = 5,
+  kGroup = 8
+};
 
 enum class ConfigType : int8_t {
   kBool = 1,
@@ -234,6 +246,43 @@ struct IncrementalAlterConfigsResponse {
   static void Fields(Self& self, Visitor& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
+  }
+};
+
+struct ListConfigResourcesRequest {
+  static constexpr ApiKey kApi = ApiKey::kListConfigResources;
+
+  std::vector<int8_t> kinds;  // empty: all; version 0 asks for client metrics
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("kinds", self.kinds, Since(1));
+  }
+};
+
+struct ListConfigResourcesResponse {
+  static constexpr ApiKey kApi = ApiKey::kListConfigResources;
+
+  struct Resource {
+    std::string_view name;
+    int8_t kind = static_cast<int8_t>(ResourceKind::kClientMetrics);
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("resource", self.name);
+      v("kind", self.kind, Since(1));
+    }
+  };
+
+  int32_t throttle_ms = 0;
+  int16_t error = 0;
+  std::vector<Resource> resources;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("throttle_ms", self.throttle_ms);
+    v("error", self.error);
+    v("resources", self.resources);
   }
 };
 

@@ -194,12 +194,14 @@ struct ListOffsetsRequest {
   int32_t replica_id = -1;
   int8_t isolation = 0;
   FewOf<Topic> topics;
+  int32_t timeout_ms = 0;  // for reads by time; 0: none
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("replica_id", self.replica_id);
     v("isolation", self.isolation, Since(2));
     v("topics", self.topics);
+    v("timeout_ms", self.timeout_ms, Since(10));
   }
 };
 

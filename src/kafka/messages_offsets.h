@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/uuid.h"
 #include "kafka/api_table.h"
 #include "kafka/fields.h"
 #include "kafka/messages_admin.h"
@@ -33,10 +34,12 @@ struct OffsetCommitRequest {
   struct Topic {
     std::string_view name;
     std::vector<Partition> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(9));
+      v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
     }
   };
@@ -74,10 +77,12 @@ struct OffsetCommitResponse {
   struct Topic {
     std::string_view name;
     std::vector<Partition> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(9));
+      v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
     }
   };
@@ -97,10 +102,12 @@ struct OffsetFetchRequest {
   struct Topic {
     std::string_view name;
     std::vector<int32_t> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(9));
+      v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
     }
   };
@@ -154,10 +161,12 @@ struct OffsetFetchResponse {
   struct Topic {
     std::string_view name;
     std::vector<Partition> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(9));
+      v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
     }
   };
@@ -229,10 +238,12 @@ struct DescribeGroupsResponse {
     std::string_view protocol;
     std::vector<Member> members;
     int32_t operations = kNoOperations;
+    std::optional<std::string_view> error_text = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
       v("error", self.error);
+      v("error_text", self.error_text, Since(6));
       v("group", self.group);
       v("state", self.state);
       v("protocol_type", self.protocol_type);
@@ -311,11 +322,13 @@ struct DeleteGroupsResponse {
   struct Result {
     std::string_view group;
     int16_t error = 0;
+    std::optional<std::string_view> error_text = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
       v("group", self.group);
       v("error", self.error);
+      v("error_text", self.error_text, Since(3));
     }
   };
   int32_t throttle_ms = 0;

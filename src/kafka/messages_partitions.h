@@ -201,6 +201,7 @@ struct DescribeLogDirsResponse {
     std::vector<Topic> topics;
     int64_t total_bytes = kUnknownBytes;
     int64_t usable_bytes = kUnknownBytes;
+    bool is_cordoned = false;  // it gets no new replicas
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
@@ -209,6 +210,7 @@ struct DescribeLogDirsResponse {
       v("topics", self.topics);
       v("total_bytes", self.total_bytes, Since(4));
       v("usable_bytes", self.usable_bytes, Since(4));
+      v("is_cordoned", self.is_cordoned, Since(5));
     }
   };
 

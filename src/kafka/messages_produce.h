@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/uuid.h"
 #include "kafka/api_table.h"
 #include "kafka/fields.h"
 #include "kafka/messages_common.h"
@@ -29,10 +30,12 @@ struct ProduceRequest {
   struct Topic {
     std::string_view name;
     FewOf<Partition> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(12));
+      v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
     }
   };
@@ -89,10 +92,12 @@ struct ProduceResponse {
   struct Topic {
     std::string_view name;
     FewOf<Partition> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(12));
+      v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
     }
   };

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/uuid.h"
 #include "kafka/api_table.h"
 #include "kafka/fields.h"
 
@@ -190,6 +191,9 @@ struct ListPartitionReassignmentsResponse {
   }
 };
 
+// The name by which tools ask for the controller's log.
+inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
+
 struct DescribeQuorumRequest {
   static constexpr ApiKey kApi = ApiKey::kDescribeQuorum;
 
@@ -228,10 +232,12 @@ struct DescribeQuorumResponse {
     int64_t log_end = -1;
     int64_t fetched_ms = -1;
     int64_t caught_up_ms = -1;
+    base::Uuid directory_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
       v("id", self.id);
+      v("directory_id", self.directory_id, Since(2));
       v("log_end", self.log_end);
       v("fetched_ms", self.fetched_ms, Since(1));
       v("caught_up_ms", self.caught_up_ms, Since(1));
@@ -245,11 +251,13 @@ struct DescribeQuorumResponse {
     int64_t high_watermark = -1;
     std::vector<Replica> voters = {};
     std::vector<Replica> observers = {};
+    std::optional<std::string_view> error_text = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
       v("partition", self.partition);
       v("error", self.error);
+      v("error_text", self.error_text, Since(2));
       v("leader_id", self.leader_id);
       v("leader_epoch", self.leader_epoch);
       v("high_watermark", self.high_watermark);
@@ -267,14 +275,40 @@ struct DescribeQuorumResponse {
       v("partitions", self.partitions);
     }
   };
+  struct Listener {
+    std::string_view name;
+    std::string_view host;
+    uint16_t port = 0;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("name", self.name);
+      v("host", self.host);
+      v("port", self.port);
+    }
+  };
+  struct Node {
+    int32_t id = 0;
+    std::vector<Listener> listeners = {};
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("id", self.id);
+      v("listeners", self.listeners);
+    }
+  };
 
   int16_t error = 0;
+  std::optional<std::string_view> error_text = {};
   std::vector<Topic> topics = {};
+  std::vector<Node> nodes = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("error", self.error);
+    v("error_text", self.error_text, Since(2));
     v("topics", self.topics);
+    v("nodes", self.nodes, Since(2));
   }
 };
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/uuid.h"
 #include "kafka/api_table.h"
 #include "kafka/fields.h"
 #include "kafka/messages_common.h"
@@ -206,10 +207,12 @@ struct TxnOffsetCommitRequest {
   struct Topic {
     std::string_view name;
     std::vector<Partition> partitions;
+    base::Uuid topic_id = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
+      v("name", self.name, Until(5));
+      v("topic_id", self.topic_id, Since(6));
       v("partitions", self.partitions);
     }
   };
@@ -238,8 +241,20 @@ struct TxnOffsetCommitRequest {
 struct TxnOffsetCommitResponse {
   static constexpr ApiKey kApi = ApiKey::kTxnOffsetCommit;
 
+  struct Topic {
+    std::string_view name;
+    std::vector<TransactionTopicCodes::Partition> partitions;
+    base::Uuid topic_id = {};
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("name", self.name, Until(5));
+      v("topic_id", self.topic_id, Since(6));
+      v("partitions", self.partitions);
+    }
+  };
   int32_t throttle_ms = 0;
-  std::vector<TransactionTopicCodes> topics;
+  std::vector<Topic> topics;
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {

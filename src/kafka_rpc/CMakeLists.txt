@@ -9,6 +9,8 @@ cairn_layer(kafka_rpc
           tenants/acls.cc tenants/client_quotas.cc tenants/users.cc
           topics/assignment.cc topics/configs.cc topics/delete_topics.cc topics/metadata.cc topics/partitions.cc
           topics/topic_ids.cc topics/topics.cc
+          cluster/describe_cluster.cc groups/group_configs.cc topics/cluster_view.cc topics/config_documentation.cc
+          topics/config_resources.cc topics/topic_partitions.cc
           transactions/transaction_calls.cc transactions/transaction_lists.cc
   DEPENDS cairn::operations cairn::kafka cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::port cairn::security absl::flat_hash_set
           PkgConfig::cairn_re2)

@@ -1,8 +1,10 @@
 // ApiVersions: which APIs and versions there are. The first thing most clients ask.
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/ascii.h"
+#include "cluster/plan/features.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/served.h"
 
@@ -27,6 +29,43 @@ constexpr int16_t kMetadataVersionLevel = 21;
 constexpr std::string_view kTransactionVersion = "transaction.version";
 constexpr int16_t kTransactionVersionLevel = 2;
 
+// The last versions of release 0.4, of the requests that a gateway passes on unchanged.
+constexpr std::pair<kafka::ApiKey, int16_t> kLastVersionsOfOlderNodes[] = {
+    {kafka::ApiKey::kListOffsets, 8},  {kafka::ApiKey::kOffsetCommit, 9},
+    {kafka::ApiKey::kOffsetFetch, 9},  {kafka::ApiKey::kDescribeGroups, 5},
+    {kafka::ApiKey::kDeleteGroups, 2},
+};
+
+// Also true while this node does not know the other nodes.
+bool MayPassOnToOlderNodes(const Services& services) {
+  if (services.gateway == nullptr) return false;
+  const auto view = services.node.metadata();
+  return view->metadata.FindNode(services.node.id()) == nullptr ||
+         !Has(view->metadata, cluster::feature::kNewerKafkaVersions);
+}
+
+void LimitToOlderNodes(kafka::ApiVersionsResponse& response) {
+  for (kafka::ApiVersionsResponse::Api& api : response.apis) {
+    for (const auto& [key, last] : kLastVersionsOfOlderNodes) {
+      if (api.key == static_cast<int16_t>(key)) api.max = last;
+    }
+  }
+}
+
+// KIP-1242. Behind a gateway, every node stands for every broker.
+kafka::ErrorCode CheckExpectedNode(const Services& services,
+                                   const kafka::ApiVersionsRequest& request) {
+  if (request.cluster_id.has_value() != (request.node_id != -1)) {
+    return kafka::ErrorCode::kInvalidRequest;
+  }
+  const base::Uuid cluster = services.node.cluster_id();
+  if (!request.cluster_id || cluster.is_nil()) return kafka::ErrorCode::kNone;
+  const bool is_expected =
+      *request.cluster_id == cluster.ToString() &&
+      (services.gateway != nullptr || request.node_id == services.node.id().value());
+  return is_expected ? kafka::ErrorCode::kNone : kafka::ErrorCode::kRebootstrapRequired;
+}
+
 kafka::ApiVersionsResponse List(int16_t version) {
   kafka::ApiVersionsResponse response;
   response.supported_features.emplace().push_back(
@@ -49,15 +88,20 @@ kafka::ApiVersionsResponse List(int16_t version) {
 
 }  // namespace
 
-void Handle(const Services& /*services*/, const CallPtr& call, kafka::ApiVersionsRequest request) {
+void Handle(const Services& services, const CallPtr& call, kafka::ApiVersionsRequest request) {
   if (call->header().version >= 3 &&
       !(IsSoftwareName(request.software) && IsSoftwareName(request.software_version))) {
     kafka::ApiVersionsResponse response;
     response.error = Code(kafka::ErrorCode::kInvalidRequest);
     return call->Answer(response);
   }
+  if (const auto error = CheckExpectedNode(services, request); error != kafka::ErrorCode::kNone) {
+    return call->Answer(kafka::ApiVersionsResponse{.error = Code(error)});
+  }
   call->broker_view() = BrokerViewFor(request.software);
-  call->Answer(List(call->header().version));
+  kafka::ApiVersionsResponse response = List(call->header().version);
+  if (MayPassOnToOlderNodes(services)) LimitToOlderNodes(response);
+  call->Answer(response);
 }
 
 void AnswerUnknownVersion(const CallPtr& call) {

@@ -28,6 +28,9 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeClientQuotasRequest& request);
 void Handle(const Services& services, const CallPtr& call,
             const kafka::AlterClientQuotasRequest& request);
+// config_resources.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ListConfigResourcesRequest& request);
 // configs.cc
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeConfigsRequest& request);
@@ -40,6 +43,9 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::ConsumerGroupHeartbeatRequest& request);
 void Handle(const Services& services, const CallPtr& call,
             const kafka::ConsumerGroupDescribeRequest& request);
+// describe_cluster.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeClusterRequest& request);
 // fetch.cc
 void Handle(const Services& services, const CallPtr& call, kafka::FetchRequest request);
 // group_calls.cc
@@ -96,6 +102,9 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::SaslHandshakeRequest& request);
 void Handle(const Services& services, const CallPtr& call,
             const kafka::SaslAuthenticateRequest& request);
+// topic_partitions.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeTopicPartitionsRequest& request);
 // topics.cc
 void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRequest request);
 // transaction_calls.cc

@@ -54,7 +54,7 @@ void UniteSelections(std::optional<Items>& first, const std::optional<Items>& la
 void DropRepeatedOffsets(std::optional<std::vector<kafka::OffsetFetchRequest::Topic>>& topics) {
   if (!topics) return;
   KeepFirstOfEach(
-      *topics, [](const auto& topic) { return topic.name; },
+      *topics, [](const auto& topic) { return std::pair(topic.name, topic.topic_id); },
       [](auto& first, const auto& later) { AppendItems(first.partitions, later.partitions); });
   for (auto& topic : *topics) KeepDistinct(topic.partitions);
 }
@@ -63,6 +63,10 @@ void DropRepeatedOffsets(std::optional<std::vector<kafka::OffsetFetchRequest::To
 
 void DropRepeats(kafka::MetadataRequest& request) {
   if (!request.topics) return;
+  // The Java client sends an id with an empty name.
+  for (auto& topic : *request.topics) {
+    if (topic.name == "" && !topic.topic_id.is_nil()) topic.name.reset();
+  }
   // A name takes precedence over an id.
   KeepFirstOfEach(*request.topics, [](const auto& topic) {
     return std::pair(topic.name, (topic.name ? base::Uuid() : topic.topic_id).bytes());

@@ -166,9 +166,10 @@ inline constexpr Operation kDescribeGroup = Use("DescribeGroup", needs::kSeeGrou
 // Kafka consumers find their coordinator and offsets with requests that also describe the group.
 inline constexpr Operation kFindGroup =
     Use("FindGroup", needs::OrAction(needs::Action::kConsume, needs::kSeeGroup));
-inline constexpr Operation kDescribeGroupConfigs =
-    Use("DescribeGroupConfigs",
-        needs::AclsOnly(needs::Group(needs::Action::kDescribe, needs::Acl::kDescribeConfigs)));
+inline constexpr Operation kDescribeGroupConfigs = Use(
+    "DescribeGroupConfigs", needs::Group(needs::Action::kDescribe, needs::Acl::kDescribeConfigs));
+inline constexpr Operation kAlterGroupConfigs =
+    Change("AlterGroupConfigs", needs::Group(needs::Action::kAlter, needs::Acl::kAlterConfigs));
 // Membership and offset commits.
 inline constexpr Operation kUseGroup = Use("UseGroup", needs::kReadGroup);
 // The topics of committed or deleted offsets, and those of a gRPC member.

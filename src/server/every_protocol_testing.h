@@ -103,12 +103,18 @@ struct KafkaCall {
 };
 
 inline std::map<std::string, KafkaCall> KafkaCalls() {
-  constexpr int16_t kLastFetchWithNames = 12;
+  const std::map<kafka::ApiKey, int16_t> last_with_topic_names = {
+      {kafka::ApiKey::kProduce, 12},
+      {kafka::ApiKey::kFetch, 12},
+      {kafka::ApiKey::kOffsetCommit, 9},
+      {kafka::ApiKey::kOffsetFetch, 9},
+      {kafka::ApiKey::kTxnOffsetCommit, 5}};
   std::map<std::string, KafkaCall> calls;
   for (const kafka_rpc::ServedApi& api : kafka_rpc::ServedApis()) {
     const std::string name(kafka::FindApi(static_cast<int16_t>(api.key))->name);
-    const int16_t version =
-        api.key == kafka::ApiKey::kFetch ? kLastFetchWithNames : api.max_version;
+    const int16_t version = last_with_topic_names.contains(api.key)
+                                ? last_with_topic_names.at(api.key)
+                                : api.max_version;
     kafka::ForEachExchange([&]<typename Messages>(Messages) {
       using Request = typename Messages::Request;
       using Response = typename Messages::Response;

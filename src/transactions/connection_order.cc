@@ -1,6 +1,12 @@
 #include "transactions/connection_order.h"
 
 namespace cairn::transactions {
+namespace {
+
+// Twice the groups of one transaction.
+constexpr size_t kMaxGroupOrders = 200;
+
+}  // namespace
 
 int64_t OpenedOnOtherClock(int64_t reading_ns, int64_t age_ns) {
   return reading_ns - age_ns - age_ns / 1000;
@@ -20,6 +26,15 @@ void ConnectionOrder::Note(const Origin& origin, int64_t now_ns) {
   process_ = origin.process;
   connection_ = origin.connection;
   since_ns_ = now_ns;
+}
+
+ConnectionOrder& GroupOrders::Of(const std::string& group, int64_t now_ns) {
+  if (orders_.size() >= kMaxGroupOrders && !orders_.contains(group)) {
+    // Any older connection may now carry a late request.
+    orders_.clear();
+    first_ = ConnectionOrder(now_ns);
+  }
+  return orders_.try_emplace(group, first_).first->second;
 }
 
 }  // namespace cairn::transactions

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 
 #include "base/uuid.h"
 
@@ -49,6 +51,22 @@ class ConnectionOrder {
   base::Uuid process_;
   int64_t connection_ = 0;
   int64_t since_ns_ = INT64_MIN;
+};
+
+// The orders of a producer's offset commits. Each group has its own, because the commits go to the
+// node that coordinates the group. Thread-compatible.
+class GroupOrders {
+ public:
+  GroupOrders() = default;
+  // `first` is the order of a group without an accepted request.
+  explicit GroupOrders(ConnectionOrder first) : first_(first) {}
+
+  // The reference is valid until the next call.
+  ConnectionOrder& Of(const std::string& group, int64_t now_ns);
+
+ private:
+  ConnectionOrder first_;
+  std::map<std::string, ConnectionOrder> orders_;
 };
 
 }  // namespace cairn::transactions

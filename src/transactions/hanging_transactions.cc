@@ -38,18 +38,21 @@ void HangingTransactions::Check() {
   if (suspects.empty()) return;
   list_(scope_.Bind([this, suspects](const ListAnswer& list) {
     // The next check repeats a failed attempt.
-    for (const Suspect& suspect : suspects) AbortIfUnknown(suspect, list, [](ErrorCode) {});
+    for (const Suspect& suspect : suspects) {
+      AbortIfUnknown(suspect, list, [](ErrorCode, const Transaction*) {});
+    }
   }));
 }
 
 void HangingTransactions::Abort(GroupId partition, int64_t producer, Done done) {
   const auto hosted = node_.host().Find(partition);
-  if (hosted == nullptr || hosted->partition == nullptr) return done(ErrorCode::kNotLeader);
+  if (hosted == nullptr || hosted->partition == nullptr)
+    return done(ErrorCode::kNotLeader, nullptr);
   hosted->partition->DescribeProducers(
       scope_.Bind([this, partition, producer,
                    then = std::move(done)](const broker::ShardPartition::Producers& all) mutable {
         const auto open = std::ranges::find(all.open, producer, &broker::OpenTransaction::producer);
-        if (open == all.open.end()) return then(ErrorCode::kInvalidTransactionState);
+        if (open == all.open.end()) return then(ErrorCode::kInvalidTransactionState, nullptr);
         list_(scope_.Bind([this, suspect = Suspect{partition, *open},
                            then = std::move(then)](const ListAnswer& list) mutable {
           AbortIfUnknown(suspect, list, std::move(then));
@@ -59,13 +62,13 @@ void HangingTransactions::Abort(GroupId partition, int64_t producer, Done done) 
 
 void HangingTransactions::AbortIfUnknown(const Suspect& suspect, const ListAnswer& list,
                                          Done done) {
-  if (list.error != ErrorCode::kNone) return done(ErrorCode::kRequestTimedOut);
+  if (list.error != ErrorCode::kNone) return done(ErrorCode::kRequestTimedOut, nullptr);
   const int64_t producer = suspect.open.producer;
-  const bool known = std::ranges::any_of(list.transactions, [&](const Transaction& one) {
+  const auto known = std::ranges::find_if(list.transactions, [&](const Transaction& one) {
     return (one.phase == Phase::kEnding ? one.marked : one.producer).id == producer &&
            std::ranges::binary_search(one.partitions, suspect.partition);
   });
-  if (known) return done(ErrorCode::kInvalidTransactionState);
+  if (known != list.transactions.end()) return done(ErrorCode::kInvalidTransactionState, &*known);
   if (events_) {
     events_(cluster::EventLevel::kWarn, "aborting a transaction that no coordinator knows",
             {{"group", node_.metadata()->metadata.GroupText(suspect.partition)},
@@ -80,7 +83,7 @@ void HangingTransactions::AbortIfUnknown(const Suspect& suspect, const ListAnswe
                            static_cast<int64_t>(suspect.open.first.value())}},
           std::nullopt,
           [then = std::move(done)](const absl::StatusOr<broker::ProduceResult>& result) mutable {
-            then(kafka::CodeOf(result.status()));
+            then(kafka::CodeOf(result.status()), nullptr);
           });
 }
 

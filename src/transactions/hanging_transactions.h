@@ -17,7 +17,8 @@ namespace cairn::transactions {
 
 class HangingTransactions {
  public:
-  using Done = absl::AnyInvocable<void(ErrorCode)>;
+  // `known` is the transaction of a coordinator, which was left alone; or null.
+  using Done = absl::AnyInvocable<void(ErrorCode error, const Transaction* known)>;
   // Lists the open and ending transactions of all coordinators.
   using ListUnfinished = std::function<void(absl::AnyInvocable<void(ListAnswer)>)>;
 
@@ -26,7 +27,8 @@ class HangingTransactions {
                       cluster::EventSink events);
   void Stop() { scope_.Stop(); }
 
-  // As TransactionService::AbortHanging, on the partition's leader.
+  // Aborts the producer's open transaction on the partition's leader, if no coordinator knows it.
+  // Errors: kInvalidTransactionState if one does, or there is none; temporary errors.
   void Abort(GroupId partition, int64_t producer, Done done);
 
  private:

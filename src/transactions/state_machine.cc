@@ -108,6 +108,7 @@ class Transition {
   Step Abort() const {
     if (state_.phase != Phase::kOpen) return RefuseWith(ErrorCode::kInvalidTransactionState);
     const bool fences = request_.operation == Operation::kFence;
+    if (fences && request_.producer.id >= 0 && !IsCurrent()) return RefuseProducer();
     Transaction next = Ended(fences ? Ending::kAborted : Ending::kTimedOut, true);
     if (fences) next.previous = {};
     return StoreAndAnswer(std::move(next));
@@ -127,7 +128,9 @@ class Transition {
 
   Step AnswerRetry() const {
     if (request_.commit != (state_.ending == Ending::kCommitted)) {
-      return RefuseWith(ErrorCode::kInvalidTransactionState);
+      Step refusal = RefuseWith(ErrorCode::kInvalidTransactionState);
+      if (state_.ending == Ending::kTimedOut) refusal.answer.timed_out.emplace(true);
+      return refusal;
     }
     return {
         .then = state_.phase == Phase::kEnding ? Step::Then::kAnswerWhenIdle : Step::Then::kAnswer,

@@ -26,7 +26,9 @@ enum class Operation : int8_t {
   kAdd = 2,     // adds partitions and groups, and begins a transaction if none is open
   kVerify = 3,  // checks that they were added
   kEnd = 4,
-  kFence = 5,  // an operator aborts the open transaction and fences its producer
+  // An operator aborts the open transaction and fences its producer. With a producer: only that
+  // one.
+  kFence = 5,
   // The coordinator's own.
   kTimeOut = 6,
   kStore = 7,  // stores that the markers are written
@@ -65,9 +67,10 @@ struct Request {
 // new connection.
 struct Answer {
   ErrorCode error = ErrorCode::kNone;
-  ProducerEpoch producer = {};  // from now on
-  int64_t number = 0;           // of the open transaction
-  int64_t ticket = 0;           // grows with each answer about a transaction
+  ProducerEpoch producer = {};         // from now on
+  int64_t number = 0;                  // of the open transaction
+  int64_t ticket = 0;                  // grows with each answer about a transaction
+  kafka::Tagged<bool> timed_out = {};  // the reason why a commit is rejected
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -75,6 +78,7 @@ struct Answer {
     v("producer", self.producer);
     v("number", self.number);
     v("ticket", self.ticket);
+    v("timed_out", self.timed_out, kafka::FieldRule().Tag(0));
   }
 };
 

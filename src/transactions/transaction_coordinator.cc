@@ -55,7 +55,10 @@ void TransactionCoordinator::BecomeReady() {
   ready_ = true;
   ready_ns_ = now_ns();
   for (const auto& [id, state] : table_.entries()) {
-    if (state.phase != Phase::kIdle) Follow(SlotOf(id), state);
+    if (state.phase == Phase::kIdle) continue;
+    Slot& slot = SlotOf(id);
+    Follow(slot, state);
+    slot.inherited = true;
   }
   scope_.Every(kTickNs, [this] {
     Tick();
@@ -178,13 +181,21 @@ bool TransactionCoordinator::IsDue(const Slot& slot, const Transaction* state,
                                    Operation operation) const {
   if (operation <= Operation::kFence) return true;
   if (state == nullptr) return false;
-  if (operation == Operation::kTimeOut) {
-    return state->phase == Phase::kOpen && now_ns() >= slot.timeout_at_ns;
-  }
+  if (operation == Operation::kTimeOut) return HasTimedOut(slot, *state);
   if (operation == Operation::kStore) return slot.completed_ns.has_value();
   const std::optional<int64_t> now_ms = dependencies_.clock.ExpiryMs();
   return state->phase == Phase::kIdle && now_ms &&
          *now_ms - state->changed_ms > options_.id_retention_ms;
+}
+
+// Only the wall clock tells how long a transaction was open before this coordinator started. While
+// that clock may be wrong, the timeout counts from the start.
+bool TransactionCoordinator::HasTimedOut(const Slot& slot, const Transaction& state) const {
+  if (state.phase != Phase::kOpen) return false;
+  if (now_ns() >= slot.timeout_at_ns) return true;
+  if (!slot.inherited) return false;
+  const std::optional<int64_t> now_ms = dependencies_.clock.ExpiryMs();
+  return now_ms && *now_ms - state.opened_ms >= state.timeout_ms;
 }
 
 void TransactionCoordinator::AllocateProducerId(Slot& slot) {
@@ -203,10 +214,13 @@ void TransactionCoordinator::AllocateProducerId(Slot& slot) {
 
 // Flink commits on another connection than it writes on, and offsets go to the node of their group.
 bool TransactionCoordinator::AdmitConnection(Slot& slot, const Request& request) const {
+  if (request.origin.connection == 0) return true;
+  const std::string group = request.groups.empty() ? "" : request.groups.front();
   ConnectionOrder& order = request.operation == Operation::kInit  ? slot.inits
                            : request.operation == Operation::kEnd ? slot.ends
-                           : request.operation == Operation::kAdd ? slot.additions
-                                                                  : slot.offsets;
+                           : request.operation == Operation::kAdd
+                               ? slot.additions
+                               : slot.offsets.Of(group, now_ns());
   if (!order.Accepts(request.origin)) return false;
   if (request.operation == Operation::kAdd && !slot.ends.Accepts(request.origin)) return false;
   order.Note(request.origin, now_ns());
@@ -222,7 +236,10 @@ void TransactionCoordinator::Finish(Slot& slot, const Step& step) {
     slot.completed_ns.reset();
     if (stored->producer.id == slot.spare_producer_id) slot.spare_producer_id = -1;
     // No request of a new epoch can be late.
-    if (request.operation == Operation::kInit) slot.ends = slot.additions = slot.offsets = {};
+    if (request.operation == Operation::kInit) {
+      slot.ends = slot.additions = {};
+      slot.offsets = {};
+    }
     if (stored->phase == Phase::kEnding) {
       TransactionCounters& counters = dependencies_.counters;
       ++(stored->ending == Ending::kCommitted  ? counters.committed
@@ -276,6 +293,7 @@ void TransactionCoordinator::Follow(Slot& slot, const Transaction& state) {
   SetUnfinished(slot, true);
   if (state.phase == Phase::kOpen) {
     slot.timeout_at_ns = now_ns() + state.timeout_ms * int64_t{1'000'000};
+    slot.inherited = false;
     return;
   }
   const Marker marker{state.marked, state.number, state.ending == Ending::kCommitted, self_.term};

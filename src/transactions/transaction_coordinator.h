@@ -110,12 +110,13 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
     bool unfinished = false;
     int64_t spare_producer_id = -1;
     int64_t timeout_at_ns = 0;
+    bool inherited = false;  // the open transaction began under an earlier coordinator
     size_t missing_markers = 0;
     std::optional<int64_t> completed_ns;  // while the log does not have the completion
     ConnectionOrder inits;
     ConnectionOrder ends;
     ConnectionOrder additions;
-    ConnectionOrder offsets;
+    GroupOrders offsets;
   };
 
   int64_t now_ns() const { return dependencies_.clock.MonotonicNs(); }
@@ -128,6 +129,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
   void AllocateProducerId(Slot& slot);
   void Finish(Slot& slot, const Step& step);
   bool IsDue(const Slot& slot, const Transaction* state, Operation operation) const;
+  bool HasTimedOut(const Slot& slot, const Transaction& state) const;
   // False for a late copy of a request.
   bool AdmitConnection(Slot& slot, const Request& request) const;
   // Starts the timeout or the markers that the stored state needs.

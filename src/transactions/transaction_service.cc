@@ -219,9 +219,19 @@ void TransactionService::List(const ListRequest& request, ListDone done) {
       });
 }
 
-void TransactionService::AbortHanging(GroupId partition, int64_t producer,
-                                      absl::AnyInvocable<void(ErrorCode)> done) {
-  hanging_->Abort(partition, producer, std::move(done));
+void TransactionService::AbortInPartition(GroupId partition, ProducerEpoch producer,
+                                          absl::AnyInvocable<void(ErrorCode)> done) {
+  hanging_->Abort(
+      partition, producer.id,
+      [this, producer, then = std::move(done)](ErrorCode error, const Transaction* known) mutable {
+        if (known == nullptr) return then(error);
+        Ask({.operation = Operation::kFence, .id = known->id, .producer = producer},
+            [respond = std::move(then)](const Answer& fenced) mutable {
+              if (groups::IsPassing(fenced.error)) return respond(ErrorCode::kRequestTimedOut);
+              respond(fenced.error == ErrorCode::kProducerFenced ? ErrorCode::kInvalidProducerEpoch
+                                                                 : fenced.error);
+            });
+      });
 }
 
 // ---- for the coordinators ----

@@ -64,9 +64,12 @@ class TransactionService final : private CoordinatorPeers {
   void List(const ListRequest& request, ListDone done);
   void ListHere(const ListRequest& request, ListDone done);
 
-  // Aborts the producer's open transaction in a partition, if no coordinator knows it. Errors:
-  // kInvalidTransactionState if one does, or there is none; temporary errors.
-  void AbortHanging(GroupId partition, int64_t producer, absl::AnyInvocable<void(ErrorCode)> done);
+  // For operators: aborts the transaction that the producer has open in a partition that this node
+  // leads. If a coordinator knows it, it is aborted in all of its partitions, and the producer is
+  // fenced. Errors: kInvalidTransactionState if there is none, or it is ending;
+  // kInvalidProducerEpoch; temporary errors.
+  void AbortInPartition(GroupId partition, ProducerEpoch producer,
+                        absl::AnyInvocable<void(ErrorCode)> done);
 
   const TransactionOptions& options() const { return options_; }
   const TransactionCounters& counters() const { return counters_; }

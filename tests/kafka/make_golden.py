@@ -3,11 +3,12 @@
 Each line of golden_messages.txt is an API, a version, "request" or "response", "exact" or "tagged", the bytes in
 hexadecimal ("-": none), and the values under cairn's names. "tagged" messages carry tags that cairn skips.
 Each line of golden_batches.txt is a codec and the bytes of a batch of three records.
-Needs kafka-python 3 and, for what that does not have, kio (PyPI). Both encode by Apache Kafka's own message definitions:
+Needs kafka-python 3 and, for what that does not have, kio (PyPI). Both encode by Apache Kafka's own message definitions.
+The definitions of the newest versions come from the jar that `scripts/test kafka-clients` installs:
 
   python3 -m venv /tmp/golden
   /tmp/golden/bin/pip install kafka-python==3.0.12 kio==0.6.5 python-snappy lz4 zstandard
-  /tmp/golden/bin/python tests/kafka/make_golden.py src/kafka
+  /tmp/golden/bin/python tests/kafka/make_golden.py src/kafka build/kafka-clients/mvn/kafka-clients-4.4.0.jar
 """
 
 import dataclasses
@@ -21,8 +22,10 @@ import struct
 import sys
 import typing
 import uuid
+import zipfile
 
 from kafka.protocol import admin, consumer, metadata, producer, sasl
+from kafka.protocol.schemas import StructField
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from kio.schema.errors import ErrorCode
 from kio.serial import entity_writer
@@ -270,8 +273,48 @@ TRANSACTION_NAMES = {
     "v3_and_below_transactional_id": "transaction",
 }
 
+# The versions whose definitions come from the jar, with the names that apply only to them.
+JAR_VERSIONS = {
+    "Produce": (13, 13),
+    "Fetch": (18, 18),
+    "ListOffsets": (9, 11),
+    "Metadata": (13, 13),
+    "OffsetCommit": (10, 10),
+    "OffsetFetch": (10, 10),
+    "FindCoordinator": (6, 6),
+    "DescribeGroups": (6, 6),
+    "ApiVersions": (5, 5),
+    "TxnOffsetCommit": (6, 6),
+    "DescribeLogDirs": (5, 5),
+    "DeleteGroups": (3, 3),
+    "DescribeQuorum": (2, 2),
+    "DescribeCluster": (0, 2),
+    "ListConfigResources": (0, 1),
+    "DescribeTopicPartitions": (0, 0),
+}
+JAR_NAMES = {
+    "TxnOffsetCommit": {"ProducerId": "producer", "ProducerEpoch": "epoch"},
+    "DescribeQuorum": {
+        "CurrentVoters": "voters",
+        "LastCaughtUpTimestamp": "caught_up_ms",
+        "LastFetchTimestamp": "fetched_ms",
+        "LogEndOffset": "log_end",
+        "ReplicaDirectoryId": "directory_id",
+        "ReplicaId": "id",
+        "TopicName": "name",
+    },
+    "DescribeCluster": {"BrokerId": "id", "ClusterAuthorizedOperations": "operations", "IncludeFencedBrokers": "with_fenced"},
+    "ListConfigResources": {"ConfigResources": "resources", "ResourceTypes": "kinds"},
+    "DescribeTopicPartitions": {
+        "EligibleLeaderReplicas": "eligible",
+        "LastKnownElr": "last_eligible",
+        "ResponsePartitionLimit": "max_partitions",
+        "TopicName": "name",
+    },
+}
+
 # Tags that cairn does not know.
-UNKNOWN = {"ClusterId/0", "ReplicaState", "SnapshotId", "ReplicaDirectoryId", "ZkMigrationReady"}
+UNKNOWN = {"ClusterId", "HighWatermark", "ReplicaState", "SnapshotId", "ReplicaDirectoryId", "ZkMigrationReady"}
 
 
 def versions(text, version):
@@ -304,6 +347,9 @@ def value_of(field, version, chance):
     if kind == "bitfield":
         bits = chance.sample(range(1, 31), 3)  # the library takes a set of bits
         return set(bits), str(sum(1 << bit for bit in bits))
+    if kind == "uint16":
+        value = chance.randrange(1 << 16)
+        return value, str(value)
     if kind.startswith("int"):
         bits = int(kind[3:])
         value = chance.choice((0, 1, -1, chance.randrange(-(1 << (bits - 1)), 1 << (bits - 1))))
@@ -328,7 +374,7 @@ def struct_of(fields, version, chance, with_unknown):
         if not versions(field["versions"], version):
             continue
         tagged = versions(field.get("taggedVersions"), version)
-        unknown = name in UNKNOWN or (tagged and name == "ClusterId")
+        unknown = tagged and name in UNKNOWN
         if tagged and (unknown and not with_unknown or chance.random() < 0.5):
             continue
         if tagged:
@@ -359,6 +405,34 @@ def write_messages(out):
                         theirs, version=version, compact=flexible, tagged=flexible
                     )
                     print(api, version, kind.lower(), sort, encoded.hex() or "-", ours, file=out)
+
+
+def read_definition(jar, name):
+    """A message's definition, with its common structs in their places."""
+    definition = json.loads(re.sub(r"(?m)^\s*//.*$", "", jar.read(f"common/message/{name}.json").decode()))
+    common = {one["name"]: one["fields"] for one in definition.get("commonStructs", [])}
+    left = list(definition["fields"])
+    while left:
+        field = left.pop()
+        if field["type"].removeprefix("[]") in common:
+            field["fields"] = common[field["type"].removeprefix("[]")]
+        left += field.get("fields", [])
+    return definition
+
+
+def write_jar_messages(out, jar, common_names):
+    chance = random.Random(1)
+    for api, (first, last) in JAR_VERSIONS.items():
+        NAMES.clear()
+        NAMES.update({**common_names, "ClusterAuthorizedOperations": "operations", "TopicAuthorizedOperations": "operations"})
+        NAMES.update(JAR_NAMES.get(api, {}))
+        for kind in ("Request", "Response"):
+            definition = read_definition(jar, api + kind)
+            for version in range(first, last + 1):
+                for sort in ("exact", "exact", "exact", "tagged"):
+                    theirs, ours = struct_of(definition["fields"], version, chance, sort == "tagged")
+                    encoded = StructField(definition).encode(theirs, version=version, compact=True, tagged=True)
+                    print(api, version, kind.lower(), sort, encoded.hex(), ours, file=out)
 
 
 def kio_value_of(hint, kind, chance):
@@ -434,7 +508,9 @@ def write_batches(out):
 
 
 with open(sys.argv[1] + "/golden_messages.txt", "w") as messages:
+    names_of_all = dict(NAMES)
     write_messages(messages)
     write_kio_messages(messages)
+    write_jar_messages(messages, zipfile.ZipFile(sys.argv[2]), names_of_all)
 with open(sys.argv[1] + "/golden_batches.txt", "w") as batches:
     write_batches(batches)

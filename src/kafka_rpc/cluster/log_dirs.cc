@@ -33,6 +33,17 @@ DescribeLogDirsResponse::Partition Measure(const broker::HostedReplica& hosted, 
   return told;
 }
 
+void MeasureDisk(const cluster::Node& node, DescribeLogDirsResponse::Result& directory) {
+  const auto free = node.FreeDiskBytes();
+  const auto used = node.UsedDiskBytes();
+  if (!free.ok() || !used.ok()) {
+    directory.error = Code(ErrorCode::kStorageError);
+    return;
+  }
+  directory.usable_bytes = static_cast<int64_t>(*free);
+  directory.total_bytes = static_cast<int64_t>(*free + *used);
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::DescribeLogDirsRequest request) {
@@ -51,10 +62,9 @@ void Handle(const Services& services, const CallPtr& call, kafka::DescribeLogDir
     DescribeLogDirsResponse response;
     DescribeLogDirsResponse::Result& directory = response.results.emplace_back();
     directory.directory = services.node.broker_options().data_dir;
-    // How large the disk is nobody has asked yet.
-    if (const auto free = services.node.FreeDiskBytes(); free.ok()) {
-      directory.usable_bytes = static_cast<int64_t>(*free);
-    }
+    MeasureDisk(services.node, directory);
+    const cluster::NodeInfo* const self = view->metadata.FindNode(services.node.id());
+    directory.is_cordoned = self != nullptr && self->state == cluster::NodeState::kDraining;
     for (auto& [name, partitions] : topics) {
       std::ranges::sort(partitions, {}, &DescribeLogDirsResponse::Partition::partition);
       directory.topics.push_back({.name = name, .partitions = std::move(partitions)});

@@ -1,7 +1,11 @@
 // DescribeQuorum: the controller's Raft group, as Kafka's tools expect its metadata quorum.
 #include <algorithm>
-#include <string_view>
+#include <deque>
+#include <utility>
+#include <vector>
 
+#include "base/strings.h"
+#include "env/host_port.h"
 #include "kafka_rpc/handlers.h"
 
 namespace cairn::kafka_rpc {
@@ -9,14 +13,14 @@ namespace {
 
 using kafka::DescribeQuorumResponse;
 using kafka::ErrorCode;
-
-constexpr std::string_view kMetadataTopic = "__cluster_metadata";
+using kafka::kMetadataTopic;
 
 // Each entry of the controller's log has one record or none, so the lag in entries is an estimate
 // of the lag in offsets.
 DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& services,
                                                           const cluster::GroupView& view) {
-  const auto end = static_cast<int64_t>(services.node.metadata()->applied.value());
+  const auto known = services.node.metadata();
+  const auto end = static_cast<int64_t>(known->applied.value());
   const int64_t now_ms = services.clock.WallMs();
   DescribeQuorumResponse::Partition told{
       .leader_id = view.leader.value(),
@@ -24,6 +28,7 @@ DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& servic
       .high_watermark = end};
   for (const consensus::Member& member : view.configuration.members()) {
     DescribeQuorumResponse::Replica replica{.id = member.node.value()};
+    if (const auto* node = known->metadata.FindNode(member.node)) replica.directory_id = node->uuid;
     if (const auto seen = view.members.find(member.node); seen != view.members.end()) {
       if (const auto lag = seen->second.lag_entries) {
         replica.log_end = std::max<int64_t>(0, end - static_cast<int64_t>(*lag));
@@ -35,6 +40,22 @@ DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& servic
         .push_back(replica);
   }
   return told;
+}
+
+// The nodes of the voters. They borrow from `addresses`.
+std::vector<DescribeQuorumResponse::Node> VoterNodes(
+    const Services& services, const DescribeQuorumResponse::Partition& quorum,
+    std::deque<env::HostPort>& addresses) {
+  std::vector<DescribeQuorumResponse::Node> nodes;
+  for (const DescribeQuorumResponse::Replica& voter : quorum.voters) {
+    auto address = services.gateway != nullptr
+                       ? services.gateway->advertised
+                       : env::ParseHostPort(services.node.AddressOf(NodeId(voter.id)));
+    if (!address.ok()) continue;  // this node does not know the voter yet
+    const env::HostPort& kept = addresses.emplace_back(*std::move(address));
+    nodes.push_back({.id = voter.id, .listeners = {{"CONTROLLER", kept.host, kept.port}}});
+  }
+  return nodes;
 }
 
 }  // namespace
@@ -54,7 +75,10 @@ void Handle(const Services& services, const CallPtr& call,
         if (report.ok() && report->groups.contains(cluster::kControllerGroup)) {
           told = DescribeControllerGroup(services, report->groups.at(cluster::kControllerGroup));
         }
-        call->Answer(DescribeQuorumResponse{.topics = {{kMetadataTopic, {told}}}});
+        if (!report.ok()) told.error_text = base::StdView(report.status().message());
+        std::deque<env::HostPort> addresses;
+        call->Answer(DescribeQuorumResponse{.topics = {{kMetadataTopic, {told}}},
+                                            .nodes = VoterNodes(services, told, addresses)});
       });
 }
 

@@ -5,16 +5,19 @@
 #pragma once
 
 #include <algorithm>
+#include <deque>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "base/status_macros.h"
+#include "base/strings.h"
 #include "kafka/error_code.h"
 #include "kafka/messages.h"
 #include "kafka_rpc/call.h"
+#include "kafka_rpc/gateway/pass_on.h"
 
 namespace cairn::kafka_rpc {
 
@@ -101,21 +104,44 @@ absl::Status DecodeAnswer(const kafka::RequestHeader& request, std::string_view 
   return kafka::Decode(frame.substr(header_bytes), request.version, response);
 }
 
-// Answers the call from the frames of several nodes, of which there is one at least. Not
-// `complete`: some node has not answered. What it would have said is refused by the others, but for
-// lists.
+// Answers the call from the frames of several nodes, of which there is one at least. What a node
+// without a frame would have said is refused by the others, but for lists.
 template <typename Response>
-absl::Status AnswerMerged(Call& call, const std::vector<std::string>& frames, bool complete) {
+absl::Status AnswerMerged(Call& call, const NodeFrames& frames, const std::set<NodeId>& asked) {
   Response merged;
-  CAIRN_RETURN_IF_ERROR(DecodeAnswer(call.header(), frames.front(), merged));
-  for (size_t i = 1; i < frames.size(); ++i) {
+  CAIRN_RETURN_IF_ERROR(DecodeAnswer(call.header(), frames.begin()->second, merged));
+  for (auto frame = std::next(frames.begin()); frame != frames.end(); ++frame) {
     Response next;
-    CAIRN_RETURN_IF_ERROR(DecodeAnswer(call.header(), frames[i], next));
+    CAIRN_RETURN_IF_ERROR(DecodeAnswer(call.header(), frame->second, next));
     Merge(merged, next);
   }
   if constexpr (std::is_same_v<Response, kafka::ListGroupsResponse>) {
     constexpr auto kMissing = static_cast<int16_t>(kafka::ErrorCode::kCoordinatorNotAvailable);
-    if (!complete && merged.error == 0) merged.error = kMissing;
+    if (frames.size() < asked.size() && merged.error == 0) merged.error = kMissing;
+  }
+  call.Answer(merged);
+  return absl::OkStatus();
+}
+
+// A request does not say which broker it is meant for, so each broker has the directories of all
+// nodes, named "node-ID:PATH". That of a node without a frame is offline.
+inline absl::Status AnswerLogDirs(Call& call, const NodeFrames& frames,
+                                  const std::set<NodeId>& asked) {
+  kafka::DescribeLogDirsResponse merged;
+  std::deque<std::string> names;  // what it borrows
+  for (const NodeId node : asked) {
+    kafka::DescribeLogDirsResponse one;
+    if (const auto frame = frames.find(node); frame != frames.end()) {
+      CAIRN_RETURN_IF_ERROR(DecodeAnswer(call.header(), frame->second, one));
+    } else {
+      one.results.push_back({.error = static_cast<int16_t>(kafka::ErrorCode::kStorageError)});
+    }
+    if (merged.error == 0) merged.error = one.error;
+    for (kafka::DescribeLogDirsResponse::Result& result : one.results) {
+      result.directory =
+          names.emplace_back(base::StrCat("node-", node.value(), ":", result.directory));
+      merged.results.push_back(std::move(result));
+    }
   }
   call.Answer(merged);
   return absl::OkStatus();

@@ -6,6 +6,7 @@
 #include "base/gather.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 #include "env/scope.h"
 #include "groups/limits.h"
 #include "kafka/field_codec.h"
@@ -59,24 +60,22 @@ int64_t TimeoutNs(const Call& call) {
   return waits_for_members ? groups::kMaxSessionMs * kNsPerMs + kPassedNs : kPassedNs;
 }
 
-using PassedAnswers = std::vector<absl::StatusOr<std::string>>;
+using PassedAnswers = std::map<NodeId, absl::StatusOr<std::string>>;
 
 // Returns false if no node has answered.
 bool AnswerFromNodes(Call& call, const Route& route, PassedAnswers answers) {
-  std::vector<std::string> frames;
-  for (absl::StatusOr<std::string>& answer : answers) {
+  NodeFrames frames;
+  for (auto& [node, answer] : answers) {
     if (absl::IsInvalidArgument(answer.status())) {
       call.Refuse(std::string(base::StdView(answer.status().message())));
       return true;
     }
-    if (answer.ok()) frames.push_back(*std::move(answer));
+    if (answer.ok()) frames.emplace(node, *std::move(answer));
   }
   if (frames.empty()) return false;
   if (route.nodes.size() == 1) {
-    call.AnswerFrame(std::move(frames.front()));
-  } else if (const absl::Status merged =
-                 route.merge(call, frames, frames.size() == route.nodes.size());
-             !merged.ok()) {
+    call.AnswerFrame(std::move(frames.begin()->second));
+  } else if (const absl::Status merged = route.merge(call, frames, route.nodes); !merged.ok()) {
     call.Refuse(base::StrCat("response from another node: ", base::StdView(merged.message())));
   }
   return true;
@@ -99,6 +98,16 @@ Route RouteOf(const Services& services, const kafka::DescribeProducersRequest& r
 Route RouteOf(const Services& services, const kafka::WriteTxnMarkersRequest& request) {
   Route route{.merge = AnswerMerged<kafka::WriteTxnMarkersResponse>};
   for (const auto& marker : request.markers) route.nodes.merge(LeadersOf(services, marker));
+  return route;
+}
+Route RouteOf(const Services& services, const kafka::DescribeLogDirsRequest& /*request*/) {
+  Route route{.merge = AnswerLogDirs};
+  const auto view = services.node.metadata();
+  // Older nodes reject this request from a gateway.
+  if (!Has(view->metadata, cluster::feature::kNewerKafkaVersions)) return route;
+  for (const auto& [id, node] : view->metadata.nodes) {
+    if (node.holds_name() && services.node.Answers(id)) route.nodes.insert(id);
+  }
   return route;
 }
 
@@ -167,8 +176,9 @@ void PassOn(const Services& services, const std::shared_ptr<Call>& call, const R
   if (const auto& principals = call->client().principals()) request.principals = *principals;
   const std::string payload = kafka::EncodeFields(request);
   for (const NodeId node : route.nodes) {
-    auto add = answers.Part(
-        [](PassedAnswers& all, absl::StatusOr<std::string> one) { all.push_back(std::move(one)); });
+    auto add = answers.Part([node](PassedAnswers& all, absl::StatusOr<std::string> one) {
+      all.emplace(node, std::move(one));
+    });
     if (node == services.node.id()) {
       AnswerPassed(services.gateway->here, call->loop(), payload, std::move(add));
     } else {

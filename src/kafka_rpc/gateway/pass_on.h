@@ -6,10 +6,10 @@
 // put together. What no node answers in time this one refuses likewise, and the client tries again.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -20,13 +20,16 @@
 
 namespace cairn::kafka_rpc {
 
+// The answers of the nodes that have answered, each a whole frame.
+using NodeFrames = std::map<NodeId, std::string>;
+
 // The nodes that answer a request together.
 struct Route {
   // Among them 0 when nobody leads a partition that the answer needs.
   std::set<NodeId> nodes;
-  // Answers the call from the frames of the nodes that have answered. Null: there is one node.
-  absl::Status (*merge)(Call& call, const std::vector<std::string>& frames,
-                        bool complete) = nullptr;
+  // Answers the call from the frames of some of the `asked` nodes. Null: there is one node.
+  absl::Status (*merge)(Call& call, const NodeFrames& frames,
+                        const std::set<NodeId>& asked) = nullptr;
 };
 
 Route RouteOf(const Services& services, const kafka::ListOffsetsRequest& request);
@@ -34,6 +37,7 @@ Route RouteOf(const Services& services, const kafka::OffsetForLeaderEpochRequest
 Route RouteOf(const Services& services, const kafka::DeleteRecordsRequest& request);
 Route RouteOf(const Services& services, const kafka::DescribeProducersRequest& request);
 Route RouteOf(const Services& services, const kafka::WriteTxnMarkersRequest& request);
+Route RouteOf(const Services& services, const kafka::DescribeLogDirsRequest& request);
 Route RouteOf(const Services& services, const kafka::JoinGroupRequest& request);
 Route RouteOf(const Services& services, const kafka::SyncGroupRequest& request);
 Route RouteOf(const Services& services, const kafka::HeartbeatRequest& request);

@@ -96,6 +96,9 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
     }
   }
   if (bytes > kMaxMemberMetadataBytes) return wrong("the subscription is too large for one member");
+  if (request.rack_id.value_or("").size() > groups::kMaxNameBytes) {
+    return wrong("the rack ID is too long");
+  }
   const std::string regex(request.topic_regex.value_or(""));
   if (regex.size() > groups::kMaxNameBytes) return wrong("the regular expression is too long");
   if (const RE2 parsed(regex, Quietly()); !parsed.ok()) {
@@ -152,6 +155,7 @@ void Handle(const Services& services, const CallPtr& call,
                     .match = [&node = services.node, call](const std::string& regex) {
                       return Match(node, *call, regex);
                     }};
+  if (request.rack_id) beat.rack = std::string(*request.rack_id);
   if (request.rebalance_ms >= 0) beat.rebalance_ms = request.rebalance_ms;
   if (request.topic_names)
     beat.topics.emplace(request.topic_names->begin(), request.topic_names->end());
@@ -210,6 +214,7 @@ ConsumerGroupDescribeResponse::Group Show(Description& into, const ConsumerGroup
     auto& told = shown.members.emplace_back();
     told.member = into.Keep(id);
     if (!member.stored.instance.empty()) told.instance = into.Keep(member.stored.instance);
+    if (member.stored.rack) told.rack_id = into.Keep(*member.stored.rack);
     told.member_epoch = member.stored.epoch;
     told.client_id = into.Keep(member.stored.client_id);
     told.host = into.Keep(member.stored.client_host);

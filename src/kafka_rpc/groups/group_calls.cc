@@ -188,6 +188,7 @@ void Handle(const Services& services, const CallPtr& call, const kafka::SyncGrou
   if (!call->Permits(request.group)) {
     return answer({.error = ErrorCode::kGroupNotPermitted});
   }
+  if (request.group.empty()) return answer({.error = ErrorCode::kInvalidGroupId});
   groups::SyncRequest sync{.who = RefOf(request),
                            .protocol_type = std::string(request.protocol_type.value_or("")),
                            .protocol = std::string(request.protocol.value_or(""))};
@@ -209,6 +210,9 @@ void Handle(const Services& services, const CallPtr& call, kafka::HeartbeatReque
   if (!call->Permits(request.group)) {
     return call->Answer(kafka::HeartbeatResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
   }
+  if (request.group.empty()) {
+    return call->Answer(kafka::HeartbeatResponse{.error = Code(ErrorCode::kInvalidGroupId)});
+  }
   const std::string group(request.group);
   services.groups.With(
       group, [call, group, who = RefOf(request)](Coordinator* coordinator, ErrorCode error) {
@@ -220,6 +224,9 @@ void Handle(const Services& services, const CallPtr& call, kafka::HeartbeatReque
 void Handle(const Services& services, const CallPtr& call, kafka::LeaveGroupRequest request) {
   if (!call->Permits(request.group)) {
     return call->Answer(kafka::LeaveGroupResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
+  }
+  if (request.group.empty()) {
+    return call->Answer(kafka::LeaveGroupResponse{.error = Code(ErrorCode::kInvalidGroupId)});
   }
   if (call->header().version < 3) request.members = {{.member = request.member}};
   const std::string group(request.group);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/strings.h"
 #include "kafka_rpc/handlers.h"
 #include "operations/authorized_operations.h"
 
@@ -58,7 +59,11 @@ void Handle(const Services& services, const CallPtr& call,
             return rows.push_back({.error = Code(error), .group = group});
           }
           rows.push_back(Show(draft.Keep(coordinator->Describe(std::string(group)))));
-          if (with_operations) {
+          // Before version 6, the state Dead says it alone.
+          if (draft.call->header().version >= 6 && !coordinator->Has(std::string(group))) {
+            rows.back().error = Code(ErrorCode::kUnknownGroup);
+            rows.back().error_text = draft.Keep(base::StrCat("there is no group ", group));
+          } else if (with_operations) {
             rows.back().operations =
                 AuthorizedOperations(draft.call->client(), security::AclResource::kGroup, group);
           }
@@ -73,7 +78,7 @@ void Handle(const Services& services, const CallPtr& call, ListGroupsRequest req
                                                                ErrorCode error) {
     if (coordinator == nullptr) return void(draft.response.error = Code(error));
     for (const Coordinator::Description& one : draft.Keep(coordinator->List())) {
-      const std::string_view type = one.coordinator_assigns ? "Consumer" : "Classic";
+      const std::string_view type = one.coordinator_assigns ? "consumer" : "classic";
       if (!IsAmong(one.state, filter.states) || !IsAmong(type, filter.types) ||
           !draft.call->May(one.group.id)) {
         continue;
@@ -95,6 +100,9 @@ void Handle(const Services& services, const CallPtr& call,
   for (const std::string_view group : request.groups) {
     const auto done = reply.Part([group](auto& draft, ErrorCode error) {
       draft.response.results.push_back({.group = group, .error = Code(error)});
+      if (error == ErrorCode::kNonEmptyGroup) {
+        draft.response.results.back().error_text = "the group has members or an open transaction";
+      }
     });
     services.groups.With(group, [done, call, group](Coordinator* coordinator, ErrorCode error) {
       if (!call->Permits(group)) error = ErrorCode::kGroupNotPermitted;

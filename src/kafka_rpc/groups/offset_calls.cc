@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/topic.h"
 #include "groups/limits.h"
 #include "kafka/subscription.h"
 #include "kafka_rpc/handlers.h"
@@ -25,6 +24,12 @@ using kafka::OffsetDeleteResponse;
 using kafka::OffsetFetchRequest;
 using kafka::OffsetFetchResponse;
 
+// From these versions on, requests name topics by their ids.
+constexpr int16_t kFirstOffsetsWithTopicIds = 10;
+constexpr int16_t kFirstTxnOffsetsWithTopicIds = 6;
+// The first version of OffsetCommit that knows member epochs and their errors.
+constexpr int16_t kFirstCommitWithEpochs = 9;
+
 const cluster::Topic* FindTopic(const cluster::MetadataView& view, std::string_view name,
                                 int32_t partition) {
   const cluster::Topic* topic = view.metadata.FindTopic(name);
@@ -38,8 +43,23 @@ const cluster::Topic* FindTopic(const cluster::MetadataView& view, std::string_v
 ErrorCode CheckEpoch(const Coordinator& coordinator, const OffsetFetchRequest::Group& asked) {
   if (asked.member_epoch < 0 || !asked.member) return ErrorCode::kNone;
   const groups::ConsumerGroup* group = coordinator.FindConsumers(std::string(asked.group));
-  if (group == nullptr) return ErrorCode::kNone;
+  if (group == nullptr || !group->has_members()) return ErrorCode::kNone;
   return group->MayCommit({.member = std::string(*asked.member), .generation = asked.member_epoch});
+}
+
+// The errors that depend on the version of the request.
+ErrorCode CheckCommitVersion(const Coordinator& coordinator, const std::string& group,
+                             const groups::MemberRef& who, int16_t version) {
+  if (version >= kFirstCommitWithEpochs) {
+    return who.generation < 0 || coordinator.Has(group) ? ErrorCode::kNone
+                                                        : ErrorCode::kUnknownGroup;
+  }
+  const groups::ConsumerGroup* const consumers = coordinator.FindConsumers(group);
+  if (consumers == nullptr) return ErrorCode::kNone;
+  const auto member = consumers->members().find(who.member);
+  return member == consumers->members().end() || member->second.is_classic()
+             ? ErrorCode::kNone
+             : ErrorCode::kUnsupportedVersion;
 }
 
 // Without an offset: -1, and no error.
@@ -74,12 +94,20 @@ OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, con
     for (const OffsetFetchRequest::Topic& topic : *asked.topics) {
       auto& row = group.topics.emplace_back();
       row.name = topic.name;
-      const bool hidden = !denied && !may_see(topic.name);
+      row.topic_id = topic.topic_id;
+      ErrorCode refusal = ErrorCode::kNone;
+      if (call.header().version >= kFirstOffsetsWithTopicIds) {
+        const cluster::Topic* const known = view.metadata.FindTopic(topic.name);
+        if (known == nullptr || known->id != topic.topic_id) refusal = ErrorCode::kUnknownTopicId;
+      }
+      if (refusal == ErrorCode::kNone && !denied && !may_see(topic.name)) {
+        refusal = ErrorCode::kTopicNotPermitted;
+      }
+      const bool hidden = refusal != ErrorCode::kNone;
       for (const int32_t partition : topic.partitions) {
         auto& one = row.partitions.emplace_back(
             CommittedOffsetOf(view, hidden ? nullptr : entry, topic.name, partition));
-        if (hidden) one.error = Code(ErrorCode::kTopicNotPermitted);
-        if (call.header().version < 2 && !hidden) one.error = Code(error);
+        one.error = Code(call.header().version < 2 && !hidden ? error : refusal);
       }
     }
   } else if (entry != nullptr) {
@@ -88,7 +116,7 @@ OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, con
           CommittedOffsetOf(view, entry, at.first, at.second);
       if (found.offset < 0 || !may_see(at.first)) continue;  // -1: the topic is gone
       if (group.topics.empty() || group.topics.back().name != at.first) {
-        group.topics.emplace_back().name = at.first;
+        group.topics.push_back({.name = at.first, .topic_id = offset.topic_id});
       }
       group.topics.back().partitions.push_back(found);
     }
@@ -105,7 +133,7 @@ void HidePending(const Call& call, const OffsetFetchRequest::Group& asked,
       auto topic = std::ranges::find(group.topics, place.first, &OffsetFetchResponse::Topic::name);
       if (topic == group.topics.end()) {
         if (asked.topics) continue;
-        topic = group.topics.insert(topic, {.name = place.first});
+        topic = group.topics.insert(topic, {.name = place.first, .topic_id = offset.topic_id});
       }
       const OffsetFetchResponse::Partition unstable{
           .partition = place.second, .metadata = "", .error = Code(ErrorCode::kUnstableOffsets)};
@@ -131,24 +159,32 @@ void FlattenOffsets(Draft<OffsetFetchResponse>& draft) {
 template <typename Request, typename Response>
 std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& call,
                                           const Request& request, Response& response) {
-  const auto view = services.node.metadata();
+  const bool by_id = call.header().version >= (Request::kApi == kafka::ApiKey::kOffsetCommit
+                                                   ? kFirstOffsetsWithTopicIds
+                                                   : kFirstTxnOffsetsWithTopicIds);
+  const auto names = by_id ? services.topic_ids.Names() : nullptr;
+  const auto latest = services.node.metadata();
+  const cluster::MetadataView* const view = by_id ? names->view() : latest.get();
   std::vector<groups::CommittedOffset> offsets;
   for (const auto& topic : request.topics) {
-    const bool allowed = call.Permits(operations::kUseTopicInGroup, topic.name);
+    const std::string_view name = by_id ? names->Find(topic.topic_id) : topic.name;
+    const bool unknown_id = by_id && name.empty();
+    const bool allowed = !unknown_id && call.Permits(operations::kUseTopicInGroup, name);
     auto& told = response.topics.emplace_back();
     told.name = topic.name;
+    told.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
-      const cluster::Topic* known = FindTopic(*view, topic.name, partition.partition);
+      const cluster::Topic* known = FindTopic(*view, name, partition.partition);
       const std::string_view metadata = partition.metadata.value_or("");
       ErrorCode error = ErrorCode::kNone;
       if (!allowed) {
-        error = ErrorCode::kTopicNotPermitted;
+        error = unknown_id ? ErrorCode::kUnknownTopicId : ErrorCode::kTopicNotPermitted;
       } else if (known == nullptr) {
         error = ErrorCode::kUnknownTopicOrPartition;
       } else if (metadata.size() > groups::kMaxOffsetMetadataBytes) {
         error = ErrorCode::kOffsetMetadataTooLarge;
       } else {
-        offsets.push_back({.topic = std::string(topic.name),
+        offsets.push_back({.topic = std::string(name),
                            .topic_id = known->id,
                            .partition = partition.partition,
                            .offset = partition.offset,
@@ -188,6 +224,29 @@ std::set<std::string, std::less<>> TopicsOf(const groups::GroupRecord& group) {
   return topics;
 }
 
+// What may be deleted; the response has the errors of the rest.
+std::vector<groups::GoneRecord::Offset> OffsetsToDelete(
+    const Services& services, const Call& call, const OffsetDeleteRequest& request,
+    const std::set<std::string, std::less<>>& subscribed, OffsetDeleteResponse& response) {
+  const auto view = services.node.metadata();
+  std::vector<groups::GoneRecord::Offset> offsets;
+  for (const OffsetDeleteRequest::Topic& topic : request.topics) {
+    auto& told = response.topics.emplace_back();
+    told.name = topic.name;
+    const bool permitted = call.Permits(operations::kUseTopicInGroup, topic.name);
+    for (const auto& [partition] : topic.partitions) {
+      const bool exists = FindTopic(*view, topic.name, partition) != nullptr;
+      const ErrorCode may = !permitted                        ? ErrorCode::kTopicNotPermitted
+                            : !exists                         ? ErrorCode::kUnknownTopicOrPartition
+                            : subscribed.contains(topic.name) ? ErrorCode::kSubscribedTo
+                                                              : ErrorCode::kNone;
+      told.partitions.push_back({.partition = partition, .error = Code(may)});
+      if (may == ErrorCode::kNone) offsets.push_back({std::string(topic.name), partition});
+    }
+  }
+  return offsets;
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, const OffsetCommitRequest& request) {
@@ -205,12 +264,14 @@ void Handle(const Services& services, const CallPtr& call, const OffsetCommitReq
                         .instance = std::string(request.instance.value_or("")),
                         .generation = request.generation};
   const std::string group(request.group);
-  services.groups.With(group, [answer, group, who = std::move(who), offsets = std::move(offsets)](
-                                  Coordinator* coordinator, ErrorCode error) mutable {
-    if (coordinator == nullptr) return answer(error);
-    coordinator->Sift(group, offsets);
-    coordinator->Commit(group, who, std::move(offsets), answer);
-  });
+  services.groups.With(
+      group, [answer, group, version = call->header().version, who = std::move(who),
+              offsets = std::move(offsets)](Coordinator* coordinator, ErrorCode error) mutable {
+        if (coordinator != nullptr) error = CheckCommitVersion(*coordinator, group, who, version);
+        if (coordinator == nullptr || error != ErrorCode::kNone) return answer(error);
+        coordinator->Sift(group, offsets);
+        coordinator->Commit(group, who, std::move(offsets), answer);
+      });
 }
 
 void Handle(const Services& services, const CallPtr& call,
@@ -246,6 +307,13 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
     request.groups = {{.group = request.group, .topics = std::move(request.topics)}};
   }
   const Reply<OffsetFetchResponse> reply(call, FlattenOffsets);
+  if (call->header().version >= kFirstOffsetsWithTopicIds) {
+    const TopicNames& names = *reply->Keep(services.topic_ids.Names());
+    for (OffsetFetchRequest::Group& group : request.groups) {
+      if (!group.topics) continue;
+      for (auto& topic : *group.topics) topic.name = names.Find(topic.topic_id);
+    }
+  }
   const auto& asked_groups = reply->Keep(std::move(request.groups));
   reply->response.groups.resize(asked_groups.size());
   for (size_t i = 0; i < asked_groups.size(); ++i) {
@@ -274,35 +342,26 @@ void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest r
   if (!call->Permits(request.group)) {
     return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kGroupNotPermitted)});
   }
+  if (request.group.empty()) {
+    return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kInvalidGroupId)});
+  }
   const std::string group(request.group);
-  services.groups.With(group, [call, group, request = std::move(request)](Coordinator* coordinator,
-                                                                          ErrorCode error) {
+  services.groups.With(group, [&services, call, group, request = std::move(request)](
+                                  Coordinator* coordinator, ErrorCode error) {
+    if (coordinator == nullptr) return call->Answer(OffsetDeleteResponse{.error = Code(error)});
+    if (!coordinator->Has(group)) {
+      return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kUnknownGroup)});
+    }
+    const groups::GroupRecord described = coordinator->Describe(group).group;
+    // Only consumers say which topics they read.
+    if (!described.members.empty() && described.protocol_type != kafka::kConsumerProtocol) {
+      return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kNonEmptyGroup)});
+    }
     const auto response = std::make_shared<OffsetDeleteResponse>();  // shared with the answer
-    if (coordinator == nullptr) {
-      response->error = Code(error);
-      return call->Answer(*response);
-    }
-    const auto subscribed = TopicsOf(coordinator->Describe(group).group);
-    std::vector<groups::GoneRecord::Offset> offsets;
-    for (const OffsetDeleteRequest::Topic& topic : request.topics) {
-      auto& told = response->topics.emplace_back();
-      told.name = topic.name;
-      const bool permitted = call->Permits(operations::kUseTopicInGroup, topic.name);
-      // The name is copied for each partition, so its length must be bounded.
-      const bool too_long = topic.name.size() > broker::kMaxTopicNameBytes;
-      const ErrorCode may = !permitted                        ? ErrorCode::kTopicNotPermitted
-                            : too_long                        ? ErrorCode::kUnknownTopicOrPartition
-                            : subscribed.contains(topic.name) ? ErrorCode::kSubscribedTo
-                                                              : ErrorCode::kNone;
-      for (const OffsetDeleteRequest::Partition& partition : topic.partitions) {
-        told.partitions.push_back({.partition = partition.partition, .error = Code(may)});
-        if (may == ErrorCode::kNone)
-          offsets.push_back({std::string(topic.name), partition.partition});
-      }
-    }
+    auto offsets = OffsetsToDelete(services, *call, request, TopicsOf(described), *response);
     if (offsets.empty()) return call->Answer(*response);
     coordinator->Forget(group, std::move(offsets), [call, response](ErrorCode failed) {
-      response->error = Code(failed);
+      if (failed != ErrorCode::kNone) *response = {.error = Code(failed)};
       call->Answer(*response);
     });
   });

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/status_macros.h"
+#include "cluster/archive/archive_reads.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/records/target.h"
 #include "log/records.h"
@@ -27,6 +28,8 @@ constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
 constexpr int64_t kLargestTime = -3;
 constexpr int64_t kEarliestLocal = -4;  // the first record on the local disk
+constexpr int64_t kLatestArchived = -5;
+constexpr int64_t kEarliestUnarchived = -6;
 
 // The longest step of the search for the largest time, about 35 years.
 constexpr int64_t kMaxTimeStep = int64_t{1} << 40;
@@ -83,6 +86,25 @@ Offset DiskStart(cluster::Node& node, const Target& target) {
                                                            : hosted->partition->log_start();
 }
 
+// The term of the record at `offset`. Clients accept none, so an error is left to their Fetch.
+int32_t EpochAt(cluster::Node& node, const Target& target, Offset offset) {
+  const Offset end = target.partition->high_watermark();
+  if (offset >= end) return target.leads.term.value();
+  const auto log = LogOf(node, target.group);
+  if (log == nullptr || offset < log->start_offset()) return kafka::kNoEpoch;
+  const auto entries = log->ReadAllBatches(offset, end, 1);
+  return entries.ok() && !entries->empty() ? entries->front().header.term.value() : kafka::kNoEpoch;
+}
+
+// The offset at the end of the archive; -1 without an archive, or while its end is not known.
+int64_t ArchiveEdge(cluster::Node& node, const Target& target, int64_t timestamp) {
+  const auto archive = node.archive_reads();
+  const Offset end = archive == nullptr ? Offset() : archive->ArchivedEnd(target.group);
+  if (end == Offset()) return kafka::kNoOffset;
+  if (timestamp == kLatestArchived) return static_cast<int64_t>(end.value()) - 1;
+  return static_cast<int64_t>(std::max(end, DiskStart(node, target)).value());
+}
+
 // Sets `time_ms` when the answer needs a read of the first record at that time.
 ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
                                           const ListOffsetsRequest::Partition& asked,
@@ -107,6 +129,8 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
     }
   } else if (asked.timestamp == kEarliestLocal) {
     out.offset = static_cast<int64_t>(DiskStart(node, target).value());
+  } else if (asked.timestamp == kLatestArchived || asked.timestamp == kEarliestUnarchived) {
+    out.offset = ArchiveEdge(node, target, asked.timestamp);
   } else if (asked.timestamp == kLargestTime) {
     const auto log = LogOf(node, target.group);
     const auto largest =
@@ -117,6 +141,9 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
     out.error = Code(ErrorCode::kInvalidRequest);
   } else {
     time_ms = asked.timestamp;
+  }
+  if (version >= 4 && out.offset >= 0 && out.leader_epoch == kafka::kNoEpoch) {
+    out.leader_epoch = EpochAt(node, target, Offset(static_cast<uint64_t>(out.offset)));
   }
   return out;
 }
@@ -201,7 +228,11 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
       }
       return out;
     });
-    ReadNext();
+    if (timed_.empty()) return listing_.call->Answer(listing_.response);
+    listing_.call->loop().Post([self = shared_from_this()] {
+      self->ExpireInTime();
+      self->ReadNext();
+    });
   }
 
  private:
@@ -212,18 +243,41 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
     size_t place;
   };
 
+  // The functions below run on the call's loop.
+
+  ListOffsetsResponse::Partition& RowOf(const Timed& one) {
+    return listing_.response.topics[one.topic].partitions[one.place];
+  }
+
+  void ExpireInTime() {
+    Call& call = *listing_.call;
+    if (listing_.request.timeout_ms <= 0 || call.abandoned()) return;
+    call.OnExpiry(call.start_ns() + listing_.request.timeout_ms * int64_t{1'000'000},
+                  [self = shared_from_this()] {
+                    for (; self->next_ < self->timed_.size(); ++self->next_) {
+                      self->RowOf(self->timed_[self->next_]).error =
+                          Code(ErrorCode::kRequestTimedOut);
+                    }
+                    self->ReadNext();
+                  });
+  }
+
   void ReadNext() {
     if (next_ == timed_.size()) return listing_.call->Answer(listing_.response);
-    const Timed& one = timed_[next_++];
+    const Timed& one = timed_[next_];
     one.partition->Read(
         broker::LogPlace::Time(one.time_ms), 1, {}, listing_.services.workers,
-        [self = shared_from_this(), &one](const absl::StatusOr<broker::FetchResult>& fetched) {
-          auto& out = self->listing_.response.topics[one.topic].partitions[one.place];
+        [self = shared_from_this(),
+         out = RowOf(one)](const absl::StatusOr<broker::FetchResult>& fetched) mutable {
           out.error =
               Code(CodeOfRead(fetched.ok() ? TellFirstRecord(*fetched, out) : fetched.status()));
           // Post the next read: an error may arrive within the call, and thousands of them would
           // overflow the stack.
-          self->listing_.call->loop().Post([self] { self->ReadNext(); });
+          self->listing_.call->loop().Post([self, out] {
+            if (self->next_ == self->timed_.size()) return;  // it has expired
+            self->RowOf(self->timed_[self->next_++]) = out;
+            self->ReadNext();
+          });
         });
   }
 

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "broker/bad_records.h"
 #include "broker/batch_rules.h"
 #include "env/host_port.h"
 #include "env/scope.h"
@@ -31,6 +33,7 @@ using kafka::ProduceResponse;
 
 // From this version on, a transactional batch adds its partition to the transaction.
 constexpr int16_t kFirstVersionThatAdds = 12;
+constexpr int16_t kFirstProduceWithTopicIds = 13;
 
 size_t CountPartitions(const ProduceRequest& request) {
   size_t count = 0;
@@ -48,14 +51,18 @@ bool IsAboutProducer(ErrorCode code) {
 // own; the last one ends it, or the client's time.
 class Production : public std::enable_shared_from_this<Production> {
  public:
-  Production(const Services& services, CallPtr call, ProduceRequest request)
+  // `names`: those that a request with topic ids borrows; otherwise null.
+  Production(const Services& services, CallPtr call, ProduceRequest request,
+             std::shared_ptr<const TopicNames> names)
       : services_(services),
         call_(std::move(call)),
+        names_(std::move(names)),
         request_(std::move(request)),
         outcomes_(CountPartitions(request_)) {
     for (const ProduceRequest::Topic& topic : request_.topics) {
       ProduceResponse::Topic& told = response_.topics.emplace_back();
       told.name = topic.name;
+      told.topic_id = topic.topic_id;
       told.partitions.resize(topic.partitions.size());
     }
   }
@@ -74,7 +81,7 @@ class Production : public std::enable_shared_from_this<Production> {
     size_t place = 0;
     for (size_t i = 0; i < request_.topics.size(); ++i) {
       const ProduceRequest::Topic& topic = request_.topics[i];
-      finder.SetTopic(topic.name);
+      names_ != nullptr ? finder.SetTopic(topic.name, topic.topic_id) : finder.SetTopic(topic.name);
       for (size_t j = 0; j < topic.partitions.size(); ++j) {
         Append(finder, topic.partitions[j],
                {&response_.topics[i].partitions[j], &outcomes_[place++], topic.name});
@@ -161,6 +168,11 @@ class Production : public std::enable_shared_from_this<Production> {
     if (!address.ok()) return;
     const env::HostPort& kept = addresses_.emplace_back(*std::move(address));
     endpoints.push_back({.id = node.value(), .host = kept.host, .port = kept.port});
+    const auto view = services_.node.metadata();
+    const cluster::NodeInfo* const info = view->metadata.FindNode(node);
+    if (info != nullptr && !info->description.rack.empty()) {
+      endpoints.back().rack = racks_.emplace_back(info->description.rack);
+    }
   }
 
   // Clients of a gateway are not told where the log of another node begins.
@@ -220,6 +232,12 @@ class Production : public std::enable_shared_from_this<Production> {
       code = ErrorCode::kNotLeader;  // the batches before it are on their way again
     }
     refused.Add(group);
+    for (const int32_t position : broker::BadRecordsOf(why)) {
+      place.told->bad_records.push_back(
+          {position, code == ErrorCode::kInvalidTimestamp
+                         ? "the record's timestamp is outside the topic's bounds"
+                         : "the record has no key, which a compacted topic requires"});
+    }
     Refuse(place, {code, std::string(base::StdView(why.message()))});
   }
 
@@ -251,6 +269,7 @@ class Production : public std::enable_shared_from_this<Production> {
     for (size_t i = 0; i < request_.topics.size(); ++i) {
       ProduceResponse::Topic& told = response.topics.emplace_back();
       told.name = request_.topics[i].name;
+      told.topic_id = request_.topics[i].topic_id;
       for (size_t j = 0; j < request_.topics[i].partitions.size(); ++j, ++outcome) {
         if (outcome->known.load(std::memory_order_acquire)) {
           told.partitions.push_back(response_.topics[i].partitions[j]);
@@ -276,9 +295,11 @@ class Production : public std::enable_shared_from_this<Production> {
 
   const Services& services_;
   const CallPtr call_;
+  const std::shared_ptr<const TopicNames> names_;  // shared with all who asked for them
   const ProduceRequest request_;
   ProduceResponse response_;
   std::deque<env::HostPort> addresses_;  // what the response borrows
+  std::list<std::string> racks_;         // likewise
   std::vector<Outcome> outcomes_;        // of all partitions, in the order of the request
   std::atomic<size_t> missing_{1};       // answers; one is Run's
   std::atomic<bool> failed_{false};
@@ -387,16 +408,38 @@ void VerifyAndRun(const Services& services, const CallPtr& call,
       }));
 }
 
+// A node checks timestamps only by a clock that it has judged, so batches wait for that.
+void RunWithJudgedClock(const Services& services, const CallPtr& call,
+                        const std::shared_ptr<Production>& production,
+                        const std::optional<transactions::Request>& verify, bool takes_long) {
+  if (services.node.AwaitsClockJudgement()) {
+    call->HoldNext();
+    call->loop().PostAfter(kNodeStartPollNs, [&services, call, production, verify, takes_long] {
+      RunWithJudgedClock(services, call, production, verify, takes_long);
+    });
+  } else if (!verify || verify->partitions.empty()) {
+    RunInOrder(services, call, production, takes_long);
+  } else {
+    VerifyAndRun(services, call, production, *verify, takes_long);
+  }
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest request) {
+  std::shared_ptr<const TopicNames> names;
+  if (call->header().version >= kFirstProduceWithTopicIds) {
+    names = services.topic_ids.Names();
+    for (ProduceRequest::Topic& topic : request.topics) topic.name = names->Find(topic.topic_id);
+  }
   const bool may_transact =
       !request.transaction || call->Permits(operations::kTransact, *request.transaction);
   std::optional<transactions::Request> verify;
   if (request.transaction && may_transact) verify = VerificationOf(services, *call, request);
   const int16_t acks = request.acks;
   const bool takes_long = TakesLong(services, request);
-  const auto production = std::make_shared<Production>(services, call, std::move(request));
+  const auto production =
+      std::make_shared<Production>(services, call, std::move(request), std::move(names));
   if (!may_transact) {
     return production->RefuseAll(ErrorCode::kTransactionNotPermitted,
                                  "no permission to produce with this transactional id");
@@ -406,9 +449,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest
     return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
   }
   production->ExpireInTime();
-  if (!verify || verify->partitions.empty())
-    return RunInOrder(services, call, production, takes_long);
-  VerifyAndRun(services, call, production, *verify, takes_long);
+  RunWithJudgedClock(services, call, production, verify, takes_long);
 }
 
 }  // namespace cairn::kafka_rpc

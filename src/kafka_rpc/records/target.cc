@@ -29,11 +29,18 @@ ErrorCode CodeOfRead(const absl::Status& status) {
 
 void TargetFinder::SetTopic(std::string_view name) {
   name_ = name;
+  id_ = {};
   refusal_ = call_.Permits(name) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
   if (refusal_ == ErrorCode::kNone && &call_.operation() == &operations::kProduce &&
       !groups::CheckMayWrite(services_.node, name).ok()) {
     refusal_ = ErrorCode::kInvalidTopic;
   }
+}
+
+void TargetFinder::SetTopic(std::string_view name, const base::Uuid& id) {
+  refusal_ = ErrorCode::kUnknownTopicId;
+  if (!name.empty()) SetTopic(name);
+  id_ = id;
 }
 
 Target TargetFinder::Find(int32_t partition, int32_t epoch) const {
@@ -48,6 +55,10 @@ Target TargetFinder::Find(int32_t partition, int32_t epoch) const {
       isolation_);
   const auto view = services_.node.metadata();
   const cluster::Topic* topic = view->metadata.FindTopic(name_);
+  if (!id_.is_nil() && (topic == nullptr || topic->id != id_)) {
+    target.error = ErrorCode::kUnknownTopicId;
+    return target;
+  }
   if (!found.ok() || topic == nullptr) {
     target.error = found.ok() ? ErrorCode::kUnknownTopicOrPartition : kafka::CodeOf(found.status());
     return target;

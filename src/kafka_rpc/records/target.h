@@ -55,6 +55,8 @@ class TargetFinder {
     name_ = name;
     refusal_ = kafka::ErrorCode::kNone;
   }
+  // For a topic that the request names by its id. `name` was found for the id; "": none was.
+  void SetTopic(std::string_view name, const base::Uuid& id);
   // `epoch` is the leader's as the client knows it; -1 when it does not say.
   Target Find(int32_t partition, int32_t epoch = kafka::kNoEpoch) const;
 
@@ -64,6 +66,7 @@ class TargetFinder {
   const broker::Isolation isolation_;
 
   std::string_view name_;
+  base::Uuid id_;  // nil: any topic of that name
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kTopicNotPermitted;
 };
 

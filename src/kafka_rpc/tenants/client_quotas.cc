@@ -28,9 +28,12 @@ enum class QuotaMatch : int8_t { kName, kDefault, kAny };
 absl::Status ValidateQuotaFilter(const DescribeClientQuotasRequest& filter) {
   std::set<std::string_view> types;
   for (const auto& [type, match_type, match] : filter.components) {
-    if ((type != kUserEntity && type != kClientEntity && type != kIpEntity) ||
-        !types.insert(type).second) {
-      return absl::InvalidArgumentError("a filter names user, client-id or ip, each at most once");
+    if (type != kUserEntity && type != kClientEntity && type != kIpEntity) {
+      return StatusOf({type.empty() ? ErrorCode::kInvalidRequest : ErrorCode::kUnsupportedVersion,
+                       "the entity types are user, client-id and ip"});
+    }
+    if (!types.insert(type).second || (types.size() > 1 && types.contains(kIpEntity))) {
+      return absl::InvalidArgumentError("a filter names each type at most once, and ip alone");
     }
     if (match_type < 0 || QuotaMatch{match_type} > QuotaMatch::kAny ||
         (QuotaMatch{match_type} == QuotaMatch::kName && !match)) {
@@ -104,7 +107,7 @@ void Handle(const Services& services, const CallPtr& call,
     return call->Answer(response);
   }
   if (const absl::Status valid = ValidateQuotaFilter(request); !valid.ok()) {
-    response.error = Code(CodeOf(valid));
+    response.error = Code(RefusalOfChange(valid).code);
     response.error_text = base::StdView(valid.message());
     return call->Answer(response);
   }

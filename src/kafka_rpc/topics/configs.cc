@@ -1,5 +1,5 @@
-// DescribeConfigs, AlterConfigs and IncrementalAlterConfigs: the settings of topics, and what a
-// node was started with.
+// DescribeConfigs, AlterConfigs and IncrementalAlterConfigs: the settings of topics and groups,
+// and what a node was started with.
 #include <algorithm>
 #include <optional>
 #include <set>
@@ -14,7 +14,10 @@
 #include "broker/topic_configs.h"
 #include "kafka_rpc/changes.h"
 #include "kafka_rpc/cluster/node_throttles.h"
+#include "kafka_rpc/groups/group_configs.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/topics/config_documentation.h"
+#include "kafka_rpc/topics/config_edits.h"
 #include "operations/topic_changes.h"
 
 namespace cairn::kafka_rpc {
@@ -32,7 +35,13 @@ using kafka::ResourceKind;
 // Resources that one request changes, as with topics that one request makes.
 constexpr size_t kMaxAltered = 1000;
 
-Refusal UnknownKind(int8_t kind) {
+// Loggers and client metrics need the permission of node configs, although cairn has neither.
+Refusal UnknownKind(const Call& call, const operations::Operation& of_nodes, int8_t kind) {
+  const bool of_cluster = kind == static_cast<int8_t>(ResourceKind::kNodeLogger) ||
+                          kind == static_cast<int8_t>(ResourceKind::kClientMetrics);
+  if (of_cluster && !call.Permits(of_nodes, {})) {
+    return {ErrorCode::kClusterNotPermitted, "not permitted for the settings of the cluster"};
+  }
   return {ErrorCode::kInvalidRequest,
           base::StrCat("resources of type ", int{kind}, " have no settings in cairn")};
 }
@@ -68,17 +77,54 @@ class ConfigsAnswer {
       case ResourceKind::kNode:
         return DescribeNode(resource, told);
       case ResourceKind::kGroup:
-        if (call_.Permits(operations::kDescribeGroupConfigs, resource.name))
-          return std::nullopt;  // groups have none
-        return Refusal{ErrorCode::kGroupNotPermitted, "not permitted to describe this group"};
+        return DescribeGroup(resource, told);
+      case ResourceKind::kNodeLogger:
+      case ResourceKind::kClientMetrics:
+        break;
     }
-    return UnknownKind(resource.kind);
+    return UnknownKind(call_, operations::kDescribeNodeConfigs, resource.kind);
+  }
+
+  // Adds the row with its documentation and synonyms, if the request wants them. `usual` is the
+  // default that its value replaces.
+  void Add(DescribeConfigsResponse::Config row, std::string_view documentation,
+           std::optional<std::string> usual, DescribeConfigsResponse::Result& told) {
+    constexpr auto kDefault = static_cast<int8_t>(ConfigSource::kDefault);
+    if (request_.with_documentation) row.documentation = documentation;
+    if (request_.with_synonyms) {
+      if (row.source != kDefault) row.synonyms.push_back({row.name, row.value, row.source});
+      if (usual) row.synonyms.push_back({row.name, Keep(*std::move(usual)), kDefault});
+    }
+    told.configs.push_back(std::move(row));
+  }
+
+  std::optional<Refusal> DescribeGroup(const DescribeConfigsRequest::Resource& resource,
+                                       DescribeConfigsResponse::Result& told) {
+    if (!call_.Permits(operations::kDescribeGroupConfigs, resource.name)) {
+      return Refusal{ErrorCode::kGroupNotPermitted, "not permitted to describe this group"};
+    }
+    if (resource.name.empty()) return Refusal{ErrorCode::kInvalidRequest, "a group ID is required"};
+    const cluster::GroupSettings settings =
+        cluster::SettingsOfGroup(services_.node.metadata()->metadata.group_settings, resource.name);
+    for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+      if (!IsWanted(resource, setting.name)) continue;
+      const bool own = settings.contains(std::string(setting.name));
+      Add({.name = setting.name,
+           .value = Keep(base::StrCat(ValueOf(settings, setting))),
+           .source = static_cast<int8_t>(own ? ConfigSource::kGroup : ConfigSource::kDefault),
+           .type = static_cast<int8_t>(ConfigType::kInt32)},
+          setting.documentation, base::StrCat(setting.default_value), told);
+    }
+    return std::nullopt;
   }
 
   std::optional<Refusal> DescribeTopic(const DescribeConfigsRequest::Resource& resource,
                                        DescribeConfigsResponse::Result& told) {
     if (!call_.Permits(resource.name)) {
       return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to describe this topic"};
+    }
+    if (const absl::Status valid = broker::ValidateTopicName(resource.name); !valid.ok()) {
+      return Refusal{ErrorCode::kInvalidTopic, std::string(valid.message())};
     }
     const auto topic = services_.node.DescribeTopic(resource.name);
     if (!topic.ok()) {
@@ -87,19 +133,13 @@ class ConfigsAnswer {
     for (broker::TopicConfig& config :
          broker::ConfigsOf(*topic, services_.node.broker_options().default_settings)) {
       if (!IsWanted(resource, config.name)) continue;
-      DescribeConfigsResponse::Config& row = told.configs.emplace_back();
-      row.name = Keep(std::move(config.name));
-      row.value = Keep(std::move(config.value));
-      row.source = static_cast<int8_t>(config.own ? ConfigSource::kTopic : ConfigSource::kDefault);
-      row.type = static_cast<int8_t>(config.type);
-      if (!request_.with_synonyms) continue;
-      if (config.own) {
-        row.synonyms.push_back({row.name, row.value, static_cast<int8_t>(ConfigSource::kTopic)});
-      }
-      if (config.default_value) {
-        row.synonyms.push_back({row.name, Keep(*std::move(config.default_value)),
-                                static_cast<int8_t>(ConfigSource::kDefault)});
-      }
+      const std::string_view name = Keep(std::move(config.name));
+      Add({.name = name,
+           .value = Keep(std::move(config.value)),
+           .source =
+               static_cast<int8_t>(config.own ? ConfigSource::kTopic : ConfigSource::kDefault),
+           .type = static_cast<int8_t>(config.type)},
+          ConfigDocumentation(name), std::move(config.default_value), told);
     }
     return std::nullopt;
   }
@@ -124,11 +164,12 @@ class ConfigsAnswer {
     const cluster::ClusterSettings& cluster = view->metadata.settings;
     const auto add = [&](std::string_view name, std::string value, ConfigType type) {
       if (!IsWanted(resource, name)) return;
-      told.configs.push_back({.name = name,
-                              .value = Keep(std::move(value)),
-                              .read_only = true,
-                              .source = static_cast<int8_t>(ConfigSource::kNode),
-                              .type = static_cast<int8_t>(type)});
+      Add({.name = name,
+           .value = Keep(std::move(value)),
+           .read_only = true,
+           .source = static_cast<int8_t>(ConfigSource::kNode),
+           .type = static_cast<int8_t>(type)},
+          ConfigDocumentation(name), std::nullopt, told);
     };
     add("broker.id", self, ConfigType::kInt32);
     add("node.id", self, ConfigType::kInt32);
@@ -170,10 +211,11 @@ class ConfigsAnswer {
     for (const NodeThrottle& throttle : kNodeThrottles) {
       if (node == nullptr || node->*throttle.value == 0 || !IsWanted(resource, throttle.name))
         continue;
-      told.configs.push_back({.name = throttle.name,
-                              .value = Keep(base::StrCat(node->*throttle.value)),
-                              .source = static_cast<int8_t>(ConfigSource::kDynamicNode),
-                              .type = static_cast<int8_t>(ConfigType::kInt64)});
+      Add({.name = throttle.name,
+           .value = Keep(base::StrCat(node->*throttle.value)),
+           .source = static_cast<int8_t>(ConfigSource::kDynamicNode),
+           .type = static_cast<int8_t>(ConfigType::kInt64)},
+          ConfigDocumentation(throttle.name), std::nullopt, told);
     }
   }
 
@@ -199,21 +241,7 @@ class ConfigsAnswer {
 
 // ---- alter ----
 
-struct Edit {
-  std::string_view name;
-  ConfigOperation operation = ConfigOperation::kSet;
-  std::optional<std::string_view> value;
-};
-
-// What one resource is to become. All of it or nothing.
-struct Wanted {
-  int8_t kind = 0;
-  std::string_view name;
-  std::vector<Edit> edits;
-  bool resets_others = false;  // settings that are not named get their defaults
-};
-
-std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change) {
+std::optional<Refusal> Take(const ConfigEdit& edit, broker::TopicConfigChange& change) {
   if (edit.operation == ConfigOperation::kDelete) {
     change.Reset(edit.name);
     return std::nullopt;
@@ -235,24 +263,14 @@ std::optional<Refusal> Take(const Edit& edit, broker::TopicConfigChange& change)
                  base::StrCat("unknown operation ", static_cast<int>(edit.operation))};
 }
 
-absl::Status CheckNamedOnce(const Wanted& one) {
-  std::set<std::string_view> names;
-  for (const Edit& edit : one.edits) {
-    if (!names.insert(edit.name).second) {
-      return absl::InvalidArgumentError(base::StrCat(edit.name, " is named twice"));
-    }
-  }
-  return absl::OkStatus();
-}
-
 // Nullopt when nothing changes.
 absl::StatusOr<std::optional<cluster::ConfigureNode>> PlanNodeEdits(
-    const operations::Context& context, const Wanted& one) {
+    const operations::Context& context, const ConfigEdits& one) {
   CAIRN_RETURN_IF_ERROR(context.guard.Require(operations::kValidateNodeConfigs, {}));
   CAIRN_RETURN_IF_ERROR(CheckNamedOnce(one));
   const auto view = context.node.metadata();
   ThrottleChange change(view->metadata, one.name, one.resets_others);
-  for (const Edit& edit : one.edits) {
+  for (const ConfigEdit& edit : one.edits) {
     if (edit.operation == ConfigOperation::kDelete) {
       change.Delete(edit.name);
       continue;
@@ -268,13 +286,13 @@ absl::StatusOr<std::optional<cluster::ConfigureNode>> PlanNodeEdits(
 }
 
 absl::StatusOr<operations::Alteration> ReadTopicEdits(const cluster::Node& node,
-                                                      const Wanted& one) {
+                                                      const ConfigEdits& one) {
   CAIRN_RETURN_IF_ERROR(CheckNamedOnce(one));
   CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, node.DescribeTopic(one.name));
   broker::TopicConfigChange change(
       {.replicas = topic.replication_factor, .has_archive = node.archive_reads() != nullptr},
       topic.settings);
-  for (const Edit& edit : one.edits) {
+  for (const ConfigEdit& edit : one.edits) {
     if (auto refusal = Take(edit, change)) return StatusOf(*refusal);
   }
   if (one.resets_others) change.ResetOthers();
@@ -288,8 +306,8 @@ absl::StatusOr<operations::Alteration> ReadTopicEdits(const cluster::Node& node,
 }
 
 template <typename Response>
-void AlterNode(const operations::Context& context, const Reply<Response>& reply, const Wanted& one,
-               kafka::AlteredResource& row) {
+void AlterNode(const operations::Context& context, const Reply<Response>& reply,
+               const ConfigEdits& one, kafka::AlteredResource& row) {
   const auto planned = PlanNodeEdits(context, one);
   if (!planned.ok()) return reply->Refuse(row, RefusalOfChange(planned.status()));
   const std::optional<cluster::ConfigureNode>& command = *planned;
@@ -302,16 +320,30 @@ void AlterNode(const operations::Context& context, const Reply<Response>& reply,
 }
 
 template <typename Response>
+void AlterGroup(const operations::Context& context, const Reply<Response>& reply,
+                const ConfigEdits& one, kafka::AlteredResource& row) {
+  const auto command = PlanGroupEdits(context, one);
+  if (!command.ok()) {
+    return reply->Refuse(row, RefusalOfChange(command.status(), ErrorCode::kGroupNotPermitted));
+  }
+  context.node.commands().Run(*command, context.commit,
+                              reply.Part([&row](auto& draft, const auto& result) {
+                                if (!result.ok())
+                                  draft.Refuse(row, RefusalOfChange(result.status()));
+                              }));
+}
+
+template <typename Response>
 void AlterResources(const Services& services, const CallPtr& call,
-                    const std::vector<Wanted>& wanted, bool validate_only) {
+                    const std::vector<ConfigEdits>& wanted, bool validate_only) {
   const Reply<Response> reply(call);
   auto& rows = reply->response.results;
-  for (const Wanted& one : wanted) rows.push_back({.kind = one.kind, .name = one.name});
+  for (const ConfigEdits& one : wanted) rows.push_back({.kind = one.kind, .name = one.name});
   const operations::Context context = ContextOf(services, *call, {.validate_only = validate_only});
   std::set<std::pair<int8_t, std::string_view>> seen;
   for (size_t i = 0; i < wanted.size(); ++i) {
     kafka::AlteredResource& row = rows[i];
-    const Wanted& one = wanted[i];
+    const ConfigEdits& one = wanted[i];
     const auto kind = static_cast<ResourceKind>(one.kind);
     if (i >= kMaxAltered) {
       reply->Refuse(row, {ErrorCode::kRequestTimedOut, "too many resources in one request"});
@@ -319,8 +351,10 @@ void AlterResources(const Services& services, const CallPtr& call,
       reply->Refuse(row, {ErrorCode::kInvalidRequest, "the resource is named twice"});
     } else if (kind == ResourceKind::kNode) {
       AlterNode(context, reply, one, row);
+    } else if (kind == ResourceKind::kGroup) {
+      AlterGroup(context, reply, one, row);
     } else if (kind != ResourceKind::kTopic) {
-      reply->Refuse(row, UnknownKind(one.kind));
+      reply->Refuse(row, UnknownKind(*call, operations::kValidateNodeConfigs, one.kind));
     } else {
       operations::AlterTopic(
           context, one.name, operations::Alters::kSettings,
@@ -341,9 +375,9 @@ void Handle(const Services& services, const CallPtr& call,
 
 void Handle(const Services& services, const CallPtr& call,
             const kafka::AlterConfigsRequest& request) {
-  std::vector<Wanted> wanted;
+  std::vector<ConfigEdits> wanted;
   for (const auto& resource : request.resources) {
-    Wanted& one = wanted.emplace_back();
+    ConfigEdits& one = wanted.emplace_back();
     one.kind = resource.kind;
     one.name = resource.name;
     one.resets_others = true;
@@ -356,9 +390,9 @@ void Handle(const Services& services, const CallPtr& call,
 
 void Handle(const Services& services, const CallPtr& call,
             const kafka::IncrementalAlterConfigsRequest& request) {
-  std::vector<Wanted> wanted;
+  std::vector<ConfigEdits> wanted;
   for (const auto& resource : request.resources) {
-    Wanted& one = wanted.emplace_back();
+    ConfigEdits& one = wanted.emplace_back();
     one.kind = resource.kind;
     one.name = resource.name;
     for (const auto& config : resource.configs) {

@@ -1,20 +1,15 @@
 // Metadata: which nodes and topics there are, and who leads which partition.
-#include <algorithm>
-#include <deque>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "broker/topic.h"
-#include "cluster/plan/placement.h"
-#include "env/host_port.h"
 #include "groups/groups_topic.h"
 #include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
-#include "kafka_rpc/topics/replica_list.h"
+#include "kafka_rpc/topics/cluster_view.h"
 #include "operations/authorized_operations.h"
 #include "operations/topic_changes.h"
 
@@ -50,9 +45,8 @@ class MetadataAnswer {
   MetadataAnswer(const Services& services, const Call& call)
       : services_(services),
         call_(call),
-        view_(services.node.metadata()),
-        metadata_(view_->metadata),
-        one_broker_(SeesOneBroker(services, call)) {}
+        cluster_(services, call),
+        metadata_(cluster_.metadata()) {}
 
   const cluster::Topic* Find(const MetadataRequest::Topic& asked) const {
     if (asked.name) return metadata_.FindTopic(*asked.name);
@@ -60,7 +54,9 @@ class MetadataAnswer {
   }
 
   void Fill(const MetadataRequest& request, const Creations& created) {
-    AddNodes();
+    response_.nodes = cluster_.brokers();
+    response_.cluster_id = cluster_.cluster_id();
+    response_.controller_id = cluster_.controller_id();
     if (!request.topics || (request.topics->empty() && call_.header().version == 0)) {
       for (const auto& [name, number] : metadata_.topic_names) {
         if (!call_.client().May(operations::kListTopics, name)) continue;
@@ -78,68 +74,6 @@ class MetadataAnswer {
   const MetadataResponse& response() const { return response_; }
 
  private:
-  void AddNodes() {
-    for (const auto& [id, node] : metadata_.nodes) {
-      if (node.state != cluster::NodeState::kActive &&
-          node.state != cluster::NodeState::kDraining) {
-        continue;
-      }
-      if (!services_.node.Answers(id)) continue;
-      auto address = env::ParseHostPort(node.description.rpc_address);
-      if (!address.ok()) continue;  // it has never said one
-      const env::HostPort& kept = addresses_.emplace_back(*std::move(address));
-      MetadataResponse::Node& told = response_.nodes.emplace_back();
-      told.id = id.value();
-      told.host = kept.host;
-      told.port = kept.port;
-      if (!node.description.rack.empty()) told.rack = node.description.rack;
-      listed_.insert(id.value());
-    }
-    if (services_.gateway != nullptr) AddGateway(*services_.gateway);
-    cluster_id_ = metadata_.cluster_id.ToString();
-    response_.cluster_id = cluster_id_;
-    // Any node carries out what clients ask a controller for.
-    const int32_t self = services_.node.id().value();
-    if (!response_.nodes.empty()) {
-      // A load balancer may lead to any node, and all of them must name the same controller.
-      const bool names_self = services_.gateway == nullptr && listed_.contains(self);
-      response_.controller_id = names_self ? self : response_.nodes.front().id;
-    }
-  }
-
-  void AddGateway(const Gateway& gateway) {
-    if (one_broker_ && !response_.nodes.empty()) response_.nodes = {{.id = Gateway::kNodeId}};
-    for (MetadataResponse::Node& node : response_.nodes) {
-      node.host = gateway.advertised.host;
-      node.port = gateway.advertised.port;
-    }
-  }
-
-  int32_t BrokerId(NodeId node) const { return one_broker_ ? Gateway::kNodeId : node.value(); }
-
-  // Tools read the replication factor from the length of the replica list, and Terraform deletes a
-  // topic to correct it. So replicas that have no node yet are listed as out of sync, on the nodes
-  // that are most likely to get them: unavailable ones first, removed ones last.
-  void AddMissingReplicas(const std::vector<NodeId>& replicas, size_t factor,
-                          MetadataResponse::Partition& partition) {
-    if (replicas.size() >= factor) return;
-    if (stand_ins_.empty()) {
-      for (const auto& [id, node] : metadata_.nodes) stand_ins_.push_back(id);
-      std::ranges::stable_sort(stand_ins_, {}, [this](NodeId id) {
-        return std::pair(!metadata_.FindNode(id)->is_member(), listed_.contains(id.value()));
-      });
-    }
-    for (const NodeId node : stand_ins_) {
-      if (partition.replicas.size() == factor) break;
-      if (!cluster::Contains(replicas, node)) AddReplica(node, partition);
-    }
-  }
-
-  void AddReplica(NodeId node, MetadataResponse::Partition& partition) const {
-    partition.replicas.push_back(BrokerId(node));
-    if (!one_broker_ && !listed_.contains(node.value())) partition.offline.push_back(node.value());
-  }
-
   void AddAsked(const MetadataRequest::Topic& asked, const MetadataRequest& request,
                 const Creations& created) {
     const cluster::Topic* topic = Find(asked);
@@ -172,44 +106,16 @@ class MetadataAnswer {
       told.operations =
           AuthorizedOperations(call_.client(), security::AclResource::kTopic, topic.name);
     }
-    told.partitions.reserve(topic.partitions.size());
-    const auto factor = static_cast<size_t>(metadata_.ReplicationFactor(topic));
+    told.partitions.resize(topic.partitions.size());
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      MetadataResponse::Partition& partition = told.partitions.emplace_back();
-      partition.partition = static_cast<int32_t>(i);
-      const cluster::GroupLeadership leads = services_.node.LeadershipOf(topic.group(i));
-      const NodeId leader = listed_.contains(leads.leader.value()) ? leads.leader : NodeId();
-      const std::vector<NodeId> lagging =
-          services_.node.LaggingReplicas(topic.group(i), leads.leader);
-      const std::vector<NodeId> replicas =
-          ListedReplicas(topic.partitions[i].replicas, leader, lagging, factor);
-      for (const NodeId replica : replicas) {
-        AddReplica(replica, partition);
-        if (listed_.contains(replica.value()) && !cluster::Contains(lagging, replica)) {
-          partition.in_sync.push_back(BrokerId(replica));
-        }
-      }
-      AddMissingReplicas(replicas, factor, partition);
-      // Clients of a gateway need no epochs: they come to the same address whoever leads.
-      const bool is_direct = services_.gateway == nullptr;
-      if (is_direct && leads.term.value() > 0) partition.leader_epoch = leads.term.value();
-      if (listed_.contains(leads.leader.value())) {
-        partition.leader_id = BrokerId(leads.leader);
-      } else {
-        partition.error = Code(ErrorCode::kLeaderNotAvailable);
-      }
+      cluster_.DescribePartition(topic, i, told.partitions[i]);
     }
   }
 
   const Services& services_;
   const Call& call_;
-  const std::shared_ptr<const cluster::MetadataView> view_;  // shared with all who read it
+  ClusterView cluster_;
   const cluster::Metadata& metadata_;
-  const bool one_broker_;
-  std::deque<env::HostPort> addresses_;
-  std::string cluster_id_;
-  absl::flat_hash_set<int32_t> listed_;  // nodes that clients may go to
-  std::vector<NodeId> stand_ins_;        // see AddMissingReplicas
   MetadataResponse response_;
 };
 
@@ -249,13 +155,16 @@ Creations TopicsToMake(const Services& services, const Call& call, const Metadat
   for (const MetadataRequest::Topic& asked : *request.topics) {
     if (names.started.size() == kMaxCreated) break;
     if (!asked.name || view->metadata.FindTopic(*asked.name) != nullptr) continue;
-    if (!broker::ValidateTopicName(*asked.name).ok() || !groups::CheckMayCreate(*asked.name).ok()) {
+    if (!broker::ValidateTopicName(*asked.name).ok() || broker::IsInternalName(*asked.name)) {
       continue;
     }
     const std::string_view name = *asked.name;
     const ClientIdentity& client = call.client();
     if (!client.May(operations::kSeeTopic, name)) continue;
-    if (!client.May(operations::kCreateTopic, name)) {
+    if (!groups::CheckMayCreate(name).ok()) {
+      // It will never exist, so producers need not wait for it.
+      names.refused[name] = {.code = ErrorCode::kInvalidTopic};
+    } else if (!client.May(operations::kCreateTopic, name)) {
       // Under a policy the topic is only missing, and its consumers wait for it.
       if (client.uses_acls() && !call.Permits(operations::kCreateTopic, name)) {
         names.refused[name] = {.code = ErrorCode::kTopicNotPermitted};

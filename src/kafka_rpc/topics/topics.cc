@@ -31,6 +31,10 @@ constexpr int16_t kCreateTopicsRejectsSince = 6;
 std::optional<Refusal> ReadAssignments(const cluster::Metadata& metadata,
                                        const CreateTopicsRequest::Topic& topic,
                                        operations::NewTopic& plan) {
+  if (topic.partition_count != -1 || topic.replication_factor != -1) {
+    return Refusal{ErrorCode::kInvalidRequest,
+                   "with an assignment, the partition count and replication factor must be -1"};
+  }
   const size_t count = topic.assignments.size();
   plan.placement.resize(count);
   for (const CreateTopicsRequest::Assignment& one : topic.assignments) {
@@ -100,6 +104,9 @@ std::optional<Refusal> ReadNewTopic(const Services& services,
   if (view->metadata.FindTopic(topic.name) != nullptr) {
     return Refusal{ErrorCode::kTopicExists, base::StrCat("topic ", topic.name, " exists")};
   }
+  if (topic.name == kafka::kMetadataTopic) {
+    return Refusal{ErrorCode::kInvalidRequest, "the name is reserved for the controller's log"};
+  }
   if (auto refusal = topic.assignments.empty() ? ReadCounts(view->metadata, topic, plan)
                                                : ReadAssignments(view->metadata, topic, plan)) {
     return refusal;
@@ -123,12 +130,10 @@ void DescribeCreated(const Services& services, const broker::TopicInfo& topic,
   row.topic_id = topic.id;
   if (!draft.call->client().May(operations::kSeeNewConfigs, topic.name)) {
     row.config_error.emplace(Code(ErrorCode::kTopicNotPermitted));
-    row.configs.emplace();
     return;
   }
   row.partition_count = topic.partition_count;
   row.replication_factor = static_cast<int16_t>(topic.replication_factor);
-  row.configs.emplace();
   for (const broker::TopicConfig& config :
        draft.Keep(broker::ConfigsOf(topic, services.node.broker_options().default_settings))) {
     row.configs->push_back(
@@ -171,6 +176,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::CreateTopicsRe
   for (size_t i = 0; i < request.topics.size(); ++i) {
     CreateTopicsResponse::Topic& row = reply->response.topics[i];
     row.name = request.topics[i].name;
+    row.configs.emplace();  // the Java client cannot handle null
     if (i < kMaxTopics) {
       StartCreation(services, context, reply, request.topics[i], row);
     } else {

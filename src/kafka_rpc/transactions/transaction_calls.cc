@@ -68,6 +68,8 @@ void AskCoordinator(const Services& services, const CallPtr& call, transactions:
   services.transactions.Ask(std::move(request),
                             [call, then = std::move(done)](transactions::Answer answer) mutable {
                               if (ClosesConnection(*call, answer.error)) return;
+                              // Kafka Streams recovers from this error; the other one is fatal.
+                              if (answer.timed_out) answer.error = ErrorCode::kProducerFenced;
                               answer.error = TransactionErrorFor(*call, answer.error);
                               then(answer);
                             });

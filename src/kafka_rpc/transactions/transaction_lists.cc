@@ -1,5 +1,5 @@
 // What tools ask about transactions: ListTransactions, DescribeTransactions, DescribeProducers, and
-// WriteTxnMarkers for a hanging transaction.
+// WriteTxnMarkers to abort one.
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -180,8 +180,10 @@ void Handle(const Services& services, const CallPtr& call,
         row.partitions.push_back({partition, Code(refusal)});
     }
   }
-  for (auto& marker : reply->response.markers) {
-    for (auto& topic : marker.topics) {
+  for (size_t i = 0; i < request.markers.size(); ++i) {
+    const transactions::ProducerEpoch producer{request.markers[i].producer,
+                                               request.markers[i].epoch};
+    for (auto& topic : reply->response.markers[i].topics) {
       const cluster::Topic* const known = view->metadata.FindTopic(topic.name);
       for (auto& row : topic.partitions) {
         if (row.error != 0) continue;
@@ -191,8 +193,8 @@ void Handle(const Services& services, const CallPtr& call,
         } else if (!services.node.LeadershipOf(known->group(number)).serves_here) {
           row.error = Code(ErrorCode::kNotLeader);
         } else {
-          services.transactions.AbortHanging(
-              known->group(number), marker.producer,
+          services.transactions.AbortInPartition(
+              known->group(number), producer,
               reply.Part([&row](auto& /*draft*/, ErrorCode error) { row.error = Code(error); }));
         }
       }

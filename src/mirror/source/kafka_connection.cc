@@ -22,9 +22,13 @@ constexpr int64_t kMaxSessionMs = int64_t{365} * 24 * 3600 * 1000;
 std::pair<int16_t, int16_t> UsableVersions(const kafka::Api& api) {
   switch (api.key) {
     case ApiKey::kMetadata:
-      return {4, api.max_version};  // earlier versions create topics
+      return {4, 12};  // earlier versions create topics, and later ones can fail as a whole
     case ApiKey::kListOffsets:
-      return {2, api.max_version};  // with the isolation level
+      return {2, 8};  // with the isolation level, and without a timeout
+    case ApiKey::kProduce:
+      return {api.min_version, 12};  // with topic names
+    case ApiKey::kOffsetCommit:
+      return {api.min_version, 9};  // with topic names
     case ApiKey::kSaslHandshake:
       return {1, api.max_version};  // followed by SaslAuthenticate
     case ApiKey::kFindCoordinator:

@@ -81,7 +81,8 @@ class KafkaClient : public Client {
     kafka::ProduceRequest request{.acks = -1, .timeout_ms = timeout_ms};
     request.topics.push_back(
         {.name = target_.topic,
-         .partitions = {{.partition = target_.partition, .records = kafka::Bytes{records}}}});
+         .partitions = {{.partition = target_.partition, .records = kafka::Bytes{records}}},
+         .topic_id = target_.topic_id});
     Send<kafka::ProduceResponse>(request, std::move(done));
   }
 

@@ -38,7 +38,8 @@ class KafkaCommitter final : public KafkaClient {
     const kafka::OffsetCommitRequest request{
         .group = group_,
         .topics = {{.name = target().topic,
-                    .partitions = {{.partition = target().partition, .offset = offset}}}}};
+                    .partitions = {{.partition = target().partition, .offset = offset}},
+                    .topic_id = target().topic_id}}};
     Send<kafka::OffsetCommitResponse>(
         request, [this, offset](const kafka::OffsetCommitResponse* response) {
           if (response == nullptr ||

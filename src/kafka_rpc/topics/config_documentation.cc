@@ -1,0 +1,68 @@
+#include "kafka_rpc/topics/config_documentation.h"
+
+#include <utility>
+
+#include "broker/topic_config_table.h"
+
+namespace cairn::kafka_rpc {
+namespace {
+
+constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] = {
+    {"auto.create.topics.enable",
+     "Whether a Metadata request may create the topics that it names."},
+    {"broker.id", "The id of this node."},
+    {"cleanup.policy",
+     "delete applies the retention limits; compact keeps the latest record of each key."},
+    {"compression.type", "The codec of stored batches; producer keeps the codec that was sent."},
+    {"default.replication.factor",
+     "The replicas of a new topic, as far as the cluster has the nodes."},
+    {"delete.retention.ms", "How long compaction keeps a tombstone."},
+    {"follower.replication.throttled.rate",
+     "Limits the bytes per second of replica copies on this node."},
+    {"leader.replication.throttled.rate",
+     "Limits the bytes per second of replica copies on this node."},
+    {"local.retention.bytes",
+     "With tiered storage, the bytes of each partition that stay on local disk."},
+    {"local.retention.ms", "With tiered storage, how long records stay on local disk."},
+    {"log.cleanup.policy", "The cleanup.policy of new topics."},
+    {"log.dirs", "The data directory of this node."},
+    {"log.message.timestamp.type", "The message.timestamp.type of new topics."},
+    {"log.retention.bytes", "The retention.bytes of new topics."},
+    {"log.retention.ms", "The retention.ms of new topics."},
+    {"log.segment.bytes", "The segment.bytes of new topics."},
+    {"max.compaction.lag.ms", "The longest time for which a record is left uncompacted."},
+    {"max.decompressed.message.bytes", "The largest record of a compressed batch."},
+    {"max.message.bytes", "The largest batch, as it is sent."},
+    {"message.max.bytes", "The max.message.bytes of new topics."},
+    {"message.timestamp.after.max.ms",
+     "How far a record's timestamp may be ahead of the leader's clock."},
+    {"message.timestamp.before.max.ms",
+     "How far a record's timestamp may be behind the leader's clock."},
+    {"message.timestamp.difference.max.ms",
+     "Bounds timestamps in each direction whose own setting has its default."},
+    {"message.timestamp.type",
+     "CreateTime keeps the producer's timestamps; LogAppendTime uses the leader's clock."},
+    {"min.cleanable.dirty.ratio", "The uncompacted share of a log at which compaction begins."},
+    {"min.compaction.lag.ms", "The shortest time for which a record is left uncompacted."},
+    {"min.insync.replicas",
+     "Has no effect, because a majority of the replicas is always required."},
+    {"node.id", "The id of this node."},
+    {"num.partitions", "The partitions of a new topic."},
+    {"offsets.retention.minutes", "How long a group without members keeps its offsets."},
+    {"remote.storage.enable", "true requires tiered storage and a topic that is not compacted."},
+    {"retention.bytes", "Old segments are deleted when a partition is larger; -1: no limit."},
+    {"retention.ms", "Segments are deleted when their records are older; -1: no limit."},
+    {"segment.bytes", "The size at which a new segment begins."},
+    {"segment.ms", "The age at which a new segment begins."},
+};
+
+}  // namespace
+
+std::string_view ConfigDocumentation(std::string_view name) {
+  for (const auto& [documented, text] : kConfigDocumentation) {
+    if (documented == name) return text;
+  }
+  return broker::FindKept(name) != nullptr ? "Is stored and reported, but has no effect." : "";
+}
+
+}  // namespace cairn::kafka_rpc
