@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/error_info.h"
+#include "broker/bad_records.h"
 #include "broker/topic_setting_table.h"
 #include "log/compression.h"
 #include "log/portable_frames.h"
@@ -160,6 +161,28 @@ TEST(BatchRulesTest, PaddedVarintsAreStoredInTheirShortestForm) {
   batch.records.insert(3, "\x80\x80\x80\x80\x80");
   batch.records[0] = static_cast<char>(batch.records[0] + 2 * 5);
   EXPECT_EQ(Admitted({}, batch).records, shortest);
+}
+
+TEST(BatchRulesTest, TheErrorNamesEachRecordWithoutAKeyOrWithABadTimestamp) {
+  const std::vector<int32_t> second_and_fourth = {1, 3};
+  for (const Codec codec : {Codec::kNone, Codec::kLz4}) {
+    constexpr int64_t kLateMs = kAdmittedAtMs + 7'200'000;
+    log::Batch late = KafkaBatch(1, codec, {kAdmittedAtMs, kLateMs, kAdmittedAtMs, kLateMs});
+    EXPECT_EQ(BadRecordsOf(AdmitBatch(BatchRulesOf({}), false, kAdmittedAtMs, late)),
+              second_and_fourth);
+
+    log::BatchBuilder builder;
+    for (int i = 0; i < 4; ++i) {
+      builder.Add(i % 2 == 0 ? std::optional("key") : std::nullopt, "value", kAdmittedAtMs);
+    }
+    log::Batch keyless = builder.Take();
+    keyless.records = log::Compress(codec, keyless.records).value();
+    keyless.codec = codec;
+    keyless.from_kafka = true;
+    const BatchRules compacted = BatchRulesOf({.cleanup_policy = kCleanupCompact});
+    EXPECT_EQ(BadRecordsOf(AdmitBatch(compacted, false, kAdmittedAtMs, keyless)),
+              second_and_fourth);
+  }
 }
 
 }  // namespace

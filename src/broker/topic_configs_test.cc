@@ -46,7 +46,8 @@ TEST(TopicConfigsTest, RefusesWhatItCannotDoByName) {
               HasSubstr("cleanup.policy must be delete, compact"));
   EXPECT_THAT(WhyNot("message.timestamp.type", "WallClock"), HasSubstr("CreateTime"));
   EXPECT_THAT(WhyNot("min.insync.replicas", "3"), HasSubstr("a majority"));
-  EXPECT_THAT(WhyNot("min.insync.replicas", "2", 1), HasSubstr("a majority"));
+  EXPECT_THAT(WhyNot("min.insync.replicas", "3", 1), HasSubstr("a majority"));
+  EXPECT_EQ(WhyNot("min.insync.replicas", "2", 1), "") << "Kafka caps it at the one replica";
   EXPECT_THAT(WhyNot("remote.storage.enable", "TRUE"), HasSubstr("--archive-url"));
   EXPECT_THAT(WhyNot("retention.ms", "a week"), HasSubstr("retention.ms must be a whole number"));
   EXPECT_THAT(WhyNot("min.cleanable.dirty.ratio", "2"), HasSubstr("expected 0 to 1"));

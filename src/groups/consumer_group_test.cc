@@ -475,5 +475,40 @@ TEST_P(ManyLivesTest, NoPartitionHasTwoReadersAndInTheEndEachHasOne) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ManyLivesTest, testing::Range<uint64_t>(1, 21));
 
+TEST_F(ConsumerGroupTest, APartitionThatHadAnotherOwnerMeanwhileNeedsTheNewEpoch) {
+  Consumer first{.id = "a"};
+  Consumer second{.id = "b"};
+  Beat(first);
+  const int32_t alone = first.epoch;
+  BeatInTurn({&second, &first});
+  const Place kept = first.owned.at(0);
+  const Place moved = second.owned.at(0);
+  const auto owns_since = [&](int32_t epoch, const Place& place) {
+    return group_->OwnsSince({.member = "a", .generation = epoch},
+                             {{.topic_id = place.first, .partition = place.second}});
+  };
+  EXPECT_FALSE(owns_since(alone, moved));
+  second.epoch = kLeaves;
+  BeatInTurn({&second, &first}, 1);
+  ASSERT_THAT(first.owned, SizeIs(6));
+  for (int life = 0; life < 2; ++life, Restart()) {
+    EXPECT_TRUE(owns_since(alone, kept));
+    EXPECT_FALSE(owns_since(alone, moved));
+    EXPECT_TRUE(owns_since(first.epoch, moved));
+    EXPECT_FALSE(owns_since(first.epoch + 1, kept));
+  }
+}
+
+TEST_F(ConsumerGroupTest, ASessionLastsAsLongAsTheGroupsSettingSays) {
+  options_.settings_of = [](const std::string& /*group*/) {
+    return cluster::GroupSettings{{"consumer.session.timeout.ms", "7000"}};
+  };
+  Consumer first{.id = "a"};
+  Beat(first);
+  EXPECT_EQ(group_->next_look_ns(), now_ns_ + 7'000 * kNsPerMs);
+  group_->Look(group_->next_look_ns());
+  EXPECT_FALSE(group_->has_members());
+}
+
 }  // namespace
 }  // namespace cairn::groups

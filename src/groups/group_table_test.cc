@@ -61,5 +61,17 @@ TEST_F(GroupTableTest, WhatIsWrittenAnewIsTheSame) {
   }
 }
 
+TEST_F(GroupTableTest, ADeletedOffsetDoesNotReturnWithItsTransaction) {
+  for (const int32_t partition : {0, 1}) {
+    Apply(PendingOffsetsRecord{
+        .group = "a", .producer = 7, .number = 1, .offsets = Commit("a", partition, 5).offsets});
+  }
+  Apply(GoneRecord{.group = "a", .offsets = {{"orders", 0}}, .with_pending = true});
+  Apply(GoneRecord{.group = "a", .offsets = {{"orders", 1}}});
+  Apply(TransactionEndRecord{.group = "a", .producer = 7, .number = 1, .commit = true});
+  EXPECT_EQ(OffsetOf(table_, "a", 0), -1);
+  EXPECT_EQ(OffsetOf(table_, "a", 1), 5) << "the record of an earlier release keeps its meaning";
+}
+
 }  // namespace
 }  // namespace cairn::groups

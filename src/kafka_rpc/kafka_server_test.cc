@@ -55,7 +55,7 @@ kafka::FetchRequest FetchOf(std::string_view topic, int64_t offset, int32_t max_
 }
 
 TEST_F(KafkaServerTest, VersionsFromTheFutureGetTheListInItsOldestForm) {
-  for (const int16_t version : {int16_t{5}, int16_t{32767}}) {
+  for (const int16_t version : {int16_t{6}, int16_t{32767}}) {
     TestClient client(address_);
     std::string frame("\0\0\0\x0a\0\x12\0\0\0\0\0\1\0\0", 14);
     kafka::StoreBigEndian(frame.data() + 6, version);
@@ -463,6 +463,84 @@ TEST_F(KafkaServerTest, AStopAnswersWhoWaits) {
     EXPECT_EQ(kafka::DecodeLength(frame), 2);
   }
   EXPECT_EQ(client.ReceiveFrame(), "");
+}
+
+TEST_F(KafkaServerTest, ARequestWithTheIdOfADeletedTopicDoesNotReachItsSuccessor) {
+  CreateTopic("orders");
+  AwaitCoordinator("billing");
+  TestClient client(address_);
+  const std::string batch = BatchOf({"one"});
+  // The errors of Produce, OffsetCommit and OffsetFetch, and the fetched offset.
+  const auto use = [&](const base::Uuid& id) {
+    kafka::ProduceRequest produce = ProduceOf("", batch);
+    produce.topics[0].topic_id = id;
+    const auto produced = client.Call<kafka::ProduceResponse>(produce, 13);
+    EXPECT_EQ((*produced)->topics.at(0).topic_id, id);
+    const kafka::OffsetCommitRequest commit{
+        .group = "billing", .topics = {{.partitions = {{.offset = 7}}, .topic_id = id}}};
+    const auto committed = client.Call<kafka::OffsetCommitResponse>(commit, 10);
+    EXPECT_EQ((*committed)->topics.at(0).topic_id, id);
+    const kafka::OffsetFetchRequest fetch{
+        .groups = {{.group = "billing", .topics = {{{.partitions = {0}, .topic_id = id}}}}}};
+    const auto fetched = client.Call<kafka::OffsetFetchResponse>(fetch, 10);
+    const auto& offset = (*fetched)->groups.at(0).topics.at(0).partitions.at(0);
+    return std::vector<int64_t>{(*produced)->topics[0].partitions.at(0).error,
+                                (*committed)->topics[0].partitions.at(0).error, offset.error,
+                                offset.offset};
+  };
+  const base::Uuid first = node_->DescribeTopic("orders")->id;
+  EXPECT_THAT(use(first), ElementsAre(0, 0, 0, 7));
+  const auto all = client.Call<kafka::OffsetFetchResponse>(
+      kafka::OffsetFetchRequest{.groups = {{.group = "billing"}}}, 10);
+  EXPECT_EQ((*all)->groups.at(0).topics.at(0).topic_id, first);
+  Recreate("orders");
+  const int16_t unknown = Code(ErrorCode::kUnknownTopicId);
+  EXPECT_THAT(use(first), ElementsAre(unknown, unknown, unknown, -1));
+}
+
+TEST_F(KafkaServerTest, AClientThatExpectsAnotherNodeIsToldToBootstrapAgain) {
+  TestClient client(address_);
+  const auto error_for = [&](std::optional<std::string_view> cluster, int32_t node) {
+    const kafka::ApiVersionsRequest request{"java", "1", cluster, node};
+    return static_cast<ErrorCode>((*client.Call<kafka::ApiVersionsResponse>(request, 5))->error);
+  };
+  const std::string ours = node_->cluster_id().ToString();
+  EXPECT_EQ(error_for(std::nullopt, -1), ErrorCode::kNone);
+  EXPECT_EQ(error_for(ours, 1), ErrorCode::kNone);
+  EXPECT_EQ(error_for(ours, 2), ErrorCode::kRebootstrapRequired);
+  EXPECT_EQ(error_for("other", 1), ErrorCode::kRebootstrapRequired);
+  EXPECT_EQ(error_for(ours, -1), ErrorCode::kInvalidRequest);
+}
+
+TEST_F(KafkaServerTest, DescribesPartitionsPageByPage) {
+  CreateTopic("a", 3);
+  CreateTopic("b", 1);
+  CreateTopic("c", 1);
+  TestClient client(address_);
+  kafka::DescribeTopicPartitionsRequest request{.topics = {{"c"}, {"b"}, {"a"}},
+                                                .max_partitions = 2};
+  std::vector<std::string> pages;
+  std::string next;
+  do {
+    const auto page = client.Call<kafka::DescribeTopicPartitionsResponse>(request, 0);
+    std::string& text = pages.emplace_back();
+    for (const auto& topic : (*page)->topics) {
+      for (const auto& one : topic.partitions) text += base::StrCat(*topic.name, one.partition);
+    }
+    request.cursor = (*page)->next_cursor;
+    if (request.cursor) request.cursor->topic = next = request.cursor->topic;
+  } while (request.cursor && pages.size() < 5);
+  EXPECT_THAT(pages, ElementsAre("a0a1", "a2b0", "c0"));
+  request.cursor = {.topic = "d"};
+  EXPECT_EQ((*client.Call<kafka::DescribeTopicPartitionsResponse>(request, 0))->topics.at(0).error,
+            Code(ErrorCode::kInvalidRequest));
+}
+
+TEST_F(KafkaServerTest, FindsATopicByAnIdWithAnEmptyName) {
+  CreateTopic("orders");
+  TestClient client(address_);
+  const kafka::MetadataRequest request{.topics = {{{node_->DescribeTopic("orders")->id, ""}}}};
+  EXPECT_EQ((*client.Call<kafka::MetadataResponse>(request, 12))->topics.at(0).name, "orders");
 }
 
 }  // namespace

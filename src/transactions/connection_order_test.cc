@@ -40,5 +40,22 @@ TEST(ConnectionOrderTest, AConnectionOnAnotherNodeLooksOlderRatherThanYounger) {
   EXPECT_EQ(OpenedOnOtherClock(5'000'000, 1'000'000), 3'999'000);
 }
 
+TEST(ConnectionOrderTest, EachGroupHasItsOwnConnection) {
+  GroupOrders orders;
+  orders.Of("a", 20).Note(Opened(1, 10), 20);
+  ASSERT_TRUE(orders.Of("b", 30).Accepts(Opened(2, 10)));
+  orders.Of("b", 30).Note(Opened(2, 10), 30);
+  EXPECT_TRUE(orders.Of("a", 40).Accepts(Opened(1, 10)));
+  EXPECT_FALSE(orders.Of("a", 40).Accepts(Opened(2, 10)));
+}
+
+TEST(ConnectionOrderTest, AForgottenGroupRejectsOlderConnections) {
+  GroupOrders orders;
+  orders.Of("a", 20).Note(Opened(1, 10), 20);
+  for (int i = 0; i < 1000; ++i) orders.Of(std::to_string(i), 50);
+  EXPECT_FALSE(orders.Of("a", 60).Accepts(Opened(2, 15)));
+  EXPECT_TRUE(orders.Of("a", 60).Accepts(Opened(3, 55)));
+}
+
 }  // namespace
 }  // namespace cairn::transactions

@@ -81,6 +81,7 @@ TEST_F(StateMachineTest, AProducerResumesAfterATimeoutButCannotCommit) {
   Add(producer);
   Do({.operation = Operation::kTimeOut});
   EXPECT_EQ(End(producer, true, true).error, ErrorCode::kInvalidTransactionState);
+  EXPECT_TRUE(End(producer, true, true).timed_out.has_value());
   EXPECT_EQ(End(producer, true, false).error, ErrorCode::kProducerFenced);
   EXPECT_EQ(End(producer, false, true).producer, state().producer);
   EXPECT_EQ(Add(Init(producer).producer).number, 2);
@@ -112,6 +113,17 @@ TEST_F(StateMachineTest, AnUnknownIdOrProducerHasNoMapping) {
   EXPECT_EQ(Add({5, 0}).error, ErrorCode::kInvalidProducerMapping);
   Init();
   EXPECT_EQ(Add({5, 0}).error, ErrorCode::kInvalidProducerMapping);
+}
+
+TEST_F(StateMachineTest, AnOperatorWhoNamesAnEarlierEpochAbortsNothing) {
+  const ProducerEpoch old = Init().producer;
+  const ProducerEpoch current = Init().producer;
+  Add(current);
+  EXPECT_EQ(Do({.operation = Operation::kFence, .producer = old}).error,
+            ErrorCode::kProducerFenced);
+  EXPECT_EQ(StateName(state()), "Ongoing");
+  EXPECT_EQ(Do({.operation = Operation::kFence, .producer = current}).error, ErrorCode::kNone);
+  EXPECT_EQ(StateName(state()), "CompleteAbort");
 }
 
 }  // namespace

@@ -57,7 +57,8 @@ std::vector<Command> OneOfEach() {
       Reassign{TopicNumber(1), {{PartitionId(0), Ids({2, 1})}}, true, 9},
       ConfigureNode{NodeId(1), true, 10, 20},
       ChangeAcls{.add = {{.name = "shop-", .prefixed = true, .principal = "User:shop"}}},
-      SetQuota{.entity = {.user = "shop"}, .limits = {{QuotaKey::kConnections, 10}}}};
+      SetQuota{.entity = {.user = "shop"}, .limits = {{QuotaKey::kConnections, 10}}},
+      ConfigureGroup{"billing", {{"consumer.session.timeout.ms", "60000"}}}};
 }
 
 TEST(CommandCodecTest, EveryCommandSurvives) {

@@ -113,6 +113,13 @@ std::vector<StoredSample> StoredSamples() {
   samples.emplace_back(metadata);
   // New samples go last.
   samples.emplace_back(Command(DeleteTopic{"plain"}));
+  const ConfigureGroup configure{
+      "billing",
+      {{"consumer.heartbeat.interval.ms", std::nullopt}, {"consumer.session.timeout.ms", "60000"}}};
+  samples.emplace_back(Command(configure));
+  Metadata configured;
+  EXPECT_TRUE(Change(configured.group_settings, configure).ok());
+  samples.emplace_back(configured);
   return samples;
 }
 

@@ -200,5 +200,18 @@ TEST_F(KafkaGatewayTest, AnswersForGroupsThatOtherNodesCoordinate) {
   EXPECT_TRUE((*listed)->error != 0 || (*listed)->groups.size() == names.size());
 }
 
+TEST_F(KafkaGatewayTest, ShowsTheLogDirectoryOfEveryNode) {
+  const auto answer = Ask<kafka::DescribeLogDirsResponse>(
+      gateways_[0], kafka::DescribeLogDirsRequest(), 5,
+      [](const auto& told) { return told.results.size() == kNodes; });
+  int node = 0;
+  for (const auto& result : (*answer)->results) {
+    EXPECT_TRUE(result.directory.starts_with("node-" + std::to_string(++node) + ":/"))
+        << result.directory;
+    EXPECT_GE(result.total_bytes, result.usable_bytes);
+    EXPECT_GT(result.usable_bytes, 0);
+  }
+}
+
 }  // namespace
 }  // namespace cairn::server

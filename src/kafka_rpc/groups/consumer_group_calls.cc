@@ -67,6 +67,14 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
   if (!call.Permits(request.group)) {
     return {ErrorCode::kGroupNotPermitted, ""};
   }
+  size_t bytes = 0;
+  for (const std::string_view topic :
+       request.topic_names.value_or(std::vector<std::string_view>())) {
+    bytes += topic.size();
+    if (!call.Permits(operations::kSubscribe, topic)) {
+      return {ErrorCode::kTopicNotPermitted, std::string(topic)};
+    }
+  }
   const bool joins = request.member_epoch == groups::kJoins;
   if (request.member.empty() && (!joins || call.header().version > 0)) {
     return wrong("a member ID is required");
@@ -86,14 +94,6 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
     return {
         ErrorCode::kUnsupportedAssignor,
         base::StrCat("the supported assignors are ", groups::kUniform, " and ", groups::kByRange)};
-  }
-  size_t bytes = 0;
-  for (const std::string_view topic :
-       request.topic_names.value_or(std::vector<std::string_view>())) {
-    bytes += topic.size();
-    if (!call.Permits(operations::kSubscribe, topic)) {
-      return {ErrorCode::kTopicNotPermitted, std::string(topic)};
-    }
   }
   if (bytes > kMaxMemberMetadataBytes) return wrong("the subscription is too large for one member");
   if (request.rack_id.value_or("").size() > groups::kMaxNameBytes) {
@@ -274,6 +274,10 @@ void Handle(const Services& services, const CallPtr& call,
           auto& groups = description->response.groups;
           if (error != ErrorCode::kNone) {
             groups.push_back({.error = Code(error), .group = asked});
+            if (error == ErrorCode::kUnknownGroup) {
+              groups.back().error_text = description->Keep(
+                  base::StrCat("there is no group ", group, " with group.protocol=consumer"));
+            }
           } else {
             groups.push_back(DescribePermitted(*description, *found, with_operations));
           }

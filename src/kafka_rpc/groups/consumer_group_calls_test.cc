@@ -125,7 +125,7 @@ TEST_F(ConsumerGroupCallsTest, AGroupChangesItsProtocolAndBackOneMemberAtATime) 
     ASSERT_EQ((*joined)->error, 0);
     EXPECT_THAT((*joined)->assignment->topics, SizeIs(0)) << "the classic member still reads both";
     beat.member_epoch = (*joined)->member_epoch;
-    EXPECT_EQ(TypeOfGroup(client), "Consumer");
+    EXPECT_EQ(TypeOfGroup(client), "consumer");
     EXPECT_EQ(Heartbeat(client, classic), Code(ErrorCode::kRebalanceInProgress));
     EXPECT_EQ(Commit(client, classic.id, classic.generation, 7), 0);
     Rejoin(client, classic);
@@ -152,7 +152,7 @@ TEST_F(ConsumerGroupCallsTest, AGroupChangesItsProtocolAndBackOneMemberAtATime) 
   StartAnew();
   TestClient client(address_);
   EXPECT_EQ(Heartbeat(client, classic), 0);
-  EXPECT_EQ(TypeOfGroup(client), "Classic");
+  EXPECT_EQ(TypeOfGroup(client), "classic");
 }
 
 TEST_F(ConsumerGroupCallsTest, ToolsSeeMembersAndWhatTheyRead) {
@@ -183,7 +183,7 @@ TEST_F(ConsumerGroupCallsTest, ToolsSeeMembersAndWhatTheyRead) {
   list.types = {"consumer"};
   const auto listed = client.Call<kafka::ListGroupsResponse>(list, 5);
   ASSERT_THAT((*listed)->groups, SizeIs(1));
-  EXPECT_EQ((*listed)->groups[0].type, "Consumer");
+  EXPECT_EQ((*listed)->groups[0].type, "consumer");
   list.types = {"classic"};
   EXPECT_THAT((*client.Call<kafka::ListGroupsResponse>(list, 5))->groups, SizeIs(0));
 }
@@ -207,6 +207,57 @@ TEST_F(ConsumerGroupCallsTest, WhatMakesNoSenseIsRefusedInWords) {
           ErrorCode::kInvalidRequest);
   refused([](auto& request) { request.assignor = "mine"; }, ErrorCode::kUnsupportedAssignor);
   refused([](auto& request) { request.topic_regex = "(["; }, ErrorCode::kInvalidRegex);
+}
+
+TEST_F(ConsumerGroupCallsTest, AnEarlierEpochCommitsForAPartitionThatTheMemberStillHas) {
+  CreateTopic("orders");
+  CreateTopic("refunds");
+  AwaitCoordinator("billing");
+  int32_t read_in = 0;
+  {
+    TestClient client(address_);
+    ConsumerGroupHeartbeatRequest first = Joining();
+    read_in = (*client.Call<ConsumerGroupHeartbeatResponse>(first, 1))->member_epoch;
+    ConsumerGroupHeartbeatRequest second = Joining();
+    second.member = "b";
+    second.topic_names = {{"refunds"}};
+    ASSERT_EQ((*client.Call<ConsumerGroupHeartbeatResponse>(second, 1))->error, 0);
+    first.member_epoch = read_in;
+    ASSERT_GT((*client.Call<ConsumerGroupHeartbeatResponse>(first, 1))->member_epoch, read_in);
+    EXPECT_EQ(Commit(client, "a", read_in, 1), 0);
+    EXPECT_EQ(Commit(client, "b", read_in, 1), Code(ErrorCode::kStaleMemberEpoch));
+  }
+  StartAnew();
+  TestClient client(address_);
+  EXPECT_EQ(Commit(client, "a", read_in, 2), 0) << "the next coordinator knows since when";
+}
+
+TEST_F(ConsumerGroupCallsTest, MembersAreToldTheHeartbeatIntervalOfTheirGroup) {
+  CreateTopic("orders");
+  AwaitCoordinator("billing");
+  TestClient client(address_);
+  kafka::IncrementalAlterConfigsRequest alter;
+  alter.resources.push_back({.kind = static_cast<int8_t>(kafka::ResourceKind::kGroup),
+                             .name = "billing",
+                             .configs = {{"consumer.heartbeat.interval.ms", 0, "7000"}}});
+  ASSERT_EQ((*client.Call<kafka::IncrementalAlterConfigsResponse>(alter, 1))->results[0].error, 0);
+  EXPECT_EQ((*client.Call<ConsumerGroupHeartbeatResponse>(Joining(), 1))->heartbeat_ms, 7000);
+}
+
+TEST_F(ConsumerGroupCallsTest, ToolsSeeAMembersRackAndTheGroupAfterItHasLeft) {
+  CreateTopic("orders");
+  AwaitCoordinator("billing");
+  TestClient client(address_);
+  ConsumerGroupHeartbeatRequest beat = Joining();
+  beat.rack_id = "east";
+  ASSERT_EQ((*client.Call<ConsumerGroupHeartbeatResponse>(beat, 1))->error, 0);
+  const kafka::ConsumerGroupDescribeRequest describe{.groups = {"billing"}};
+  const auto joined = client.Call<kafka::ConsumerGroupDescribeResponse>(describe, 1);
+  EXPECT_EQ((*joined)->groups.at(0).members.at(0).rack_id, "east");
+  beat.member_epoch = groups::kLeaves;
+  ASSERT_EQ((*client.Call<ConsumerGroupHeartbeatResponse>(beat, 1))->error, 0);
+  const auto left = client.Call<kafka::ConsumerGroupDescribeResponse>(describe, 1);
+  EXPECT_EQ((*left)->groups.at(0).state, "Empty");
 }
 
 }  // namespace

@@ -248,7 +248,8 @@ TEST_F(GroupCallsTest, TheOffsetsTopicOfApacheKafkaIsNotCreatedAutomatically) {
   request.topics = {{{.name = "__consumer_offsets"}}};
   request.auto_create = true;
   EXPECT_EQ((*client.Call<kafka::MetadataResponse>(request, 8))->topics.at(0).error,
-            Code(ErrorCode::kUnknownTopicOrPartition));
+            Code(ErrorCode::kInvalidTopic))
+      << "a producer must not wait for it";
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The offsets that consumer groups remember: to store, read and forget them.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -211,35 +212,38 @@ void SetErrors(Response& response, ErrorCode error) {
   }
 }
 
-// The topics that the group's consumers read.
-std::set<std::string, std::less<>> TopicsOf(const groups::GroupRecord& group) {
-  std::set<std::string, std::less<>> topics;
-  if (group.protocol_type != kafka::kConsumerProtocol) return topics;
+// The topics that the group's consumers read. Nullopt if a subscription cannot be decoded.
+using ReadTopics = std::optional<std::set<std::string, std::less<>>>;
+ReadTopics TopicsOf(const groups::GroupRecord& group) {
+  ReadTopics topics(std::in_place);
   for (const groups::GroupMember& member : group.members) {
     for (const groups::GroupProtocol& protocol : member.protocols) {
-      for (std::string& topic : kafka::SubscribedTopics(protocol.metadata))
-        topics.insert(std::move(topic));
+      const auto subscription = kafka::DecodeSubscription(protocol.metadata);
+      if (!subscription.ok()) return std::nullopt;
+      topics->insert(subscription->topics.begin(), subscription->topics.end());
     }
   }
   return topics;
 }
 
 // What may be deleted; the response has the errors of the rest.
-std::vector<groups::GoneRecord::Offset> OffsetsToDelete(
-    const Services& services, const Call& call, const OffsetDeleteRequest& request,
-    const std::set<std::string, std::less<>>& subscribed, OffsetDeleteResponse& response) {
+std::vector<groups::GoneRecord::Offset> OffsetsToDelete(const Services& services, const Call& call,
+                                                        const OffsetDeleteRequest& request,
+                                                        const ReadTopics& subscribed,
+                                                        OffsetDeleteResponse& response) {
   const auto view = services.node.metadata();
   std::vector<groups::GoneRecord::Offset> offsets;
   for (const OffsetDeleteRequest::Topic& topic : request.topics) {
     auto& told = response.topics.emplace_back();
     told.name = topic.name;
     const bool permitted = call.Permits(operations::kUseTopicInGroup, topic.name);
+    const bool is_read = !subscribed || subscribed->contains(topic.name);
     for (const auto& [partition] : topic.partitions) {
       const bool exists = FindTopic(*view, topic.name, partition) != nullptr;
-      const ErrorCode may = !permitted                        ? ErrorCode::kTopicNotPermitted
-                            : !exists                         ? ErrorCode::kUnknownTopicOrPartition
-                            : subscribed.contains(topic.name) ? ErrorCode::kSubscribedTo
-                                                              : ErrorCode::kNone;
+      const ErrorCode may = !permitted ? ErrorCode::kTopicNotPermitted
+                            : !exists  ? ErrorCode::kUnknownTopicOrPartition
+                            : is_read  ? ErrorCode::kSubscribedTo
+                                       : ErrorCode::kNone;
       told.partitions.push_back({.partition = partition, .error = Code(may)});
       if (may == ErrorCode::kNone) offsets.push_back({std::string(topic.name), partition});
     }

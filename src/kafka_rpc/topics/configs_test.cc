@@ -123,5 +123,44 @@ TEST_F(ConfigsTest, RulesOfKafkaAreRefusedInWords) {
   EXPECT_EQ((*client.Call<kafka::CreateAclsResponse>(request, 3))->results.size(), 2u);
 }
 
+TEST_F(ConfigsTest, AGroupHasSettingsBeforeItExistsAndIsListedWithThem) {
+  TestClient client(address_);
+  constexpr std::string_view kSession = "consumer.session.timeout.ms";
+  constexpr auto kGroup = static_cast<int8_t>(ResourceKind::kGroup);
+  const auto set = [&](std::string_view value, bool validate_only) {
+    const kafka::IncrementalAlterConfigsRequest request{
+        {{kGroup, "billing", {{kSession, 0, value}}}}, validate_only};
+    return (*client.Call<kafka::IncrementalAlterConfigsResponse>(request, 1))->results.at(0).error;
+  };
+  EXPECT_EQ(set("5", false), Code(ErrorCode::kInvalidConfig));
+  EXPECT_EQ(set("50000", true), 0);
+  EXPECT_EQ(Config(client, ResourceKind::kGroup, "billing", kSession), "45000/5");
+  EXPECT_EQ(set("50000", false), 0);
+  EXPECT_EQ(Config(client, ResourceKind::kGroup, "billing", kSession), "50000/8");
+  const auto listed = client.Call<kafka::ListConfigResourcesResponse>(
+      kafka::ListConfigResourcesRequest{{kGroup}}, 1);
+  ASSERT_EQ((*listed)->resources.size(), 1U);
+  EXPECT_EQ((*listed)->resources[0].name, "billing");
+
+  const kafka::AlterConfigsRequest reset{.resources = {{.kind = kGroup, .name = "billing"}}};
+  EXPECT_EQ((*client.Call<kafka::AlterConfigsResponse>(reset, 2))->results.at(0).error, 0);
+  EXPECT_EQ(Config(client, ResourceKind::kGroup, "billing", kSession), "45000/5");
+}
+
+TEST_F(ConfigsTest, EverySettingIsDocumented) {
+  TestClient client(address_);
+  kafka::DescribeConfigsRequest request{.with_documentation = true};
+  request.resources = {{.kind = static_cast<int8_t>(ResourceKind::kTopic), .name = "default"},
+                       {.kind = static_cast<int8_t>(ResourceKind::kNode), .name = "1"},
+                       {.kind = static_cast<int8_t>(ResourceKind::kGroup), .name = "billing"}};
+  const auto described = client.Call<kafka::DescribeConfigsResponse>(request, 4);
+  for (const auto& result : (*described)->results) {
+    EXPECT_FALSE(result.configs.empty()) << result.name;
+    for (const auto& config : result.configs) {
+      EXPECT_NE(config.documentation.value_or(""), "") << config.name;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace cairn::kafka_rpc

@@ -108,5 +108,16 @@ TEST_F(OpenTransactionTest, LibrdkafkaIsSentToThisNodeWhileAGroupHasNoCoordinato
   EXPECT_EQ(named, cluster_.machine(0).node().id().value());
 }
 
+TEST_F(OpenTransactionTest, ItsTimeoutContinuesUnderANewCoordinator) {
+  ASSERT_NO_FATAL_FAILURE(Begin());
+  world_.fabric.RunFor(10 * kMinute);
+  for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(/*silent=*/false);
+  for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Boot();
+  world_.fabric.RunFor(20 * kSecond);
+  EXPECT_TRUE(IsOpen());
+  world_.fabric.RunFor(kMinute);
+  EXPECT_FALSE(IsOpen());
+}
+
 }  // namespace
 }  // namespace cairn::sim

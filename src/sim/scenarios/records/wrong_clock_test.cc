@@ -66,6 +66,16 @@ TEST_F(WrongClockTest, ProducersAreNotBlamedForTheClockOfANode) {
   }
 }
 
+// Timestamps of records are not checked before that, so Kafka's producers wait for it.
+TEST_F(WrongClockTest, ARestartedNodeSoonHasItsFirstJudgement) {
+  cluster_.machine(1).Crash(/*silent=*/false);
+  cluster_.machine(1).Boot();
+  ASSERT_TRUE(RunUntil([&] {
+    return cluster_.machine(1).works() && !cluster_.machine(1).node().AwaitsClockJudgement();
+  }));
+  EXPECT_TRUE(Trusts(1));
+}
+
 class LoneClockTest : public WrongClockTest {
  protected:
   LoneClockTest() : WrongClockTest(1) {}
