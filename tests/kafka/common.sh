@@ -52,9 +52,10 @@ install_clients() {
     npm) list=node/package-lock.json ;;
     python3) list=python/requirements.txt ;;
     go) list=go/go.sum ;;
+    go-tests) list=go-tests/go.sum ;;
     mvn) list=java/pom.xml ;;
     connect) list=connect/pom.xml ;; # by Maven, too
-    mirrormaker | flink) list=$manager/pom.xml ;;
+    mirrormaker | flink | kafka-tests | streams-tests) list=$manager/pom.xml ;;
     make) list=librdkafka/package-lock.json ;;
   esac
   mkdir -p "$directory"
@@ -69,7 +70,12 @@ install_clients() {
         ;;
       python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
       go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance ./copy) ;;
-      mvn | connect | mirrormaker | flink) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
+      go-tests)
+        cd "$sources/go-tests" && go test -c -vet=off -o "$directory/franz-go" github.com/twmb/franz-go/pkg/kgo &&
+          go test -c -vet=off -o "$directory/kafka-go" github.com/segmentio/kafka-go &&
+          go test -c -vet=off -tags functional -o "$directory/sarama" github.com/IBM/sarama
+        ;;
+      mvn | connect | mirrormaker | flink | kafka-tests | streams-tests) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
       make)
         cp "$sources"/librdkafka/package*.json "$directory"
         cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts

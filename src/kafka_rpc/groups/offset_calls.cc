@@ -251,6 +251,13 @@ std::vector<groups::GoneRecord::Offset> OffsetsToDelete(const Services& services
   return offsets;
 }
 
+bool DeniesEveryTopic(const OffsetDeleteResponse& response) {
+  return !response.topics.empty() && std::ranges::all_of(response.topics, [](const auto& topic) {
+    return !topic.partitions.empty() &&
+           topic.partitions.front().error == Code(ErrorCode::kTopicNotPermitted);
+  });
+}
+
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, const OffsetCommitRequest& request) {
@@ -353,16 +360,17 @@ void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest r
   services.groups.With(group, [&services, call, group, request = std::move(request)](
                                   Coordinator* coordinator, ErrorCode error) {
     if (coordinator == nullptr) return call->Answer(OffsetDeleteResponse{.error = Code(error)});
-    if (!coordinator->Has(group)) {
-      return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kUnknownGroup)});
-    }
     const groups::GroupRecord described = coordinator->Describe(group).group;
-    // Only consumers say which topics they read.
-    if (!described.members.empty() && described.protocol_type != kafka::kConsumerProtocol) {
-      return call->Answer(OffsetDeleteResponse{.error = Code(ErrorCode::kNonEmptyGroup)});
-    }
     const auto response = std::make_shared<OffsetDeleteResponse>();  // shared with the answer
     auto offsets = OffsetsToDelete(services, *call, request, TopicsOf(described), *response);
+    if (!DeniesEveryTopic(*response)) {
+      if (!coordinator->Has(group)) error = ErrorCode::kUnknownGroup;
+      // Only consumers say which topics they read.
+      if (!described.members.empty() && described.protocol_type != kafka::kConsumerProtocol) {
+        error = ErrorCode::kNonEmptyGroup;
+      }
+    }
+    if (error != ErrorCode::kNone) return call->Answer(OffsetDeleteResponse{.error = Code(error)});
     if (offsets.empty()) return call->Answer(*response);
     coordinator->Forget(group, std::move(offsets), [call, response](ErrorCode failed) {
       if (failed != ErrorCode::kNone) *response = {.error = Code(failed)};

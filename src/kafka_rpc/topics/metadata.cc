@@ -39,6 +39,11 @@ MetadataResponse::Topic Failed(ErrorCode code, const MetadataRequest::Topic& ask
   return topic;
 }
 
+// True for the internal topics of Apache Kafka. Producers must not wait for these.
+bool NeverExists(std::string_view name) {
+  return !groups::CheckMayCreate(name).ok() && !broker::IsInternalName(name);
+}
+
 // One answer, from one state of the metadata. What the response borrows lives in it.
 class MetadataAnswer {
  public:
@@ -84,7 +89,8 @@ class MetadataAnswer {
       AddTopic(*topic, request);
     } else if (!asked.name) {
       response_.topics.push_back(Failed(ErrorCode::kUnknownTopicId, asked));
-    } else if (!broker::ValidateTopicName(*asked.name).ok()) {
+    } else if (!broker::ValidateTopicName(name).ok() ||
+               (request.auto_create && NeverExists(name))) {
       response_.topics.push_back(Failed(ErrorCode::kInvalidTopic, asked));
     } else if (const auto refusal = created.refused.find(name); refusal != created.refused.end()) {
       call_.NoteRefused(name, refusal->second);
@@ -155,16 +161,13 @@ Creations TopicsToMake(const Services& services, const Call& call, const Metadat
   for (const MetadataRequest::Topic& asked : *request.topics) {
     if (names.started.size() == kMaxCreated) break;
     if (!asked.name || view->metadata.FindTopic(*asked.name) != nullptr) continue;
-    if (!broker::ValidateTopicName(*asked.name).ok() || broker::IsInternalName(*asked.name)) {
+    if (!broker::ValidateTopicName(*asked.name).ok() || !groups::CheckMayCreate(*asked.name).ok()) {
       continue;
     }
     const std::string_view name = *asked.name;
     const ClientIdentity& client = call.client();
     if (!client.May(operations::kSeeTopic, name)) continue;
-    if (!groups::CheckMayCreate(name).ok()) {
-      // It will never exist, so producers need not wait for it.
-      names.refused[name] = {.code = ErrorCode::kInvalidTopic};
-    } else if (!client.May(operations::kCreateTopic, name)) {
+    if (!client.May(operations::kCreateTopic, name)) {
       // Under a policy the topic is only missing, and its consumers wait for it.
       if (client.uses_acls() && !call.Permits(operations::kCreateTopic, name)) {
         names.refused[name] = {.code = ErrorCode::kTopicNotPermitted};

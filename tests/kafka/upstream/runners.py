@@ -1,0 +1,155 @@
+"""How each project's tests are run. A runner takes names of tests, and returns a verdict and a reason for each that ran."""
+import contextlib
+import http.server
+import os
+import re
+import subprocess
+import tempfile
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+CAIRN = os.environ["CAIRN"]
+SCRATCH, WORK, LOGS = (Path(os.environ[name]) for name in ("SCRATCH", "WORK", "LOGS"))
+PARALLEL = 4  # the tests mostly wait
+LIMIT_S = 1500  # for each process
+
+
+def run_logged(command, variables=None, directory=None):
+    """Returns the exit status and the output, which it also appends to the log of the tests."""
+    ended = subprocess.run(["timeout", "--signal=KILL", str(LIMIT_S), *map(str, command)], env={**os.environ, **(variables or {})}, cwd=directory,
+                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
+    with open(LOGS / "tests.log", "a") as log:
+        log.write(ended.stdout)
+    return ended.returncode, ended.stdout
+
+
+@contextlib.contextmanager
+def cluster(count, first_port, *flags):
+    """Nodes on consecutive ports, which take their ids in that order."""
+    def active_nodes():
+        status = subprocess.run([CAIRN, "cluster", "status", "--addr", f"127.0.0.1:{first_port}"], capture_output=True, text=True, check=False)
+        return status.stdout.count(" active")
+
+    directory = tempfile.mkdtemp(dir=WORK)
+    nodes = []
+    with open(LOGS / "nodes.log", "a") as log:
+        for i in range(count):
+            join = ["--start-join-addrs", "127.0.0.1:7000"] if i else []
+            nodes.append(subprocess.Popen(
+                [CAIRN, "server", "--data-dir", f"{directory}/{i}", "--node-name", f"n{i + 1}", "--rpc-port", str(first_port + i),
+                 "--advertise-addr", f"localhost:{first_port + i}", "--bind-addr", f"127.0.0.1:{7000 + i}", "--group-initial-delay-ms", "0",
+                 "--journal-bytes", "8388608", "--acl-rules", "--super-users", "ANONYMOUS", *join, *flags], stdout=log, stderr=log))
+            while active_nodes() <= i:
+                assert nodes[-1].poll() is None, "a node did not start; see nodes.log"
+                time.sleep(0.2)
+    yield
+    assert all(node.poll() is None for node in nodes), "a node has exited; see nodes.log"
+    for node in nodes:
+        node.kill()
+        node.wait()
+
+
+# ---- Java ----
+
+def run_junit(tests, class_path):
+    results = WORK / "junit.tsv"
+    status, output = run_logged(
+        ["java", "-Xmx800m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={WORK}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+         "-cp", ":".join(map(str, class_path)), "harness.Runner", results, PARALLEL, *tests], {"NODE_LOG": str(LOGS / "nodes.log")})
+    assert status == 0, output[-3000:]
+    rows = (line.split("\t") for line in results.read_text().splitlines())
+    return {name: (verdict, reason) for verdict, name, reason in rows}
+
+
+def kafka(tests):
+    return run_junit(tests, [WORK / "patched", WORK / "harness", SCRATCH / "kafka-tests/*"])
+
+
+def streams(tests):
+    # These tests have the client of their own release, which fits only one of the patched classes.
+    name = "org/apache/kafka/common/protocol/SendBuilder.class"
+    copy = WORK / "patched-streams" / name
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    copy.write_bytes((WORK / "patched" / name).read_bytes())
+    others = [jar for jar in sorted(SCRATCH.glob("kafka-tests/*.jar")) if not re.match("kafka-(clients|streams|tools|test-common)|rocksdb", jar.name)]
+    return run_junit(tests, [WORK / "patched-streams", WORK / "harness", SCRATCH / "streams-tests/*", *others])
+
+
+# ---- Go ----
+
+def run_go(program, pattern, variables):
+    _, output = run_logged([SCRATCH / "go-tests" / program, "-test.v", "-test.run", pattern, "-test.parallel", PARALLEL], variables, WORK)
+    return {name: (verdict, "see tests.log") for verdict, name in re.findall(r"^\s*--- (PASS|FAIL|SKIP): (\S+)", output, re.MULTILINE)}
+
+
+def go_pattern(tests):
+    return "|".join("/".join(f"^{re.escape(part)}$" for part in name.split("/")) for name in tests)
+
+
+def franz_go(tests):
+    with cluster(1, 9092):
+        return run_go("franz-go", go_pattern(tests), {"KGO_TEST_RF": "1", "KGO_TEST_RECORDS": "2000", "KGO_TEST_MAX_TOPIC_PARTS": "3"})
+
+
+def kafka_go(tests):
+    def run_alone(name):  # a test that panics ends its process, without a verdict
+        return run_go("kafka-go", go_pattern([name]), {"KAFKA_VERSION": "3.9.0", "KAFKA_SKIP_NETTEST": "1"}).get(name, ("FAIL", "no verdict"))
+
+    with cluster(1, 9092):
+        return {name: run_alone(name) for name in tests}
+
+
+class ToxiproxyStub(http.server.BaseHTTPRequestHandler):
+    """Sarama's tests set up proxies before they begin. The nodes listen on the proxies' ports, and no selected test injects faults."""
+
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(b'{"enabled": true}')
+
+    def do_POST(self):
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+def sarama(tests):
+    with http.server.HTTPServer(("127.0.0.1", 0), ToxiproxyStub) as proxy, cluster(5, 29091, "--no-kafka-auto-create"):
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        results = run_go("sarama", go_pattern(tests), {"KAFKA_VERSION": "3.9.0", "TOXIPROXY_ADDR": f"http://127.0.0.1:{proxy.server_port}"})
+        proxy.shutdown()
+        return results
+
+
+# ---- librdkafka ----
+
+def librdkafka(tests):
+    directory = SCRATCH / "make/node_modules/@confluentinc/kafka-javascript/deps/librdkafka/tests"
+    settings = WORK / "test.conf"
+    settings.write_text("bootstrap.servers=localhost:9092\n")
+    # Some tests call Kafka's tools.
+    (WORK / "kafka/bin").mkdir(parents=True, exist_ok=True)
+    for script, tool in (("kafka-topics.sh", "TopicCommand"), ("kafka-acls.sh", "AclCommand")):
+        path = WORK / "kafka/bin" / script
+        path.write_text(f'#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -cp "{SCRATCH}/mvn/*" org.apache.kafka.tools.{tool} "$@"\n')
+        path.chmod(0o755)
+    variables = {"RDKAFKA_TEST_CONF": str(settings), "LD_LIBRARY_PATH": "../src:../src-cpp", "TEST_KAFKA_VERSION": "3.9.0",
+                 "KAFKA_PATH": str(WORK / "kafka"), "BROKERS": "localhost:9092"}
+
+    def run_alone(name):
+        number, _, subtest = name.partition("/")
+        status, output = run_logged(["./test-runner", "-p1", "-Q"], {**variables, "TESTS": number, **({"SUBTESTS": subtest} if subtest else {})}, directory)
+        if status != 0:
+            return "FAIL", " ".join(re.findall(r"### Test .*###\s+.*", output)[:1]).replace("\n", " ")
+        return ("PASS", "") if re.search(rf"\| {number}\S+ +\|.*PASSED", output) else ("SKIP", "see tests.log")
+
+    with cluster(3, 9092, "--default-partitions", "4"), ThreadPoolExecutor(PARALLEL) as pool:
+        return dict(zip(tests, pool.map(run_alone, tests), strict=True))
+
+
+RUNNERS = {"kafka-ci": kafka, "kafka-admin": kafka, "kafka-java": kafka, "kafka-requests": kafka, "kafka-streams": streams,
+           "franz-go": franz_go, "kafka-go": kafka_go, "sarama": sarama, "librdkafka": librdkafka}
