@@ -136,7 +136,8 @@ absl::Status Recode(log::Codec codec, log::BatchFacts& facts, log::TimestampDelt
   batch.records_crc.reset();
   if (codec != log::Codec::kNone) {
     CAIRN_ASSIGN_OR_RETURN(batch.records, log::Compress(codec, plain));
-    batch.records.shrink_to_fit();  // the tail cache keeps it
+    // The tail cache would keep the spare room. shrink_to_fit needs exceptions.
+    batch.records = std::string(batch.records);
     batch.codec = codec;
     // Incompressible data grows, and a restore must be able to send the batch again.
     if (batch.records.size() <= RoomForRecord(kMaxTopicBatchBytes)) return absl::OkStatus();

@@ -132,6 +132,12 @@ TEST(BatchRulesTest, TheTopicsCodecReplacesTheProducers) {
   }
 }
 
+TEST(BatchRulesTest, ARecompressedBatchKeepsNoSpareMemory) {
+  const log::Batch batch =
+      Admitted({.kept = {{"compression.type", "zstd"}}}, KafkaBatch(200'000, Codec::kLz4));
+  EXPECT_LT(batch.records.capacity(), batch.records.size() + 64);
+}
+
 TEST(BatchRulesTest, SeveralFramesAreStoredAsOne) {
   const std::string plain = KafkaBatch(200'000).records;
   for (const Codec codec : {Codec::kGzip, Codec::kLz4, Codec::kZstd}) {

@@ -170,7 +170,10 @@ void ProducerStates::KeepLast(Producer& producer, size_t batches) {
   if (producer.committed <= batches) return;
   const auto begin = producer.window.begin();
   producer.window.erase(begin, begin + static_cast<std::ptrdiff_t>(producer.committed - batches));
-  if (producer.window.capacity() > 2 * producer.window.size()) producer.window.shrink_to_fit();
+  // Without exceptions, shrink_to_fit does nothing.
+  if (producer.window.capacity() > 2 * producer.window.size()) {
+    producer.window = std::vector(producer.window);
+  }
   producer.committed = static_cast<uint32_t>(batches);
 }
 

@@ -79,7 +79,7 @@ absl::Status MakeFramesPortable(Entry& batch) {
   std::string scratch;
   CAIRN_ASSIGN_OR_RETURN(const std::string_view plain, UncompressedRecords(batch, scratch));
   CAIRN_ASSIGN_OR_RETURN(std::string packed, Compress(batch.header.codec(), plain));
-  packed.shrink_to_fit();  // it has room for incompressible data
+  packed = std::string(packed);  // drops the spare room; shrink_to_fit needs exceptions
   batch.header.body_bytes = static_cast<uint32_t>(packed.size());
   batch.header.body_crc = base::Crc32c(packed);
   batch.buffer = std::make_shared<const std::string>(std::move(packed));
