@@ -27,16 +27,19 @@ std::shared_ptr<const Block> BlockCache::Find(ChainId chain, Offset offset) cons
 }
 
 void BlockCache::NoteRead(ChainId chain, const Block& block, bool is_finished, int64_t now_ms) {
-  Returned returned;
-  const base::MutexLock lock(mutex_);
-  ++reads_;
-  const auto found = blocks_.find({chain, block.first});
-  if (found == blocks_.end()) return;
-  Kept& kept = found->second;
-  kept.used_ms = now_ms;
-  if (is_finished) Unpin(kept, returned);
-  std::list<Key>& order = kept.pin.empty() ? unpinned_order_ : pinned_order_;
-  order.splice(order.end(), order, kept.place);
+  {
+    Returned returned;
+    const base::MutexLock lock(mutex_);
+    ++reads_;
+    const auto found = blocks_.find({chain, block.first});
+    if (found == blocks_.end()) return;
+    Kept& kept = found->second;
+    kept.used_ms = now_ms;
+    if (is_finished) Unpin(kept, returned);
+    std::list<Key>& order = kept.pin.empty() ? unpinned_order_ : pinned_order_;
+    order.splice(order.end(), order, kept.place);
+  }
+  if (is_finished) Evict();  // a waiting download may have taken its room
 }
 
 void BlockCache::NoteReader(ChainId chain, int64_t now_ms) {
