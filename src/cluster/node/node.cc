@@ -366,8 +366,8 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   }
   tenants_.Follow(view->metadata);
   standing_.DescribeSelf(view->metadata);
-  // The clock is judged as soon as the members are known, and not only with the next tidying.
-  if (core_.member && core_.clock.AwaitsJudgement() &&
+  // A lone node has no other clock to ask, so it need not wait for the next tidying to judge.
+  if (core_.member && core_.clock.AwaitsJudgement() && view->metadata.nodes.size() == 1 &&
       view->applied >= core_.controller->replica().log()->end_offset()) {
     core_.clock_watch->Look(view->metadata);
   }
