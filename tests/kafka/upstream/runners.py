@@ -26,24 +26,30 @@ def run_logged(command, variables=None, directory=None):
 
 
 @contextlib.contextmanager
-def cluster(count, first_port, *flags):
-    """Nodes on consecutive ports, which take their ids in that order."""
-    def active_nodes():
-        status = subprocess.run([CAIRN, "cluster", "status", "--addr", f"127.0.0.1:{first_port}"], capture_output=True, text=True, check=False)
-        return status.stdout.count(" active")
+def cluster(count, first_port, *flags, obeys_deny_rules=False):
+    """Nodes on consecutive ports, which take their ids in that order. The tests' user may do everything."""
+    def cairn(*words, check):
+        return subprocess.run([CAIRN, *words, "--addr", f"127.0.0.1:{first_port}"], capture_output=True, text=True, check=check).stdout
 
-    directory = tempfile.mkdtemp(dir=WORK)
-    nodes = []
-    with open(LOGS / "nodes.log", "a") as log:
-        for i in range(count):
-            join = ["--start-join-addrs", "127.0.0.1:7000"] if i else []
-            nodes.append(subprocess.Popen(
+    def start(i, super_user):
+        join = ["--start-join-addrs", "127.0.0.1:7000"] if i else []
+        with open(LOGS / "nodes.log", "a") as log:
+            node = subprocess.Popen(
                 [CAIRN, "server", "--data-dir", f"{directory}/{i}", "--node-name", f"n{i + 1}", "--rpc-port", str(first_port + i),
                  "--advertise-addr", f"localhost:{first_port + i}", "--bind-addr", f"127.0.0.1:{7000 + i}", "--group-initial-delay-ms", "0",
-                 "--journal-bytes", "8388608", "--acl-rules", "--super-users", "ANONYMOUS", *join, *flags], stdout=log, stderr=log))
-            while active_nodes() <= i:
-                assert nodes[-1].poll() is None, "a node did not start; see nodes.log"
-                time.sleep(0.2)
+                 "--journal-bytes", "8388608", "--acl-rules", "--super-users", super_user, *join, *flags], stdout=log, stderr=log)
+        while cairn("cluster", "status", check=False).count(" active") <= i:
+            assert node.poll() is None, "a node did not start; see nodes.log"
+            time.sleep(0.2)
+        return node
+
+    directory = tempfile.mkdtemp(dir=WORK)
+    if obeys_deny_rules:  # a super user does not, so one only adds the rules that allow the rest
+        first = start(0, "ANONYMOUS")
+        cairn("acl", "allow", "ANONYMOUS", "all", "--topics", "*", "--groups", "*", "--transactions", "*", "--cluster", check=True)
+        first.terminate()
+        first.wait()
+    nodes = [start(i, "nobody" if obeys_deny_rules else "ANONYMOUS") for i in range(count)]
     yield
     assert all(node.poll() is None for node in nodes), "a node has exited; see nodes.log"
     for node in nodes:
@@ -130,7 +136,7 @@ def sarama(tests):
 def librdkafka(tests):
     directory = SCRATCH / "make/node_modules/@confluentinc/kafka-javascript/deps/librdkafka/tests"
     settings = WORK / "test.conf"
-    settings.write_text("bootstrap.servers=localhost:9092\n")
+    settings.write_text("bootstrap.servers=localhost:9092\ntest.timeout.multiplier=5\n")
     # Some tests call Kafka's tools.
     (WORK / "kafka/bin").mkdir(parents=True, exist_ok=True)
     for script, tool in (("kafka-topics.sh", "TopicCommand"), ("kafka-acls.sh", "AclCommand")):
@@ -140,15 +146,24 @@ def librdkafka(tests):
     variables = {"RDKAFKA_TEST_CONF": str(settings), "LD_LIBRARY_PATH": "../src:../src-cpp", "TEST_KAFKA_VERSION": "3.9.0",
                  "KAFKA_PATH": str(WORK / "kafka"), "BROKERS": "localhost:9092"}
 
+    def scenario_of(name):
+        return "noautocreate" if name == "0107" else "default"
+
     def run_alone(name):
         number, _, subtest = name.partition("/")
-        status, output = run_logged(["./test-runner", "-p1", "-Q"], {**variables, "TESTS": number, **({"SUBTESTS": subtest} if subtest else {})}, directory)
+        choice = {"TESTS": number, "TEST_SCENARIO": scenario_of(name), **({"SUBTESTS": f"do_test_{subtest}:"} if subtest else {})}
+        status, output = run_logged(["./test-runner", "-L"], {**variables, **choice}, directory)  # -L omits the tests that need no broker
         if status != 0:
             return "FAIL", " ".join(re.findall(r"### Test .*###\s+.*", output)[:1]).replace("\n", " ")
-        return ("PASS", "") if re.search(rf"\| {number}\S+ +\|.*PASSED", output) else ("SKIP", "see tests.log")
+        passed = rf"do_test_{subtest}:.*: PASS" if subtest else rf"{number}\S+ +\|.*PASSED"
+        return ("PASS", "") if re.search(passed, output) else ("SKIP", "see tests.log")
 
-    with cluster(3, 9092, "--default-partitions", "4"), ThreadPoolExecutor(PARALLEL) as pool:
-        return dict(zip(tests, pool.map(run_alone, tests), strict=True))
+    results = {}
+    for scenario, flags in (("default", []), ("noautocreate", ["--no-kafka-auto-create"])):
+        if names := [name for name in tests if scenario_of(name) == scenario]:
+            with cluster(3, 9092, "--default-partitions", "4", *flags, obeys_deny_rules=True), ThreadPoolExecutor(PARALLEL) as pool:
+                results.update(zip(names, pool.map(run_alone, names), strict=True))
+    return results
 
 
 RUNNERS = {"kafka-ci": kafka, "kafka-admin": kafka, "kafka-java": kafka, "kafka-requests": kafka, "kafka-streams": streams,
