@@ -158,11 +158,13 @@ def librdkafka(tests):
         passed = rf"do_test_{subtest}:.*: PASS" if subtest else rf"{number}\S+ +\|.*PASSED"
         return ("PASS", "") if re.search(passed, output) else ("SKIP", "see tests.log")
 
+    # These leave hundreds of partitions behind, which slow down the other tests, or need other flags.
+    alone = [name for name in tests if name in ("0045", "0081/CreateTopics", "0081/CreatePartitions", "0081/DeleteTopics", "0107")]
     results = {}
-    for scenario, flags in (("default", []), ("noautocreate", ["--no-kafka-auto-create"])):
-        if names := [name for name in tests if scenario_of(name) == scenario]:
-            with cluster(3, 9092, "--default-partitions", "4", *flags, obeys_deny_rules=True), ThreadPoolExecutor(PARALLEL) as pool:
-                results.update(zip(names, pool.map(run_alone, names), strict=True))
+    for names in filter(None, [[name for name in tests if name not in alone], *([name] for name in alone)]):
+        flags = ["--no-kafka-auto-create"] if scenario_of(names[0]) == "noautocreate" else []
+        with cluster(3, 9092, "--default-partitions", "4", *flags, obeys_deny_rules=True), ThreadPoolExecutor(PARALLEL) as pool:
+            results.update(zip(names, pool.map(run_alone, names), strict=True))
     return results
 
 
