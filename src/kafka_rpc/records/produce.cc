@@ -412,7 +412,7 @@ void VerifyAndRun(const Services& services, const CallPtr& call,
 void RunWithJudgedClock(const Services& services, const CallPtr& call,
                         const std::shared_ptr<Production>& production,
                         const std::optional<transactions::Request>& verify, bool takes_long) {
-  if (services.node.AwaitsClockJudgement()) {
+  if (services.node.AwaitsClockJudgement() && !call->abandoned()) {
     call->HoldNext();
     call->loop().PostAfter(kNodeStartPollNs, [&services, call, production, verify, takes_long] {
       RunWithJudgedClock(services, call, production, verify, takes_long);
