@@ -203,7 +203,7 @@ void Machine::Boot() {
   node.copies = kSmallCopyLimits;
   if (boot_number_ > 1 && dice_.Below(3) == 0) {  // so little that reads and followers wait for it
     node.response_bytes = node.forwarded_bytes = 4 << 10;
-    node.broker.replication_bytes = 32 << 10;
+    if (boot_number_ % 2 == 1) node.broker.replication_bytes = 32 << 10;
     node.broker.index_cache_bytes = 128 << 10;
   }
   node.replication_steps = world_.replication_steps;

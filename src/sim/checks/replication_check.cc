@@ -164,17 +164,19 @@ void ReplicationCheck::Judge(const cluster::ClusterReport& report,
 
 void ReplicationCheck::LookAtTraffic() {
   traffic_ = {};
+  bool may_drop = false;  // a follower that is short of memory drops entries, which are sent again
   for (const size_t number : cluster_.InService()) {
     const Machine& machine = cluster_.machine(number);
     if (!machine.up() || machine.node().controller_replica() == nullptr) continue;
     traffic_.connections.emplace_back(number, machine.boot_number(),
                                       machine.node().peer_counters().disconnects);
+    may_drop = may_drop || machine.node().host().replication_memory().limit_bytes() < (1 << 20);
     const consensus::RaftCounters& counters = machine.node().host().counters().raft;
     traffic_.sent += counters.sent_entry_bytes.value();
     traffic_.stored += counters.followed_entry_bytes.value();
     traffic_.loaded += counters.loaded_entry_bytes.value();
   }
-  if (traffic_.connections != baseline_.connections) baseline_ = traffic_;
+  if (may_drop || traffic_.connections != baseline_.connections) baseline_ = traffic_;
 }
 
 void ReplicationCheck::CheckSentBytes() {
