@@ -8,6 +8,7 @@
 #include "env/raw_client_testing.h"
 #include "kafka/messages.h"
 #include "monitoring/group_client_testing.h"
+#include "monitoring/scrape_testing.h"
 #include "server/server_testing.h"
 
 namespace cairn::server {
@@ -82,7 +83,7 @@ TEST_F(ReadLimitsTest, AUserInDebtGetsNoRecordsByAnyProtocol) {
   auto searched = std::async([&] { return HttpStatus("GET /search.json?topic=default"); });
   EXPECT_LT(KafkaFetch(), 200);
   EXPECT_EQ(HttpStatus("POST /log.v1.Log/Consume"), "429");
-  EXPECT_EQ(HttpStatus("GET /records.json?topic=default&from=earliest"), "429");
+  EXPECT_EQ(HttpStatus("GET /records.json?topic=default&offset=0"), "429");
   EXPECT_EQ(searched.get(), "429");
   // The stream has outlasted the longest pause before its start.
   ASSERT_TRUE(Await([&] { return server_->open_streams() == 1; }));
@@ -96,7 +97,12 @@ TEST_F(ReadLimitsTest, ReadsWaitForMemoryAndCanBeCancelledMeanwhile) {
   const auto patient = Open(*log_);
   const auto impatient = Open(*log_);
   auto unary = std::async([&] { return Consume({}); });
-  ASSERT_TRUE(Await([&] { return memory().waiting() == 3; }));
+  const auto metric = [&](const std::string& name) {
+    return monitoring::ScrapeOf(server_->address())[name + "{pool=\"responses\"}"];
+  };
+  ASSERT_TRUE(Await([&] { return metric("cairn_memory_pool_waiting") == 3; }));
+  EXPECT_EQ(metric("cairn_memory_pool_used_bytes"), static_cast<double>(others.size_bytes()));
+  EXPECT_EQ(metric("cairn_memory_pool_limit_bytes"), static_cast<double>(others.size_bytes()));
   impatient->context.TryCancel();
   ASSERT_TRUE(Await([&] { return server_->open_streams() == 1; }));
   others.Release();
