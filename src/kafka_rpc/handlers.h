@@ -47,7 +47,7 @@ void Handle(const Services& services, const CallPtr& call,
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeClusterRequest& request);
 // fetch.cc
-void Handle(const Services& services, const CallPtr& call, kafka::FetchRequest request);
+void Handle(const Services& services, const CallPtr& call, const kafka::FetchRequest& request);
 // group_calls.cc
 void Handle(const Services& services, const CallPtr& call, kafka::FindCoordinatorRequest request);
 void Handle(const Services& services, const CallPtr& call, const kafka::JoinGroupRequest& request);

@@ -221,7 +221,8 @@ void FetchSession::Wake() {
 }
 
 void FetchSession::Look() {
-  if (idle_looks_ <= kIdleLooks && idle_looks_++ == kIdleLooks) Invalidate();
+  if (idle_looks_ == kIdleLooks) Invalidate();
+  if (idle_looks_ <= kIdleLooks) ++idle_looks_;
 }
 
 void FetchSession::Stop() {
