@@ -411,11 +411,13 @@ void VerifyAndRun(const Services& services, const CallPtr& call,
 // A node checks timestamps only by a clock that it has judged, so batches wait for that.
 void RunWithJudgedClock(const Services& services, const CallPtr& call,
                         const std::shared_ptr<Production>& production,
-                        const std::optional<transactions::Request>& verify, bool takes_long) {
-  if (services.node.AwaitsClockJudgement() && !call->abandoned()) {
+                        const std::optional<transactions::Request>& verify, bool takes_long,
+                        int64_t left_ns = kNodeStartNs) {
+  if (services.node.AwaitsClockJudgement() && !call->abandoned() && left_ns > 0) {
     call->HoldNext();
-    call->loop().PostAfter(kNodeStartPollNs, [&services, call, production, verify, takes_long] {
-      RunWithJudgedClock(services, call, production, verify, takes_long);
+    call->loop().PostAfter(kNodeStartPollNs, [=, &services] {
+      RunWithJudgedClock(services, call, production, verify, takes_long,
+                         left_ns - kNodeStartPollNs);
     });
   } else if (!verify || verify->partitions.empty()) {
     RunInOrder(services, call, production, takes_long);
