@@ -123,7 +123,8 @@ void PlantInReplication(World& world) {
 inline void DropProducerId(kafka::ProduceRequest& request, std::string& storage) {
   auto& records = request.topics[0].partitions[0].records;
   log::Batch batch;
-  if (request.topics[0].name == kTableTopic || kafka::DecodeBatch(records->view, batch)) return;
+  const std::string_view topic = request.topics[0].name;  // empty in a request with topic ids
+  if (topic.empty() || topic == kTableTopic || kafka::DecodeBatch(records->view, batch)) return;
   batch.producer_id = log::kNoProducerId;
   storage = EncodeKafkaBatch(batch);
   records = kafka::Bytes{storage};
