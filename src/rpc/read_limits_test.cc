@@ -1,4 +1,4 @@
-// Reads by gRPC, plain HTTP, the console and the Kafka protocol, under a quota and without memory.
+// Reads over gRPC, plain HTTP, the console and Kafka's protocol, under a quota and without memory.
 #include <future>
 #include <memory>
 #include <string>

@@ -1,4 +1,4 @@
-// A port whose connections reach a node as one user. It logs in by SASL, and puts its own port into the responses.
+// A port whose connections reach a node as one user. It logs in with SASL, and puts its own port into the responses.
 package harness;
 
 import java.io.IOException;
