@@ -96,7 +96,7 @@ bool FetchReader::Read(FetchPart& part, broker::ReadSource source) {
   // A first batch may have exceeded its reservation. No such read begins until that is made up for.
   const bool has_memory =
       !reserved_.empty() && (bytes_ > 0 || !node_.response_memory().overdrawn());
-  // The first batch comes whatever its size, or a small limit would stop a consumer for ever.
+  // The first batch comes whatever its size, or a small limit would stop a consumer forever.
   const bool takes_any = bytes_ == 0 && has_memory;
   if (!has_memory) source = broker::ReadSource::kMemory;
   const bool is_strict = source == broker::ReadSource::kDisk && !takes_any;

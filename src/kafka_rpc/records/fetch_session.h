@@ -145,7 +145,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   absl::flat_hash_map<uint64_t, Slot*> waiting_;  // by wait_number
   Basis basis_;
 
-  // A change of these begins anew.
+  // A change of these resets the session.
   bool by_id_ = false;
   int8_t isolation_ = 0;
   std::string rack_;
