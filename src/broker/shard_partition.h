@@ -86,7 +86,8 @@ class ShardPartition final : public Partition,
   struct Producers {
     std::vector<ProducerStates::Position> positions;
     std::vector<OpenTransaction> open;
-    std::vector<Offset> last_markers;  // sorted
+    std::vector<Offset> last_markers;    // sorted
+    std::vector<int64_t> transactional;  // the producers that have written a marker
   };
   // `done` runs on the loop.
   void DescribeProducers(absl::AnyInvocable<void(Producers)> done);

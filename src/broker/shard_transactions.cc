@@ -93,9 +93,14 @@ std::optional<OpenTransaction> ShardPartition::oldest_transaction() const {
 
 void ShardPartition::DescribeProducers(absl::AnyInvocable<void(Producers)> done) {
   dependencies_.loop->Post([self = shared_from_this(), then = std::move(done)]() mutable {
-    then({.positions = self->states_.Positions(),
-          .open = self->transactions_.open(),
-          .last_markers = self->transactions_.last_markers()});
+    Producers all{.positions = self->states_.Positions(),
+                  .open = self->transactions_.open(),
+                  .last_markers = self->transactions_.last_markers()};
+    for (const ProducerStates::Position& one : all.positions) {
+      if (self->transactions_.Appended(one.producer).last)
+        all.transactional.push_back(one.producer);
+    }
+    then(std::move(all));
   });
 }
 

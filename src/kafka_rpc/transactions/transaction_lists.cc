@@ -48,6 +48,8 @@ void FillProducers(const broker::ShardPartition::Producers& all,
                    DescribeProducersResponse::Partition& row) {
   for (const broker::ProducerStates::Position& one : all.positions) {
     row.producers.push_back({one.producer, one.epoch, one.last_sequence});
+    if (std::ranges::binary_search(all.transactional, one.producer))
+      row.producers.back().coordinator_epoch = 0;
   }
   for (const broker::OpenTransaction& open : all.open) {
     auto found = std::ranges::lower_bound(row.producers, open.producer, {},
