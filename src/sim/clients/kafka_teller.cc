@@ -36,6 +36,7 @@ class KafkaTeller final : public KafkaClient {
   void Act() override {
     if (steps_.empty() && workload_.stopped()) return;
     if (steps_.empty()) Plan();
+    NoteWrongClocks();
     if (!aimed_ && !Aim()) return ActIn(100, 500);
     if (!routed()) return Route();
     switch (steps_.front()) {
@@ -85,6 +86,7 @@ class KafkaTeller final : public KafkaClient {
   void Plan() {
     transaction_ = workload_.ledger().Begin();
     began_ms_ = world_.now_ms();
+    saw_wrong_clock_ = false;
     planned_ = balances_;
     writes_.clear();
     const size_t from = world_.dice.Below(kAccounts);
@@ -183,14 +185,21 @@ class KafkaTeller final : public KafkaClient {
     });
   }
 
+  // A new coordinator takes the age of an open transaction from the wall clocks.
+  void NoteWrongClocks() {
+    for (size_t i = 0; i < cluster_.size(); ++i)
+      saw_wrong_clock_ = saw_wrong_clock_ || cluster_.machine(i).wall_offset_ms() != 0;
+  }
+
   void OnError(kafka::ApiKey api, int16_t error) {
     using kafka::ErrorCode;
     const auto code = static_cast<ErrorCode>(error);
     const bool is_over =
         code == ErrorCode::kProducerFenced || code == ErrorCode::kInvalidProducerEpoch ||
         code == ErrorCode::kInvalidTransactionState || code == ErrorCode::kTransactionAbortable;
+    NoteWrongClocks();
     const bool has_cause =
-        world_.now_ms() - began_ms_ >= kTransferTimeoutMs ||
+        saw_wrong_clock_ || world_.now_ms() - began_ms_ >= kTransferTimeoutMs ||
         (doubtful_init_ms_ && world_.now_ms() - *doubtful_init_ms_ < 2 * kLatestRequestMs);
     if (is_over && has_cause) {
       world_.coverage.Reached("producer-fenced");
@@ -320,6 +329,7 @@ class KafkaTeller final : public KafkaClient {
   // Of the transaction whose outcome is unknown.
   std::optional<size_t> transaction_;
   int64_t began_ms_ = 0;
+  bool saw_wrong_clock_ = false;
   Balances planned_{};
   std::deque<Write> writes_;  // that are not acknowledged
 };
