@@ -197,6 +197,15 @@ absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
   Opened opened;
   CAIRN_ASSIGN_OR_RETURN(opened.log, std::move(log));
   opened.state = consensus::RecoverCoreState(*opened.log, stable_, spec.group);
+  if (opened.state.ok()) {
+    CAIRN_ASSIGN_OR_RETURN(
+        const bool forced,
+        consensus::Force(spec.forced, *opened.state, opened.log->damaged(), stable_, spec.group));
+    if (forced) {
+      opened.state = consensus::LoadCoreState(*opened.log, stable_, spec.group);
+      report.notes.emplace_back("the partition continues without the voters that it has lost");
+    }
+  }
   const bool repairable = absl::IsDataLoss(opened.state.status()) && opened.log->damaged();
   if (!opened.state.ok() && !repairable) return opened.state.status();
   return opened;

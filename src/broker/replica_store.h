@@ -24,6 +24,7 @@
 #include "broker/topic.h"
 #include "consensus/raft/configuration.h"
 #include "consensus/raft/core_state.h"
+#include "consensus/raft/forced_configuration.h"
 #include "consensus/raft/stable_store.h"
 #include "env/clock.h"
 #include "env/file_system.h"
@@ -47,6 +48,8 @@ struct ReplicaSpec {
   // What is then remembered of the producers of the records before, as producers.snapshot; "":
   // nothing. An error: why that is not known, and the log cannot be made.
   absl::StatusOr<std::string> producers = std::string();
+  // Applied whenever the replica is opened.
+  consensus::ForcedConfiguration forced = {};
 };
 
 class ReplicaStore {
