@@ -200,8 +200,8 @@ absl::Status DataDirectory::Await(const base::Uuid& cluster_id) {
   return ChangeIdentity({.node_uuid = identity_.node_uuid, .awaited = cluster_id});
 }
 
-absl::Status DataDirectory::Leave(const base::Uuid& awaited) {
-  return ChangeIdentity({.node_uuid = identity_.node_uuid, .awaited = awaited});
+absl::Status DataDirectory::Leave(const base::Uuid& awaited, const base::Uuid& node_uuid) {
+  return ChangeIdentity({.node_uuid = node_uuid, .awaited = awaited});
 }
 
 absl::Status DataDirectory::Require(std::string_view feature) {

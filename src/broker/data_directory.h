@@ -62,9 +62,9 @@ class DataDirectory {
   // Notes that the node, which belongs to no cluster yet, has heard members of this cluster.
   // Durable on return. Blocking.
   absl::Status Await(const base::Uuid& cluster_id);
-  // The node leaves its cluster and waits for `awaited`. The old cluster's files are removed when
-  // the directory is opened again. Durable on return. Blocking.
-  absl::Status Leave(const base::Uuid& awaited);
+  // The node leaves its cluster and waits for `awaited`, as `node_uuid`. The old cluster's files
+  // are removed when the directory is opened again. Durable on return. Blocking.
+  absl::Status Leave(const base::Uuid& awaited, const base::Uuid& node_uuid);
   // Keeps versions without this feature from opening the directory. Durable on return. Blocking.
   absl::Status Require(std::string_view feature);
 

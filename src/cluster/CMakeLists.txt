@@ -15,6 +15,8 @@ cairn_layer(cluster
        node/reassignments.cc plan/balance.cc plan/balance_commands.cc plan/balance_model.cc plan/balance_report.cc plan/leader_balance.cc
        node/loss_acceptance.cc plan/loss_plan.cc plan/move.cc plan/node_fitness.cc node/tenants.cc plan/group_settings.cc plan/quota.cc plan/tenant_commands.cc
        plan/reconcile.cc plan/reconcile_leaders.cc plan/reconcile_nodes.cc plan/reconcile_replicas.cc plan/wait_list.cc
+       plan/disk_space.cc plan/partition_totals.cc plan/reconcile_quorums.cc plan/recovery_commands.cc plan/voter_notes.cc
+       node/first_copies.cc upkeep/group_keeper.cc
        plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
@@ -27,7 +29,7 @@ cairn_test(cluster
           plan/balance_test.cc plan/balance_commands_test.cc plan/node_fitness_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/stored_bytes_test.cc plan/user_commands_test.cc
           archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc
-          plan/group_settings_test.cc plan/loss_plan_test.cc plan/tenant_commands_test.cc quota/quotas_test.cc
+          plan/group_settings_test.cc plan/loss_plan_test.cc plan/recovery_commands_test.cc plan/tenant_commands_test.cc quota/quotas_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
 if(TARGET cluster_test) # not in a build without tests
   target_compile_definitions(cluster_test PRIVATE CLUSTER_SOURCE_DIRECTORY="${CMAKE_CURRENT_SOURCE_DIR}")

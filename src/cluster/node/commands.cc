@@ -11,7 +11,9 @@
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/command_gate.h"
 #include "cluster/plan/command_steps.h"
+#include "cluster/plan/disk_space.h"
 #include "cluster/plan/placement.h"
+#include "cluster/plan/stop_check.h"
 #include "cluster/upkeep/supervisor.h"
 #include "env/random_uuid.h"
 
@@ -43,6 +45,52 @@ std::vector<ReplicaMove> MovesOf(const Metadata& metadata, const Reassign& comma
     if (move.from != move.to) moves.push_back(move);
   }
   return moves;
+}
+
+// An operator's move obeys the space rule of a repair.
+absl::Status CheckSpaceFor(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+                           const Reassign& command) {
+  DiskSpace space(metadata, observed, now_ms, MarksOf(metadata.settings));
+  for (const Reassign::Target& target : command.targets) {
+    const GroupId group = GroupOf(command.topic, target.partition);
+    const PartitionInfo* const partition = metadata.FindPartition(group);
+    const GroupView* const view = observed.FreshViewOf(group, now_ms);
+    const uint64_t bytes = LogBytesOf(observed, group).value_or(0);
+    for (const NodeId node : target.replicas) {
+      const bool has_copy = partition == nullptr || Contains(partition->replicas, node) ||
+                            (view != nullptr && view->configuration.Contains(node));
+      // Apply rejects an unknown node.
+      if (has_copy || !observed.Of(node).free_bytes) continue;
+      if (!space.Takes(node, bytes, MoveReason::kOperator)) {
+        return absl::FailedPreconditionError(base::StrCat(
+            "the disk of ", metadata.NodeText(node), " cannot take the ", WithCommas(bytes >> 20),
+            " MiB of ", metadata.GroupText(group), " and stay below ",
+            space.MarkFor(MoveReason::kOperator), " %; free space, or raise --disk-high-percent"));
+      }
+      space.Add(node, bytes);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Also sets the leases that the check has counted.
+absl::Status CheckMayStop(const Metadata& metadata, const Observed& observed, int64_t now_ms,
+                          LeaseStop& lease) {
+  lease.others = NodesWithStopLeases(metadata, lease.time_ms);
+  ClusterReport report;
+  report.groups = LiveViews(observed, now_ms, SIZE_MAX);
+  return StopError(CheckStop(VotingGroups(metadata, report), lease.node, lease.others), lease.node);
+}
+
+absl::Status CheckSilent(const Metadata& metadata, const Observed& observed,
+                         const RecoverPartitions& command) {
+  for (const NodeId node : command.nodes) {
+    const NodeInfo* const info = metadata.FindNode(node);
+    if (info == nullptr || info->fence == Fence::kLost || !observed.Hears(node)) continue;
+    return absl::FailedPreconditionError(
+        base::StrCat(metadata.NodeText(node), " answers the controller, so it is not lost"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -244,6 +292,9 @@ void Commands::OnControllerLeader(NodeId leader) {
 
 absl::Status Commands::Complete(const Metadata& metadata, Command& command) const {
   const int64_t now = core_.dependencies.clock->WallMs();
+  // Only the controller has the reports of the leaders. A dry run elsewhere cannot check them.
+  const bool is_controller = core_.controller->replica().is_leader();
+  const Observed& observed = core_.supervisor->observed();
   const auto answers = [this](NodeId node) {
     const auto& seen = core_.supervisor->observed().nodes;
     const auto found = seen.find(node);
@@ -252,7 +303,8 @@ absl::Status Commands::Complete(const Metadata& metadata, Command& command) cons
   const auto ready_nodes = [&] {
     std::set<NodeId> candidates;
     for (const auto& [node, info] : metadata.nodes) {
-      if (info.state == NodeState::kActive && answers(node)) candidates.insert(node);
+      if (info.state == NodeState::kActive && info.fence == Fence::kNone && answers(node))
+        candidates.insert(node);
     }
     return candidates;
   };
@@ -296,13 +348,19 @@ absl::Status Commands::Complete(const Metadata& metadata, Command& command) cons
   } else if (auto* state = std::get_if<SetNodeState>(&command)) {
     if (state->time_ms == 0) state->time_ms = now;
   } else if (auto* removal = std::get_if<RemoveNode>(&command)) {
-    // Only the controller has the reports of the leaders. A dry run elsewhere cannot check this.
-    if (core_.controller->replica().is_leader()) {
-      CAIRN_RETURN_IF_ERROR(core_.supervisor->CheckLetGo(removal->node));
-    }
+    if (is_controller) CAIRN_RETURN_IF_ERROR(core_.supervisor->CheckLetGo(removal->node));
     if (removal->time_ms == 0) removal->time_ms = now;
   } else if (auto* reassign = std::get_if<Reassign>(&command)) {
     reassign->time_ms = now;
+    reassign->pins = Has(metadata, feature::kPins);
+    if (is_controller) return CheckSpaceFor(metadata, observed, core_.NowMs(), *reassign);
+  } else if (auto* lease = std::get_if<LeaseStop>(&command)) {
+    lease->time_ms = now;
+    if (is_controller && lease->duration_ms > 0) {
+      return CheckMayStop(metadata, observed, core_.NowMs(), *lease);
+    }
+  } else if (const auto* recovery = std::get_if<RecoverPartitions>(&command)) {
+    if (is_controller) return CheckSilent(metadata, observed, *recovery);
   } else if (auto* policy = std::get_if<SetAccessPolicy>(&command)) {
     policy->time_ms = now;
   } else if (auto* user = std::get_if<SetUser>(&command)) {

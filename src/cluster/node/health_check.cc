@@ -7,6 +7,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/node/first_copies.h"
 
 namespace cairn::cluster {
 namespace {
@@ -57,6 +58,16 @@ absl::Status HealthCheck::Readiness() const {
   CAIRN_RETURN_IF_ERROR(health.member);
   CAIRN_RETURN_IF_ERROR(health.replicas);
   return health.leaders;
+}
+
+absl::Status HealthCheck::CheckFirstCopies() const {
+  if (has_first_copies_) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(core_.CheckMember());
+  CAIRN_RETURN_IF_ERROR(FindMissingCopies(core_));
+  // Older metadata may lack the topics.
+  has_first_copies_ = core_.controller->informed();
+  return has_first_copies_ ? absl::OkStatus()
+                           : absl::UnavailableError("the node is catching up with the metadata");
 }
 
 // True if some partition's leader answers, and so does a majority of its replicas. The majority

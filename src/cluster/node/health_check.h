@@ -32,6 +32,8 @@ class HealthCheck {
   // OK once the node is a member and all its partitions are open and have leaders. Otherwise the
   // status names the missing part.
   absl::Status Readiness() const;
+  // As FindMissingCopies, until that has been OK once.
+  absl::Status CheckFirstCopies() const;
 
  private:
   absl::Status CheckLogs() const;
@@ -41,6 +43,7 @@ class HealthCheck {
 
   const NodeCore& core_;
   mutable std::atomic<bool> started_well_{false};  // all replicas were open and had a leader once
+  mutable std::atomic<bool> has_first_copies_{false};
   mutable base::Mutex opening_mutex_;
   mutable std::map<GroupId, int64_t> opening_since_ms_ CAIRN_GUARDED_BY(opening_mutex_);
 };

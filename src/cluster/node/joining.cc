@@ -210,7 +210,7 @@ void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
   // The local metadata may be older than the peer. A node that has just joined or restarted knows
   // no member yet, and must answer the controller to learn of them.
   const bool member = known == nullptr ? peer.node.value() != 0 && peer.node != core_.id()
-                                       : known->uuid == peer.node_uuid && known->is_member();
+                                       : known->uuid == peer.node_uuid && known->may_connect();
   if (member && !peer.address.empty()) {
     core_.transport->SetPeer(peer.node, core_.addresses.Introduced(peer.node, peer.address));
   }

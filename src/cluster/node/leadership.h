@@ -19,8 +19,8 @@ class Leadership {
  public:
   Leadership(NodeCore& core, Commands& commands, const Topics& topics);
 
-  // Makes `to` the leader and the preferred leader; 0 picks another replica. Balancing does not
-  // undo it for kManualHoldMs. `done` gets the new leader, on any thread. Errors: NOT_FOUND as
+  // Makes `to` the leader and the preferred leader; 0 picks another replica. A new preferred
+  // leader pins the partition. `done` gets the new leader, on any thread. Errors: NOT_FOUND as
   // Topics::FindGroup; FAILED_PRECONDITION with NOT_A_REPLICA, or when `to` is not in sync or
   // cannot lead; UNAVAILABLE with NOT_LEADER while no node leads; ABORTED when `to` did not take
   // over.

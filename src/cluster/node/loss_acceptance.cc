@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
+#include "cluster/plan/voter_notes.h"
 
 namespace cairn::cluster {
 namespace {
@@ -17,22 +18,22 @@ namespace {
 constexpr size_t kMaxListedEnds = 10'000;
 
 // On the replica's loop.
-void AddEndOf(const consensus::RaftReplica& replica, ReplicaEnds& ends) {
+void AddEndOf(const consensus::RaftReplica& replica, Term announced, ReplicaEnds& ends) {
   const consensus::ReplicaStatus status = replica.Status();
   if (!status.open) return;
   ReplicaEnd end{.group = replica.group(),
                  .last = {status.last_term, status.last_index},
                  .end_offset = replica.next_offset(),
-                 .awaits_lost_entries = replica.awaits_lost_entries()};
-  for (const consensus::Member& member : status.configuration.members()) {
-    if (member.role == consensus::MemberRole::kVoter) end.voters.push_back(member.node);
-  }
+                 .awaits_lost_entries = replica.awaits_lost_entries(),
+                 .voters = VotersOf(status.configuration),
+                 .term = std::max(status.term, announced)};
   ends.replicas.push_back(std::move(end));
 }
 
 }  // namespace
 
-LossAcceptance::LossAcceptance(NodeCore& core) : core_(core) {
+LossAcceptance::LossAcceptance(NodeCore& core, Commands& commands)
+    : core_(core), commands_(commands) {
   core.peers.Serve<calls::ListEnds>(
       core.scope, [this](NodeId, NoPayload, auto respond) { ListEnds(std::move(respond)); });
   core.peers.Listen<calls::AcceptEnds>(core.scope, [this](NodeId, const ReplicaEnds& accepted) {
@@ -65,9 +66,10 @@ void LossAcceptance::ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds
   replicas.resize(std::min(replicas.size(), kMaxListedEnds));
   const base::Gather<ReplicaEnds> ends(std::move(done));
   for (const auto& replica : replicas) {
-    core_.host->executors(replica->group()).loop->Post(ends.Part([replica](ReplicaEnds& all) {
-      AddEndOf(*replica, all);
-    }));
+    const Term announced = core_.leaders.Find(replica->group()).term;
+    core_.host->executors(replica->group())
+        .loop->Post(ends.Part(
+            [replica, announced](ReplicaEnds& all) { AddEndOf(*replica, announced, all); }));
   }
 }
 
@@ -111,13 +113,20 @@ void LossAcceptance::Announce(const std::map<NodeId, ReplicaEnds>& ends,
                               std::vector<LossDecision> decisions, Done done) {
   std::map<NodeId, ReplicaEnds> accepted;
   for (const LossDecision& decision : decisions) {
-    if (!decision.awaited.empty()) continue;
+    if (!decision.awaited.empty() || !decision.lost.empty()) continue;
     for (const NodeId voter : decision.end.voters) {
       if (ends.contains(voter)) accepted[voter].replicas.push_back(decision.end);
     }
   }
   using Decisions = absl::StatusOr<std::vector<LossDecision>>;
+  std::optional<RecoverPartitions> recovery = RecoveryOf(decisions);
   const base::Gather<Decisions> round(std::move(done), std::move(decisions));
+  if (recovery) {
+    commands_.Run(*std::move(recovery), CommitOptions(),
+                  round.Part([](Decisions& result, const absl::StatusOr<CommandResult>& applied) {
+                    if (!applied.ok()) result = applied.status();
+                  }));
+  }
   for (auto& [node, of_node] : accepted) {
     core_.CallNode<calls::AcceptEnds>(node, std::move(of_node),
                                       round.Part([](Decisions& result, const absl::Status& status) {

@@ -1,5 +1,6 @@
 // LossAcceptance: `cairn cluster accept-loss`. Compares the logs of groups that have too few intact
-// voters, and lets their replicas elect the most up-to-date one. It needs no controller.
+// voters, and lets their replicas elect the most up-to-date one. It needs a controller only for
+// partitions that have lost their majority.
 //
 // Thread-safe. Callbacks run on any thread.
 #pragma once
@@ -8,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
 #include "cluster/plan/loss_plan.h"
 
@@ -22,10 +24,10 @@ class LossAcceptance {
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::vector<LossDecision>>)>;
 
-  explicit LossAcceptance(NodeCore& core);
+  LossAcceptance(NodeCore& core, Commands& commands);
 
   // Returns before the elections, and may be repeated. Errors: NOT_FOUND for the topic;
-  // FAILED_PRECONDITION with MIXED_VERSIONS; UNAVAILABLE.
+  // FAILED_PRECONDITION with MIXED_VERSIONS, or for a lost node that answers; UNAVAILABLE.
   void Accept(Request request, Done done);
 
  private:
@@ -35,6 +37,7 @@ class LossAcceptance {
                 Done done);
 
   NodeCore& core_;
+  Commands& commands_;
 };
 
 }  // namespace cairn::cluster

@@ -223,7 +223,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
   core_.others_at_start.clear();
   const Metadata foreseen = Foreseen(*core_.controller->view(), *opened.log);
   for (const auto& [node, info] : foreseen.nodes) {
-    if (node != identity.node && info.is_member()) {
+    if (node != identity.node && info.may_connect()) {
       core_.transport->SetPeer(node, core_.addresses.Described(node, info.description.rpc_address));
       core_.others_at_start.push_back(node);
     }
@@ -351,7 +351,7 @@ void Node::MakeCompactor() {
 void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   for (const auto& [node, info] : view->metadata.nodes) {
     if (node == core_.id()) continue;
-    if (info.is_member()) {
+    if (info.may_connect()) {
       core_.transport->SetPeer(node, core_.addresses.Described(node, info.description.rpc_address));
     } else {
       core_.transport->RemovePeer(node);
@@ -366,6 +366,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   }
   tenants_.Follow(view->metadata);
   standing_.DescribeSelf(view->metadata);
+  standing_.RememberLostNodes(view->metadata);
   // A lone node has no other clock to ask, so it need not wait for the next tidying to judge.
   if (core_.member && core_.clock.AwaitsJudgement() && view->metadata.nodes.size() == 1 &&
       view->applied >= core_.controller->replica().log()->end_offset()) {
@@ -501,6 +502,18 @@ consensus::ReplicaStatus Node::ControllerStatus() const {
   std::promise<consensus::ReplicaStatus> status;
   core_.loop().Post([this, &status] { status.set_value(core_.controller->replica().Status()); });
   return status.get_future().get();
+}
+
+PartitionTotals Node::CountPartitions() const {
+  if (!core_.member) return {};
+  std::promise<PartitionTotals> totals;
+  core_.loop().Post([this, &totals] {
+    totals.set_value(core_.supervisor->HasLooked()
+                         ? cluster::CountPartitions(core_.metadata()->metadata,
+                                                    core_.supervisor->observed(), core_.NowMs())
+                         : PartitionTotals());
+  });
+  return totals.get_future().get();
 }
 
 absl::StatusOr<std::shared_ptr<broker::Partition>> Node::FindPartition(

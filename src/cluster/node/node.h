@@ -170,6 +170,8 @@ class Node final : public broker::Broker {
   bool StandsAlone() const;
   // The status of the local replica of the controller's Raft group. Waits for the loop.
   consensus::ReplicaStatus ControllerStatus() const;
+  // The controller's totals; all 0 on other nodes. Waits for the loop.
+  PartitionTotals CountPartitions() const;
   const broker::BrokerOptions& broker_options() const { return core_.options.broker; }
   DiskState disk() const { return core_.disk_watch->state(); }
   // Free space on the data directory's disk. Blocking. Errors: those of the FileSystem.
@@ -220,15 +222,15 @@ class Node final : public broker::Broker {
   mutable PartitionRoutes routes_{core_};
   Leadership leadership_{core_, commands_, topics_};
   Reassignments reassignments_{core_, commands_, topics_};
-  Standing standing_{core_, commands_};
+  HealthCheck health_{core_};
+  Standing standing_{core_, commands_, health_};
   Joining joining_;
   PeerHandler peer_handler_{core_, joining_, standing_};
-  HealthCheck health_{core_};
   Tenants tenants_{core_, commands_};
   ShortageTeller shortage_teller_{core_, tenants_};
   Reports reports_{core_, standing_};
   ClockDesk clock_desk_{core_};
-  LossAcceptance loss_acceptance_{core_};
+  LossAcceptance loss_acceptance_{core_, commands_};
   RepairDesk repair_desk_;
   ArchiveReferences references_{core_};
   std::shared_ptr<CompactionMarks> compaction_marks_;

@@ -43,6 +43,8 @@ struct NodeOptions {
   // Not 0: found one only together with so many new nodes, this one included. Overrides
   // `bootstrap`.
   uint32_t bootstrap_expect = 0;
+  // Stay a member without replicas after a drain, and join as a new node after a removal.
+  bool stay_when_drained = false;
   // How long a node listens for an existing cluster before it founds one. 0: no cluster can know
   // this address.
   int64_t found_after_ms = 0;

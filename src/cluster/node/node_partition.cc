@@ -173,7 +173,12 @@ void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_off
       done(std::move(status));
     });
   }
-  const auto local = Local();
+  auto local = Local();
+  // A producer's stream outlives a replica that is opened again, as after a repair or a recovery.
+  if (local == nullptr || !local->partition->CheckOpen().ok()) {
+    auto reopened = core_.host->Find(group_);
+    if (reopened != nullptr && reopened->partition != nullptr) local = std::move(reopened);
+  }
   const NodeId leader = core_.LeaderOf(group_);
   const bool leads = local != nullptr && local->replica->is_leader();
   const bool may_forward = reads_ != ReadsFrom::kHere;

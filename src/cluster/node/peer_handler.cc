@@ -14,6 +14,9 @@ constexpr int64_t kSayAgainMs = 60'000;
 // Limits the different rejections that are logged in that time, so that a broken peer cannot fill
 // the log. All rejections are counted.
 constexpr size_t kMaxRejectionsSaid = 100;
+// Part of the protocol: a refusal carries only its text, and a removed node may discard its data
+// only after these words. Releases before 0.5 do not send them.
+constexpr std::string_view kAfterItsReplicasMoved = " after its replicas had moved";
 
 }  // namespace
 
@@ -23,19 +26,19 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
   if (peer.node.value() == 0) return absl::OkStatus();
   const auto view = core_.metadata();
   const NodeInfo* known = view->metadata.FindNode(peer.node);
-  if (known == nullptr) return absl::OkStatus();  // newer than the local metadata
-  if (known->uuid != peer.node_uuid) {
+  // An unknown node is newer than the local metadata.
+  if (known != nullptr && known->uuid != peer.node_uuid) {
     return absl::FailedPreconditionError(
         base::StrCat("node ", peer.node.value(), " has data directory ", known->uuid.ToString(),
                      ", not ", peer.node_uuid.ToString(), "; a wiped node joins as a new node"));
   }
-  if (!known->is_member() || (core_.member && core_.lost.contains(peer.node))) {
-    return base::MakeError(absl::StatusCode::kFailedPrecondition,
-                           base::StrCat("node ", peer.node.value(), " was removed"),
-                           base::reason::kNodeRemoved,
-                           {{"node_id", base::StrCat(peer.node.value())}});
-  }
-  return absl::OkStatus();
+  const bool lost = (known != nullptr && known->fence == Fence::kLost) ||
+                    (core_.member && core_.lost.contains(peer.node));
+  if (!lost && (known == nullptr || known->is_member())) return absl::OkStatus();
+  return base::MakeError(
+      absl::StatusCode::kFailedPrecondition,
+      base::StrCat("node ", peer.node.value(), " was removed", lost ? "" : kAfterItsReplicasMoved),
+      base::reason::kNodeRemoved, {{"node_id", base::StrCat(peer.node.value())}});
 }
 
 void PeerHandler::OnMessage(NodeId from, GroupId group, consensus::Message message) {
@@ -79,7 +82,11 @@ void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& a
                              const absl::Status& why) {
   const auto info = base::GetErrorInfo(why);
   const bool removed = info && info->reason == base::reason::kNodeRemoved;
-  if (removed && kind == consensus::PeerRejection::kRefusedByPeer) return standing_.OnRemoved();
+  if (removed && kind == consensus::PeerRejection::kRefusedByPeer) {
+    const bool moved =
+        base::StdView(why.message()).find(kAfterItsReplicasMoved) != std::string::npos;
+    return standing_.OnRemoved(moved ? Standing::Replicas::kMoved : Standing::Replicas::kUnknown);
+  }
   // The same peer calls again every second.
   const int64_t now_ms = core_.NowMs();
   std::erase_if(rejections_said_ms_,

@@ -14,7 +14,9 @@ Reports::Reports(NodeCore& core, const Standing& standing) : core_(core), standi
     core_.supervisor->WhenLooked([this, from, then = std::move(respond)]() mutable {
       absl::StatusOr<ClusterReport> report = ReportHere();
       if (report.ok()) {
-        report->legacy_format = !Supports(core_.metadata()->metadata, from, feature::kLagReports);
+        const auto view = core_.metadata();
+        report->legacy_format = !Supports(view->metadata, from, feature::kLagReports);
+        if (!Supports(view->metadata, from, feature::kPartitionTotals)) report->totals.reset();
       }
       then(std::move(report));
     });
@@ -61,16 +63,20 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
   for (const auto& [node, seen] : observed.nodes) {
     if (node == core_.id() || seen.reachable) report.reachable.push_back(node);
   }
-  for (const auto& [group, view] : observed.groups) {
-    if (report.groups.size() == kMaxGroupsInClusterReport) break;
-    if (view.leader.value() == 0 || now_ms - view.reported_ms > kReportFreshMs) continue;
-    report.groups.emplace(group, view);
-  }
+  report.groups = LiveViews(observed, now_ms, kMaxGroupsInClusterReport);
+  const PartitionTotals totals = CountPartitions(core_.metadata()->metadata, observed, now_ms);
+  report.totals = totals;
   // Plan again, because the last round of the reconcile loop may have missed the latest change.
   ReconcilePlan plan = Reconcile(core_.metadata()->metadata, observed, now_ms);
   report.waits = std::move(plan.waits);
   for (Wait& wait : BalanceWaits(core_.metadata()->metadata, observed, now_ms)) {
     if (report.waits.size() < kMaxWaits) report.waits.push_back(std::move(wait));
+  }
+  if (totals.offline > 0 && report.waits.size() < kMaxWaits) {
+    report.waits.push_back(
+        {"cluster", base::StrCat("has ", totals.offline, " offline and ", totals.under_replicated,
+                                 " under-replicated of its ",
+                                 Plural(static_cast<size_t>(totals.partitions), "partition"))});
   }
   if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are pending"});
   for (const auto& [cluster, claim] : standing_.claims()) {

@@ -6,7 +6,9 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/node/first_copies.h"
 #include "cluster/plan/validate.h"
+#include "env/random_uuid.h"
 
 namespace cairn::cluster {
 namespace {
@@ -22,16 +24,61 @@ absl::Status Standing::Load() {
 
 void Standing::Look() {
   CheckClusterToJoin();
-  ComeBack(core_.metadata()->metadata);
+  const auto view = core_.metadata();
+  ComeBack(view->metadata);
+  RememberLostNodes(view->metadata);
+  if (updates_ || core_.stopping || !core_.controller->informed()) return;
+  std::optional<Command> update = NextUpdate(view->metadata);
+  if (!update) return;
+  updates_ = true;
+  commands_.Run(*std::move(update),
+                core_.scope.Bind([this](const absl::StatusOr<CommandResult>& /*result*/) {
+                  updates_ = false;  // the next check sees the result
+                }));
+}
+
+std::optional<Command> Standing::NextUpdate(const Metadata& metadata) {
+  const NodeInfo* const self = metadata.FindNode(core_.id());
+  if (self == nullptr || !self->is_member()) return std::nullopt;
+  if (!earlier_lease_) earlier_lease_ = self->stop_lease;
+  if (!Has(metadata, feature::kNodeMarks)) return std::nullopt;
+  if (self->stays_when_drained != core_.options.stay_when_drained) {
+    return ConfigureNode{.node = self->id, .stays_when_drained = core_.options.stay_when_drained};
+  }
+  // From here on, the leaders' reports show whether the node has caught up.
+  if (self->stop_lease != StopLease() && self->stop_lease == earlier_lease_ &&
+      health_.Health().replicas.ok()) {
+    return LeaseStop{.node = self->id};
+  }
+  if (!self->has_first_copies && !PredecessorsOf(metadata, *self).empty() &&
+      health_.CheckFirstCopies().ok()) {
+    return ConfigureNode{.node = self->id, .has_first_copies = true};
+  }
+  return std::nullopt;
+}
+
+void Standing::RememberLostNodes(const Metadata& metadata) {
+  std::set<NodeId> lost;
+  for (const auto& [id, node] : metadata.nodes) {
+    if (node.fence != Fence::kLost || id == core_.id() || core_.lost.contains(id)) continue;
+    if (remembered_lost_.insert(id).second) lost.insert(id);
+  }
+  if (lost.empty()) return;
+  core_.host->opener(kControllerGroup)
+      .Post([stable = core_.stable.get(), lost, retry = core_.scope.Bind([this, lost] {
+        for (const NodeId node : lost) remembered_lost_.erase(node);
+      })]() mutable {
+        if (!stable->AddLostNodes(lost).ok()) retry();
+      });
 }
 
 // Tells the cluster when this node's address or version differs from the metadata.
 void Standing::DescribeSelf(const Metadata& metadata) {
   const NodeInfo* self = metadata.FindNode(core_.id());
   if (self == nullptr || described_ || core_.stopping) return;
-  if (self->state == NodeState::kRemoved) {
+  if (!self->may_connect()) {
     described_ = true;
-    return OnRemoved();
+    return OnRemoved(self->fence == Fence::kLost ? Replicas::kUnknown : Replicas::kMoved);
   }
   NodeDescription wanted = core_.options.description;
   const auto is_taken = [&](std::string_view name) {
@@ -166,7 +213,9 @@ absl::Status Standing::ForgetUnusedCluster() {
   if (!left_ && !IsUnused().value_or(false)) {
     return absl::FailedPreconditionError("the cluster is no longer empty");
   }
-  return core_.directory->Leave(claimed_by_);
+  // The cluster refuses the uuid of a node that it has removed.
+  return core_.directory->Leave(claimed_by_, left_ ? env::RandomUuid(*core_.dependencies.random)
+                                                   : core_.directory->identity().node_uuid);
 }
 
 absl::Status Standing::BeginToLeave() {
@@ -193,14 +242,16 @@ void Standing::ComeBack(const Metadata& metadata) {
                 }));
 }
 
-void Standing::OnRemoved() {
-  if (leaving_ && !core_.stopping) {
+void Standing::OnRemoved(Replicas replicas) {
+  const bool rejoins =
+      leaving_ || (core_.options.stay_when_drained && replicas == Replicas::kMoved);
+  if (rejoins && !core_.stopping) {
     left_ = true;
     claimed_by_ = core_.directory->identity().cluster_id;
-    return core_.End(
-        NodeEnd::kGivesWay,
-        base::StrCat("node ", core_.id().value(),
-                     " left the cluster when it stopped, and is rejoining as a new node"));
+    return core_.End(NodeEnd::kGivesWay, base::StrCat("node ", core_.id().value(),
+                                                      leaving_ ? " left the cluster when it stopped"
+                                                               : " was removed from the cluster",
+                                                      ", and is rejoining as a new node"));
   }
   core_.End(NodeEnd::kRemoved, base::StrCat("node ", core_.id().value(),
                                             " was removed from the cluster; with a new --data-dir "

@@ -7,9 +7,11 @@
 #include <atomic>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cluster/node/commands.h"
+#include "cluster/node/health_check.h"
 #include "cluster/node/node_core.h"
 
 namespace cairn::cluster {
@@ -18,7 +20,8 @@ inline constexpr NodeId kFirstNode{1};  // founds the cluster
 
 class Standing {
  public:
-  Standing(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {}
+  Standing(NodeCore& core, Commands& commands, const HealthCheck& health)
+      : core_(core), commands_(commands), health_(health) {}
 
   // Call it before the node becomes a member. Blocks for the disk.
   absl::Status Load();
@@ -26,6 +29,8 @@ class Standing {
   void Look();
   // Call it after each change of the metadata.
   void DescribeSelf(const Metadata& metadata);
+  // Likewise. After a restart, the node must refuse lost nodes before it has the metadata.
+  void RememberLostNodes(const Metadata& metadata);
   // This node's previous address in the metadata, or "" if it has not changed.
   const std::string& former_address() const { return former_address_; }
   // Other clusters that expect a member at this address, each with a description.
@@ -34,7 +39,9 @@ class Standing {
   // ---- any thread ----
   void OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId as);
   void OnOtherClusterFound(const std::string& address, const base::Uuid& cluster);
-  void OnRemoved();
+  // kMoved: no group relies on this node's replicas, so it may discard them.
+  enum class Replicas : uint8_t { kUnknown, kMoved };
+  void OnRemoved(Replicas replicas);
   // Notes on disk that this node leaves its cluster as it stops. It comes back with its next start,
   // whether or not the cluster has removed it by then. Blocks for the disk.
   absl::Status BeginToLeave();
@@ -48,9 +55,12 @@ class Standing {
   bool HasOtherMembers() const;
   std::optional<bool> IsUnused() const;
   void ComeBack(const Metadata& metadata);
+  // The command that brings this node's marks and stop lease up to date, if they are not.
+  std::optional<Command> NextUpdate(const Metadata& metadata);
 
   NodeCore& core_;
   Commands& commands_;
+  const HealthCheck& health_;
   bool described_ = false;  // the command with this node's description is under way
   bool reported_other_cluster_ = false;
   std::string former_address_;
@@ -58,8 +68,11 @@ class Standing {
   std::map<std::string, base::Uuid> elsewhere_;  // addresses of members of other clusters
   std::atomic<bool> leaving_{false};             // StableStore::IsLeaving of the last run
   bool comes_back_ = false;                      // the command that cancels the leave is under way
-  bool left_ = false;                            // the cluster removed this node at its own request
-  base::Uuid claimed_by_;                        // the cluster that this one gives way to
+  bool left_ = false;                       // the cluster removed this node, which is to rejoin
+  bool updates_ = false;                    // the command of NextUpdate is under way
+  std::optional<StopLease> earlier_lease_;  // of the last run; absent: not known yet
+  std::set<NodeId> remembered_lost_;
+  base::Uuid claimed_by_;  // the cluster that this one gives way to
 };
 
 }  // namespace cairn::cluster

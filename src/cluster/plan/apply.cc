@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "cluster/plan/command.h"
 #include "cluster/plan/features.h"
+#include "cluster/plan/stop_check.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
@@ -213,6 +214,14 @@ Result ApplyTo(Metadata& metadata, const SetNodeState& c) {
   if (c.state == NodeState::kRemoved) {
     return absl::InvalidArgumentError("a node is removed with remove_node");
   }
+  if (c.state == NodeState::kActive && node->fence != Fence::kNone) {
+    return base::MakeError(
+        absl::StatusCode::kFailedPrecondition,
+        base::StrCat(metadata.NodeText(node->id),
+                     " cannot be resumed, because partitions were recovered without it; it can "
+                     "join as a new node, with an empty data directory"),
+        base::reason::kNodeRemoved, {{"node_id", base::StrCat(node->id.value())}});
+  }
   if (node->state == c.state) return CommandResult{};
   if (c.state != NodeState::kDead) {
     CAIRN_RETURN_IF_ERROR(CheckName(metadata, node->description.name, node->id, node->uuid));
@@ -235,6 +244,33 @@ Result ApplyTo(Metadata& metadata, const RemoveNode& c) {
   node->state = NodeState::kRemoved;
   node->state_since_ms = c.time_ms;
   return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const LeaseStop& c) {
+  CAIRN_ASSIGN_OR_RETURN(NodeInfo * node, FindMember(metadata, c.node));
+  CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
+  if (c.duration_ms <= 0) {
+    node->stop_lease = {};
+    return CommandResult{};
+  }
+  for (const NodeId other : NodesWithStopLeases(metadata, c.time_ms)) {
+    if (other == c.node || std::ranges::count(c.others, other) > 0) continue;
+    return absl::AbortedError(
+        base::StrCat(metadata.NodeText(other), " has just taken a stop lease; try again"));
+  }
+  node->stop_lease = {.since_ms = c.time_ms, .duration_ms = c.duration_ms};
+  return CommandResult{};
+}
+
+// Adds a topic, or replaces the one with its number.
+CommandResult Store(Metadata& metadata, Topic topic) {
+  const TopicNumber number = topic.number;
+  if (const Topic* const old = metadata.FindTopic(number)) {
+    metadata.well_protected_topics -= CountsAsWellProtected(*old);
+  }
+  metadata.well_protected_topics += CountsAsWellProtected(topic);
+  metadata.topics.Set(number, std::move(topic));
+  return {.topic = number};
 }
 
 Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
@@ -290,10 +326,8 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
     metadata.foreign_producers = {metadata.next_producer_id, c.foreign_producers_end};
     metadata.next_producer_id = c.foreign_producers_end;
   }
-  const TopicNumber number = topic.number;
-  metadata.topic_names.Set(topic.name, number);
-  metadata.topics.Set(number, std::move(topic));
-  return CommandResult{.topic = number};
+  metadata.topic_names.Set(topic.name, topic.number);
+  return Store(metadata, std::move(topic));
 }
 
 // `topic` is a copy, which an error leaves half changed.
@@ -330,9 +364,7 @@ Result ApplyTo(Metadata& metadata, const AlterTopic& c) {
   if (!c.new_partitions.empty()) {
     CAIRN_RETURN_IF_ERROR(Grow(metadata, c.first_new_partition, c.new_partitions, topic));
   }
-  const TopicNumber number = topic.number;
-  metadata.topics.Set(number, std::move(topic));
-  return CommandResult{.topic = number};
+  return Store(metadata, std::move(topic));
 }
 
 Result ApplyTo(Metadata& metadata, const AddPartitions& c) {
@@ -340,9 +372,7 @@ Result ApplyTo(Metadata& metadata, const AddPartitions& c) {
   if (old == nullptr) return UnknownTopic(c.name);
   Topic topic = *old;
   CAIRN_RETURN_IF_ERROR(Grow(metadata, c.first, c.partitions, topic));
-  const TopicNumber number = topic.number;
-  metadata.topics.Set(number, std::move(topic));
-  return CommandResult{.topic = number};
+  return Store(metadata, std::move(topic));
 }
 
 Result ApplyTo(Metadata& metadata, const DeleteRecords& c) {
@@ -362,6 +392,7 @@ Result ApplyTo(Metadata& metadata, const DeleteTopic& c) {
   const Topic* topic = metadata.FindTopic(c.name);
   if (topic == nullptr) return UnknownTopic(c.name);
   const TopicNumber number = topic->number;
+  metadata.well_protected_topics -= CountsAsWellProtected(*topic);
   metadata.topic_names.erase(topic->name);
   metadata.topics.erase(number);
   return CommandResult{.topic = number};
@@ -373,13 +404,6 @@ absl::Status UnknownTopic(TopicNumber number) {
                          base::reason::kUnknownTopic);
 }
 
-void Retarget(PartitionInfo& partition, const std::vector<NodeId>& replicas) {
-  partition.replicas = replicas;
-  std::erase_if(partition.founders, [&](NodeId node) {
-    return std::find(replicas.begin(), replicas.end(), node) == replicas.end();
-  });
-}
-
 Result ApplyTo(Metadata& metadata, const Reassign& c) {
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   const Topic* const old = metadata.FindTopic(c.topic);
@@ -388,10 +412,37 @@ Result ApplyTo(Metadata& metadata, const Reassign& c) {
   Topic topic = *old;
   topic.replication_factor = factor.value_or(topic.replication_factor);
   for (const Reassign::Target& target : c.targets) {
-    Retarget(topic.partitions[static_cast<size_t>(target.partition.value())], target.replicas);
+    PartitionInfo& partition = topic.partitions[static_cast<size_t>(target.partition.value())];
+    partition.Retarget(target.replicas);
+    if (c.pins) partition.pinned_ms = std::max<int64_t>(c.time_ms, 1);
   }
-  metadata.topics.Set(c.topic, std::move(topic));
-  metadata.reassigned_ms = c.time_ms;
+  Store(metadata, std::move(topic));
+  if (!c.pins) metadata.reassigned_ms = c.time_ms;
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const Unpin& c) {
+  const Topic* const old = metadata.FindTopic(c.topic);
+  if (old == nullptr) return UnknownTopic(c.topic);
+  Topic topic = *old;
+  for (const int32_t number : c.partitions) {
+    CAIRN_ASSIGN_OR_RETURN(PartitionInfo * partition, FindPartition(topic, PartitionId(number)));
+    partition->pinned_ms = 0;
+  }
+  if (c.partitions.empty()) {
+    for (PartitionInfo& partition : topic.partitions) partition.pinned_ms = 0;
+  }
+  Store(metadata, std::move(topic));
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const RecordVoters& c) {
+  Change(metadata, c);
+  return CommandResult{};
+}
+
+Result ApplyTo(Metadata& metadata, const RecoverPartitions& c) {
+  CAIRN_RETURN_IF_ERROR(Change(metadata, c));
   return CommandResult{};
 }
 
@@ -403,6 +454,8 @@ Result ApplyTo(Metadata& metadata, const ConfigureNode& c) {
   node->demoted = c.demoted.value_or(node->demoted);
   node->leader_throttle = c.leader_throttle.value_or(node->leader_throttle);
   node->follower_throttle = c.follower_throttle.value_or(node->follower_throttle);
+  node->stays_when_drained = c.stays_when_drained.value_or(node->stays_when_drained);
+  node->has_first_copies = c.has_first_copies.value_or(node->has_first_copies);
   return CommandResult{};
 }
 
@@ -412,7 +465,7 @@ Result ApplyTo(Metadata& metadata, const SetReplicas& c) {
   Topic changed = topic->second;
   CAIRN_ASSIGN_OR_RETURN(PartitionInfo * found, FindPartition(changed, c.partition));
   CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, c.replicas));
-  Retarget(*found, c.replicas);
+  found->Retarget(c.replicas);
   metadata.topics.Set(c.topic, std::move(changed));
   return CommandResult{};
 }
@@ -434,7 +487,13 @@ Result ApplyTo(Metadata& metadata, const ChangeSettings& c) {
   const ClusterSettings settings = Changed(metadata.settings, c);
   CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(settings));
   metadata.settings = settings;
-  if (c.balance_paused == false) metadata.reassigned_ms = 0;
+  if (c.balance_paused != false) return CommandResult{};
+  metadata.reassigned_ms = 0;
+  const auto topics = metadata.topics;
+  for (const auto& [number, topic] : topics) {
+    if (std::ranges::none_of(topic.partitions, &PartitionInfo::pinned_ms)) continue;
+    CAIRN_RETURN_IF_ERROR(ApplyTo(metadata, Unpin{.topic = topic.name}).status());
+  }
   return CommandResult{};
 }
 

@@ -25,7 +25,14 @@ class Balancer {
         now_ms_(now_ms),
         options_(options),
         model_(metadata, observed),
-        copies_(options.copies) {}
+        space_(options.space != nullptr ? *options.space
+                                        : DiskSpace(metadata, observed, now_ms, options.marks)),
+        copies_(options.copies) {
+    for (const BalanceModel::Node& node : model_.nodes) {
+      stable_.push_back(options.preview ? observed.Hears(node.id)
+                                        : IsStable(node.id, observed, now_ms));
+    }
+  }
 
   // A later rule applies only when the earlier ones have nothing to do, because their moves may
   // make its own needless.
@@ -46,6 +53,7 @@ class Balancer {
 
  private:
   bool IsFull() const { return moves_.size() >= options_.max_moves; }
+  bool IsStableAt(size_t node) const { return stable_[node]; }
   bool IsLarge(size_t partition) const {
     return model_.partitions[partition].bytes >= kSmallLogBytes;
   }
@@ -63,18 +71,28 @@ class Balancer {
            });
   }
 
-  // False when the move has to wait. Another node would be a worse place permanently.
+  bool Fits(size_t node, size_t partition, MoveReason reason) const {
+    return space_.Takes(model_.nodes[node].id, model_.partitions[partition].bytes, reason);
+  }
+
+  // A move waits for a busy node, because another node would be a worse place permanently.
+  bool AwaitsCopies(size_t partition, size_t to) {
+    const bool busy = !options_.preview && IsLarge(partition) &&
+                      copies_[model_.nodes[to].id] >= kMaxCopiesPerNode / 2;
+    waits_ = waits_ || busy;
+    return busy;
+  }
+
+  // False when the move has to wait.
   bool TryMove(size_t partition, size_t from, size_t to, MoveReason reason) {
-    size_t& copies = copies_[model_.nodes[to].id];
-    if (!MayLeave(partition, from)) return false;
-    if (!options_.preview) {
-      if (IsLarge(partition) && copies >= kMaxCopiesPerNode / 2) {
-        waits_ = true;
-        return false;
-      }
-      if (IsLarge(partition)) ++copies;
+    if (!MayLeave(partition, from) || AwaitsCopies(partition, to)) return false;
+    const uint64_t bytes = model_.partitions[partition].bytes;
+    space_.Add(model_.nodes[to].id, bytes);
+    if (options_.preview) {
+      space_.Remove(model_.nodes[from].id, bytes);
+    } else {
+      if (IsLarge(partition)) ++copies_[model_.nodes[to].id];
       moved_.insert(partition);
-      model_.nodes[from].leaving_bytes += model_.partitions[partition].bytes;
     }
     model_.Move(partition, from, to);
     moves_.push_back({.group = model_.partitions[partition].group,
@@ -94,8 +112,8 @@ class Balancer {
     std::tuple<size_t, bool, std::tuple<size_t, uint64_t>> best_cost;
     for (size_t to = 0; to < model_.nodes.size(); ++to) {
       const size_t in_rack = model_.InRackOf(to, partition, from);
-      if (in_rack >= rack_limit || model_.Holds(to, partition) ||
-          !model_.Fits(to, partition, options_.marks.urgent)) {
+      if (in_rack >= rack_limit || !stable_[to] || model_.Holds(to, partition) ||
+          !Fits(to, partition, MoveReason::kRacks)) {
         continue;
       }
       const std::tuple cost(in_rack, model_.nodes[to].slow,
@@ -116,9 +134,10 @@ class Balancer {
       if (info.fixed || std::none_of(info.nodes.begin(), info.nodes.end(), crowding)) continue;
       const size_t from =
           *std::max_element(info.nodes.begin(), info.nodes.end(), [&](size_t a, size_t b) {
-            return std::tuple(crowding(a), LoadOf(a, info.topic)) <
-                   std::tuple(crowding(b), LoadOf(b, info.topic));
+            return std::tuple(crowding(a), IsStableAt(a), LoadOf(a, info.topic)) <
+                   std::tuple(crowding(b), IsStableAt(b), LoadOf(b, info.topic));
           });
+      if (!stable_[from]) continue;
       if (const auto to = BestTaker(partition, from, crowding(from))) {
         TryMove(partition, from, *to, MoveReason::kRacks);
       }
@@ -133,7 +152,7 @@ class Balancer {
       const auto too_full = [&] {
         return node.disk && IsAbove(node.used_bytes, *node.disk, options_.marks.high);
       };
-      if (!too_full()) continue;
+      if (!stable_[from] || !too_full()) continue;
       std::vector<size_t> largest_first = node.partitions;
       std::ranges::stable_sort(largest_first, [&](size_t a, size_t b) {
         return model_.partitions[a].bytes > model_.partitions[b].bytes;
@@ -150,20 +169,21 @@ class Balancer {
   // ---- rules 3 and 4 ----
 
   bool MaySpread(size_t partition, size_t from, size_t to) const {
-    return !model_.partitions[partition].fixed && !model_.nodes[to].slow &&
-           !model_.Holds(to, partition) &&
+    const BalanceModel::Partition& info = model_.partitions[partition];
+    return !info.fixed && !info.pinned && !model_.nodes[to].slow && !model_.Holds(to, partition) &&
            model_.InRackOf(to, partition, from) <= model_.InRackOf(from, partition, from) &&
-           model_.Fits(to, partition, options_.marks.spread);
+           Fits(to, partition, MoveReason::kTopic);
   }
 
-  // Calls `visit(from, to)` for the pairs of nodes whose `loads` differ by `gap` or more, the
-  // widest gap first, until it returns true. The lightest node wins a tie.
+  // Calls `visit(from, to)` for the pairs of stable nodes whose `loads` differ by `gap` or more,
+  // the widest gap first, until it returns true. The lightest node wins a tie.
   template <typename Visit>
   bool FindPair(const std::vector<uint64_t>& loads, uint64_t gap, Visit visit) const {
     const auto [least, most] = std::minmax_element(loads.begin(), loads.end());
     if (loads.empty() || *most - *least < gap) return false;
     std::vector<size_t> order(loads.size());
     std::iota(order.begin(), order.end(), 0);
+    std::erase_if(order, [this](size_t node) { return !stable_[node]; });
     std::ranges::stable_sort(order, [&](size_t a, size_t b) {
       return std::tuple(loads[a], model_.nodes[a].weight) <
              std::tuple(loads[b], model_.nodes[b].weight);
@@ -227,6 +247,49 @@ class Balancer {
     return best;
   }
 
+  bool MaySwap(size_t partition, size_t from, size_t to) const {
+    return MaySpread(partition, from, to) && !HasJustArrived(partition, from) &&
+           MayLeave(partition, from);
+  }
+
+  // A heavy replica of `from`, and one of the same topic on `to` that weighs half as much at most.
+  // Their swap keeps the order of the two nodes, and brings the nodes closest together.
+  struct Swap {
+    size_t heavy;
+    size_t light;
+  };
+  std::optional<Swap> BestToSwap(size_t from, size_t to) const {
+    const uint64_t limit = (model_.nodes[from].weight - model_.nodes[to].weight) / 2;
+    std::optional<Swap> best;
+    uint64_t best_gain = 0;
+    for (size_t topic = 0; topic < model_.topic_count(); ++topic) {
+      std::optional<size_t> light;
+      for (const size_t partition : model_.PartitionsOn(to, topic)) {
+        if (light && model_.WeightOf(partition) >= model_.WeightOf(*light)) continue;
+        if (MaySwap(partition, to, from)) light = partition;
+      }
+      if (!light) continue;
+      for (const size_t heavy : model_.PartitionsOn(from, topic)) {
+        if (model_.WeightOf(heavy) < 2 * model_.WeightOf(*light)) continue;
+        const uint64_t gain = model_.WeightOf(heavy) - model_.WeightOf(*light);
+        if (gain > limit || gain <= best_gain || !MaySwap(heavy, from, to)) continue;
+        best = {.heavy = heavy, .light = *light};
+        best_gain = gain;
+      }
+    }
+    return best;
+  }
+
+  // Both moves begin, or neither: rule 3 would undo a single one.
+  bool TrySwap(const Swap& swap, size_t from, size_t to) {
+    if (moves_.size() + 2 > options_.max_moves || AwaitsCopies(swap.heavy, to) ||
+        AwaitsCopies(swap.light, from)) {
+      return false;
+    }
+    return TryMove(swap.heavy, from, to, MoveReason::kWeight) &&
+           TryMove(swap.light, to, from, MoveReason::kWeight);
+  }
+
   bool SpreadWeight() {
     std::vector<uint64_t> weights;
     weights.reserve(model_.nodes.size());
@@ -236,10 +299,16 @@ class Balancer {
         std::accumulate(weights.begin(), weights.end(), uint64_t{0}) / weights.size();
     const uint64_t gap = std::max(mean / 100 * kWeightGapPercent, 2 * kMinReplicaWeight);
     bool moved = false;
-    FindPair(weights, gap, [&](size_t from, size_t to) {
+    const bool has_move = FindPair(weights, gap, [&](size_t from, size_t to) {
       const std::optional<size_t> partition = BestToEvenOut(from, to);
       moved = partition && TryMove(*partition, from, to, MoveReason::kWeight);
       return partition.has_value();
+    });
+    if (has_move) return moved;
+    FindPair(weights, gap, [&](size_t from, size_t to) {
+      const std::optional<Swap> swap = BestToSwap(from, to);
+      moved = swap && TrySwap(*swap, from, to);
+      return swap.has_value();
     });
     return moved;
   }
@@ -249,6 +318,8 @@ class Balancer {
   const int64_t now_ms_;
   const BalanceOptions& options_;
   BalanceModel model_;
+  DiskSpace space_;
+  std::vector<bool> stable_;  // by node
   std::map<NodeId, size_t> copies_;
   std::set<size_t> moved_;  // partitions
   bool waits_ = false;      // a rule has a move to make later
@@ -262,15 +333,18 @@ std::vector<ReplicaMove> Balance(const Metadata& metadata, const Observed& obser
   return Balancer(metadata, observed, now_ms, options).Run();
 }
 
+bool IsStable(NodeId node, const Observed& observed, int64_t now_ms) {
+  const NodeObservation& seen = observed.Of(node);
+  return seen.reachable &&
+         now_ms - std::max(seen.reachable_since_ms, observed.since_ms) >= kBalanceCalmMs;
+}
+
 std::string WhyBalanceWaits(const Metadata& metadata, const Observed& observed, int64_t now_ms) {
   if (metadata.settings.balance_paused) return "balancing is paused";
   if (!Has(metadata, feature::kBalancing)) return "balancing begins when all nodes are upgraded";
-  for (const auto& [id, node] : metadata.nodes) {
-    const NodeObservation& seen = observed.Of(id);
-    const int64_t calm_ms = now_ms - std::max(seen.reachable_since_ms, observed.since_ms);
-    if (node.state != NodeState::kActive || (seen.reachable && calm_ms >= kBalanceCalmMs)) continue;
-    return base::StrCat("balancing begins when ", metadata.NodeText(id),
-                        " has answered the controller for ", kBalanceCalmMs / 1000, " s");
+  if (now_ms - observed.since_ms < kBalanceCalmMs) {
+    return base::StrCat("balancing begins ", kBalanceCalmMs / 1000,
+                        " s after the election of the controller");
   }
   return "";
 }

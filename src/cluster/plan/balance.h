@@ -7,7 +7,8 @@
 //   3 topics      the sum of squares of each topic's replicas on each node
 //   4 weight      the sum of squares of the nodes' weights
 //
-// Every move lowers it, so with fixed sizes the moves end. Moves under way count as done.
+// Every move or swap lowers it, so with fixed sizes the moves end. Rules 3 and 4 leave pinned
+// partitions alone. Moves under way count as done.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/plan/disk_space.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/move.h"
 #include "cluster/plan/node_fitness.h"
@@ -23,8 +25,7 @@
 
 namespace cairn::cluster {
 
-// The controller has observed for this long, and so long has every active node answered, before a
-// replica moves. A rolling restart therefore moves nothing.
+// A node gives and takes replicas once it has answered this controller for so long without a break.
 inline constexpr int64_t kBalanceCalmMs = 30'000;
 // Rule 4 moves a replica when its node is heavier than another by this share of the mean.
 inline constexpr uint64_t kWeightGapPercent = 20;
@@ -38,10 +39,13 @@ struct BalanceOptions {
   // Plans to the end, as if each move were done at once. Otherwise the moves can all begin now.
   bool preview = false;
   std::map<NodeId, size_t> copies = {};  // of large logs that nodes are receiving
+  const DiskSpace* space = nullptr;      // with copies that the metadata does not have yet
 };
 
 std::vector<ReplicaMove> Balance(const Metadata& metadata, const Observed& observed, int64_t now_ms,
                                  const BalanceOptions& options);
+
+bool IsStable(NodeId node, const Observed& observed, int64_t now_ms);
 
 // Why no replica may move for balance now; empty when they may.
 std::string WhyBalanceWaits(const Metadata& metadata, const Observed& observed, int64_t now_ms);

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "cluster/plan/node_fitness.h"
-#include "cluster/plan/placement.h"
 
 namespace cairn::cluster {
 namespace {
@@ -30,14 +29,12 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
     nodes.push_back({.id = id,
                      .rack = racks.try_emplace(RackOf(info), racks.size()).first->second,
                      .disk = seen.disk,
-                     .disk_trouble = seen.disk_trouble,
                      .slow = seen.slow_ms.has_value(),
                      .used_bytes = seen.disk ? seen.disk->other_bytes() : 0});
   }
   partitions.reserve(static_cast<size_t>(metadata.partition_count()));
   auto next_size = observed.log_bytes.begin();
   auto next_peak = observed.peak_bytes.begin();
-  auto next_view = observed.groups.begin();
   for (const auto& [number, topic] : metadata.topics) {
     const auto factor = static_cast<size_t>(metadata.ReplicationFactor(topic));
     topic_starts.push_back(partitions.size());
@@ -62,12 +59,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
       }
       partition.fixed =
           bytes == nullptr || replicas.size() != factor || partition.nodes.size() != factor;
-      const GroupView* const view = SeekGroup(observed.groups, next_view, partition.group);
-      if (view == nullptr) continue;
-      for (const consensus::Member& member : view->configuration.members()) {
-        if (Contains(replicas, member.node) || !indexes.contains(member.node)) continue;
-        nodes[indexes.at(member.node)].leaving_bytes += partition.bytes;
-      }
+      partition.pinned = topic.partitions[i].pinned_ms != 0;
     }
   }
   topic_starts.push_back(partitions.size());
@@ -91,12 +83,6 @@ size_t BalanceModel::InRackOf(size_t node, size_t partition, size_t except) cons
     if (other != except && nodes[other].rack == nodes[node].rack) ++count;
   }
   return count;
-}
-
-bool BalanceModel::Fits(size_t node, size_t partition, int32_t percent) const {
-  const Node& to = nodes[node];
-  const uint64_t used_bytes = to.used_bytes + to.leaving_bytes + partitions[partition].bytes;
-  return to.disk && !to.disk_trouble && !IsAbove(used_bytes, *to.disk, percent);
 }
 
 void BalanceModel::Move(size_t partition, size_t from, size_t to) {

@@ -21,11 +21,9 @@ struct BalanceModel {
     NodeId id;
     size_t rack = 0;
     std::optional<DiskUse> disk = {};  // absent: unknown
-    bool disk_trouble = false;
     bool slow = false;
     uint64_t weight = 0;
     uint64_t used_bytes = 0;              // of its disk, once all moves are done
-    uint64_t leaving_bytes = 0;           // of replicas that are moving away, and still take room
     std::vector<size_t> partitions = {};  // ascending, and so by topic
   };
   struct Partition {
@@ -35,6 +33,7 @@ struct BalanceModel {
     uint64_t weight = 0;
     // Its size is unknown, or it has too few replicas, too many, or one on a node that must go.
     bool fixed = false;
+    bool pinned = false;
     absl::InlinedVector<size_t, kMaxReplicationFactor> nodes = {};
   };
 
@@ -46,8 +45,6 @@ struct BalanceModel {
   bool Holds(size_t node, size_t partition) const;
   // How many replicas of the partition are in the rack of `node`, without that on `except`.
   size_t InRackOf(size_t node, size_t partition, size_t except) const;
-  // Whether the node's disk is at most `percent` full with the partition added.
-  bool Fits(size_t node, size_t partition, int32_t percent) const;
   uint64_t WeightOf(size_t partition) const { return partitions[partition].weight; }
   void Move(size_t partition, size_t from, size_t to);
 

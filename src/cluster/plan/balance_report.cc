@@ -1,6 +1,7 @@
 #include "cluster/plan/balance_report.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -134,6 +135,54 @@ void AddLoads(const Metadata& metadata, const Observed& observed,
   }
 }
 
+// Rebuilds each node's replicas on paper, the largest first, by the rules of a repair.
+std::vector<BalanceReport::Exposure> Exposures(const Metadata& metadata, const Observed& observed,
+                                               int64_t now_ms) {
+  struct Replica {
+    uint64_t bytes;
+    const PartitionInfo* partition;
+  };
+  std::map<NodeId, std::vector<Replica>> held;
+  for (const auto& [id, node] : metadata.nodes) {
+    if (node.state == NodeState::kActive) held[id];
+  }
+  for (const auto& [number, topic] : metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const Replica replica{LogBytesOf(observed, topic.group(i)).value_or(0), &topic.partitions[i]};
+      // A sole replica has nothing to be rebuilt from.
+      if (replica.partition->replicas.size() == 1) continue;
+      for (const NodeId node : replica.partition->replicas) {
+        if (held.contains(node)) held[node].push_back(replica);
+      }
+    }
+  }
+  const DiskSpace before(metadata, observed, now_ms, MarksOf(metadata.settings));
+  std::vector<BalanceReport::Exposure> exposures;
+  for (auto& [lost, replicas] : held) {
+    BalanceReport::Exposure& exposure =
+        exposures.emplace_back(BalanceReport::Exposure{.node = lost});
+    DiskSpace space = before;
+    std::ranges::stable_sort(replicas, std::greater(), &Replica::bytes);
+    for (const Replica& replica : replicas) {
+      bool has_node = false;
+      const auto taker = std::ranges::find_if(held, [&](const auto& other) {
+        if (Contains(replica.partition->replicas, other.first)) return false;
+        has_node = true;
+        return space.Takes(other.first, replica.bytes, MoveReason::kRepair);
+      });
+      if (taker != held.end()) {
+        space.Add(taker->first, replica.bytes);
+      } else if (has_node) {
+        ++exposure.without_space;
+        exposure.missing_bytes += replica.bytes;
+      } else {
+        ++exposure.without_node;
+      }
+    }
+  }
+  return exposures;
+}
+
 void AddDiskWaits(const Metadata& metadata, const Observed& observed, std::vector<Wait>& waits) {
   const DiskMarks marks = MarksOf(metadata.settings);
   const bool some_have_room = std::ranges::any_of(observed.nodes, [&](const auto& node) {
@@ -202,8 +251,9 @@ void AddRackWait(const Metadata& metadata, const Observed& observed, int64_t now
   const std::string why = WhyBalanceWaits(metadata, observed, now_ms);
   waits.push_back(
       {std::move(about),
-       base::StrCat("would lose its quorum with one rack; ",
-                    why.empty() ? "a replica moves when a node of another rack has room" : why)});
+       base::StrCat(
+           "would lose its quorum with one rack; ",
+           why.empty() ? "a replica moves when a stable node of another rack has room" : why)});
 }
 
 }  // namespace
@@ -217,6 +267,13 @@ BalanceReport ReportBalance(const Metadata& metadata, const Observed& observed, 
   std::vector<LedPartition> partitions = LedPartitionsOf(metadata);
   if (request.preview) AddPreview(metadata, observed, now_ms, partitions, report);
   AddLoads(metadata, observed, partitions, report);
+  BalanceReport::Outlook outlook;
+  for (const auto& [id, node] : metadata.nodes) {
+    const bool takes_part = node.state == NodeState::kActive && report.waits_for.empty();
+    if (takes_part && !IsStable(id, observed, now_ms)) outlook.unstable.push_back(id);
+  }
+  if (request.preview) outlook.exposures = Exposures(metadata, observed, now_ms);
+  report.outlook = std::move(outlook);
   return report;
 }
 

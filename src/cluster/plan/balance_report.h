@@ -12,6 +12,7 @@
 #include "cluster/plan/move.h"
 #include "cluster/plan/network_faults.h"
 #include "cluster/plan/observed.h"
+#include "kafka/fields.h"
 
 namespace cairn::cluster {
 
@@ -85,12 +86,39 @@ struct BalanceReport {
     }
   };
 
+  // What the loss of a node would leave unrepaired.
+  struct Exposure {
+    NodeId node;
+    int64_t without_node = 0;    // replicas whose partitions are on all other nodes already
+    int64_t without_space = 0;   // replicas that no other disk can take
+    uint64_t missing_bytes = 0;  // the size of the latter
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("node", self.node);
+      v("without_node", self.without_node);
+      v("without_space", self.without_space);
+      v("missing_bytes", self.missing_bytes);
+    }
+  };
+  struct Outlook {
+    std::vector<NodeId> unstable = {};     // active nodes that neither give nor take replicas now
+    std::vector<Exposure> exposures = {};  // of all active nodes; only in a preview
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("unstable", self.unstable);
+      v("exposures", self.exposures);
+    }
+  };
+
   std::string waits_for;  // WhyBalanceWaits
   int64_t hold_left_ms = 0;
   std::vector<Node> nodes;
   std::vector<Move> moving;
   std::vector<Move> planned;
-  bool truncated = false;  // there are more moves than the lists hold
+  bool truncated = false;               // there are more moves than the lists hold
+  kafka::Tagged<Outlook> outlook = {};  // absent before 0.5
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -100,6 +128,7 @@ struct BalanceReport {
     v("moving", self.moving);
     v("planned", self.planned);
     v("truncated", self.truncated);
+    v("outlook", self.outlook, kafka::FieldRule().Tag(0));
   }
 };
 

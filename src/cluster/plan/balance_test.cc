@@ -138,7 +138,66 @@ TEST(BalanceTest, EachTopicsLeadersSpread) {
   for (const char* topic : {"a", "b", "c"}) EXPECT_EQ(CountOf(cluster, topic, true), Counts(3, 2));
 }
 
-TEST(BalanceTest, AnOperatorsMoveIsLeftAloneForAnHour) {
+TEST(BalanceTest, AnOperatorsMovePinsOnlyItsPartitionUntilItIsUnpinned) {
+  ToyCluster cluster = Balancing(Racks(2));
+  const TopicNumber topic = Create(cluster.metadata(), "t", {Ids({1}), Ids({2})}, 1);
+  cluster.Tick();
+  Do(cluster.metadata(),
+     Reassign{.topic = topic,
+              .targets = {{PartitionId(0), Ids({1})}, {PartitionId(1), Ids({1})}},
+              .pins = true});
+  Create(cluster.metadata(), "u", {Ids({2}), Ids({2}), Ids({2}), Ids({2})}, 1);
+  cluster.Sleep(2 * kManualHoldMs);
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(CountOf(cluster, "t"), (Counts{2, 0}));
+  EXPECT_EQ(CountOf(cluster, "u"), (Counts{2, 2}));
+  Do(cluster.metadata(), Unpin{"t", {1}});
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(cluster.metadata().FindTopic("t")->partitions[1].replicas, Ids({2}));
+}
+
+TEST(BalanceTest, AFlappingNodeExcludesOnlyItself) {
+  ToyCluster cluster = Balancing(Racks(3));
+  Create(cluster.metadata(), "t", {Ids({1}), Ids({1}), Ids({1}), Ids({1})}, 1);
+  for (int tick = 0; tick < 40; ++tick) {
+    tick % 2 == 0 ? cluster.Kill(NodeId(3)) : cluster.Revive(NodeId(3));
+    cluster.Tick();
+  }
+  EXPECT_EQ(CountOf(cluster, "t"), (Counts{2, 2, 0}));
+}
+
+TEST(BalanceTest, TwoLargePartitionsOnOneNodeAreSeparatedByASwap) {
+  ToyCluster cluster = Balancing(Racks(2));
+  const TopicNumber topic =
+      Create(cluster.metadata(), "t", {Ids({1}), Ids({1}), Ids({2}), Ids({2})}, 1);
+  for (const int32_t large : {0, 1}) cluster.sizes_[GroupOf(topic, PartitionId(large))] = 9 * kGiB;
+  ASSERT_TRUE(cluster.Settle());
+  const auto& partitions = cluster.metadata().FindTopic("t")->partitions;
+  EXPECT_NE(partitions[0].replicas, partitions[1].replicas);
+  EXPECT_EQ(CountOf(cluster, "t"), (Counts{2, 2}));
+  EXPECT_EQ(cluster.balance_moves_.size(), 2U);
+}
+
+// Each node has 18 replicas of 4 GiB on a disk of 100 GiB, and room for two more.
+TEST(BalanceTest, ARepairStopsAtTheMarkAndThePreviewPredictsIt) {
+  ToyCluster cluster = Balancing(Racks(4));
+  cluster.log_bytes_ = 4 * kGiB;
+  for (const NodeId node : Ids({1, 2, 3, 4})) cluster.SetDisk(node, 100 * kGiB, 0);
+  cluster.CreateTopicHere("t", 24);
+  ASSERT_TRUE(cluster.Settle());
+  const BalanceReport preview =
+      ReportBalance(cluster.metadata(), cluster.View(), cluster.now_ms(), {.preview = true});
+  EXPECT_EQ(preview.outlook->exposures.at(3).without_space, 12);
+  cluster.Kill(NodeId(4));
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(CountOf(cluster, "t"), (Counts{20, 20, 20, 12}));
+  EXPECT_NE(cluster.Why().find("waits for space"), std::string::npos) << cluster.Why();
+  cluster.Add();
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(CountOf(cluster, "t").at(3), 0);
+}
+
+TEST(BalanceTest, InMixedVersionsAnOperatorsMoveIsLeftAloneForAnHour) {
   ToyCluster cluster = Balancing(Racks(2));
   const TopicNumber topic = Create(cluster.metadata(), "t", {Ids({1}), Ids({2})}, 1);
   cluster.Tick();
@@ -158,8 +217,7 @@ TEST(BalanceTest, NothingMovesWhileANodeRunsAnOlderVersion) {
   cluster.Run(10);
   const auto commands = [&] {
     const Metadata& metadata = cluster.metadata();
-    return Reconcile(metadata, cluster.View(), cluster.now_ms(), MarksOf(metadata.settings))
-        .commands;
+    return Reconcile(metadata, cluster.View(), cluster.now_ms(), {.balances = true}).commands;
   };
   for (const int32_t node : {1, 2, 3, 4}) {
     cluster.SetDisk(NodeId(node), 100 * kGiB, 0);

@@ -14,6 +14,13 @@ namespace {
 using consensus::Member;
 using consensus::MemberRole;
 
+constexpr std::pair<const char*, int64_t PartitionTotals::*> kTotals[] = {
+    {"partitions", &PartitionTotals::partitions},
+    {"offline", &PartitionTotals::offline},
+    {"under_replicated", &PartitionTotals::under_replicated},
+    {"moving", &PartitionTotals::moving},
+    {"pinned", &PartitionTotals::pinned}};
+
 Json MemberJson(NodeId node, const GroupView& view, bool legacy_format) {
   Json json = {{"node", node.value()},
                {"voter", view.configuration.IsVoter(node) ? 1 : 0},
@@ -79,6 +86,9 @@ std::string Encode(const ClusterReport& report) {
   for (const Wait& wait : report.waits) {
     json["waits"].push_back({{"about", wait.about}, {"why", wait.why}});
   }
+  if (const auto& totals = report.totals) {
+    for (const auto& [name, member] : kTotals) json["totals"][name] = (*totals).*member;
+  }
   return base::DumpJson(json);
 }
 
@@ -100,6 +110,12 @@ absl::StatusOr<ClusterReport> DecodeClusterReport(std::string_view text) {
     FieldReader wait = fields.Element(*element, path);
     report.waits.push_back({.about = wait.Text("about"), .why = wait.Text("why")});
     wait.Finish();
+  }
+  if (fields.Has("totals")) {
+    FieldReader totals = fields.Object("totals");
+    PartitionTotals& read = report.totals.emplace();
+    for (const auto& [name, member] : kTotals) read.*member = totals.Integer(name, 0, INT64_MAX);
+    totals.Finish();
   }
   fields.Finish();
   if (!status.ok()) return status;

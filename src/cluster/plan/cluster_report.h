@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "cluster/plan/observed.h"
+#include "cluster/plan/partition_totals.h"
 #include "cluster/plan/reconcile.h"
 
 namespace cairn::cluster {
@@ -20,9 +22,10 @@ inline constexpr size_t kMaxGroupsInClusterReport = 20'000;
 struct ClusterReport {
   NodeId controller;              // who says this
   std::vector<NodeId> reachable;  // that answer it
-  // As their leaders report them, where that is not long ago. Without times.
+  // The groups that have a leader (LiveViewOf), as it reports them. Without times.
   std::map<GroupId, GroupView> groups;
   std::vector<Wait> waits;
+  std::optional<PartitionTotals> totals = {};  // releases before 0.5 neither send nor accept them
   // The receiver runs a release before 0.4, which rejects the newer fields of members.
   bool legacy_format = false;
 };

@@ -49,7 +49,7 @@ struct ChangeSettings {
   std::optional<int32_t> controller_voters = {};
   std::optional<int32_t> copy_rate_mib = {};
   std::optional<int32_t> disk_high_percent = {};
-  std::optional<bool> balance_paused = {};  // false also ends the hold of a Reassign
+  std::optional<bool> balance_paused = {};  // false also unpins all partitions
 
   static constexpr std::string_view kName = "change_settings";
   Feature Needs() const;

@@ -165,6 +165,12 @@ void FromJson(JsonMember member, NodeState& value) {
   });
 }
 
+Json ToJson(Fence value) { return static_cast<int64_t>(value); }
+void FromJson(JsonMember member, Fence& value) {
+  value = static_cast<Fence>(member.object.Integer(
+      member.key, static_cast<int64_t>(Fence::kLeaving), static_cast<int64_t>(Fence::kLost)));
+}
+
 Json ToJson(const NodeTable& value) { return ValuesOf(value); }
 void FromJson(JsonMember member, NodeTable& value) {
   for (const NodeInfo& node : JsonReader::Rows<NodeInfo>(member, kMaxNodesEver)) {

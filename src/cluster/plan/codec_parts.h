@@ -112,6 +112,8 @@ Json ToJson(const std::vector<NodeId>& value);
 void FromJson(JsonMember member, std::vector<NodeId>& value);
 Json ToJson(NodeState value);
 void FromJson(JsonMember member, NodeState& value);
+Json ToJson(Fence value);
+void FromJson(JsonMember member, Fence& value);
 Json ToJson(const NodeTable& value);
 void FromJson(JsonMember member, NodeTable& value);
 Json ToJson(const TopicTable& value);

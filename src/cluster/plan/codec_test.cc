@@ -58,7 +58,11 @@ std::vector<Command> OneOfEach() {
       ConfigureNode{NodeId(1), true, 10, 20},
       ChangeAcls{.add = {{.name = "shop-", .prefixed = true, .principal = "User:shop"}}},
       SetQuota{.entity = {.user = "shop"}, .limits = {{QuotaKey::kConnections, 10}}},
-      ConfigureGroup{"billing", {{"consumer.session.timeout.ms", "60000"}}}};
+      ConfigureGroup{"billing", {{"consumer.session.timeout.ms", "60000"}}},
+      Unpin{"orders", {1}},
+      LeaseStop{NodeId(1), 10, Ids({2}), 11},
+      RecordVoters{{{TopicNumber(7), PartitionId(1), Ids({1, 2}), 12, 11, NodeId(3)}}},
+      RecoverPartitions{Ids({2}), Fence::kLost, {{TopicNumber(7), PartitionId(1), NodeId(1), 13}}}};
 }
 
 TEST(CommandCodecTest, EveryCommandSurvives) {

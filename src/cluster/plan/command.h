@@ -26,6 +26,7 @@
 #include "cluster/plan/group_settings.h"
 #include "cluster/plan/json_rule.h"
 #include "cluster/plan/metadata.h"
+#include "cluster/plan/recovery_commands.h"
 #include "cluster/plan/tenant_commands.h"
 #include "cluster/plan/user_commands.h"
 
@@ -94,8 +95,9 @@ struct UpdateNode {
   friend bool operator==(const UpdateNode&, const UpdateNode&) = default;
 };
 
-// To active, draining or dead. Errors: FAILED_PRECONDITION with NODE_REMOVED; ALREADY_EXISTS with
-// NODE_NAME_TAKEN when a dead node comes back and its name has a new holder.
+// To active, draining or dead. Errors: FAILED_PRECONDITION with NODE_REMOVED, also for a fenced
+// node that is to be active; ALREADY_EXISTS with NODE_NAME_TAKEN when a dead node comes back and
+// its name has a new holder.
 struct SetNodeState {
   NodeId node;
   NodeState state = NodeState::kActive;
@@ -124,6 +126,28 @@ struct RemoveNode {
     v("time_ms", self.time_ms, field::kNotNegative);
   }
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
+};
+
+// A stop takes minutes. A longer lease of a node that never stops would only block the others.
+inline constexpr int64_t kMaxStopLeaseMs = 3'600'000;
+
+// Gives a node a StopLease, or with a duration of 0 ends it. The controller has checked that the
+// node may stop together with `others`. Errors: ABORTED when a further node has a lease by now.
+struct LeaseStop {
+  NodeId node;
+  int64_t duration_ms = 0;
+  std::vector<NodeId> others = {};
+  int64_t time_ms = 0;
+
+  static constexpr std::string_view kName = "lease_stop";
+  Feature Needs() const { return feature::kStopLeases; }
+  static void Fields(auto& self, auto& v) {
+    v("node", self.node);
+    v("duration_ms", self.duration_ms, field::Range(0, kMaxStopLeaseMs));
+    v("others", self.others);
+    v("time_ms", self.time_ms, field::kNotNegative);
+  }
+  friend bool operator==(const LeaseStop&, const LeaseStop&) = default;
 };
 
 // The replicas of new partitions; see placement.h. If the lists are empty, the controller fills
@@ -318,7 +342,8 @@ using Command =
     std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode, CreateTopic,
                  AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
-                 SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota, ConfigureGroup>;
+                 SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota, ConfigureGroup,
+                 Unpin, RecordVoters, RecoverPartitions, LeaseStop>;
 
 inline bool AddsPartitions(const Command& command) {
   const auto* const alter = std::get_if<AlterTopic>(&command);

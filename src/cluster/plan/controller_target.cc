@@ -42,8 +42,8 @@ class Chooser {
   size_t Goal() const {
     const size_t staying =
         metadata_.node_count(NodeState::kActive) + metadata_.node_count(NodeState::kDead);
-    const size_t most =
-        std::min(staying, static_cast<size_t>(metadata_.settings.controller_voters));
+    const int32_t wanted = std::max(metadata_.settings.controller_voters, metadata_.CoreReplicas());
+    const size_t most = std::min(staying, static_cast<size_t>(wanted));
     return most == 0 ? 1 : most - (most % 2 == 0 ? 1 : 0);
   }
 

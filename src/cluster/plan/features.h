@@ -57,6 +57,12 @@ inline constexpr Feature kRequestIds{5, "request ids"};
 inline constexpr Feature kGroupSettings{5, "settings of consumer groups"};
 inline constexpr Feature kGroupRecordTags{5, "assignment epochs and racks of group members"};
 inline constexpr Feature kNewerKafkaVersions{5, "the request versions of Kafka 4"};
+inline constexpr Feature kPins{5, "pinned partitions"};
+inline constexpr Feature kFiveVoters{5, "five voters for the controller and the internal topics"};
+inline constexpr Feature kOnlineRecovery{5, "recovering partitions in a running cluster"};
+inline constexpr Feature kPartitionTotals{5, "totals in the cluster report"};
+inline constexpr Feature kStopLeases{5, "stop leases"};
+inline constexpr Feature kNodeMarks{5, "nodes that stay after a drain"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

@@ -29,11 +29,27 @@ TEST_F(LossPlanTest, ALaterTermBeatsALongerLog) {
   EXPECT_TRUE(Plan().empty()) << "a majority is intact";
 }
 
-TEST_F(LossPlanTest, OnlyAMinorityCanBeLeftOut) {
+TEST_F(LossPlanTest, AMinorityIsLeftOutWithoutAFence) {
   Report(1, 2, 5, true);
-  EXPECT_EQ(Plan({NodeId(2), NodeId(3)}).at(0).awaited.size(), 2U);
   Report(2, 2, 5, false);
   EXPECT_TRUE(Plan({NodeId(3)}).at(0).awaited.empty());
+  EXPECT_FALSE(RecoveryOf(Plan({NodeId(3)})).has_value());
+}
+
+TEST_F(LossPlanTest, AMajorityIsFencedOnlyWhenAllOfItIsNamed) {
+  Report(1, 2, 5, false);
+  EXPECT_EQ(Plan({NodeId(2)}).at(0).awaited, std::vector{NodeId(3)});
+  EXPECT_FALSE(RecoveryOf(Plan({NodeId(2)})).has_value());
+  const auto recovery = RecoveryOf(Plan({NodeId(2), NodeId(3)}));
+  ASSERT_TRUE(recovery.has_value());
+  EXPECT_EQ(recovery->nodes, (std::vector{NodeId(2), NodeId(3)}));
+  EXPECT_EQ(recovery->partitions.at(0).source, NodeId(1));
+}
+
+TEST_F(LossPlanTest, TheControllersGroupAlwaysNeedsAMajority) {
+  Report(1, 2, 5, false);
+  ends_[NodeId(1)].replicas[0].group = kControllerGroup;
+  EXPECT_EQ(Plan({NodeId(2), NodeId(3)}).at(0).awaited.size(), 2U);
 }
 
 TEST_F(LossPlanTest, ARunningStandbyThatIsAheadIsNeverCut) {

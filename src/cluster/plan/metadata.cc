@@ -1,10 +1,25 @@
 #include "cluster/plan/metadata.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/strings.h"
+#include "broker/internal_topic.h"
+#include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
+namespace {
+
+constexpr int32_t kReplicasForTwoFailures = 5;
+
+bool IsInternalTopic(const Topic& topic) {
+  return std::ranges::any_of(broker::kInternalTopics, [&](const broker::InternalTopic& internal) {
+    return topic.name == internal.name &&
+           std::cmp_equal(topic.partitions.size(), internal.partitions);
+  });
+}
+
+}  // namespace
 
 std::string_view ToString(NodeState state) {
   switch (state) {
@@ -26,6 +41,11 @@ std::string RackOf(const NodeInfo& node) {
                                        : node.description.rack;
 }
 
+void PartitionInfo::Retarget(std::vector<NodeId> nodes) {
+  replicas = std::move(nodes);
+  std::erase_if(founders, [this](NodeId node) { return std::ranges::count(replicas, node) == 0; });
+}
+
 const NodeInfo* Metadata::FindNode(NodeId id) const {
   const auto it = nodes.find(id);
   return it == nodes.end() ? nullptr : &it->second;
@@ -43,6 +63,19 @@ const NodeInfo* Metadata::FindNodeByName(std::string_view name) const {
     if (node.holds_name() && node.description.name == name) return &node;
   }
   return nullptr;
+}
+
+// A replaced node is dead at first, and is then renamed and drained.
+bool Metadata::Replaces(const NodeInfo& successor, const NodeInfo& node) {
+  if (node.id >= successor.id || node.state == NodeState::kActive) return false;
+  const std::string& name = successor.description.name;
+  return node.description.name ==
+         (node.state == NodeState::kDead ? name : NameWithId(name, node.id));
+}
+
+bool Metadata::IsReplaced(const NodeInfo& node) const {
+  return std::ranges::any_of(nodes,
+                             [&](const auto& other) { return Replaces(other.second, node); });
 }
 
 const Topic* Metadata::FindTopic(std::string_view name) const {
@@ -65,7 +98,19 @@ const PartitionInfo* Metadata::FindPartition(GroupId group) const {
 int32_t Metadata::ReplicationFactor(const Topic& topic) const {
   if (topic.replication_factor > 0) return topic.replication_factor;
   const size_t staying = node_count(NodeState::kActive) + node_count(NodeState::kDead);
-  return std::max(1, std::min(settings.default_replication_factor, static_cast<int32_t>(staying)));
+  const int32_t wanted =
+      std::max(settings.default_replication_factor, IsInternalTopic(topic) ? CoreReplicas() : 1);
+  return std::max(1, std::min(wanted, static_cast<int32_t>(staying)));
+}
+
+// An older controller would remove the additional voters again.
+int32_t Metadata::CoreReplicas() const {
+  return well_protected_topics > 0 && Has(*this, feature::kFiveVoters) ? kReplicasForTwoFailures
+                                                                       : 1;
+}
+
+int64_t CountsAsWellProtected(const Topic& topic) {
+  return topic.replication_factor >= kReplicasForTwoFailures && !IsInternalTopic(topic) ? 1 : 0;
 }
 
 int64_t Metadata::partition_count() const {

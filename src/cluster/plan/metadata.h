@@ -5,7 +5,9 @@
 // encodes to equal bytes. A copy shares its topics with the original.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <map>
 #include <string>
 #include <string_view>
@@ -70,6 +72,30 @@ struct NodeDescription {
   friend bool operator==(const NodeDescription&, const NodeDescription&) = default;
 };
 
+// A fenced node never becomes active again (docs/adr/0055).
+enum class Fence : int8_t {
+  kNone = 0,
+  kLeaving = 1,  // it may still return, and hand its replicas over
+  kLost = 2,     // it may not connect any more
+};
+
+// The right to stop a node. Other nodes count it as stopped meanwhile.
+struct StopLease {
+  int64_t since_ms = 0;  // by the controller's wall clock
+  int64_t duration_ms = 0;
+
+  // The clocks of two controllers may differ in either direction.
+  int64_t LeftMs(int64_t wall_ms) const {
+    return std::max<int64_t>(0, duration_ms - std::abs(wall_ms - since_ms));
+  }
+
+  static void Fields(auto& self, auto& v) {
+    v("since_ms", self.since_ms, field::kNotNegative);
+    v("duration_ms", self.duration_ms, field::kPositive);
+  }
+  friend bool operator==(const StopLease&, const StopLease&) = default;
+};
+
 struct NodeInfo {
   NodeId id;
   base::Uuid uuid;  // of its data directory: a wiped node is a new node
@@ -81,8 +107,13 @@ struct NodeInfo {
   // Kafka's replication throttles, in bytes per second. Each lowers the node's copy rate; 0: unset.
   int64_t leader_throttle = 0;
   int64_t follower_throttle = 0;
+  bool stays_when_drained = false;  // as a member without replicas
+  bool has_first_copies = false;    // it has replaced a node, and taken over that node's replicas
+  Fence fence = Fence::kNone;
+  StopLease stop_lease = {};
 
   bool is_member() const { return state != NodeState::kRemoved; }
+  bool may_connect() const { return is_member() && fence != Fence::kLost; }
   // Nobody else may register with its name. A dead node's name is free: a node that was wiped
   // comes back under it, as a new node.
   bool holds_name() const { return state == NodeState::kActive || state == NodeState::kDraining; }
@@ -97,12 +128,49 @@ struct NodeInfo {
     v("demoted", self.demoted, field::IfSet());
     v("leader_throttle", self.leader_throttle, field::kPositive.IfSet());
     v("follower_throttle", self.follower_throttle, field::kPositive.IfSet());
+    v("stays_when_drained", self.stays_when_drained, field::IfSet());
+    v("has_first_copies", self.has_first_copies, field::IfSet());
+    v("fence", self.fence, field::IfSet());
+    v("stop_lease", self.stop_lease, field::IfSet());
   }
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
 
 // What two nodes share that fail together. A node without a rack is a rack of its own.
 std::string RackOf(const NodeInfo& node);
+
+// A partition's voters, as its leader has recorded them (docs/adr/0055). The configuration in force
+// has these voters, or differs from them in one node of `changing`.
+struct VoterRecord {
+  std::vector<NodeId> voters = {};  // ascending; empty: unknown
+  int64_t index = 0;                // of the partition's log; they were committed there
+  std::vector<NodeId> changing = {};
+
+  static void Fields(auto& self, auto& v) {
+    v("voters", self.voters);
+    v("index", self.index, field::kNotNegative);
+    v("changing", self.changing, field::IfSet());
+  }
+  friend bool operator==(const VoterRecord&, const VoterRecord&) = default;
+};
+
+// The last change of a partition's voters that was made without a quorum. One of two forms is set.
+struct PartitionRecovery {
+  // Without loss: a replica that has these voters drops `dropped`.
+  std::vector<NodeId> voters = {};
+  NodeId dropped = {};
+  // With a possible loss: `source` becomes the only voter, in `term`.
+  NodeId source = {};
+  int32_t term = 0;
+
+  static void Fields(auto& self, auto& v) {
+    v("voters", self.voters, field::IfSet());
+    v("dropped", self.dropped, field::IfSet());
+    v("source", self.source, field::IfSet());
+    v("term", self.term, field::kPositive.IfSet());
+  }
+  friend bool operator==(const PartitionRecovery&, const PartitionRecovery&) = default;
+};
 
 struct PartitionInfo {
   // Which nodes the leader of the group makes its voters, step by step. First: who should lead.
@@ -117,6 +185,13 @@ struct PartitionInfo {
   Offset first_offset = {};
   // The records before it were deleted by a client. Never beyond what was committed then.
   Offset deleted_before = {};
+  // When an operator chose its replicas or its leader; 0: balancing may even it out.
+  int64_t pinned_ms = 0;
+  VoterRecord recorded = {};
+  PartitionRecovery recovery = {};
+
+  // Sets `replicas`, and keeps `founders` in step.
+  void Retarget(std::vector<NodeId> nodes);
 
   static void Fields(auto& self, auto& v) {
     v("replicas", self.replicas);
@@ -124,6 +199,9 @@ struct PartitionInfo {
     v("founders", self.founders);
     v("first_offset", self.first_offset, field::IfSet());
     v("deleted_before", self.deleted_before, field::IfSet());
+    v("pinned_ms", self.pinned_ms, field::kPositive.IfSet());
+    v("recorded", self.recorded, field::IfSet());
+    v("recovery", self.recovery, field::IfSet());
   }
   friend bool operator==(const PartitionInfo&, const PartitionInfo&) = default;
 };
@@ -202,17 +280,23 @@ struct Metadata {
   base::Uuid archive_store;
   // Every member supports the features up to this level (features.h). 0: none was committed.
   int32_t feature_level = 0;
-  // When an operator last moved a replica or a leader; 0: not since balancing was resumed.
+  // When an operator last moved a replica or a leader while a node was too old for pins; 0: not
+  // since balancing was resumed.
   int64_t reassigned_ms = 0;
   std::map<NodeId, NodeInfo> nodes;
   base::SharedMap<TopicNumber, Topic> topics;
   base::SharedMap<std::string, TopicNumber> topic_names;  // of `topics`
+  // How many of `topics`, apart from the internal ones, tolerate two failures.
+  int64_t well_protected_topics = 0;
 
   // nullptr when there is none. Pointers live until the metadata changes.
   const NodeInfo* FindNode(NodeId id) const;
   const NodeInfo* FindNodeByUuid(const base::Uuid& uuid) const;
   // The active or draining node of this name: at most one.
   const NodeInfo* FindNodeByName(std::string_view name) const;
+  // Whether `successor` has joined with the name of `node`, in its place.
+  static bool Replaces(const NodeInfo& successor, const NodeInfo& node);
+  bool IsReplaced(const NodeInfo& node) const;
   const Topic* FindTopic(std::string_view name) const;
   const Topic* FindTopic(TopicNumber number) const;
   // The partition whose group this is; nullptr also for group 0.
@@ -222,6 +306,9 @@ struct Metadata {
   // as far as there are nodes. Dead nodes count, since they may come back and a smaller group would
   // survive no more; draining ones do not.
   int32_t ReplicationFactor(const Topic& topic) const;
+  // The least number of voters of group 0, and of replicas of the internal topics, with which they
+  // tolerate as many failures as the best-protected topic, up to two.
+  int32_t CoreReplicas() const;
   int64_t partition_count() const;
   size_t node_count(NodeState state) const;
   // How many partitions want a replica on this node.
@@ -256,6 +343,9 @@ struct Metadata {
   }
   friend bool operator==(const Metadata&, const Metadata&) = default;
 };
+
+// What a topic adds to Metadata::well_protected_topics.
+int64_t CountsAsWellProtected(const Topic& topic);
 
 // What the broker layer knows of a topic; replication_factor is the effective one.
 broker::TopicInfo ToTopicInfo(const Metadata& metadata, const Topic& topic);

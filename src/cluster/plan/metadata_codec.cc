@@ -79,6 +79,7 @@ absl::Status CheckAndIndex(Metadata& metadata) {
     CAIRN_RETURN_IF_ERROR(CheckFounders(path, topic));
     CAIRN_RETURN_IF_ERROR(At(path, CheckTopic(metadata, topic)));
     metadata.topic_names.Set(topic.name, number);
+    metadata.well_protected_topics += CountsAsWellProtected(topic);
   }
   return absl::OkStatus();
 }

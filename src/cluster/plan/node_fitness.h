@@ -45,7 +45,8 @@ inline constexpr int64_t kSlowDiskProbationMs = 600'000;
 // Updates NodeObservation::slow_ms. At most a third of the nodes count as slow.
 void JudgeSlowDisks(Observed& observed, int64_t now_ms);
 
-// An operator's move or transfer keeps the cluster from evening out the load for this long.
+// While a node is too old for pins, an operator's move or transfer keeps the cluster from evening
+// out the load for this long.
 inline constexpr int64_t kManualHoldMs = 3'600'000;
 // What is left of that time; 0: there is no hold.
 int64_t HoldLeftMs(const Metadata& metadata, int64_t wall_ms);

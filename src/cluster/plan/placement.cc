@@ -128,7 +128,10 @@ std::vector<LedPartition> LedPartitionsOf(const Metadata& metadata) {
   std::vector<LedPartition> partitions;
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      partitions.push_back({.group = topic.group(i), .replicas = topic.partitions[i].replicas});
+      const PartitionInfo& partition = topic.partitions[i];
+      partitions.push_back({.group = topic.group(i),
+                            .replicas = partition.replicas,
+                            .fixed = partition.pinned_ms != 0});
     }
   }
   return partitions;

@@ -68,7 +68,7 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceMore(const Metadata& metad
                                                            const Topic& topic, int32_t partitions,
                                                            const Observed& observed = {});
 
-// All partitions, ordered by group.
+// All partitions, ordered by group. The pinned ones are fixed.
 std::vector<LedPartition> LedPartitionsOf(const Metadata& metadata);
 
 }  // namespace cairn::cluster

@@ -14,7 +14,8 @@ namespace {
 std::set<NodeId> NodesThatTakeReplicas(const Metadata& metadata, const Observed& observed) {
   std::set<NodeId> nodes;
   for (const auto& [id, node] : metadata.nodes) {
-    if (node.state == NodeState::kActive && observed.Hears(id)) nodes.insert(id);
+    const bool active = node.state == NodeState::kActive && node.fence == Fence::kNone;
+    if (active && observed.Hears(id)) nodes.insert(id);
   }
   return nodes;
 }
@@ -24,15 +25,16 @@ bool IsHeld(const ReconcileRound& round) {
 }
 
 // Takes half of the limits at most, so that a repair need not wait.
-void BalanceReplicas(ReconcileRound& round, const ReplicaChanges& changes, const DiskMarks& marks) {
+void BalanceReplicas(ReconcileRound& round, const ReplicaChanges& changes) {
   if (changes.moving >= kMaxMoves / 2 ||
       !WhyBalanceWaits(round.metadata, round.observed, round.now_ms).empty())
     return;
-  const BalanceOptions options{.marks = marks,
+  const BalanceOptions options{.marks = round.marks,
                                .max_moves = kMaxMoves / 2 - changes.moving,
                                .evens_out = !IsHeld(round) && !changes.evacuating &&
                                             round.changed.empty() && changes.deferred == 0,
-                               .copies = changes.copies};
+                               .copies = changes.copies,
+                               .space = round.space ? &*round.space : nullptr};
   for (const ReplicaMove& move : Balance(round.metadata, round.observed, round.now_ms, options)) {
     if (round.changed.contains(move.group)) continue;
     std::vector<NodeId> replicas = round.metadata.FindPartition(move.group)->replicas;
@@ -59,6 +61,11 @@ std::string_view ToString(GossipStatus status) {
   return "unknown";
 }
 
+DiskSpace& ReconcileRound::Space() {
+  if (!space) space.emplace(metadata, observed, now_ms, marks);
+  return *space;
+}
+
 void ReconcileRound::Set(GroupId group, std::vector<NodeId> replicas) {
   changed.insert(group);
   plan.commands.emplace_back(SetReplicas{TopicOf(group), PartitionOf(group), std::move(replicas)});
@@ -71,11 +78,14 @@ void ReconcileRound::Move(GroupId group, std::vector<NodeId> replicas, MoveReaso
 }
 
 ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int64_t now_ms,
-                        const std::optional<DiskMarks>& balance) {
-  ReconcileRound round{metadata, observed, now_ms, NodesThatTakeReplicas(metadata, observed)};
+                        const ReconcileOptions& options) {
+  ReconcileRound round{metadata, observed, now_ms,
+                       options.marks.value_or(MarksOf(metadata.settings)),
+                       NodesThatTakeReplicas(metadata, observed)};
   ReconcileNodes(round);
+  RecoverQuorums(round);
   const ReplicaChanges changes = ReconcileReplicas(round);
-  if (balance) BalanceReplicas(round, changes, *balance);
+  if (options.balances) BalanceReplicas(round, changes);
   const std::set<NodeId> may_lead = FitToLead(metadata, observed, round.usable);
   RelieveLeaders(round, may_lead);
   const bool spreads = !metadata.settings.balance_paused && !IsHeld(round);

@@ -39,8 +39,12 @@ struct ReconcilePlan {
   std::vector<ReplicaMove> moves;  // those of the commands that change where replicas are
 };
 
-// With `balance`, replicas also move by the rules of balance.h and these marks.
+struct ReconcileOptions {
+  bool balances = false;                // replicas also move by the rules of balance.h
+  std::optional<DiskMarks> marks = {};  // absent: those of the settings
+};
+
 ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int64_t now_ms,
-                        const std::optional<DiskMarks>& balance = std::nullopt);
+                        const ReconcileOptions& options = {});
 
 }  // namespace cairn::cluster

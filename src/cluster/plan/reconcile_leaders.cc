@@ -47,7 +47,9 @@ void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead) {
 void SpreadLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead,
                    const std::set<GroupId>& settled) {
   std::vector<LedPartition> partitions = LedPartitionsOf(round.metadata);
-  for (LedPartition& partition : partitions) partition.fixed = !settled.contains(partition.group);
+  for (LedPartition& partition : partitions) {
+    partition.fixed = partition.fixed || !settled.contains(partition.group);
+  }
   for (const size_t i : BalanceLeaders(partitions, may_lead, kMaxMoves)) {
     round.Set(partitions[i].group, std::move(partitions[i].replicas));
   }

@@ -13,9 +13,6 @@
 namespace cairn::cluster {
 namespace {
 
-// So long after the last word of its leader a group may need an operator.
-constexpr int64_t kLeaderlessMs = 10'000;
-
 class NodeReconciler {
  public:
   explicit NodeReconciler(ReconcileRound& round) : round_(round) {}
@@ -27,11 +24,6 @@ class NodeReconciler {
   }
 
  private:
-  int64_t SilentMs(NodeId node) const {
-    const auto it = observed_.nodes.find(node);
-    const int64_t heard = it == observed_.nodes.end() ? 0 : it->second.last_heard_ms;
-    return round_.now_ms - std::max(heard, observed_.since_ms);
-  }
   // For operators: it decides nothing.
   std::string GossipSays(NodeId node) const {
     const auto it = observed_.nodes.find(node);
@@ -68,7 +60,7 @@ class NodeReconciler {
         round_.waits.Note(text, std::string(cause));
       }
     }
-    const bool lost = observed_.lost.contains(node.id);
+    const bool lost = observed_.lost.contains(node.id) || node.fence != Fence::kNone;
     switch (node.state) {
       case NodeState::kActive:
         if (lost) {
@@ -97,7 +89,7 @@ class NodeReconciler {
   }
 
   void CheckSilentNode(const NodeInfo& node, const std::string& text) {
-    const int64_t silent_ms = SilentMs(node.id);
+    const int64_t silent_ms = round_.SilentMs(node.id);
     const std::string trouble = TroubleWith(node.id);
     const std::string silence =
         base::StrCat("has not answered for ", silent_ms / 1000, " s", GossipSays(node.id), "; ",
@@ -143,7 +135,7 @@ class NodeReconciler {
       }
     }
     if (loss.leaderless > 0 && silent_ms >= kLeaderlessMs) {
-      advice += "; if it is permanently lost: cairn cluster recover --help";
+      advice += "; if it is permanently lost, replace it, or see: cairn cluster accept-loss --help";
     }
     return advice;
   }
@@ -173,8 +165,14 @@ class NodeReconciler {
                              " must move to other nodes"));
     } else if (const Bonds bonds = BondsOf(metadata_, observed_, node.id); !bonds.none()) {
       round_.waits.Note(text, base::StrCat("is draining: ", Describe(metadata_, bonds)));
-    } else {
+    } else if (!node.stays_when_drained || node.fence != Fence::kNone ||
+               metadata_.IsReplaced(node)) {
       round_.plan.commands.emplace_back(RemoveNode{node.id, observed_.wall_ms});
+    } else if (!round_.IsReachable(node.id) &&
+               round_.SilentMs(node.id) >= metadata_.settings.grace_ms) {
+      round_.waits.Note(text, base::StrCat("is drained and does not answer; if it will not return, "
+                                           "run `cairn cluster remove ",
+                                           node.id.value(), "`"));
     }
   }
 

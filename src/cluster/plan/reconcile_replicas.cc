@@ -13,6 +13,7 @@
 #include "cluster/plan/next_step.h"
 #include "cluster/plan/placement.h"
 #include "cluster/plan/reconcile_round.h"
+#include "cluster/plan/voter_notes.h"
 
 namespace cairn::cluster {
 namespace {
@@ -52,6 +53,14 @@ class ReplicaReconciler {
                         Plural(replicas, "replica"),
                         " are damaged and cannot vote: bring healthy replicas back online; if too "
                         "few remain, see `cairn cluster accept-loss`");
+  }
+
+  // "; …", when the partition has no quorum among the nodes that answer.
+  std::string HowToRecover(const PartitionInfo& partition) const {
+    const auto heard = static_cast<size_t>(std::ranges::count_if(
+        partition.replicas, [this](NodeId node) { return round_.IsReachable(node); }));
+    if (2 * heard > partition.replicas.size()) return "";
+    return "; restart them; if they are permanently lost: cairn cluster accept-loss --help";
   }
 
   // Most of the replicas are on silent nodes, of which each has a line of its own.
@@ -115,6 +124,7 @@ class ReplicaReconciler {
   void CheckPartition(const Topic& topic, GroupId group, const PartitionInfo& partition) {
     NoteDamage(group);
     const GroupView* view = round_.ViewOf(group);
+    if (round_.changed.contains(group)) return;  // it is being recovered
     if (view == nullptr) {
       if (IsToldWithNodes(partition)) return;
       std::string silent;
@@ -122,9 +132,10 @@ class ReplicaReconciler {
         if (!round_.IsReachable(node)) silent += base::StrCat(" ", node.value());
       }
       return round_.waits.NoteGroup(
-          group, base::StrCat("no leader has reported",
-                              silent.empty() ? "" : "; these replicas are silent:", silent,
-                              TooManyDamaged(group, partition.replicas.size())));
+          group,
+          base::StrCat("no leader has reported",
+                       silent.empty() ? "" : "; these replicas are silent:", silent,
+                       HowToRecover(partition), TooManyDamaged(group, partition.replicas.size())));
     }
     const GroupTarget target = TargetOf(partition);
     const StepPlan next = NextStep(*view, target);
@@ -139,13 +150,16 @@ class ReplicaReconciler {
       }
       for (const NodeId node : partition.replicas) {
         if (view->configuration.IsVoter(node)) continue;
-        promised_bytes_[node] += CopyBytes(group);
         if (IsLarge(group)) ++result_.copies[node];
       }
       Redirect(group, partition, *view);
       return;
     }
     result_.settled.insert(group);
+    if (partition.replicas.size() % 2 == 0 && Has(metadata_, feature::kOnlineRecovery) &&
+        partition.recorded.voters != VotersOf(view->configuration)) {
+      round_.waits.NoteGroup(group, "its leader has not recorded its voters yet");
+    }
     // The silent first: while they vote, the group survives less.
     auto leaving =
         std::find_if(partition.replicas.begin(), partition.replicas.end(),
@@ -167,11 +181,7 @@ class ReplicaReconciler {
     }
   }
 
-  // What a copy of the group's log needs, with room for what is written meanwhile. 0: not known.
-  uint64_t CopyBytes(GroupId group) const {
-    const auto size = observed_.log_bytes.find(group);
-    return size == observed_.log_bytes.end() ? 0 : size->second + size->second / 4;
-  }
+  uint64_t CopyBytes(GroupId group) const { return LogBytesOf(observed_, group).value_or(0); }
   bool IsLarge(GroupId group) const {
     const auto size = observed_.log_bytes.find(group);
     return size != observed_.log_bytes.end() && size->second >= kSmallLogBytes;
@@ -187,36 +197,37 @@ class ReplicaReconciler {
       ++result_.copies[*added];
       return true;
     }
-    promised_bytes_[*added] -= CopyBytes(group);
+    round_.Space().Remove(*added, CopyBytes(group));
     return false;
   }
-  // Usable nodes whose disks have no room for another copy.
-  std::set<NodeId> FullFor(GroupId group) {
-    const uint64_t needed = CopyBytes(group);
+  // Usable nodes outside `others` whose disks have no room for a copy.
+  std::set<NodeId> FullFor(GroupId group, const std::vector<NodeId>& others) {
     std::set<NodeId> full;
     for (const NodeId node : round_.usable) {
-      const std::optional<uint64_t> free_bytes = observed_.nodes.at(node).free_bytes;
-      if (needed > 0 && free_bytes && *free_bytes < promised_bytes_[node] + needed) {
-        full.insert(node);
-      }
+      if (Contains(others, node)) continue;
+      if (!round_.Space().Takes(node, CopyBytes(group), MoveReason::kRepair)) full.insert(node);
     }
     return full;
   }
   // The node that should join `others`.
   std::optional<NodeId> ChooseFor(const Topic& topic, GroupId group,
                                   const std::vector<NodeId>& others) {
-    const auto node = placement_.Choose(topic.number, others, group.value(), FullFor(group),
+    const auto node = placement_.Choose(topic.number, others, group.value(), FullFor(group, others),
                                         WeightOf(observed_, group));
-    if (node.has_value()) promised_bytes_[*node] += CopyBytes(group);
+    if (node.has_value()) round_.Space().Add(*node, CopyBytes(group));
     return node;
   }
-  // "", or why some nodes were not chosen.
-  std::string WhoIsFull(GroupId group) {
-    const std::set<NodeId> full = FullFor(group);
-    if (full.empty()) return "";
-    return base::StrCat("; ", full.size() == 1 ? "the disk of " : "the disks of ",
-                        Plural(full.size(), "node"), " cannot fit its ",
-                        observed_.log_bytes.at(group) >> 20, " MiB");
+  // Notes why ChooseFor has found no node. `need` says what the partition needs one for.
+  void NoteNoNode(GroupId group, const std::vector<NodeId>& others, const std::string& need,
+                  const std::string& too_few) {
+    if (FullFor(group, others).empty()) return round_.waits.NoteGroup(group, need + too_few);
+    const std::string what = need + " waits for space";
+    round_.waits.NoteGroup(
+        group,
+        base::StrCat(what, ": no other disk can take its ", WithCommas(CopyBytes(group) >> 20),
+                     " MiB and stay below ", round_.Space().MarkFor(MoveReason::kRepair),
+                     " %; add a node, free space, or raise --disk-high-percent"),
+        what);
   }
 
   // The move goes on by itself. One that waits for a silent node takes no place of another that
@@ -260,10 +271,10 @@ class ReplicaReconciler {
                                            const PartitionInfo& partition) {
     const auto node = ChooseFor(topic, group, partition.replicas);
     if (!node.has_value()) {
-      round_.waits.NoteGroup(
-          group, base::StrCat("has replication factor ", metadata_.ReplicationFactor(topic),
-                              " but the cluster has ", Plural(round_.usable.size(), "node"),
-                              " to hold it", WhoIsFull(group)));
+      NoteNoNode(
+          group, partition.replicas,
+          base::StrCat("has replication factor ", metadata_.ReplicationFactor(topic), " but"),
+          base::StrCat(" the cluster has ", Plural(round_.usable.size(), "node"), " to hold it"));
       return std::nullopt;
     }
     auto replicas = partition.replicas;
@@ -282,10 +293,10 @@ class ReplicaReconciler {
       std::replace(replicas.begin(), replicas.end(), node, *by);
       return replicas;
     }
-    round_.waits.NoteGroup(
-        group, base::StrCat("should leave ", metadata_.NodeText(node), ", which is ",
-                            ToString(metadata_.nodes.at(node).state),
-                            ", but there is no other node to hold its replica", WhoIsFull(group)));
+    NoteNoNode(group, others,
+               base::StrCat("should leave ", metadata_.NodeText(node), ", which is ",
+                            ToString(metadata_.nodes.at(node).state), ", but"),
+               " there is no other node to hold its replica");
     return std::nullopt;
   }
 
@@ -347,8 +358,7 @@ class ReplicaReconciler {
   Placement placement_{metadata_, round_.usable, observed_};
   ReplicaChanges result_;
   std::vector<Change> changes_;
-  std::map<NodeId, uint64_t> promised_bytes_;  // for copies that are under way, or planned now
-  std::map<NodeId, int64_t> replica_counts_;   // see ReplicasOn
+  std::map<NodeId, int64_t> replica_counts_;  // see ReplicasOn
 };
 
 }  // namespace

@@ -92,8 +92,7 @@ TEST(ReconcileTest, ADrainedNodeFillsNoOtherDisk) {
   for (const NodeId node : others) cluster.SetFreeBytes(node, ToyCluster::kLogBytes);
   cluster.Drain(leaves);
   cluster.Run(10);
-  EXPECT_THAT(cluster.Why(), HasSubstr("there is no other node to hold its replica; the disks of 2 "
-                                       "nodes cannot fit its 400 MiB"));
+  EXPECT_THAT(cluster.Why(), HasSubstr("waits for space: no other disk can take its 400 MiB"));
   EXPECT_THAT(cluster.TakeTranscript(), Not(HasSubstr("partition")));
   cluster.SetFreeBytes(others[1], 2 * ToyCluster::kLogBytes);
   ASSERT_TRUE(cluster.Settle());
@@ -303,11 +302,13 @@ TEST(ReconcileTest, SaysThatAPartitionHasNoLeader) {
                 "node ", std::min(replicas[0], replicas[1]).value(), " (",
                 TestNodeName(std::min(replicas[0], replicas[1]).value()),
                 "): has not answered for 40 s; 1 partition has no leader and cannot accept writes; "
-                "restart it; if it is permanently lost: cairn cluster recover --help\n",
+                "restart it; if it is permanently lost, replace it, or see: cairn cluster "
+                "accept-loss --help\n",
                 "node ", std::max(replicas[0], replicas[1]).value(), " (",
                 TestNodeName(std::max(replicas[0], replicas[1]).value()),
                 "): has not answered for 40 s; 1 partition has no leader and cannot accept writes; "
-                "restart it; if it is permanently lost: cairn cluster recover --help\n"));
+                "restart it; if it is permanently lost, replace it, or see: cairn cluster "
+                "accept-loss --help\n"));
   cluster.TakeTranscript();
 }
 
@@ -342,7 +343,7 @@ TEST(ReconcileTest, AdvisesToRecoverAPartitionOnlyWhenMostOfItsNodesAreSilent) {
     for (const Wait& wait : Reconcile(cluster.metadata(), observed, kHourMs).waits) why += wait.why;
     EXPECT_THAT(why, HasSubstr(reachable < 2 ? "1 partition has no leader and cannot accept writes"
                                              : "no leader has reported"));
-    EXPECT_EQ(why.find("cairn cluster recover") != std::string::npos, reachable < 2) << why;
+    EXPECT_EQ(why.find("cairn cluster accept-loss") != std::string::npos, reachable < 2) << why;
   }
 }
 

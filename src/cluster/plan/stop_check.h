@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "base/types.h"
 #include "cluster/plan/cluster_report.h"
 #include "cluster/plan/metadata.h"
@@ -22,6 +23,7 @@ struct VotingGroup {
   std::string name;  // "partition orders/2"
   bool led = false;
   std::vector<Voter> voters;
+  std::vector<NodeId> replicas = {};  // where it should be; without a leader, no more is known
 };
 
 struct StopCheck {
@@ -31,7 +33,15 @@ struct StopCheck {
   std::vector<std::string> losses;
 };
 
-StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node);
+// The nodes in `stopping` count as stopped. Groups without a replica on `node` do not count.
+StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node,
+                    const std::vector<NodeId>& stopping = {});
+
+// FAILED_PRECONDITION with the reasons, if there are any.
+absl::Status StopError(const StopCheck& check, NodeId node);
+
+// The members whose stop leases have not expired.
+std::vector<NodeId> NodesWithStopLeases(const Metadata& metadata, int64_t wall_ms);
 
 // Group 0 and all partitions, as the controller knows them.
 std::vector<VotingGroup> VotingGroups(const Metadata& metadata, const ClusterReport& report);

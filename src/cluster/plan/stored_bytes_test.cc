@@ -120,6 +120,23 @@ std::vector<StoredSample> StoredSamples() {
   Metadata configured;
   EXPECT_TRUE(Change(configured.group_settings, configure).ok());
   samples.emplace_back(configured);
+  const TopicNumber full(2);
+  const std::vector<Command> repairs = {
+      Reassign{full, {{PartitionId(1), Ids({1, 3})}}, false, 12, true},
+      Unpin{"plain"},
+      Unpin{"full", {0}},
+      ConfigureNode{.node = NodeId(1), .stays_when_drained = true, .has_first_copies = true},
+      LeaseStop{.node = NodeId(3)},
+      LeaseStop{.node = NodeId(1), .duration_ms = 13, .others = Ids({3}), .time_ms = 14},
+      RecordVoters{{{full, PartitionId(0), Ids({1, 3}), 15, 0},
+                    {full, PartitionId(1), Ids({1, 3}), 17, 16, NodeId(3)}}},
+      SetNodeState{NodeId(3), NodeState::kDraining, 18},
+      RecoverPartitions{Ids({3}), Fence::kLeaving, {{full, PartitionId(1)}}},
+      RecoverPartitions{Ids({3}), Fence::kLost, {{full, PartitionId(0), NodeId(1), 19}}},
+  };
+  samples.insert(samples.end(), repairs.begin(), repairs.end());
+  for (const Command& command : repairs) Do(metadata, command);
+  samples.emplace_back(metadata);
   return samples;
 }
 

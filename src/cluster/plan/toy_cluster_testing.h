@@ -299,12 +299,8 @@ class ToyCluster {
     Observed observed = View();
     peak_bytes_ = observed.peak_bytes;
     if (observes_late_) std::swap(observed, last_view_);
-    std::optional<DiskMarks> balance;
-    if (balances_) {
-      metadata_.feature_level = kNewestFeatureLevel;
-      balance = MarksOf(metadata_.settings);
-    }
-    const auto plan = Reconcile(metadata_, observed, now_ms_, balance);
+    if (balances_) metadata_.feature_level = kNewestFeatureLevel;
+    const auto plan = Reconcile(metadata_, observed, now_ms_, {.balances = balances_});
     if (balances_) metadata_.feature_level = 0;  // nodes of tests name an old version
     for (const ReplicaMove& move : plan.moves) {
       moves_[move.group] = {move.reason, move.to, now_ms_};

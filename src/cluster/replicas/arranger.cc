@@ -40,6 +40,13 @@ bool WasDeleted(const Metadata& metadata, GroupId group) {
   return TopicOf(group) < metadata.next_topic && metadata.FindTopic(TopicOf(group)) == nullptr;
 }
 
+consensus::ForcedConfiguration ForcedFor(const PartitionInfo& partition, NodeId self) {
+  const PartitionRecovery& recovery = partition.recovery;
+  if (recovery.source == self) return {.self = self, .term = Term(recovery.term)};
+  if (!Contains(recovery.voters, self) || recovery.dropped == self) return {};
+  return {.self = self, .voters = recovery.voters, .dropped = recovery.dropped};
+}
+
 }  // namespace
 
 Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, Offset floor)
@@ -148,9 +155,13 @@ void Arranger::LookAtOpen(GroupId group, const PartitionInfo* partition) {
     return Remove(group, TopicIsGone(hosted->spec.topic.name));
   }
   if (IsWorthAnotherTry(*hosted)) return Close(group, hosted->status, 0);
-  if (partition != nullptr && !Contains(partition->replicas, dependencies_.self)) {
-    AskGroup(group, lives_[group], *partition);
+  if (partition == nullptr) return;
+  const consensus::ForcedConfiguration forced = ForcedFor(*partition, dependencies_.self);
+  if (forced.self != NodeId() && forced != hosted->spec.forced) {
+    return Close(group, absl::UnavailableError("the partition is being recovered"), 0);
   }
+  if (!Contains(partition->replicas, dependencies_.self))
+    AskGroup(group, lives_[group], *partition);
 }
 
 void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& partition, bool held) {
@@ -160,6 +171,7 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
   spec.group = group;
   spec.first_offset = partition.first_offset;
   spec.deleted_before = partition.deleted_before;
+  spec.forced = ForcedFor(partition, dependencies_.self);
   if (Contains(partition.founders, dependencies_.self)) {
     spec.founders = consensus::Configuration::OfVoters(partition.initial);
   }

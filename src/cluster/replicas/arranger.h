@@ -1,5 +1,5 @@
 // Arranger: makes this node hold the replicas that the metadata wants. No other class opens, closes
-// or removes them, or reopens them after a repair.
+// or removes them, or reopens them after a repair or for a recovery.
 //
 // Each group has one state:
 //

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 #include "base/error_info.h"
@@ -37,14 +38,6 @@ constexpr int64_t kRoomEveryMs = 5'000;
 constexpr size_t kMaxLaggingReplicas = 100'000;
 
 }  // namespace
-
-MemberView Supervisor::Reachability::ViewOf(NodeId node, int64_t now_ms) const {
-  MemberView member;
-  const auto since = since_ms.find(node);
-  member.reachable = since != since_ms.end();
-  if (member.reachable) member.reachable_for_ms = now_ms - since->second;
-  return member;
-}
 
 Supervisor::Supervisor(Dependencies dependencies)
     : dependencies_(std::move(dependencies)),
@@ -82,6 +75,10 @@ void Supervisor::WhenLooked(absl::AnyInvocable<void()> done) {
   if (scope_.stopped() || !IsController() || (was_controller_ && looked_)) return done();
   when_looked_.push_back(std::move(done));
   if (was_controller_) return;  // a round is under way
+  TickNow();
+}
+
+void Supervisor::TickNow() {
   dependencies_.loop->Cancel(timer_);
   Tick();
 }
@@ -115,6 +112,7 @@ void Supervisor::Tick() {
     looked_ = false;
   }
   was_controller_ = controller;
+  observed_.wall_ms = dependencies_.clock->WallMs();
   LookWhoAnswers(view->metadata, now_ms);
   if (controller) {
     std::erase_if(observed_.groups, [&](const auto& group) {
@@ -131,10 +129,10 @@ void Supervisor::Tick() {
     KeepController(view->metadata, now_ms);
     LookWhoIsUnwanted(view->metadata, now_ms);
     Reconcile(*view, now_ms);
-  } else {
-    SendReport();
   }
+  // The controller must know the size of a log before it can move it.
   SendRoom(now_ms);
+  if (!controller) SendReport();
   // This must follow the report, because it drops the last round's results, and the new results
   // come later from other loops.
   KeepPartitions(view, now_ms);
@@ -165,7 +163,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   awaits_node_ = false;
   for (const auto& [id, node] : metadata.nodes) {
     if (!node.is_member()) continue;
-    if (node.state != NodeState::kDead) ++members;
+    if (node.state != NodeState::kDead && node.fence == Fence::kNone) ++members;
     std::optional<int64_t> heard =
         id == dependencies_.self ? now_ms : dependencies_.peers->transport().LastHeardMs(id);
     const int64_t known_ms = now_ms - known_since_ms_.emplace(id, now_ms).first->second;
@@ -204,53 +202,6 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   reachability_ = std::move(looked);
 }
 
-// Takes at most one step for a group, and returns its state. Runs on the group's loop.
-GroupView Supervisor::Keep(consensus::RaftReplica& replica, const GroupTarget& target,
-                           bool informed, bool compacted, const Reachability& reachability,
-                           NodeId self, const ReplicationSteps& steps, int64_t now_ms) {
-  const consensus::ReplicaStatus status = replica.Status();
-  GroupView view;
-  view.leader = self;
-  view.reported_ms = now_ms;
-  view.configuration = status.configuration;
-  view.may_change = informed && status.own_term_committed && status.configuration_committed;
-  const auto damaged = reachability.damaged.find(replica.group());
-  const auto add = [&](NodeId node) {
-    if (view.members.contains(node)) return;
-    MemberView member = reachability.ViewOf(node, now_ms);
-    member.damaged = damaged != reachability.damaged.end() && damaged->second.contains(node);
-    member.may_hold_old_log =
-        compacted && !reachability.empty.Has(replica.group(), status.configuration_index, node);
-    // The controller's group writes to space that is reserved for it.
-    member.disk_trouble =
-        replica.group() != kControllerGroup && reachability.disk_trouble.contains(node);
-    const auto follower = status.followers.find(node);
-    if (node == self) {
-      member.lag_entries = 0;
-    } else if (follower != status.followers.end() &&
-               follower->second.sync != consensus::FollowerSync::kUnknown) {
-      member.lag_entries = status.last_index - std::min(status.match.at(node), status.last_index);
-      member.lag_bytes = follower->second.lag_bytes;
-      member.behind = steps.IsBehind(follower->second.sync, *member.lag_entries);
-      member.offered_lead = follower->second.offered_lead;
-      member.loads_from_archive = follower->second.loads_from_archive;
-    }
-    view.members[node] = member;
-  };
-  for (const consensus::Member& member : status.configuration.members()) add(member.node);
-  for (const NodeId node : target.voters) add(node);
-  for (const NodeId node : target.standbys) add(node);
-  const StepPlan plan = NextStep(view, target);
-  if (!plan.step) return view;
-  // A step that the core refuses now is planned again in the next round.
-  if (plan.step->kind == MembershipStep::Kind::kTransfer) {
-    replica.Transfer(plan.step->node).IgnoreError();
-  } else {
-    replica.ChangeConfiguration(plan.step->to).IgnoreError();
-  }
-  return view;
-}
-
 void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
   env::ByExecutor<std::shared_ptr<const broker::HostedReplica>> led;
   for (const auto& hosted : dependencies_.host->All()) {
@@ -260,42 +211,64 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   }
   GroupReport gone;
   views_.swap(gone);
-  const base::Gather<GroupReport> round([this](GroupReport views) {
-    AnnounceLags(views);
-    TakeViews(std::move(views));
+  const base::Gather<KeptGroups> round([this](KeptGroups kept) {
+    AnnounceLags(kept.views);
+    TakeViews(std::move(kept.views));
+    RecordVotersOf(std::move(kept.notes));
     OnLooked();
   });
+  GroupKeeper keeper = Keeper(now_ms);
   // Until the node is informed, its metadata may be old and ask for members that are gone for good.
   const auto controller = dependencies_.controller->shared_replica();
-  const bool informed =
+  keeper.informed =
       controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
-  // Without a controller it may miss a new preferred leader, and would hand leadership back each
-  // time that it gets it.
   const NodeId source = controller == nullptr ? NodeId() : controller->leader();
-  const bool current =
+  keeper.knows_preferred_leaders =
       source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;
+  keeper.records_voters = Has(view->metadata, feature::kOnlineRecovery);
+  const auto merge = [](KeptGroups& all, KeptGroups found) {
+    all.views.merge(found.views);
+    std::ranges::move(found.notes, std::back_inserter(all.notes));
+  };
   for (auto& [loop, groups] : led) {
-    loop->Post(
-        [self = dependencies_.self, view, informed, current, now_ms, groups = std::move(groups),
-         reachability = reachability_, steps = dependencies_.steps,
-         done = scope_.Bind(
-             round.Part([](GroupReport& all, GroupReport found) { all.merge(found); }))]() mutable {
-          GroupReport views;
-          for (const auto& hosted : groups) {
-            const GroupId group = hosted->spec.group;
-            const PartitionInfo* partition = view->metadata.FindPartition(group);
-            if (partition == nullptr || !hosted->replica->is_leader()) continue;
-            const Topic& topic = *view->metadata.FindTopic(TopicOf(group));
-            hosted->replica->NoteFullDisks(reachability->disk_trouble);
-            GroupTarget target = TargetOf(*partition);
-            if (!current) target.preferred_leader = NodeId();
-            views[group] =
-                Keep(*hosted->replica, target, informed, broker::MayLackRecords(topic.settings),
-                     *reachability, self, *steps, now_ms);
-          }
-          done(std::move(views));
-        });
+    loop->Post([keeper, view, groups = std::move(groups),
+                done = scope_.Bind(round.Part(merge))]() mutable {
+      KeptGroups kept;
+      for (const auto& hosted : groups) {
+        const GroupId group = hosted->spec.group;
+        if (view->metadata.FindPartition(group) == nullptr || !hosted->replica->is_leader())
+          continue;
+        keeper.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
+      }
+      done(std::move(kept));
+    });
   }
+}
+
+GroupKeeper Supervisor::Keeper(int64_t now_ms) const {
+  return {.reachability = reachability_,
+          .steps = dependencies_.steps,
+          .self = dependencies_.self,
+          .now_ms = now_ms};
+}
+
+// After a failure, a later round finds the same notes again.
+void Supervisor::RecordVotersOf(std::vector<RecordVoters::Note> notes) {
+  if (notes.empty() || std::exchange(records_voters_, true)) return;
+  if (notes.size() > kMaxPartitionsPerRecovery) notes.resize(kMaxPartitionsPerRecovery);
+  const bool holds_steps =
+      std::ranges::any_of(notes, [](const auto& note) { return note.changing != NodeId(); });
+  dependencies_.peers->CallLeader<calls::RunCommand>(
+      kControllerGroup, RecordVoters{std::move(notes)},
+      scope_.Bind([this, holds_steps](const absl::StatusOr<CommandResponse>& response) {
+        if (!response.ok()) return void(records_voters_ = false);
+        dependencies_.controller->WhenApplied(response->applied, scope_.Bind([this, holds_steps] {
+          // The round that takes the steps sends no notes, so rounds never chase each other.
+          if (holds_steps) TickNow();
+          scope_.After(holds_steps ? kTickMs / 2 * 1'000'000 : 0,
+                       [this] { records_voters_ = false; });
+        }));
+      }));
 }
 
 void Supervisor::TakeViews(GroupReport views) {
@@ -313,9 +286,7 @@ void Supervisor::KeepController(const Metadata& metadata, int64_t now_ms) {
   // be undone and redone for ever.
   view.leader = dependencies_.self;
   view.configuration = replica.Status().configuration;
-  view =
-      Keep(replica, ControllerTarget(metadata, observed_), /*informed=*/true,
-           /*compacted=*/false, *reachability_, dependencies_.self, *dependencies_.steps, now_ms);
+  view = Keeper(now_ms).KeepController(replica, ControllerTarget(metadata, observed_));
 }
 
 void Supervisor::LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms) {
@@ -356,13 +327,10 @@ void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
   const consensus::ReplicaStatus raft = dependencies_.controller->replica().Status();
   if (!raft.own_term_committed || view.applied < raft.high_watermark) return;
   reconciled_ms_ = now_ms;
-  observed_.wall_ms = dependencies_.clock->WallMs();
-  std::optional<DiskMarks> balance;
-  if (now_ms - balanced_ms_ >= kBalanceEveryMs) {
-    balanced_ms_ = now_ms;
-    balance = dependencies_.steps->Marks(metadata.settings);
-  }
-  ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms, balance);
+  const ReconcileOptions options{.balances = now_ms - balanced_ms_ >= kBalanceEveryMs,
+                                 .marks = dependencies_.steps->Marks(metadata.settings)};
+  if (options.balances) balanced_ms_ = now_ms;
+  ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms, options);
   for (const ReplicaMove& move : plan.moves) OnMove(move);
   const std::optional<SetFeatureLevel> level = NextFeatureLevel(metadata);
   if (!level || !feature_level_due_ms_) feature_level_due_ms_ = now_ms + kFeatureLevelDelayMs;
@@ -498,7 +466,10 @@ void Supervisor::ForgetDamage(int64_t now_ms) {
   }
 }
 
-void Supervisor::OnLeading(GroupId group, Term term) { led_.push_back({group, term}); }
+void Supervisor::OnLeading(GroupId group, Term term) {
+  led_.push_back({group, term});
+  told_room_to_ = NodeId();  // the controller may not know the size of this log
+}
 
 // Leaders announce their groups to nodes without a replica. They do so after each change, and
 // repeat it now and then for nodes that missed it.

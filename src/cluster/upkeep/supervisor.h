@@ -30,6 +30,7 @@
 #include "cluster/replicas/lag_table.h"
 #include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/disk_watch.h"
+#include "cluster/upkeep/group_keeper.h"
 #include "cluster/upkeep/shortages.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -86,6 +87,8 @@ class Supervisor {
   // Calls `done` once all led groups were checked after this node became the controller, or at once
   // on another node. Runs on the loop.
   void WhenLooked(absl::AnyInvocable<void()> done);
+  // Whether this node is the controller, and has checked its led groups since. On the loop.
+  bool HasLooked() const { return IsController() && was_controller_ && looked_; }
   // Brings the observations of nodes up to date, and calls `done` when no active node is awaited.
   // A node that was never heard is awaited for kSilentMs: it has just joined, or this node has just
   // started. Runs on the loop.
@@ -96,15 +99,6 @@ class Supervisor {
   const Observed& observed() const { return observed_; }
 
  private:
-  // Nodes that answer, and since when.
-  struct Reachability {
-    std::map<NodeId, int64_t> since_ms;  // absent: does not answer
-    std::map<GroupId, std::set<NodeId>> damaged;
-    std::set<NodeId> disk_trouble;
-    EmptyNodes empty;
-    MemberView ViewOf(NodeId node, int64_t now_ms) const;
-  };
-
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   bool IsController() const;
   void ForgetDamage(int64_t now_ms);
@@ -113,11 +107,9 @@ class Supervisor {
   void LookWhoAnswers(const Metadata& metadata, int64_t now_ms);
   void KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms);
   void KeepController(const Metadata& metadata, int64_t now_ms);
-  // `informed`: the target is at least as new as any target before a restart. `compacted`: the
-  // group belongs to a compacted topic.
-  static GroupView Keep(consensus::RaftReplica& replica, const GroupTarget& target, bool informed,
-                        bool compacted, const Reachability& reachability, NodeId self,
-                        const ReplicationSteps& steps, int64_t now_ms);
+  GroupKeeper Keeper(int64_t now_ms) const;
+  void RecordVotersOf(std::vector<RecordVoters::Note> notes);
+  void TickNow();
   void TakeViews(GroupReport views);
   void OnLooked();
   void OnNodesHeard();
@@ -157,6 +149,7 @@ class Supervisor {
   std::optional<int64_t> feature_level_due_ms_;
   int64_t tidied_ms_ = 0;
   size_t commands_under_way_ = 0;
+  bool records_voters_ = false;  // a command is under way
   bool was_controller_ = false;
   Observed observed_;
   struct DamageSaid {

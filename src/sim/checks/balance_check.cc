@@ -43,12 +43,13 @@ void BalanceCheck::Look() {
   LookAtVoters(view->metadata);
   const auto before = std::exchange(last_, view);
   if (before == nullptr || before->applied == view->applied) return;
-  const bool by_operator = before->metadata.reassigned_ms != view->metadata.reassigned_ms;
-  if (by_operator || before->metadata.nodes != view->metadata.nodes) return;
+  if (before->metadata.nodes != view->metadata.nodes) return;
   for (const auto& [number, topic] : view->metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const cluster::PartitionInfo* const old = before->metadata.FindPartition(topic.group(i));
       if (old == nullptr || old->replicas == topic.partitions[i].replicas) continue;
+      const int64_t pinned_ms = topic.partitions[i].pinned_ms;
+      if (pinned_ms != 0 && pinned_ms != old->pinned_ms) continue;  // an operator's choice
       JudgeChange(view->metadata, topic.group(i), old->replicas, topic.partitions[i].replicas);
     }
   }

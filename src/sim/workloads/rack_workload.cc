@@ -52,7 +52,7 @@ class RackWorkload final : public FeatureWorkload {
 
   void Rest() override {
     RunFor(healed_ms_ + kSlowDiskJudgedMs - world_.now_ms());
-    // Ends the hold of the operator's moves.
+    // Unpins the partitions that the operator has moved.
     cluster_.OrderAndWait(cluster::ChangeSettings{{}, {}, {}, {}, {}, false});
     ExpectBalanced();
     if (world_.failed()) return;

@@ -63,10 +63,12 @@ TEST_F(BalanceSimTest, ADemotedNodeLeadsNothingUntilItIsResumed) {
 
 TEST_F(BalanceSimTest, ATransferStaysUntilBalancingIsResumed) {
   ASSERT_NO_FATAL_FAILURE(Create(3));
-  for (const int32_t partition : {0, 1, 2}) ASSERT_TRUE(Transfer(partition, NodeId(1)).ok());
+  for (const int32_t partition : {0, 1, 2}) {
+    for (const NodeId node : {NodeId(2), NodeId(1)}) ASSERT_TRUE(Transfer(partition, node).ok());
+  }
   world_.fabric.RunFor(20 * kSecond);
   EXPECT_EQ(Leaders(), (Counts{3, 0, 0}));
-  EXPECT_GT(Report().hold_left_ms, 0);
+  EXPECT_GT(topic()->partitions[1].pinned_ms, 0);
   ASSERT_TRUE(Run(cluster::ChangeSettings{{}, {}, {}, {}, {}, false}).ok());
   EXPECT_TRUE(Within(30, [&] { return Leaders() == Counts{1, 1, 1}; }));
 }

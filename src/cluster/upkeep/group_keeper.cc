@@ -1,0 +1,106 @@
+#include "cluster/upkeep/group_keeper.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "cluster/plan/group_id.h"
+#include "cluster/plan/voter_notes.h"
+
+namespace cairn::cluster {
+namespace {
+
+GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
+                         const consensus::ReplicaStatus& status, const GroupTarget& target,
+                         bool compacted) {
+  const Reachability& reachability = *keeper.reachability;
+  GroupView view;
+  view.leader = keeper.self;
+  view.reported_ms = keeper.now_ms;
+  view.configuration = status.configuration;
+  view.may_change = keeper.informed && status.own_term_committed && status.configuration_committed;
+  const auto damaged = reachability.damaged.find(group);
+  const auto add = [&](NodeId node) {
+    if (view.members.contains(node)) return;
+    MemberView member = reachability.ViewOf(node, keeper.now_ms);
+    member.damaged = damaged != reachability.damaged.end() && damaged->second.contains(node);
+    member.may_hold_old_log =
+        compacted && !reachability.empty.Has(group, status.configuration_index, node);
+    // The controller's group writes to space that is reserved for it.
+    member.disk_trouble = group != kControllerGroup && reachability.disk_trouble.contains(node);
+    const auto follower = status.followers.find(node);
+    if (node == keeper.self) {
+      member.lag_entries = 0;
+    } else if (follower != status.followers.end() &&
+               follower->second.sync != consensus::FollowerSync::kUnknown) {
+      member.lag_entries = status.last_index - std::min(status.match.at(node), status.last_index);
+      member.lag_bytes = follower->second.lag_bytes;
+      member.behind = keeper.steps->IsBehind(follower->second.sync, *member.lag_entries);
+      member.offered_lead = follower->second.offered_lead;
+      member.loads_from_archive = follower->second.loads_from_archive;
+    }
+    view.members[node] = member;
+  };
+  for (const consensus::Member& member : status.configuration.members()) add(member.node);
+  for (const NodeId node : target.voters) add(node);
+  for (const NodeId node : target.standbys) add(node);
+  return view;
+}
+
+// A step that the core refuses now is planned again in the next round.
+void TakeStep(consensus::RaftReplica& replica, const std::optional<MembershipStep>& step) {
+  if (!step) return;
+  if (step->kind == MembershipStep::Kind::kTransfer) {
+    replica.Transfer(step->node).IgnoreError();
+  } else {
+    replica.ChangeConfiguration(step->to).IgnoreError();
+  }
+}
+
+}  // namespace
+
+MemberView Reachability::ViewOf(NodeId node, int64_t now_ms) const {
+  MemberView member;
+  const auto since = since_ms.find(node);
+  member.reachable = since != since_ms.end();
+  if (member.reachable) member.reachable_for_ms = now_ms - since->second;
+  return member;
+}
+
+GroupView GroupKeeper::KeepController(consensus::RaftReplica& replica,
+                                      const GroupTarget& target) const {
+  GroupView view =
+      ViewOfLedGroup(*this, kControllerGroup, replica.Status(), target, /*compacted=*/false);
+  TakeStep(replica, NextStep(view, target).step);
+  return view;
+}
+
+void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& topic,
+                                KeptGroups& kept) const {
+  const GroupId group = replica.group();
+  const PartitionInfo& partition =
+      topic.partitions[static_cast<size_t>(PartitionOf(group).value())];
+  replica.NoteFullDisks(reachability->disk_trouble);
+  const consensus::ReplicaStatus status = replica.Status();
+  GroupTarget target = TargetOf(partition, status.configuration);
+  if (!knows_preferred_leaders) target.preferred_leader = NodeId();
+  const GroupView& view = kept.views[group] =
+      ViewOfLedGroup(*this, group, status, target, broker::MayLackRecords(topic.settings));
+  std::optional<MembershipStep> step = NextStep(view, target).step;
+  // Once there is a record, the controller relies on it, even if an older node has returned.
+  if (view.may_change && (records_voters || !partition.recorded.voters.empty())) {
+    const CommittedVoters committed{
+        .group = group,
+        .voters = VotersOf(status.configuration),
+        .commit_index = status.commit_index,
+        .configuration_index = status.configuration_index,
+        .is_index_of_entry = status.configuration_index >= status.first_index};
+    if (std::optional<VoterNoteDue> due = FindVoterNoteDue(partition, committed, step)) {
+      kept.notes.push_back(std::move(due->note));
+      if (due->holds_step) step.reset();
+    }
+  }
+  TakeStep(replica, step);
+}
+
+}  // namespace cairn::cluster

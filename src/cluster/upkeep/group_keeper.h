@@ -1,0 +1,52 @@
+// GroupKeeper: one round of a leader's work on its groups. It looks at a group, takes at most one
+// step towards the target, and returns the group's state.
+//
+// A value. Each call runs on the loop of its group.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "cluster/plan/group_report.h"
+#include "cluster/plan/next_step.h"
+#include "cluster/plan/recovery_commands.h"
+#include "cluster/replicas/compaction_marks.h"
+#include "cluster/replicas/replication_steps.h"
+#include "consensus/raft/raft_replica.h"
+
+namespace cairn::cluster {
+
+// Nodes that answer, and since when.
+struct Reachability {
+  std::map<NodeId, int64_t> since_ms;  // absent: does not answer
+  std::map<GroupId, std::set<NodeId>> damaged;
+  std::set<NodeId> disk_trouble;
+  EmptyNodes empty;
+
+  MemberView ViewOf(NodeId node, int64_t now_ms) const;
+};
+
+struct KeptGroups {
+  GroupReport views;
+  std::vector<RecordVoters::Note> notes;  // that the metadata lacks
+};
+
+struct GroupKeeper {
+  std::shared_ptr<const Reachability> reachability;  // shared with the other loops
+  const ReplicationSteps* steps;
+  NodeId self;
+  int64_t now_ms;
+  bool informed = true;  // the targets are at least as new as any target before a restart
+  // Without a controller the node may miss a new preferred leader, and would hand leadership back
+  // each time that it gets it.
+  bool knows_preferred_leaders = true;
+  bool records_voters = false;  // all nodes support that
+
+  GroupView KeepController(consensus::RaftReplica& replica, const GroupTarget& target) const;
+  void KeepPartition(consensus::RaftReplica& replica, const Topic& topic, KeptGroups& kept) const;
+};
+
+}  // namespace cairn::cluster
