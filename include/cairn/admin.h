@@ -119,6 +119,8 @@ struct NodeInfo {
   // "alive", "leaving", "left", "failed", "unknown": what the node that is asked hears in gossip;
   // "" of a server that does not say it.
   std::string gossip = {};
+  bool drained = false;            // it is draining, and nothing relies on it any more
+  int64_t stop_lease_left_ms = 0;  // see Admin::LeaseStop
 };
 
 // A copy of a partition, as its leader sees it.
@@ -140,6 +142,7 @@ struct PartitionStateInfo {
   std::vector<int32_t> replicas = {};         // where it should be; the first should lead
   std::vector<PartitionMember> members = {};  // where it is
   bool under_replicated = false;              // fewer vote and keep up than should
+  bool pinned = false;                        // an operator chose its replicas or its leader
 };
 
 struct ClusterInfo {
@@ -296,6 +299,10 @@ class CAIRN_EXPORT Admin {
   absl::Status ResumeNode(int32_t node);
   // Removes a node that holds nothing, for ever. Errors: FAILED_PRECONDITION (NODE_IN_USE).
   absl::Status RemoveNode(int32_t node);
+  // Reserves the right to stop a node, for up to an hour; 0 ends its lease. Until then, or until
+  // the node has restarted, it counts as stopped for other nodes. Errors: FAILED_PRECONDITION when
+  // it must not stop now, and with MIXED_VERSIONS; ABORTED after a race; UNIMPLEMENTED before 0.5.
+  absl::Status LeaseStop(int32_t node, int64_t duration_ms);
   // Says that the clock of a node is right which nobody else can tell the time: it deletes old
   // records again. Errors: FAILED_PRECONDITION when other clocks say that it is wrong.
   absl::Status ConfirmClock(int32_t node);
@@ -307,12 +314,13 @@ class CAIRN_EXPORT Admin {
   };
   struct LossGroup {
     std::string name;                    // "partition orders/2"
-    int32_t source_node = 0;             // has the most up-to-date log
+    int32_t source_node = 0;             // has the most up-to-date log; 0: no replica is left
     uint64_t end_offset = 0;             // of that log
     std::vector<int32_t> awaited_nodes;  // may have more, so the group is unchanged
+    std::vector<int32_t> fenced_nodes;   // can never connect again, once the group continues
   };
-  // Lets partitions with too few intact voters continue from their most up-to-date log.
-  // Acknowledged records may be lost. Errors: NOT_FOUND; FAILED_PRECONDITION (MIXED_VERSIONS);
+  // Lets partitions with too few intact or surviving voters continue from their most up-to-date
+  // log. Acknowledged records may be lost. Errors: NOT_FOUND; FAILED_PRECONDITION (MIXED_VERSIONS);
   // UNIMPLEMENTED before 0.5.
   absl::StatusOr<std::vector<LossGroup>> AcceptLoss(const LossRequest& loss);
 
@@ -322,13 +330,18 @@ class CAIRN_EXPORT Admin {
 
   // ---- balancing. Errors: FAILED_PRECONDITION (MIXED_VERSIONS); UNIMPLEMENTED before 0.4 ----
 
-  // `preview` adds the moves that balancing would make without a pause or a hold.
+  // `preview` adds the moves that balancing would make without a pause, and
+  // NodeBalanceInfo::if_lost.
   absl::StatusOr<BalanceInfo> DescribeBalance(bool preview = false);
   // Begins to move a replica. Errors: NOT_FOUND; FAILED_PRECONDITION, with NOT_A_REPLICA for
   // `from`.
   absl::Status MoveReplica(const std::string& topic, int32_t partition, int32_t from, int32_t to);
   // Keeps a partition on its present voters. Errors: FAILED_PRECONDITION when it is not moving.
   absl::Status CancelMove(const std::string& topic, int32_t partition);
+  // A move or a transfer pins its partition. This lets balancing even out these partitions again,
+  // or all of the topic. Errors: NOT_FOUND; UNIMPLEMENTED before 0.5.
+  absl::Status UnpinPartitions(const std::string& topic,
+                               const std::vector<int32_t>& partitions = {});
   // Moves all leaderships away from a node until ResumeNode. It keeps its replicas.
   absl::Status DemoteNode(int32_t node);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,13 @@ struct NodeLoadInfo {
   std::optional<int32_t> disk_percent = {};  // used, by anything; absent: unknown
 };
 
+// The replicas of a node that could not be rebuilt on the other nodes.
+struct NodeExposureInfo {
+  int64_t without_node = 0;    // their partitions are on all other nodes already
+  int64_t without_space = 0;   // no other disk can take them
+  uint64_t missing_bytes = 0;  // the size of the latter
+};
+
 struct NodeBalanceInfo {
   int32_t id = 0;
   std::string name = {};
@@ -23,6 +31,8 @@ struct NodeBalanceInfo {
   std::string not_leading = {};
   NodeLoadInfo now = {};
   NodeLoadInfo after = {};  // the moves under way and the planned ones
+  bool unstable = false;    // it gives and takes nothing until it has answered for 30 s
+  std::optional<NodeExposureInfo> if_lost = {};  // of active nodes, in a preview
 };
 
 struct MoveInfo {
@@ -44,12 +54,14 @@ struct MoveInfo {
 struct BalanceInfo {
   bool paused = false;
   std::string waits_for = {};  // why no replica may move for balance now; empty when they may
-  // For this long, an operator's move or transfer keeps the cluster from evening out the load.
+  // While a node is older than 0.5, an operator's move or transfer pins nothing. It keeps the whole
+  // cluster from evening out the load for this long.
   int64_t hold_left_ms = 0;
   std::vector<NodeBalanceInfo> nodes = {};
   std::vector<MoveInfo> moving = {};
   std::vector<MoveInfo> planned = {};  // only in a preview
   bool truncated = false;              // there are more moves than the lists hold
+  std::map<std::string, std::vector<int32_t>> pinned = {};  // partitions, by topic
 };
 
 }  // namespace cairn

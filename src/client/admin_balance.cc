@@ -51,7 +51,15 @@ absl::StatusOr<BalanceInfo> Admin::DescribeBalance(bool preview) {
                           .rack = node.rack(),
                           .not_leading = node.not_leading(),
                           .now = FromProto(node.now()),
-                          .after = FromProto(node.after())});
+                          .after = FromProto(node.after()),
+                          .unstable = node.unstable()});
+    if (!node.has_if_lost()) continue;
+    info.nodes.back().if_lost = {.without_node = node.if_lost().without_node(),
+                                 .without_space = node.if_lost().without_space(),
+                                 .missing_bytes = node.if_lost().missing_bytes()};
+  }
+  for (const v1::PinnedPartitions& pinned : response.pinned()) {
+    info.pinned[pinned.topic()] = {pinned.partitions().begin(), pinned.partitions().end()};
   }
   for (const v1::ReplicaMove& move : response.moving()) info.moving.push_back(FromProto(move));
   for (const v1::ReplicaMove& move : response.planned()) info.planned.push_back(FromProto(move));
@@ -73,6 +81,14 @@ absl::Status Admin::CancelMove(const std::string& topic, int32_t partition) {
   request.set_topic(topic);
   request.set_partition(partition);
   return AskAnyNode(client_->impl(), &AdminStub::CancelMove, request).status();
+}
+
+absl::Status Admin::UnpinPartitions(const std::string& topic,
+                                    const std::vector<int32_t>& partitions) {
+  v1::UnpinPartitionsRequest request;
+  request.set_topic(topic);
+  for (const int32_t partition : partitions) request.add_partitions(partition);
+  return AskAnyNode(client_->impl(), &AdminStub::UnpinPartitions, request).status();
 }
 
 absl::Status Admin::DemoteNode(int32_t node) {

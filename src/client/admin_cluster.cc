@@ -49,7 +49,8 @@ PartitionStateInfo FromProto(const v1::PartitionState& from) {
                         .leader = from.leader(),
                         .replicas = {from.replicas().begin(), from.replicas().end()},
                         .members = {},
-                        .under_replicated = from.under_replicated()};
+                        .under_replicated = from.under_replicated(),
+                        .pinned = from.pinned()};
   for (const v1::PartitionMember& member : from.members()) to.members.push_back(FromProto(member));
   return to;
 }
@@ -75,7 +76,9 @@ absl::StatusOr<ClusterInfo> Admin::DescribeCluster(const std::string& topic) {
                              .version = node.version(),
                              .state = FromProto(node.state()),
                              .reachable = node.reachable(),
-                             .gossip = node.gossip()});
+                             .gossip = node.gossip(),
+                             .drained = node.drained(),
+                             .stop_lease_left_ms = node.stop_lease_left_ms()});
   }
   for (const v1::PartitionState& partition : response.partitions()) {
     cluster.partitions.push_back(FromProto(partition));
@@ -125,6 +128,13 @@ absl::Status Admin::RemoveNode(int32_t node) {
   return AskAnyNode(client_->impl(), &AdminStub::RemoveNode, request).status();
 }
 
+absl::Status Admin::LeaseStop(int32_t node, int64_t duration_ms) {
+  v1::LeaseStopRequest request;
+  request.set_node(node);
+  request.set_duration_ms(duration_ms);
+  return AskAnyNode(client_->impl(), &AdminStub::LeaseStop, request).status();
+}
+
 absl::Status Admin::ConfirmClock(int32_t node) {
   v1::ConfirmClockRequest request;
   request.set_node(node);
@@ -140,11 +150,11 @@ absl::StatusOr<std::vector<Admin::LossGroup>> Admin::AcceptLoss(const LossReques
                          AskAnyNode(client_->impl(), &AdminStub::AcceptLoss, request));
   std::vector<LossGroup> groups;
   for (const auto& group : response.groups()) {
-    groups.push_back(
-        {.name = group.name(),
-         .source_node = group.source_node(),
-         .end_offset = group.end_offset(),
-         .awaited_nodes = {group.awaited_nodes().begin(), group.awaited_nodes().end()}});
+    groups.push_back({.name = group.name(),
+                      .source_node = group.source_node(),
+                      .end_offset = group.end_offset(),
+                      .awaited_nodes = {group.awaited_nodes().begin(), group.awaited_nodes().end()},
+                      .fenced_nodes = {group.fenced_nodes().begin(), group.fenced_nodes().end()}});
   }
   return groups;
 }

@@ -21,8 +21,9 @@ constexpr std::array kAllOperations = {
     &kListTransactions, &kDescribeTransaction, &kFindTransaction, &kWriteTxnMarkers,
     &kDescribeCluster, &kDescribeNodeConfigs, &kValidateNodeConfigs, &kAlterNodeConfigs,
     &kGetDiagnostics, &kDescribeArchive, &kRepairArchive, &kTransferLeadership, &kMoveReplica,
-    &kCancelMove, &kDrainNode, &kResumeNode, &kRemoveNode, &kDemoteNode, &kConfirmClock,
-    &kAcceptLoss, &kAlterCluster, &kChangeKeys, &kSendEvent, &kGetAccessPolicy, &kSetAccessPolicy,
+    &kCancelMove, &kDrainNode, &kResumeNode, &kRemoveNode, &kDemoteNode, &kLeaseStop,
+    &kUnpinPartitions, &kConfirmClock, &kAcceptLoss,
+    &kAlterCluster, &kChangeKeys, &kSendEvent, &kGetAccessPolicy, &kSetAccessPolicy,
     &kListUsers, &kSetUser, &kDeleteUser, &kListAcls, &kChangeAcls, &kDescribeClientQuotas,
     &kListQuotas, &kSetQuota,
 };

@@ -128,6 +128,9 @@ void AdminService::AddTo(Methods& methods) {
   add("/cairn.v1.Admin/DrainNode", operations::kDrainNode, &AdminService::DrainNode);
   add("/cairn.v1.Admin/ResumeNode", operations::kResumeNode, &AdminService::ResumeNode);
   add("/cairn.v1.Admin/RemoveNode", operations::kRemoveNode, &AdminService::RemoveNode);
+  add("/cairn.v1.Admin/LeaseStop", operations::kLeaseStop, &AdminService::LeaseStop);
+  add("/cairn.v1.Admin/UnpinPartitions", operations::kUnpinPartitions,
+      &AdminService::UnpinPartitions);
   add("/cairn.v1.Admin/ConfirmClock", operations::kConfirmClock, &AdminService::ConfirmClock);
   add("/cairn.v1.Admin/AcceptLoss", operations::kAcceptLoss, &AdminService::AcceptLoss);
   add("/cairn.v1.Admin/AlterCluster", operations::kAlterCluster, &AdminService::AlterCluster);

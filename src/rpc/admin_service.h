@@ -40,6 +40,10 @@ class AdminService final {
                   v1::ResumeNodeResponse* response);
   void RemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* request,
                   v1::RemoveNodeResponse* response);
+  void LeaseStop(UnaryCall* call, const v1::LeaseStopRequest* request,
+                 v1::LeaseStopResponse* response);
+  void UnpinPartitions(UnaryCall* call, const v1::UnpinPartitionsRequest* request,
+                       v1::UnpinPartitionsResponse* response);
   void ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                     v1::ConfirmClockResponse* response);
   void AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* request,

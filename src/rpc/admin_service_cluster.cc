@@ -45,6 +45,8 @@ void AdminService::DescribeCluster(UnaryCall* call, const v1::DescribeClusterReq
         if (report.ok()) {
           WriteCluster(context_.node.metadata()->metadata, *report,
                        context_.node.membership().Observe(), request->topic(), *response);
+          WriteNodeDetails(context_.node.metadata()->metadata, *report,
+                           context_.node.clock().WallMs(), *response);
         }
         call->End(report.status());
       });
@@ -147,6 +149,16 @@ void AdminService::RemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* requ
                                AnswerWithOutcome(call));
 }
 
+void AdminService::LeaseStop(UnaryCall* call, const v1::LeaseStopRequest* request,
+                             v1::LeaseStopResponse* /*response*/) {
+  if (request->duration_ms() < 0 || request->duration_ms() > cluster::kMaxStopLeaseMs) {
+    return call->End(absl::InvalidArgumentError("a stop lease lasts for up to an hour"));
+  }
+  context_.node.commands().Run(
+      cluster::LeaseStop{.node = NodeId(request->node()), .duration_ms = request->duration_ms()},
+      call->report().commit_options(), AnswerWithOutcome(call));
+}
+
 void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                                 v1::ConfirmClockResponse* /*response*/) {
   context_.node.clock_desk().ConfirmClock(
@@ -167,6 +179,7 @@ void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* requ
           group.set_source_node(decision.source.value());
           group.set_end_offset(decision.end.end_offset.value());
           for (const NodeId node : decision.awaited) group.add_awaited_nodes(node.value());
+          for (const NodeId node : decision.lost) group.add_fenced_nodes(node.value());
         }
         call->End(absl::OkStatus());
       });

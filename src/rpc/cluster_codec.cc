@@ -23,13 +23,6 @@ v1::NodeState ToProto(NodeState state) {
   return v1::NODE_STATE_UNSPECIFIED;
 }
 
-// How many of the replicas vote, answer and keep up.
-size_t CountInSync(const GroupView& view, const std::vector<NodeId>& replicas) {
-  return static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), [&](NodeId node) {
-    return view.configuration.IsVoter(node) && view.KeepsUp(node);
-  }));
-}
-
 void WriteMember(const GroupView& view, const consensus::Member& member, v1::PartitionMember& to) {
   to.set_node(member.node.value());
   to.set_role(member.role == MemberRole::kVoter ? v1::MEMBER_ROLE_VOTER : v1::MEMBER_ROLE_STANDBY);
@@ -49,6 +42,7 @@ void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterRep
   to.set_topic(topic.name);
   to.set_partition(static_cast<int32_t>(index));
   for (const NodeId node : partition.replicas) to.add_replicas(node.value());
+  to.set_pinned(partition.pinned_ms != 0);
   const auto found = report.groups.find(topic.group(index));
   if (found == report.groups.end()) {
     to.set_under_replicated(true);
@@ -59,12 +53,40 @@ void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterRep
   for (const consensus::Member& member : view.configuration.members()) {
     WriteMember(view, member, *to.add_members());
   }
-  const size_t wanted = std::max<size_t>(partition.replicas.size(),
-                                         static_cast<size_t>(metadata.ReplicationFactor(topic)));
-  to.set_under_replicated(CountInSync(view, partition.replicas) < wanted);
+  to.set_under_replicated(cluster::IsUnderReplicated(metadata, topic, index, view));
+}
+
+// Without a leader, only the recorded voters show whether a partition relies on the node.
+bool IsDrained(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
+               const cluster::NodeInfo& node) {
+  if (node.state != NodeState::kDraining || metadata.ReplicasOn(node.id) > 0) return false;
+  const auto controller = report.groups.find(cluster::kControllerGroup);
+  if (controller == report.groups.end() || controller->second.configuration.IsVoter(node.id)) {
+    return false;
+  }
+  for (const auto& [number, topic] : metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const auto view = report.groups.find(topic.group(i));
+      const bool relies =
+          std::ranges::count(topic.partitions[i].recorded.voters, node.id) > 0 ||
+          (view != report.groups.end() && view->second.configuration.Contains(node.id));
+      if (relies) return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
+
+void WriteNodeDetails(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
+                      int64_t wall_ms, v1::DescribeClusterResponse& to) {
+  for (v1::Node& row : *to.mutable_nodes()) {
+    const cluster::NodeInfo* const node = metadata.FindNode(NodeId(row.id()));
+    if (node == nullptr) continue;
+    row.set_drained(IsDrained(metadata, report, *node));
+    row.set_stop_lease_left_ms(node->stop_lease.LeftMs(wall_ms));
+  }
+}
 
 void WriteNode(const cluster::NodeInfo& node, v1::Node& to) {
   to.set_id(node.id.value());

@@ -22,5 +22,8 @@ void WriteLeaders(const cluster::Node& node, v1::DescribeTopicResponse& to);
 void WriteCluster(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
                   const std::map<NodeId, cluster::GossipObservation>& gossip,
                   const std::string& topic, v1::DescribeClusterResponse& to);
+// Adds Node.drained and Node.stop_lease_left_ms to the result of WriteCluster.
+void WriteNodeDetails(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
+                      int64_t wall_ms, v1::DescribeClusterResponse& to);
 
 }  // namespace cairn::rpc

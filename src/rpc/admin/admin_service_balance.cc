@@ -1,4 +1,5 @@
 // The part of AdminService for moves of replicas and leaders.
+#include <algorithm>
 #include <utility>
 
 #include "rpc/admin_service.h"
@@ -35,6 +36,30 @@ void WriteMoves(const cluster::Metadata& metadata, const std::vector<BalanceRepo
   }
 }
 
+void WriteOutlook(const BalanceReport::Outlook& outlook, v1::NodeBalance& to) {
+  const NodeId node(to.id());
+  to.set_unstable(std::ranges::count(outlook.unstable, node) > 0);
+  const auto exposure = std::ranges::find(outlook.exposures, node, &BalanceReport::Exposure::node);
+  if (exposure == outlook.exposures.end()) return;
+  v1::NodeExposure& row = *to.mutable_if_lost();
+  row.set_without_node(exposure->without_node);
+  row.set_without_space(exposure->without_space);
+  row.set_missing_bytes(exposure->missing_bytes);
+}
+
+void WritePins(const cluster::Metadata& metadata, v1::DescribeBalanceResponse& to) {
+  for (const auto& [name, number] : metadata.topic_names) {
+    const cluster::Topic& topic = metadata.topics.at(number);
+    v1::PinnedPartitions row;
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (topic.partitions[i].pinned_ms != 0) row.add_partitions(static_cast<int32_t>(i));
+    }
+    if (row.partitions().empty()) continue;
+    row.set_topic(name);
+    *to.add_pinned() = std::move(row);
+  }
+}
+
 void WriteBalance(const cluster::Metadata& metadata, const BalanceReport& report,
                   v1::DescribeBalanceResponse& to) {
   to.set_paused(metadata.settings.balance_paused);
@@ -52,7 +77,9 @@ void WriteBalance(const cluster::Metadata& metadata, const BalanceReport& report
     row.set_not_leading(node.not_leading);
     WriteLoad(node.now, *row.mutable_now());
     WriteLoad(node.after, *row.mutable_after());
+    if (report.outlook) WriteOutlook(*report.outlook, row);
   }
+  WritePins(metadata, to);
   WriteMoves(metadata, report.moving, *to.mutable_moving());
   WriteMoves(metadata, report.planned, *to.mutable_planned());
 }
@@ -82,6 +109,15 @@ void AdminService::CancelMove(UnaryCall* call, const v1::CancelMoveRequest* requ
   call->report().SetPartition(request->topic(), request->partition());
   context_.node.reassignments().Cancel(request->topic(), PartitionId(request->partition()),
                                        call->report().commit_options(), EndWithStatus(call));
+}
+
+void AdminService::UnpinPartitions(UnaryCall* call, const v1::UnpinPartitionsRequest* request,
+                                   v1::UnpinPartitionsResponse* /*response*/) {
+  context_.node.commands().Run(
+      cluster::Unpin{.topic = request->topic(),
+                     .partitions = {request->partitions().begin(), request->partitions().end()}},
+      call->report().commit_options(),
+      [call](const absl::StatusOr<cluster::CommandResult>& result) { call->End(result.status()); });
 }
 
 void AdminService::DemoteNode(UnaryCall* call, const v1::DemoteNodeRequest* request,
