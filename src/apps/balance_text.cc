@@ -44,6 +44,43 @@ std::string BalanceState(const BalanceInfo& balance) {
   return text;
 }
 
+std::string NodeNotes(const NodeBalanceInfo& node) {
+  if (!node.unstable) return node.not_leading;
+  return base::StrCat(node.not_leading, node.not_leading.empty() ? "" : ", ",
+                      "left out until it has answered for 30 s");
+}
+
+// Empty if the server does not say.
+std::string RoomText(const BalanceInfo& balance) {
+  std::string text;
+  bool is_known = false;
+  std::vector<int32_t> without_node;
+  for (const NodeBalanceInfo& node : balance.nodes) {
+    if (!node.if_lost) continue;
+    is_known = true;
+    if (node.if_lost->without_node > 0) without_node.push_back(node.id);
+    if (node.if_lost->without_space == 0) continue;
+    text += base::StrCat("no room to lose node ", node.id, ": the other disks cannot take ",
+                         node.if_lost->without_space, " of its replicas (",
+                         BytesCell(node.if_lost->missing_bytes), ")\n");
+  }
+  if (!without_node.empty()) {
+    text += base::StrCat("no spare node: if node ", absl::StrJoin(without_node, " or "),
+                         " is lost, some partitions lack a replica until it is replaced\n");
+  }
+  return is_known && text.empty() ? "there is room to rebuild the replicas of any one node\n"
+                                  : text;
+}
+
+std::string PinsText(const BalanceInfo& balance) {
+  if (balance.pinned.empty()) return "";
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITIONS"}};
+  for (const auto& [topic, partitions] : balance.pinned) {
+    rows.push_back({topic, absl::StrJoin(partitions, ",")});
+  }
+  return "pinned until `cairn cluster unpin`:\n" + AlignedRows(rows);
+}
+
 nlohmann::ordered_json LoadJson(const NodeLoadInfo& load) {
   nlohmann::ordered_json json = {
       {"replicas", load.replicas}, {"leaders", load.leaders}, {"bytes", load.bytes}};
@@ -79,9 +116,10 @@ std::string BalanceText(const BalanceInfo& balance) {
                     ChangeCell(base::StrCat(node.now.replicas), base::StrCat(node.after.replicas)),
                     ChangeCell(base::StrCat(node.now.leaders), base::StrCat(node.after.leaders)),
                     ChangeCell(BytesCell(node.now.bytes), BytesCell(node.after.bytes)),
-                    ChangeCell(DiskCell(node.now), DiskCell(node.after)), node.not_leading});
+                    ChangeCell(DiskCell(node.now), DiskCell(node.after)), NodeNotes(node)});
   }
-  std::string text = BalanceState(balance) + AlignedRows(rows);
+  std::string text =
+      BalanceState(balance) + AlignedRows(rows) + RoomText(balance) + PinsText(balance);
   if (!balance.moving.empty()) text += "moves under way:\n" + MovesText(balance);
   if (balance.planned.empty()) return text + "no moves are planned\n";
   rows = {{"PARTITION", "FROM", "TO", "REASON", "BYTES"}};
@@ -130,7 +168,12 @@ nlohmann::ordered_json ToJson(const BalanceInfo& balance) {
                      {"rack", node.rack},
                      {"not_leading", node.not_leading},
                      {"now", LoadJson(node.now)},
-                     {"after", LoadJson(node.after)}});
+                     {"after", LoadJson(node.after)},
+                     {"unstable", node.unstable}});
+    if (!node.if_lost) continue;
+    nodes.back()["if_lost"] = {{"without_node", node.if_lost->without_node},
+                               {"without_space", node.if_lost->without_space},
+                               {"missing_bytes", node.if_lost->missing_bytes}};
   }
   return {{"paused", balance.paused},
           {"waits_for", balance.waits_for},
@@ -138,7 +181,8 @@ nlohmann::ordered_json ToJson(const BalanceInfo& balance) {
           {"nodes", std::move(nodes)},
           {"moving", ToJson(balance.moving)},
           {"planned", ToJson(balance.planned)},
-          {"truncated", balance.truncated}};
+          {"truncated", balance.truncated},
+          {"pinned", balance.pinned}};
 }
 
 }  // namespace cairn::apps

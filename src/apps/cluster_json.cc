@@ -30,7 +30,8 @@ Json PartJson(const PartitionStateInfo& partition) {
           {"leader", partition.leader},
           {"replicas", partition.replicas},
           {"members", PartJson(partition.members)},
-          {"under_replicated", partition.under_replicated}};
+          {"under_replicated", partition.under_replicated},
+          {"pinned", partition.pinned}};
 }
 
 }  // namespace
@@ -81,6 +82,8 @@ Json ToJson(const ClusterInfo& cluster) {
                 {"leads", LoadOf(cluster, node.id).leads},
                 {"holds", LoadOf(cluster, node.id).holds}};
     if (!node.rack.empty()) row["rack"] = node.rack;
+    if (node.drained) row["drained"] = true;
+    if (node.stop_lease_left_ms > 0) row["stop_lease_left_ms"] = node.stop_lease_left_ms;
     json["nodes"].push_back(std::move(row));
   }
   for (const PartitionStateInfo& partition : cluster.partitions) {

@@ -22,6 +22,8 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen);
 // The gossip subcommands of `cairn cluster`.
 void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
 // `cairn cluster recover`, which needs no server.
+void AddMayStopCommand(CLI::App& cluster, Chosen& chosen);
+void AddDrainCommand(CLI::App& cluster, Chosen& chosen);
 void AddAcceptLossCommand(CLI::App& cluster, Chosen& chosen);
 void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
 void AddBackupCommand(CLI::App& app, Chosen& chosen);

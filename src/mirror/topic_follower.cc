@@ -7,6 +7,7 @@
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/replication_warning.h"
 #include "mirror/compare.h"
 #include "mirror/tail_check.h"
 
@@ -170,7 +171,13 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Create(const std::string& name,
   // Another mirror process was faster.
   if (absl::IsAlreadyExists(topic.status())) return absl::AbortedError(topic.status().message());
   if (topic.ok()) notes_.Always(base::StrCat(name, ": created with ", size));
+  if (topic.ok()) WarnOfTwoReplicas(*topic);
   return topic;
+}
+
+void TopicFollower::WarnOfTwoReplicas(const broker::TopicInfo& topic) {
+  if (topic.replication_factor != 2) return;
+  notes_.Once(base::StrCat(topic.name, ": warning: ", broker::kTwoReplicasWarning));
 }
 
 absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& topic,
@@ -179,6 +186,7 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& 
   if (std::cmp_greater(topic.partition_count, source.partitions.size())) {
     return Stopped("cannot adopt the topic: it has more partitions than the source topic");
   }
+  WarnOfTwoReplicas(topic);
   const auto tails = CheckTails(context_, kafka_, source, topic);
   for (size_t i = 0; i < tails.size(); ++i) {
     CAIRN_RETURN_IF_ERROR(CheckAdoptable(context_, kafka_, source.partitions[i], topic, tails[i]));

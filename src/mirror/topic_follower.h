@@ -58,6 +58,7 @@ class TopicFollower {
                                            const absl::StatusOr<Configs>* configs);
   absl::StatusOr<broker::TopicInfo> Create(const std::string& name, const SourceTopic& source,
                                            broker::TopicMirror mirror, const Configs& configs);
+  void WarnOfTwoReplicas(const broker::TopicInfo& topic);
   absl::StatusOr<broker::TopicInfo> Adopt(const broker::TopicInfo& topic, const SourceTopic& source,
                                           broker::TopicMirror mirror);
   absl::StatusOr<broker::TopicInfo> Update(broker::TopicInfo topic, const SourceTopic& source,

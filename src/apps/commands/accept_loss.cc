@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "absl/strings/str_join.h"
 #include "apps/admin_command.h"
@@ -27,17 +28,22 @@ void PrintLossJson(const std::vector<Admin::LossGroup>& groups, bool dry_run) {
     rows.push_back({{"group", group.name},
                     {"source_node", group.source_node},
                     {"end_offset", group.end_offset},
-                    {"awaited_nodes", group.awaited_nodes}});
+                    {"awaited_nodes", group.awaited_nodes},
+                    {"fenced_nodes", group.fenced_nodes}});
   }
   std::cout << base::DumpJson(nlohmann::ordered_json{{"groups", rows}, {"dry_run", dry_run}})
             << '\n';
 }
 
 void PrintLossText(const std::vector<Admin::LossGroup>& groups, bool dry_run) {
-  if (groups.empty()) std::cout << "no partition on the running nodes waits for lost entries\n";
+  if (groups.empty()) std::cout << "no partition on the running nodes lacks a quorum\n";
+  std::set<int32_t> fenced;
   for (const Admin::LossGroup& group : groups) {
+    fenced.insert(group.fenced_nodes.begin(), group.fenced_nodes.end());
     std::cout << group.name << ": ";
-    if (group.awaited_nodes.empty()) {
+    if (group.source_node == 0) {
+      std::cout << "unchanged; no replica is left, so restore or delete its topic\n";
+    } else if (group.awaited_nodes.empty()) {
       std::cout << (dry_run ? "would continue" : "continues") << " from the log of node "
                 << group.source_node << "; any records from offset " << group.end_offset
                 << " on are lost\n";
@@ -46,35 +52,50 @@ void PrintLossText(const std::vector<Admin::LossGroup>& groups, bool dry_run) {
                 << " may reach beyond offset " << group.end_offset << '\n';
     }
   }
+  if (fenced.empty()) return;
+  std::cout << "node " << absl::StrJoin(fenced, " and ") << (dry_run ? " could" : " can")
+            << " never rejoin with the old data directory\n";
+}
+
+bool Continues(const Admin::LossGroup& group) {
+  return group.source_node != 0 && group.awaited_nodes.empty();
 }
 
 absl::Status AcceptLoss(Admin& admin, const AcceptLossFlags& flags) {
-  if (!flags.loss.dry_run) {
+  const bool as_json = flags.client.output == OutputFormat::kJson;
+  Admin::LossRequest request = flags.loss;
+  request.dry_run = true;
+  CAIRN_ASSIGN_OR_RETURN(auto groups, admin.AcceptLoss(request));
+  if (!as_json) PrintLossText(groups, /*dry_run=*/true);
+  if (!flags.loss.dry_run && std::ranges::any_of(groups, Continues)) {
+    std::cout.flush();
     CAIRN_RETURN_IF_ERROR(
         Confirm("Accept the possible loss of acknowledged records", flags.client, flags.yes));
+    CAIRN_ASSIGN_OR_RETURN(groups, admin.AcceptLoss(flags.loss));
+    if (!as_json) PrintLossText(groups, /*dry_run=*/false);
   }
-  CAIRN_ASSIGN_OR_RETURN(const auto groups, admin.AcceptLoss(flags.loss));
-  (flags.client.output == OutputFormat::kJson ? PrintLossJson : PrintLossText)(groups,
-                                                                               flags.loss.dry_run);
+  if (as_json) PrintLossJson(groups, flags.loss.dry_run);
+  if (std::ranges::all_of(groups, Continues)) return absl::OkStatus();
   if (std::ranges::all_of(groups, [](const auto& group) { return group.awaited_nodes.empty(); })) {
-    return absl::OkStatus();
+    return absl::FailedPreconditionError("some partitions have no replica left");
   }
   return absl::FailedPreconditionError(
       "some replicas may have more records; start their nodes. To give them up, keep them stopped "
-      "and use --without for a minority, or `cairn cluster recover --lost` for a majority");
+      "and use --without. If group 0 has lost its majority, use `cairn cluster recover --lost`");
 }
 
 }  // namespace
 
 void AddAcceptLossCommand(CLI::App& cluster, Chosen& chosen) {
-  auto [command, flags] = AddAdminSubcommand<AcceptLossFlags>(
-      cluster, chosen, "accept-loss",
-      "Let partitions with too few intact replicas continue from their most up-to-date log",
-      AcceptLoss);
+  auto [command, flags] =
+      AddAdminSubcommand<AcceptLossFlags>(cluster, chosen, "accept-loss",
+                                          "Let partitions that have lost their quorum continue "
+                                          "from their most up-to-date log, while the cluster runs",
+                                          AcceptLoss);
   command->footer(
-      "A replica that may have lost entries, for example with its journal, does not vote until it\n"
-      "has caught up. If too few other voters remain, its partition has no leader. This command\n"
-      "compares the logs of all voters, and lets them elect the most up-to-date one.\n\n"
+      "A partition has no leader if half of its replicas or more are permanently lost, or may\n"
+      "have lost entries, for example with a journal. This command compares the remaining logs,\n"
+      "shows what may be lost, and lets the partition continue from the most up-to-date one.\n\n"
       "Warning: acknowledged records that are in none of these logs are lost. Try --dry-run "
       "first.");
   command->add_option("TOPIC", flags->loss.topic, "Topic name (default: all topics)");

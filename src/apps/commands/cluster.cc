@@ -1,9 +1,8 @@
-// cairn cluster status|why|may-stop|transfer|drain|resume|remove|set|confirm-clock
-// cairn cluster balance|moves|move|demote
+// cairn cluster status|why|transfer|resume|remove|set|confirm-clock
+// cairn cluster balance|moves|move|unpin|demote
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,6 +12,7 @@
 #include "apps/balance_text.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
+#include "apps/find_node.h"
 #include "apps/number_flag.h"
 #include "apps/report.h"
 #include "apps/why_text.h"
@@ -21,7 +21,6 @@
 #include "base/strings.h"
 #include "cairn/admin.h"
 #include "cluster/plan/next_step.h"
-#include "cluster/plan/stop_check.h"
 
 namespace cairn::apps {
 namespace {
@@ -36,27 +35,9 @@ struct ClusterFlags {
   bool cancel = false;
   std::string action;  // of `balance`
   int32_t partition = 0;
+  std::vector<int32_t> partitions;  // of `unpin`
   ClusterSettingsChange settings;
 };
-
-// A node by its number or its name.
-absl::StatusOr<int32_t> FindNode(Admin& admin, const std::string& text) {
-  int32_t id = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (parsed.ec == std::errc() && parsed.ptr == text.data() + text.size() && id > 0) return id;
-  CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
-  std::string names;
-  // A wiped node comes back under its old name, so skip the dead node.
-  const NodeInfo* found = nullptr;
-  for (const NodeInfo& node : cluster.nodes) {
-    names += base::StrCat(names.empty() ? "" : ", ", node.name);
-    const bool better = found == nullptr || found->state == NodeState::kDead;
-    if (node.name == text && better) found = &node;
-  }
-  if (found != nullptr) return found->id;
-  return absl::NotFoundError(
-      base::StrCat("the cluster has no node '", text, "'; known nodes: ", names));
-}
 
 // The node's role in the controller's group.
 std::string_view ControllerRole(const ClusterInfo& cluster, int32_t node) {
@@ -72,7 +53,9 @@ std::vector<std::string> NodeCells(const ClusterInfo& cluster, const NodeInfo& n
   return {base::StrCat("node ", node.id),
           node.name,
           node.address,
-          base::StrCat(ToText(node.state), node.reachable ? "" : ", does not answer",
+          base::StrCat(node.drained ? "drained" : ToText(node.state),
+                       node.reachable ? "" : ", does not answer",
+                       node.stop_lease_left_ms > 0 ? ", has a stop lease" : "",
                        ControllerRole(cluster, node.id)),
           base::StrCat("leads ", load.leads, ", holds ", load.holds),
           node.gossip.empty() ? "" : "gossip " + node.gossip,
@@ -104,6 +87,7 @@ void PrintText(const PartitionStateInfo& partition) {
     }
     if (!what.empty()) std::cout << "; node " << member.node << " " << what;
   }
+  if (partition.pinned) std::cout << "  pinned";
   if (partition.under_replicated) std::cout << "  UNDER-REPLICATED";
   std::cout << '\n';
 }
@@ -166,63 +150,6 @@ absl::Status Transfer(Admin& admin, const ClusterFlags& flags) {
   return absl::OkStatus();
 }
 
-cluster::VotingGroup ToVotingGroup(std::string name, int32_t leader,
-                                   const std::vector<PartitionMember>& members) {
-  cluster::VotingGroup group{.name = std::move(name), .led = leader != 0};
-  for (const PartitionMember& member : members) {
-    if (!member.votes) continue;
-    group.voters.push_back({.node = NodeId(member.node), .keeps_up = member.in_sync});
-  }
-  return group;
-}
-
-// Fails while the node has to stay, so that scripts can wait for it.
-absl::Status MayStop(Admin& admin, const ClusterFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
-  CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
-  std::vector<cluster::VotingGroup> groups = {
-      ToVotingGroup("group 0", cluster.controller, cluster.controller_members)};
-  for (const PartitionStateInfo& partition : cluster.partitions) {
-    groups.push_back(
-        ToVotingGroup(base::StrCat("partition ", partition.topic, "/", partition.partition),
-                      partition.leader, partition.members));
-  }
-  const cluster::StopCheck check = cluster::CheckStop(groups, NodeId(node));
-  if (flags.client.output == OutputFormat::kJson) {
-    std::cout << base::DumpJson(Json{{"node", node},
-                                     {"may_stop", check.reasons.empty()},
-                                     {"reasons", check.reasons},
-                                     {"losses", check.losses}})
-              << '\n';
-  }
-  if (!check.reasons.empty()) {
-    std::string why;
-    for (const std::string& reason : check.reasons) why += (why.empty() ? "" : "; ") + reason;
-    return absl::FailedPreconditionError(
-        base::StrCat("node ", node, " must not be stopped now: ", why));
-  }
-  if (flags.client.output != OutputFormat::kJson) {
-    std::cout << "node " << node << " may be stopped\n";
-    for (const std::string& loss : check.losses) std::cout << loss << '\n';
-  }
-  return absl::OkStatus();
-}
-
-absl::Status DrainNode(Admin& admin, const ClusterFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> warnings, admin.StartDrain(node));
-  if (flags.client.output == OutputFormat::kJson) {
-    Json json = {{"draining", node}};
-    if (!warnings.empty()) json["warnings"] = warnings;
-    std::cout << base::DumpJson(json) << '\n';
-    return absl::OkStatus();
-  }
-  std::cout << "node " << node
-            << " is being drained; run `cairn cluster why` to follow the progress\n";
-  for (const std::string& warning : warnings) std::cerr << "warning: " << warning << '\n';
-  return absl::OkStatus();
-}
-
 // Takes one argument of --config. Throws CLI::ValidationError.
 void TakeClusterSetting(std::string_view argument, ClusterSettingsChange& change) {
   const size_t equals = argument.find('=');
@@ -267,7 +194,7 @@ absl::Status Balance(Admin& admin, const ClusterFlags& flags) {
   CAIRN_RETURN_IF_ERROR(admin.AlterCluster({.balance_paused = pause}).status());
   const char* const text = pause
                                ? "balancing is paused; moves under way, drains and repairs continue"
-                               : "balancing is on";
+                               : "balancing is on, and no partition is pinned";
   std::cout << (json ? base::DumpJson(Json{{"paused", pause}}) : text) << '\n';
   return absl::OkStatus();
 }
@@ -306,6 +233,18 @@ absl::Status MoveReplica(Admin& admin, const ClusterFlags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status UnpinPartitions(Admin& admin, const ClusterFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(admin.UnpinPartitions(flags.topic, flags.partitions));
+  if (flags.client.output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(Json{{"topic", flags.topic}, {"unpinned", flags.partitions}})
+              << '\n';
+  } else {
+    std::cout << "balancing may move " << (flags.partitions.empty() ? "all" : "these")
+              << " partitions of " << flags.topic << " again\n";
+  }
+  return absl::OkStatus();
+}
+
 // resume, demote, remove and confirm-clock: makes the change, and prints `text` when it is done.
 absl::Status ChangeNode(Admin& admin, const ClusterFlags& flags,
                         absl::Status (Admin::*change)(int32_t), const char* key, const char* text) {
@@ -334,13 +273,17 @@ void AddBalanceCommands(CLI::App& cluster, Chosen& chosen) {
       "Show the load of each node and the moves that would even it out, or pause or resume "
       "automatic balancing",
       Balance);
-  balance->add_option("ACTION", balance_flags->action, "pause or resume")
+  balance
+      ->add_option("ACTION", balance_flags->action,
+                   "pause, or resume, which also unpins all partitions")
       ->check(CLI::IsMember({"pause", "resume"}).description(""));
   AddAdminSubcommand<ClusterFlags>(
       cluster, chosen, "moves", "Show the replicas that are moving, and their progress", ShowMoves);
-  auto [move, flags] = AddAdminSubcommand<ClusterFlags>(
-      cluster, chosen, "move",
-      "Move one replica of a partition to another node, or cancel its move", MoveReplica);
+  auto [move, flags] =
+      AddAdminSubcommand<ClusterFlags>(cluster, chosen, "move",
+                                       "Move one replica of a partition to another node, or cancel "
+                                       "its move. This pins the partition",
+                                       MoveReplica);
   move->add_option("TOPIC", flags->topic, "Topic name")->required();
   AddNumber(*move, "PARTITION", flags->partition, "Partition number")
       ->required()
@@ -354,6 +297,13 @@ void AddBalanceCommands(CLI::App& cluster, Chosen& chosen) {
   from->needs(to);
   to->needs(from);
   move->add_flag("--cancel", flags->cancel, "Cancel the move under way")->excludes(from, to);
+  auto [unpin, unpin_flags] = AddAdminSubcommand<ClusterFlags>(
+      cluster, chosen, "unpin",
+      "Let balancing even out partitions again, which a move or a transfer has pinned",
+      UnpinPartitions);
+  unpin->add_option("TOPIC", unpin_flags->topic, "Topic name")->required();
+  AddNumber(*unpin, "PARTITION", unpin_flags->partitions, "Partition numbers (default: all)")
+      ->check(CLI::NonNegativeNumber);
   AddNodeCommand(cluster, chosen, "demote",
                  "Move all leaderships away from a node until it is resumed; it keeps its replicas",
                  &Admin::DemoteNode, "demoted", "hands over its leaderships");
@@ -374,16 +324,11 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   AddAdminSubcommand<ClusterFlags>(
       *cluster, chosen, "why", "Show pending cluster operations and what is blocking them", Why);
 
-  auto [may_stop, may_stop_flags] =
-      AddAdminSubcommand<ClusterFlags>(*cluster, chosen, "may-stop",
-                                       "Check whether a node can be stopped safely, for example "
-                                       "during a rolling upgrade. Fails if it cannot",
-                                       MayStop);
-  may_stop->add_option("NODE", may_stop_flags->node, "Node ID or name")->required();
+  AddMayStopCommand(*cluster, chosen);
 
   auto [transfer, transfer_flags] = AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "transfer", "Transfer the leadership of a partition to another node",
-      Transfer);
+      *cluster, chosen, "transfer",
+      "Transfer the leadership of a partition to another node. This pins the partition", Transfer);
   transfer->add_option("TOPIC", transfer_flags->topic, "Topic name")->required();
   AddNumber(*transfer, "PARTITION", transfer_flags->partition, "Partition number")
       ->required()
@@ -393,11 +338,7 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
                    "ID or name of the new leader (default: any eligible replica)")
       ->type_name("NODE");
 
-  auto [drain, drain_flags] = AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "drain",
-      "Decommission a node: move its replicas to other nodes, then remove it from the cluster",
-      DrainNode);
-  drain->add_option("NODE", drain_flags->node, "Node ID or name")->required();
+  AddDrainCommand(*cluster, chosen);
   AddNodeCommand(*cluster, chosen, "resume", "Cancel a drain in progress, or end a demotion",
                  &Admin::ResumeNode, "resumed", "accepts replicas again");
   AddNodeCommand(*cluster, chosen, "remove", "Permanently remove a node that holds no replicas",

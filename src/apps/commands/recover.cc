@@ -17,10 +17,11 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr const char* kWhat =
-    "Recover partitions that have permanently lost their quorum. All nodes must be stopped";
+    "Recover a cluster whose controller has permanently lost its quorum. All nodes must be stopped";
 constexpr const char* kFooter =
     "A Raft group is available while a majority of its voters is running. If a majority is\n"
-    "permanently lost, this command reconfigures the group to use only the surviving replicas.\n\n"
+    "permanently lost, this command reconfigures the group to use only the surviving replicas.\n"
+    "While the cluster has a controller, use `cairn cluster accept-loss`, which stops no node.\n\n"
     "Warning: records stored only on the lost nodes are lost, even if they were acknowledged. The\n"
     "command reports for each group whether data loss is possible.\n\n"
     "1. Stop all surviving nodes.\n"

@@ -16,6 +16,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/replication_warning.h"
 #include "broker/topic_setting_table.h"
 #include "cairn/admin.h"
 
@@ -200,6 +201,14 @@ absl::Status PrintOr(const absl::StatusOr<TopicInfo>& topic, OutputFormat output
   return topic.status();
 }
 
+// For a topic whose replication factor the command has set.
+absl::StatusOr<TopicInfo> WarnOfTwoReplicas(absl::StatusOr<TopicInfo> topic) {
+  if (topic.ok() && topic->replication_factor == 2) {
+    std::cerr << "warning: " << broker::kTwoReplicasWarning << '\n';
+  }
+  return topic;
+}
+
 absl::StatusOr<RecordDeletion> ReadDeletion(const TopicFlags& flags) {
   RecordDeletion deletion{.topic = flags.topic.name, .partitions = flags.partitions};
   const std::string& text = flags.before == "end" ? "latest" : flags.before;
@@ -267,7 +276,7 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
 
   auto [create, create_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "create", "Create a topic", [](Admin& admin, const TopicFlags& flags) {
-        return PrintOr(admin.CreateTopic(flags.topic), flags.client.output);
+        return PrintOr(WarnOfTwoReplicas(admin.CreateTopic(flags.topic)), flags.client.output);
       });
   create->add_option("NAME", create_flags->topic.name, "Topic name")->required();
   AddNumber(*create, "-p,--partitions", create_flags->topic.partition_count,
@@ -298,8 +307,9 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
   auto [alter, alter_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "alter", "Change a topic's settings",
       [](Admin& admin, const TopicFlags& flags) {
-        return PrintOr(admin.AlterTopic(flags.topic.name, flags.topic.settings,
-                                        flags.replication_factor, flags.partition_count),
+        const auto altered = admin.AlterTopic(flags.topic.name, flags.topic.settings,
+                                              flags.replication_factor, flags.partition_count);
+        return PrintOr(flags.replication_factor ? WarnOfTwoReplicas(altered) : altered,
                        flags.client.output);
       });
   alter->add_option("NAME", alter_flags->topic.name, "Topic name")->required();
