@@ -9,9 +9,9 @@
 namespace cairn::http {
 namespace {
 
-bool IsVerbose(std::string_view query) {
+bool HasParameter(std::string_view query, std::string_view name) {
   for (const absl::string_view part : absl::StrSplit(base::AbslView(query), '&')) {
-    if (part == "verbose" || part.substr(0, 8) == "verbose=") return true;
+    if (base::StdView(part.substr(0, part.find('='))) == name) return true;
   }
   return false;
 }
@@ -33,19 +33,21 @@ absl::Status Readiness(const std::vector<HealthCheck>& checks) {
 }
 
 void AddHealthRoutes(RouteTable& routes, absl::AnyInvocable<std::vector<HealthCheck>()> checks,
-                     std::function<bool(const Request&)> may_see_why) {
+                     std::function<bool(const Request&)> may_see_why,
+                     std::function<void(std::vector<HealthCheck>&)> for_rollout) {
   routes.Add("GET", "/livez", [](const Request&) { return Response{.body = "ok\n"}; });
   routes.Add("GET", "/readyz",
-             [checks = std::move(checks),
+             [checks = std::move(checks), for_rollout = std::move(for_rollout),
               may_see_why = std::move(may_see_why)](const Request& request) mutable {
-               const std::vector<HealthCheck> results = checks();
+               std::vector<HealthCheck> results = checks();
+               if (for_rollout && HasParameter(request.query, "rollout")) for_rollout(results);
                const absl::Status status = Readiness(results);
                Response response{.status = status.ok() ? 200 : 503};
                if (!may_see_why(request)) {
                  response.body = status.ok() ? "ok\n" : "not ready\n";
                  return response;
                }
-               if (IsVerbose(request.query)) {
+               if (HasParameter(request.query, "verbose")) {
                  for (const HealthCheck& check : results) response.body += Line(check);
                }
                response.body +=

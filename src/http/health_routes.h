@@ -25,9 +25,10 @@ absl::Status Readiness(const std::vector<HealthCheck>& checks);
 // loop; it must not block): 200 when it is ready, otherwise 503 with the reason. With `verbose` in
 // the query it lists every check in a line of its own: "[+]NAME ok", "[-]NAME failed: WHY",
 // "[!]NAME tolerated: WHY". Callers that `may_see_why` refuses are told "ok" or "not ready", and
-// nothing else.
+// nothing else. With `rollout` in the query, `for_rollout` first changes the list.
 void AddHealthRoutes(
     RouteTable& routes, absl::AnyInvocable<std::vector<HealthCheck>()> checks,
-    std::function<bool(const Request&)> may_see_why = [](const Request&) { return true; });
+    std::function<bool(const Request&)> may_see_why = [](const Request&) { return true; },
+    std::function<void(std::vector<HealthCheck>&)> for_rollout = nullptr);
 
 }  // namespace cairn::http

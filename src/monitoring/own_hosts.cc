@@ -36,7 +36,7 @@ absl::Status OwnHosts::Check(std::string_view host) const {
   return absl::PermissionDeniedError(base::StrCat(
       "\"", absl::CHexEscape(base::AbslView(std::string_view(name).substr(0, kShownBytes))),
       "\" is not a name of this node: use its IP address, localhost or the host in "
-      "--advertise-addr"));
+      "--advertise-addr, or add the name to --http-hosts"));
 }
 
 // Browsers always send the user's languages, and the page's origin with a POST. Prometheus and

@@ -258,6 +258,15 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "other nodes, and joins as a new node when restarted. By default, a node keeps its identity "
      "across restarts",
      SetBool<&C::leave_on_stop>, ShowBool<&C::leave_on_stop>},
+    {"stay_when_drained", "",
+     "After a drain, keep serving clients without replicas until the node is resumed or removed, "
+     "instead of exiting. After a removal, join as a new node. For supervisors that always restart "
+     "the process, such as Kubernetes",
+     SetBool<&C::stay_when_drained>, ShowBool<&C::stay_when_drained>},
+    {"http_hosts", "NAME,...",
+     "Further host names at which browsers may reach this node without TLS, such as the name of a "
+     "load balancer",
+     SetList<&C::http_hosts>, ShowList<&C::http_hosts>},
     {"advertise_addr", "HOST:PORT",
      "Address advertised to clients and other nodes (default: the listen address). Gossip "
      "advertises the same host",

@@ -8,6 +8,7 @@ namespace {
 
 constexpr std::string_view kServing = "serving";
 constexpr std::string_view kMember = "member";
+constexpr std::string_view kActive = "active";
 
 }  // namespace
 
@@ -25,7 +26,7 @@ std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
        .status = std::move(health.replicas),
        .tolerated = health.reaches_leaders},
       {.name = "leaders", .status = std::move(health.leaders), .tolerated = health.reaches_leaders},
-      {.name = "active", .status = std::move(health.active)},
+      {.name = kActive, .status = std::move(health.active)},
       {.name = "disk", .status = std::move(health.disk)},
       {.name = "descriptors", .status = descriptors.Check()},
       // One damaged topic must not make the node unready for the clients of other topics.
@@ -36,6 +37,11 @@ std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
                      : std::move(health.logs),
        .tolerated = !none_serves},
   };
+}
+
+void CheckForRollout(const cluster::Node& node, std::vector<http::HealthCheck>& checks) {
+  std::ranges::find(checks, kActive, &http::HealthCheck::name)->tolerated = true;
+  checks.push_back({.name = "copies", .status = node.health().CheckFirstCopies()});
 }
 
 bool Serves(std::string_view service, const std::vector<http::HealthCheck>& checks) {

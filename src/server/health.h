@@ -21,6 +21,9 @@ namespace cairn::server {
 // block.
 std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
                                            const Descriptors& descriptors, bool serving);
+// Changes the result of CheckHealth into whether the next node may be restarted or replaced. A
+// draining node passes, because it still serves clients. A replacement waits for its first copies.
+void CheckForRollout(const cluster::Node& node, std::vector<http::HealthCheck>& checks);
 
 // True if a service of rpc::kHealthServices serves. The log service serves when clients should use
 // this node. Admin serves as soon as the node is a member, because operators need it for repairs.

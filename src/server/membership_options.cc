@@ -106,7 +106,9 @@ std::optional<monitoring::OwnHosts> OwnHostsOf(const ServerConfig& config,
                                                const std::string& node_name) {
   if (!config.server_tls.certificate.empty()) return std::nullopt;
   const auto advertised = env::ParseHostPort(AdvertisedAddress(config, bound_address));
-  return monitoring::OwnHosts({node_name, HostName(), advertised.ok() ? advertised->host : ""});
+  std::set<std::string> names = {node_name, HostName(), advertised.ok() ? advertised->host : ""};
+  names.insert(config.http_hosts.begin(), config.http_hosts.end());
+  return monitoring::OwnHosts(names);
 }
 
 }  // namespace cairn::server

@@ -28,6 +28,8 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config, const MemoryBudg
   node.join_addresses = config.start_join_addrs;
   node.bootstrap = config.bootstrap;
   node.bootstrap_expect = config.bootstrap_expect;
+  // A node that leaves waits for its removal.
+  node.stay_when_drained = config.stay_when_drained && !config.leave_on_stop;
   if (ClusterMayExpect(config, node.description.rpc_address)) node.found_after_ms = kFoundAfterMs;
   node.timeouts = {.election_ms = config.election_timeout_ms, .heartbeat_ms = config.heartbeat_ms};
   node.compaction = {.memory_bytes = memory.compaction,

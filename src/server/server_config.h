@@ -38,6 +38,8 @@ struct ServerConfig {
   bool bootstrap = false;
   uint32_t bootstrap_expect = 0;
   bool leave_on_stop = false;  // a stop takes the node out of its cluster
+  bool stay_when_drained = false;
+  std::vector<std::string> http_hosts;  // further names of this node, for browsers
   std::string advertise_addr;  // host:port for clients and other nodes; "": the bound address
   std::string encrypt;         // key of gossip, base64; "": that of keyring_file, or none
   std::string keyring_file;    // "": gossip-keyring.json in data_dir

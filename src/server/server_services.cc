@@ -142,7 +142,8 @@ void Server::Impl::StartHttp() {
       [guard, own_hosts](const http::Request& request) {
         return guard.MaySeeCluster(request) &&
                (!own_hosts || own_hosts->CheckBrowser(request).ok());
-      });
+      },
+      [this](std::vector<http::HealthCheck>& checks) { CheckForRollout(*node_, checks); });
   metrics_ = std::make_unique<monitoring::MetricsEndpoint>(
       own_hosts, [this](NodeId node, cluster::Inquiry inquiry, cluster::InquiryDone done) {
         node_->reports().Ask(node, std::move(inquiry), std::move(done));

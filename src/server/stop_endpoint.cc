@@ -20,13 +20,14 @@ http::Response Answer(int status, std::string_view words) {
 }
 
 http::Response Judge(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
-                     NodeId node) {
+                     NodeId node, int64_t wall_ms) {
   const cluster::NodeInfo* const info = metadata.FindNode(node);
   if (info == nullptr || !info->is_member()) {
     return Answer(404, base::StrCat("the cluster has no node ", node.value()));
   }
   const cluster::StopCheck check =
-      cluster::CheckStop(cluster::VotingGroups(metadata, report), node);
+      cluster::CheckStop(cluster::VotingGroups(metadata, report), node,
+                         cluster::NodesWithStopLeases(metadata, wall_ms));
   http::Response response{.status = check.reasons.empty() ? 200 : 503,
                           .body = check.reasons.empty() ? "yes\n" : "no\n"};
   for (const std::string& reason : check.reasons) response.body += reason + "\n";
@@ -56,7 +57,7 @@ void AddStopRoute(const monitoring::GuardedRoutes& routes, cluster::Node& node,
             return respond(
                 Answer(503, base::StrCat("no\n", base::StdView(report.status().message()))));
           }
-          respond(Judge(node.metadata()->metadata, *report, about));
+          respond(Judge(node.metadata()->metadata, *report, about, node.clock().WallMs()));
         });
       });
 }
