@@ -30,12 +30,21 @@ groups:
           runbook: docs/ops/runbook.md#cairnnocontroller
 
       - alert: CairnPartitionsWithoutLeader
-        expr: cairn_replicas_without_leader > 0
+        # Only the controller reports it, which also counts the partitions that have no running replica.
+        expr: max by (job, namespace, cluster) (cairn_cluster_partitions_offline) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} replicas on {{ $labels.instance }} have no leader"
+          summary: "{{ $value }} partitions have no leader"
           runbook: docs/ops/runbook.md#cairnpartitionswithoutleader
+
+      - alert: CairnPartitionsUnderReplicated
+        expr: max by (job, namespace, cluster) (cairn_cluster_partitions_under_replicated) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions have fewer in-sync replicas than their replication factor"
+          runbook: docs/ops/runbook.md#cairnpartitionsunderreplicated
 
       - alert: CairnReplicasClosed
         expr: cairn_replicas{role="closed"} > 0

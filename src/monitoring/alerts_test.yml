@@ -33,6 +33,34 @@ tests:
               summary: the cluster has no controller
               runbook: docs/ops/runbook.md#cairnnocontroller
 
+  # No replica of 50 partitions is running. The controller changes in the 5th minute.
+  - interval: 1m
+    input_series:
+      - series: 'cairn_cluster_partitions_offline{job="cairn", instance="a"}'
+        values: '50+0x4 0+0x20'
+      - series: 'cairn_cluster_partitions_offline{job="cairn", instance="b"}'
+        values: '0+0x4 50+0x20'
+      - series: 'cairn_cluster_partitions_under_replicated{job="cairn", instance="a"}'
+        values: '70+0x4 0+0x20'
+      - series: 'cairn_cluster_partitions_under_replicated{job="cairn", instance="b"}'
+        values: '0+0x4 70+0x20'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: CairnPartitionsWithoutLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, job: cairn }
+            exp_annotations:
+              summary: 50 partitions have no leader
+              runbook: docs/ops/runbook.md#cairnpartitionswithoutleader
+      - { eval_time: 14m, alertname: CairnPartitionsUnderReplicated, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: CairnPartitionsUnderReplicated
+        exp_alerts:
+          - exp_labels: { severity: warning, job: cairn }
+            exp_annotations:
+              summary: 70 partitions have fewer in-sync replicas than their replication factor
+              runbook: docs/ops/runbook.md#cairnpartitionsunderreplicated
+
   # Records come to all partitions of "orders". Of partition 0 and 1 "stuck" reads nothing, "slow" reads too little, and "idle"
   # reads a topic to which nothing comes. The node that coordinates the groups has no replica.
   - interval: 1m

@@ -97,6 +97,22 @@ TEST_F(ClusterMetricsTest, ShowThatANodeIsGone) {
   StartNode(leader);
 }
 
+TEST_F(ClusterMetricsTest, ShowTheControllersTotalsAlsoForPartitionsWithoutARunningReplica) {
+  ASSERT_TRUE(
+      admin_->CreateTopic({.name = "lone", .partition_count = 6, .replication_factor = 1}).ok());
+  const auto reaches = [&](const char* metric, double value) {
+    return Await([&] { return At(0)[metric] + At(1)[metric] == value; });
+  };
+  StopNode(2);
+  EXPECT_TRUE(reaches("cairn_cluster_partitions", 7));
+  EXPECT_TRUE(reaches("cairn_cluster_partitions_offline", 2));
+  EXPECT_TRUE(reaches("cairn_cluster_partitions_under_replicated", 3));
+  EXPECT_TRUE(reaches("cairn_cluster_partitions_moving", 0));
+  EXPECT_TRUE(reaches("cairn_cluster_balance_paused", 0));
+  EXPECT_TRUE(Await([&] { return admin_->TransferLeadership("default", 0, 0).ok(); }));
+  EXPECT_TRUE(reaches("cairn_cluster_partitions_pinned", 1));
+}
+
 TEST_F(ClusterMetricsTest, ShowThatAMajorityIsGone) {
   CreateTopic("orders");
   StopNode(1);

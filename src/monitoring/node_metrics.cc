@@ -120,6 +120,17 @@ void AddController(Samples& samples, const ReplicaStatus& status) {
   samples.Add(Metric::kControllerCommitLag, Behind(status.last_index, status.commit_index));
 }
 
+void AddClusterTotals(Samples& samples, const cluster::Node& node, bool is_controller) {
+  const cluster::PartitionTotals totals = node.CountPartitions();
+  samples.Add(Metric::kClusterPartitions, static_cast<double>(totals.partitions));
+  samples.Add(Metric::kClusterOffline, static_cast<double>(totals.offline));
+  samples.Add(Metric::kClusterUnderReplicated, static_cast<double>(totals.under_replicated));
+  samples.Add(Metric::kClusterMoving, static_cast<double>(totals.moving));
+  samples.Add(Metric::kClusterPinned, static_cast<double>(totals.pinned));
+  const bool paused = is_controller && node.metadata()->metadata.settings.balance_paused;
+  samples.Add(Metric::kClusterBalancePaused, paused ? 1.0 : 0.0);
+}
+
 void AddCounters(Samples& samples, const broker::NodeCounters& counters) {
   samples.Add(Metric::kProduceDuration, counters.produce_ns);
   samples.Add(Metric::kProduceInflight, counters.inflight_bytes.load());
@@ -156,7 +167,9 @@ void AddPeers(Samples& samples, const consensus::PeerCounters& counters) {
 void AddNodeMetrics(Samples& samples, cluster::Node& node, const rpc::ConsumerLags& consumers,
                     const cluster::ArchiveService::Archived& archived) {
   AddPartitions(samples, node.host(), consumers, archived, node.clock().WallMs());
-  AddController(samples, node.ControllerStatus());
+  const ReplicaStatus controller = node.ControllerStatus();
+  AddController(samples, controller);
+  AddClusterTotals(samples, node, controller.state == RaftState::kLeader);
   AddCounters(samples, node.host().counters());
   samples.Add(Metric::kDiskFull, node.host().disk_full() ? 1.0 : 0.0);
   const cluster::DiskState disk = node.disk();
