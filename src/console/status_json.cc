@@ -55,6 +55,9 @@ class StatusWriter {
     rpc::WriteCluster(view_->metadata,
                       sources.report.ok() ? *sources.report : cluster::ClusterReport(),
                       sources.gossip, sources.topic, cluster_);
+    if (sources.report.ok()) {
+      rpc::WriteNodeDetails(view_->metadata, *sources.report, sources.now_ms, cluster_);
+    }
   }
 
   Json Write() {
@@ -107,6 +110,7 @@ class StatusWriter {
                       {"rack", node.rack()},
                       {"version", node.version()},
                       {"state", NameOf(node.state())},
+                      {"drained", node.drained()},
                       {"reachable", sources_.report.ok() ? Json(node.reachable()) : Json()},
                       {"gossip", node.gossip()}});
     }
@@ -186,6 +190,11 @@ class StatusWriter {
       node["leads"] = leads[node["id"]];
       node["holds"] = holds[node["id"]];
     }
+    // The rows may lack the leaders of a very large cluster, or a leader's first report.
+    if (sources_.report.ok() && sources_.report->totals) {
+      all.leaderless = static_cast<size_t>(sources_.report->totals->offline);
+      all.under_replicated = static_cast<size_t>(sources_.report->totals->under_replicated);
+    }
     json["totals"] = {{"topics", topics},
                       {"topics_found", found.size()},
                       {"partitions", all.count()},
@@ -250,7 +259,8 @@ class StatusWriter {
   // that node is gone. 0: none.
   int32_t LeaderAsKnownHere(GroupId group) const {
     const NodeId leader = sources_.node.LeaderOf(group);
-    if (!sources_.report.ok()) return CanLead(leader, group) ? leader.value() : 0;
+    if (!CanLead(leader, group)) return 0;
+    if (!sources_.report.ok()) return leader.value();
     const std::vector<NodeId>& reachable = sources_.report->reachable;
     const bool there = std::find(reachable.begin(), reachable.end(), leader) != reachable.end();
     return there ? leader.value() : 0;

@@ -48,12 +48,24 @@ test("the nodes view previews the moves, and its controls change the cluster", a
   await dialog.getByRole("button", { name: "Move", exact: true }).click();
   await until("it has moved", async () => (await one.ask("cluster", "status", "--topic", "orders"))?.partitions[0].leader === 2, one.lines);
 
+  const pinned = section.getByRole("region", { name: "Pinned partitions" });
+  await pinned.getByText("orders").waitFor();
+  await section.getByText("There is room to rebuild the replicas of any one node.").or(section.getByText("no spare node")).waitFor();
+  await page.shot("pinned");
+  await confirm(pinned.getByRole("button", { name: "Unpin" }), "Unpin");
+  await pinned.waitFor({ state: "hidden" });
+
   await confirm(section.getByRole("button", { name: "Demote" }).last(), "Demote");
   await section.getByText("two (demoted)").waitFor();
   await confirm(section.getByRole("button", { name: "Resume balancing" }), "Resume");
   await section.getByRole("button", { name: "Resume balancing" }).waitFor({ state: "hidden" });
   const balance = await one.ask("cluster", "balance");
-  assert.deepEqual([balance.paused, balance.hold_left_ms], [false, 0]);
+  assert.deepEqual([balance.paused, balance.pinned], [false, {}]);
+
+  assert.ok(await one.ask("topic", "create", "pair", "--replication-factor", "2"));
+  await page.goto(`http://${one.rpc}/#topic/pair`);
+  await page.getByText("With replication factor 2").waitFor();
+  await page.shot("two-replicas");
   assert.deepEqual(page.faults, []);
   await page.context().unrouteAll({ behavior: "wait" });
   await page.context().close();

@@ -46,7 +46,7 @@ function confirmCall(title, text, verb, command, method, request) {
 
 function setPaused(balancePaused) {
   const [verb, text] = balancePaused ? ["Pause", "Moves under way, drains and repairs continue."]
-    : ["Resume", "The cluster may undo moves and transfers that operators have made."];
+    : ["Resume", "This also unpins all partitions, so the cluster may undo moves and transfers that operators have made."];
   confirmCall(`${verb} balancing`, text, verb, `cairn cluster balance ${verb.toLowerCase()}`, "AlterCluster", { balancePaused });
 }
 
@@ -61,10 +61,15 @@ function cancelMove({ topic, partition = 0 }) {
     `cairn cluster move ${quoted(topic)} ${partition} --cancel`, "CancelMove", { topic, partition });
 }
 
+function unpin({ topic }) {
+  confirmCall(`Unpin ${topic}`, "The cluster may move these partitions and their leaders to even out its load.", "Unpin",
+    `cairn cluster unpin ${quoted(topic)}`, "UnpinPartitions", { topic });
+}
+
 function moveReplica() {
   const nodes = (balance.nodes ?? []).map(({ id, name }) => [String(id), name]);
   openDialog({
-    title: "Move a replica", text: "The cluster does not even out its load for an hour afterwards.", verb: "Move",
+    title: "Move a replica", text: "This pins the partition: balancing leaves it alone until you unpin it.", verb: "Move",
     fields: [
       { label: "Topic", input: input("topic", { required: true }) },
       { label: "Partition", input: input("partition", { type: "number", min: "0", value: "0", required: true }) },
@@ -80,11 +85,23 @@ function moveReplica() {
   });
 }
 
+/** Whether the other nodes could take over any one node's replicas. Only a preview has the figures. */
+function roomOf(nodes) {
+  const known = nodes.filter(({ ifLost }) => ifLost !== undefined);
+  const lacking = (key) => namesOf(known.filter(({ ifLost }) => Number(ifLost[key] ?? 0) > 0).map(({ id }) => id));
+  const notes = [["withoutSpace", "The other disks have no room for the replicas of"], ["withoutNode", "There is no spare node for the replicas of"]]
+    .filter(([key]) => lacking(key) !== kNothing).map(([key, text]) => `${text} ${lacking(key)}.`);
+  return known.length > 0 && (notes.join(" ") || "There is room to rebuild the replicas of any one node.");
+}
+
 /** @param {Record<string, any>} answer */
-function noteOf({ waitsFor, holdLeftMs = "0", moving = [], planned = [], truncated }) {
+function noteOf({ waitsFor, holdLeftMs = "0", nodes = [], moving = [], planned = [], truncated }) {
+  const unstable = nodes.filter((node) => node.unstable).map(({ id }) => id);
   return [
     waitsFor && `${waitsFor[0].toUpperCase()}${waitsFor.slice(1)}.`,
     Number(holdLeftMs) > 0 && `After an operator's move or transfer, the load is not evened out for ${span(Number(holdLeftMs) / 1000)}.`,
+    !waitsFor && unstable.length > 0 && `Left out until they have answered for 30 s: ${namesOf(unstable)}.`,
+    roomOf(nodes),
     moving.length === 0 && "No replicas are moving.",
     previews && planned.length === 0 && "No moves are planned.",
     truncated && "More moves are not listed.",
@@ -135,6 +152,11 @@ export function setUpBalance() {
     ], partitionOf),
     planned: makeTable("Planned moves", [{ ...moveColumns[0], label: "Planned for" }, ...moveColumns.slice(1)],
       (move) => `${partitionOf(move)} ${move.fromNodes} ${move.toNodes}`),
+    pinned: makeTable("Pinned partitions", [
+      { label: "Pinned in topic", kind: "code", text: ({ topic }) => topic },
+      { label: "Partitions", text: ({ partitions }) => partitions.join(", ") },
+      { label: "Action", make: actionCell(() => "Unpin", unpin) },
+    ], ({ topic }) => topic),
   };
   byId("balance-note").before(...Object.values(tables).map(({ element }) => element));
   buttonById("balance-preview").addEventListener("click", () => {

@@ -38,7 +38,7 @@ function alertsOf(status) {
   const alone = status.controller_error !== undefined;
   if (alone) alerts.push({ kind: "bad", ...quorumAlert(status), section: "CairnNoController" });
   for (const node of status.nodes) {
-    if (node.state === "draining") push("warn", `node ${node.name}`, "is being drained");
+    if (node.state === "draining") push("warn", `node ${node.name}`, node.drained ? "is drained, and gets no replicas until it is resumed" : "is being drained");
   }
   if (alone && status.totals.leaderless > 0) push("bad", "topics", `${plural(status.totals.leaderless, "partition")} without a leader: writes are unavailable`);
   for (const check of status.node.checks) {
@@ -94,7 +94,7 @@ export function showAlerts(status) {
 function nodeState(node, status) {
   if (node.state === "dead") return ["dead", "bad"];
   if (node.reachable === false || (node.reachable === null && isDown(node))) return ["unreachable", "bad"];
-  if (node.state === "draining") return ["draining", "warn"];
+  if (node.state === "draining") return [node.drained ? "drained" : "draining", "warn"];
   if (node.reachable === null) return [node.id === status.node.id ? "no controller" : "unknown", "warn"];
   return [node.state, "ok"];
 }

@@ -126,6 +126,7 @@ export function showTopicPage(measured, groups) {
   byId("topic-error").hidden = error === undefined;
   setText(byId("topic-error"), error ?? "");
   for (const id of ["topic-actions", "topic-facts", "topic-sections"]) byId(id).hidden = topic === undefined;
+  byId("topic-two-replicas").hidden = topic?.replication_factor !== 2;
   if (topic === undefined) return;
   reconcile(byId("topic-actions"), buttonsOf(/** @type {Required<typeof loaded>} */ (loaded)), ({ label }) => `${name} ${label}`,
     ({ label, act }) => ({ element: el("button", { type: "button", onclick: act }, label), update: () => {} }));
