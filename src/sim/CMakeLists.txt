@@ -5,7 +5,7 @@ cairn_layer(sim
        client.cc clients.cc faults.cc history.cc machine.cc machine_executor.cc machine_rot.cc sim_cluster.cc sim_run.cc workload.cc
        world.cc
        checks/archive_check.cc checks/balance_check.cc checks/heirs.cc checks/last_values.cc checks/ledger.cc
-       checks/replication_check.cc checks/table_history.cc checks/why_check.cc
+       checks/replication_check.cc checks/table_history.cc checks/why_check.cc checks/write_check.cc
        clients/backup_client.cc clients/consumer_member.cc clients/group_member.cc clients/http_caller.cc clients/kafka_batches.cc
        clients/kafka_client.cc clients/kafka_committer.cc clients/kafka_connection.cc clients/kafka_consumer.cc
        clients/kafka_producer.cc clients/kafka_teller.cc clients/stream_reader.cc
@@ -26,6 +26,7 @@ cairn_test(sim
           scenarios/membership/commit_test.cc scenarios/membership/controller_members_test.cc scenarios/membership/feature_level_test.cc
           scenarios/membership/formation_test.cc scenarios/membership/lost_node_test.cc scenarios/membership/moved_nodes_test.cc
           scenarios/membership/old_metadata_test.cc scenarios/membership/other_cluster_test.cc
+          scenarios/quorums/lost_quorum_test.cc scenarios/quorums/node_lifecycle_test.cc scenarios/quorums/quorum_attack_test.cc
           scenarios/records/archived_log_test.cc scenarios/records/deleted_records_test.cc scenarios/records/kafka_fetch_test.cc
           scenarios/records/open_transaction_test.cc scenarios/records/read_source_test.cc scenarios/records/wrong_clock_test.cc
           scenarios/replication/cut_network_test.cc scenarios/replication/new_leader_test.cc scenarios/replication/new_topic_test.cc

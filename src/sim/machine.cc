@@ -199,6 +199,7 @@ void Machine::Boot() {
     for (const std::string& note : report.notes) world_.Note(log + note);
   };
   node.timeouts = options_.timeouts;
+  node.stay_when_drained = stays_when_drained_;
   node.compaction.steps = world_.compaction_steps;
   node.copies = kSmallCopyLimits;
   if (boot_number_ > 1 && dice_.Below(3) == 0) {  // so little that reads and followers wait for it
@@ -507,6 +508,7 @@ bool Machine::disk_full() {
 
 void Machine::SetStableStoreFails(bool fails) {
   disk_hurt_ = disk_hurt_ || fails;
+  store_fails_ = fails;
   store_->SetFailure(fails ? absl::InternalError("simulated: EIO in the stable store")
                            : absl::OkStatus());
 }

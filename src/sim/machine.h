@@ -91,6 +91,9 @@ class Machine {
   // The release that the node claims to run, from its next start on.
   void SetVersion(std::string version) { version_ = std::move(version); }
 
+  // --stay-when-drained, from the node's next start on.
+  void SetStaysWhenDrained() { stays_when_drained_ = true; }
+
   // Part of the cluster, or meant to be. Other machines are off for good, or until they are needed.
   bool in_service() const { return in_service_; }
   void PutInService() { in_service_ = true; }
@@ -165,6 +168,12 @@ class Machine {
   void SetReadOnly(bool read_only);
   void SetHangs(bool hangs);
   bool takes_writes() const { return !read_only_ && !hangs_; }
+  // It works, and no fault but a lack of space affects it.
+  bool is_healthy() const {
+    return works() && takes_writes() && !store_fails_ && !rotten_ && io_error_permille_ == 0 &&
+           read_error_permille_ == 0 && disk_latency_ns_ <= kUsualDiskNs;
+  }
+  uint64_t disk_bytes() const { return disk_bytes_; }
   void StepWallClock(int64_t delta_ms) { wall_offset_ms_ += delta_ms; }
   void SetWallClockRight() { wall_offset_ms_ = 0; }
   // How far the wall clock is ahead of the right time.
@@ -282,6 +291,7 @@ class Machine {
   std::string rack_;
   std::string version_ = "sim";
   bool has_archive_ = true;
+  bool stays_when_drained_ = false;
   std::vector<std::string> join_;
   Founding founding_ = Founding::kNever;
   bool in_service_ = true;
@@ -312,6 +322,7 @@ class Machine {
   uint64_t other_bytes_ = 0;
   uint64_t io_error_permille_ = 0;
   uint64_t read_error_permille_ = 0;
+  bool store_fails_ = false;
   bool read_only_ = false;
   bool hangs_ = false;
   bool overlaps_ = false;

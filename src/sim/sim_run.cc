@@ -15,6 +15,7 @@
 #include "sim/checks/ledger.h"
 #include "sim/checks/replication_check.h"
 #include "sim/checks/why_check.h"
+#include "sim/checks/write_check.h"
 #include "sim/clients/group_member.h"
 #include "sim/workload.h"
 #include "sim/workloads/feature_workload.h"
@@ -48,7 +49,8 @@ class Run {
         workload_(cluster_),
         faults_(cluster_, options.faults),
         why_(cluster_, workload_),
-        replication_(cluster_) {
+        replication_(cluster_),
+        writes_(cluster_, workload_) {
     for (size_t i = 0; i < kWorkloadKinds; ++i) {
       if (!options.workloads.Has(static_cast<WorkloadKind>(i))) continue;
       features_.push_back(kWorkloadFactories[i]({options_, cluster_, workload_, faults_, result_}));
@@ -101,6 +103,7 @@ class Run {
     Phase(&FeatureWorkload::Start);
     faults_.Start();
     replication_.Start();
+    writes_.Start();
     if (options_.faults.HasOperators()) why_.Start();
     const int64_t end_ms = world_.now_ms() + options_.duration_ms;
     Phase(&FeatureWorkload::Drive, end_ms);
@@ -108,6 +111,7 @@ class Run {
     if (world_.failed()) return;
     why_.Stop();
     replication_.Stop();
+    writes_.Stop();
     faults_.Heal();
     ReplaceRemovedNodes();
     Phase(&FeatureWorkload::Stop);
@@ -235,6 +239,7 @@ class Run {
   Faults faults_;
   WhyCheck why_;
   ReplicationCheck replication_;
+  WriteCheck writes_;
   SimResult result_;  // what is counted during the run
   std::vector<std::unique_ptr<FeatureWorkload>> features_;
   int64_t served_ms_ = 0;

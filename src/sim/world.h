@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/strings.h"
@@ -92,6 +93,8 @@ class World {
     Note(base::StrCat("FINDING ", what));
   }
   const std::string& finding() const { return finding_; }
+  // For a test that expects one.
+  std::string TakeFinding() { return std::exchange(finding_, ""); }
   bool failed() const { return !finding_.empty(); }
 
   env::SimClock clock;

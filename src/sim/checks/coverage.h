@@ -42,6 +42,7 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>({
     "why-during-fault",
     "why-at-rest",
     "sent-bytes",
+    "writes-with-a-majority",
     "balance-move",
     "balance-at-rest",
     "acl-denial",
