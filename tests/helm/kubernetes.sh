@@ -2,6 +2,42 @@
 # end with it. Its programs are in PATH.
 # shellcheck shell=bash
 
+say() { printf '%s\n' "$*"; }
+die() {
+  say "$0: $*" >&2
+  kubectl get pods,events --all-namespaces >&2 || true
+  kubectl logs --prefix --tail=20 --selector app.kubernetes.io/instance=cairn >&2 || true
+  tail -n 5 "$test_folder"/*.log >&2
+  exit 1
+}
+
+# start_test FOLDER — starts Kubernetes, and resolves the names of services as a pod does.
+start_test() {
+  test_folder=$1
+  start_kubernetes "$1"
+  say "== a Kubernetes $(kubectl version --output json | jq -r .serverVersion.gitVersion)"
+  printf 'search cluster.local\noptions ndots:5\n' >>"$1/resolv.conf"
+  mount --bind "$1/resolv.conf" /etc/resolv.conf
+}
+
+# add_volumes COUNT — of the default storage class, as an administrator makes them where nothing else does.
+add_volumes() {
+  kubectl apply --filename - >/dev/null <<END
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, allowVolumeExpansion: true,
+ metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}
+END
+  local number
+  for number in $(seq "$1"); do
+    install --directory --owner 8400 --group 8400 "$test_folder/volumes/$number"
+    kubectl apply --filename - >/dev/null <<END
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk-$number},
+ spec: {storageClassName: local, capacity: {storage: 20Gi}, accessModes: [ReadWriteOnce], hostPath: {path: $test_folder/volumes/$number}}}
+END
+  done
+}
+
+rolled_out() { kubectl rollout status statefulset/cairn --timeout="$1" >/dev/null; }
+
 # start_kubernetes FOLDER — logs and state go to FOLDER. Sets KUBECONFIG. What is in the images
 # of FOLDER/images/*.tar can be run.
 start_kubernetes() {

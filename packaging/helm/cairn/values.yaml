@@ -1,5 +1,5 @@
 # Nodes of the cluster. Topics have three replicas by default, so that one node may be away.
-# With fewer nodes than before, `cairn cluster drain` and `remove` those with the highest numbers first.
+# When `helm upgrade` lowers it, a Job first drains the nodes with the highest ordinals (docs/ops/kubernetes.md).
 replicas: 3
 
 image:
@@ -119,6 +119,14 @@ resources:
 service:
   type: ClusterIP
   annotations: {}
+  hosts: []  # without TLS: further names at which browsers reach the console, such as that of an Ingress
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  secretName: ""  # with TLS: a Secret with tls.crt and tls.key, which Prometheus logs in with
+  endpoint: {}    # more fields of the endpoint, such as interval or basicAuth
 
 # A second port for Kafka's clients that know one address alone (docs/ops/networks.md): behind `kubectl port-forward` or a
 # load balancer. 0: none.
@@ -132,9 +140,9 @@ maxUnavailable: 1
 # Seconds for a shutdown. Raise it for thousands of partitions on slow volumes. `leave_on_stop` adds up to 60: a node that
 # has left joins as a new node when it restarts, and the data on its volume is removed.
 terminationGracePeriodSeconds: 90
-# Before that, a pod that is to stop waits so many seconds at most until all partitions take records without it, as
-# `cairn cluster may-stop` says. With a policy, the user admin, or without passwords the name in the nodes' certificate,
-# needs the right to describe `*`; otherwise pods do not wait. 0: never wait.
+# Before that, a pod waits at most this many seconds for a stop lease (`cairn cluster may-stop --lease`). 0: never wait.
+# With a policy, the user admin, or without passwords the name in the nodes' certificate, needs the permissions `describe`
+# and `cluster` on `*`. With `describe` alone, two pods can stop at once; with neither, pods do not wait.
 mayStopSeconds: 120
 
 # Pods spread over zones, and each node takes its zone as its rack, so that a partition's replicas are in different zones.
@@ -145,7 +153,25 @@ zones:
   # node is a rack of its own. Not used when `config` has a `rack`.
   rackLabel: topology.kubernetes.io/zone
 
+# Of the nodes.
 podAnnotations: {}
+affinity: {}
+extraVolumes: []
+extraVolumeMounts: []
+
+# Of all pods: the nodes, the Jobs and the mirror.
+podLabels: {}
+priorityClassName: ""
 nodeSelector: {}
 tolerations: []
-affinity: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 8400
+  runAsGroup: 8400
+  fsGroup: 8400
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+securityContext:  # of their containers
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }

@@ -14,6 +14,11 @@ config:
 storage: { size: 500Gi, className: fast }
 resources: { requests: { cpu: "4", memory: 16Gi }, limits: { memory: 16Gi } }
 service: { type: LoadBalancer, annotations: { example.org/internal: "true" } }
+podLabels: { example.org/team: platform }
+priorityClassName: databases
+podSecurityContext: { runAsUser: 1000 }
+extraVolumes: [{ name: authorities, configMap: { name: authorities } }]
+extraVolumeMounts: [{ name: authorities, mountPath: /etc/ssl/certs }]
 podAnnotations: { example.org/scrape: "true" }
 nodeSelector: { example.org/disk: local }
 tolerations: [{ key: example.org/dedicated, operator: Equal, value: cairn, effect: NoSchedule }]

@@ -1,3 +1,4 @@
+{{- include "cairn.defaults" . }}
 {{- $config := dict "data_dir" "/var/lib/cairn" "bind_addr" "0.0.0.0:8401" "rpc_port" 8400 }}
 {{- if .Values.tls.secretName }}
 {{- range $side, $folder := dict "server" "tls" "peer" (ternary "peer-tls" "tls" (ne .Values.tls.peerSecretName "")) }}

@@ -1,3 +1,4 @@
+{{- include "cairn.defaults" . }}
 {{- with .Values.mirror }}
 {{- if .from }}
 {{- if and (or .user .caKey .certKey .tokenKey) (not .secretName) }}
@@ -46,25 +47,15 @@ spec:
       labels:
         app.kubernetes.io/name: {{ $.Chart.Name }}-mirror
         app.kubernetes.io/instance: {{ $.Release.Name }}
+        {{- with $.Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      {{- with $.Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      enableServiceLinks: false
-      automountServiceAccountToken: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 8400
-        runAsGroup: 8400
-        fsGroup: 8400
-        seccompProfile: { type: RuntimeDefault }
+      {{- include "cairn.podSpec" $ | nindent 6 }}
       containers:
         - name: mirror
-          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
-          imagePullPolicy: {{ $.Values.image.pullPolicy }}
+          {{- include "cairn.image" $ | nindent 10 }}
           command: {{ concat (list "cairn" "mirror" "run") .topics .arguments | toStrings | toJson }}
           env:
             {{- range $name, $value := $env }}
@@ -73,10 +64,7 @@ spec:
           ports:
             - { name: metrics, containerPort: 8402 }
           resources: {{- toYaml .resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          securityContext: {{- toYaml $.Values.securityContext | nindent 12 }}
       {{- if or .secretName $tls $passwords }}
           volumeMounts:
             {{- if .secretName }}
@@ -101,12 +89,6 @@ spec:
         - name: login
           secret: { secretName: {{ .destination.secretName | default $passwords | default $tls }}, defaultMode: 0440 }
         {{- end }}
-      {{- end }}
-      {{- with $.Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $.Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "cairn.defaults" . }}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.secretName "") }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -13,37 +14,34 @@ spec:
     matchLabels: {{- include "cairn.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "cairn.labels" . | nindent 8 }}
+      labels:
+        {{- include "cairn.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         # Another configuration starts the nodes anew, one after the other.
         checksum/configuration: {{ include (print $.Template.BasePath "/configuration.yaml") . | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      # Variables such as CAIRN_PORT, which Kubernetes makes for services, would be read as configuration.
-      enableServiceLinks: false
+      {{- include "cairn.podSpec" . | nindent 6 }}
       serviceAccountName: {{ include "cairn.serviceAccount" . }}
-      automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds .Values.mayStopSeconds }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 8400
-        runAsGroup: 8400
-        fsGroup: 8400
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: cairn
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "cairn.image" . | nindent 10 }}
           command: [cairn, server, --config-file, /etc/cairn/cairn.yaml]
           env:
             - name: CAIRN_NODE_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: CAIRN_ADVERTISE_ADDR
               value: $(CAIRN_NODE_NAME).{{ include "cairn.domain" . }}:8400
+            {{- /* Variables, because an older image rejects unknown keys in its configuration file. */}}
+            {{- if not (hasKey .Values.config "stay_when_drained") }}
+            - { name: CAIRN_STAY_WHEN_DRAINED, value: "true" }
+            {{- end }}
+            {{- $service := printf "%s.%s" (include "cairn.name" .) .Release.Namespace }}
+            {{- $hosts := list (include "cairn.name" .) $service (print $service ".svc") (print $service ".svc.cluster.local") }}
+            - name: CAIRN_HTTP_HOSTS
+              value: {{ concat $hosts (.Values.service.hosts | default list) | join "," | quote }}
             {{- if and .Values.zones.rackLabel (not .Values.config.rack) }}
             - name: CAIRN_RACK
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zones.rackLabel }}']" } }
@@ -72,11 +70,12 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: rpc, scheme: {{ $scheme }} }
+            httpGet: { path: "/readyz?rollout", port: rpc, scheme: {{ $scheme }} }
             periodSeconds: 5
             timeoutSeconds: 5
           {{- if .Values.mayStopSeconds }}
-          # An upgrade replaces the next pod as soon as the last one is ready. Replicas may still have to catch up then.
+          # Replicas may still have to catch up when the next pod is replaced, and two pods may be told to stop at once.
+          # Without the permission for a lease, or with an image before 0.5, the hook only asks.
           lifecycle:
             preStop:
               exec:
@@ -92,19 +91,17 @@ spec:
                     {{- if .Values.passwords.secretName }}
                     export CAIRN_USER=admin CAIRN_PASSWORD_FILE=/etc/cairn/admin/{{ .Values.passwords.key }}
                     {{- end }}
+                    export lease='--lease {{ min (add .Values.terminationGracePeriodSeconds 30) 3600 }}s'
                     timeout {{ .Values.mayStopSeconds }} sh -c '
-                      until said=$(cairn cluster may-stop "$CAIRN_NODE_NAME" --timeout 5 2>&1); do
-                        case $said in *"not permitted"*) exit ;; esac
+                      until said=$(cairn cluster may-stop "$CAIRN_NODE_NAME" $lease --timeout 5 2>&1); do
+                        case $said in *"not permitted"* | *--lease*) [ "$lease" ] || exit; lease= ;; esac
                         sleep 1
                       done' || true
           {{- end }}
           {{- $resources := deepCopy (.Values.resources | default dict) }}
           {{- $memory := pick ($resources.requests | default dict) "memory" }}
           resources: {{- toYaml (merge $resources (dict "limits" $memory)) | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/cairn }
             - { name: configuration, mountPath: /etc/cairn/cairn.yaml, subPath: cairn.yaml }
@@ -126,6 +123,7 @@ spec:
             {{- if .Values.archive.secretName }}
             - { name: archive, mountPath: /etc/cairn/archive, readOnly: true }
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: configuration
           configMap: { name: {{ include "cairn.name" . }} }
@@ -153,6 +151,7 @@ spec:
         - name: archive
           secret: { secretName: {{ .Values.archive.secretName }}, defaultMode: 0440 }
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -166,12 +165,6 @@ spec:
           labelSelector:
             matchLabels: {{- include "cairn.selector" $ | nindent 14 }}
         {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- else }}

@@ -1,3 +1,4 @@
+{{- include "cairn.defaults" . }}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount

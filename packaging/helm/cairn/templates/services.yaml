@@ -1,3 +1,4 @@
+{{- include "cairn.defaults" . -}}
 # For clients: any node that is ready takes any request.
 apiVersion: v1
 kind: Service
@@ -21,7 +22,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "cairn.nodes" . }}
-  labels: {{- include "cairn.labels" . | nindent 4 }}
+  labels:
+    {{- include "cairn.labels" . | nindent 4 }}
+    app.kubernetes.io/component: nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
