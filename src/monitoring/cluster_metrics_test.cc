@@ -103,13 +103,16 @@ TEST_F(ClusterMetricsTest, ShowTheControllersTotalsAlsoForPartitionsWithoutARunn
   const auto reaches = [&](const char* metric, double value) {
     return Await([&] { return At(0)[metric] + At(1)[metric] == value; });
   };
+  ASSERT_TRUE(Await([&] {
+    const auto waits = admin_->ExplainCluster();
+    return waits.ok() && waits->empty() && admin_->TransferLeadership("default", 0, 0).ok();
+  }));
   StopNode(2);
   EXPECT_TRUE(reaches("cairn_cluster_partitions", 7));
   EXPECT_TRUE(reaches("cairn_cluster_partitions_offline", 2));
   EXPECT_TRUE(reaches("cairn_cluster_partitions_under_replicated", 3));
   EXPECT_TRUE(reaches("cairn_cluster_partitions_moving", 0));
   EXPECT_TRUE(reaches("cairn_cluster_balance_paused", 0));
-  EXPECT_TRUE(Await([&] { return admin_->TransferLeadership("default", 0, 0).ok(); }));
   EXPECT_TRUE(reaches("cairn_cluster_partitions_pinned", 1));
 }
 

@@ -98,7 +98,8 @@ TEST_P(MetadataLogTest, ASnapshotThatTheDiskRefusedComesAgain) {
 TEST_P(MetadataLogTest, ADamagedBeginningThatOthersHaveCutGoesOnlyWithTheirMetadata) {
   Machine& rotten = cluster_.machine(2);
   constexpr std::array<uint64_t, 3> kPermille = {0, 300, 40};
-  for (size_t i = 0; i < 18; ++i) {
+  // Whether the log has a beginning that can rot depends on where its segments end.
+  for (size_t i = 0; i < 18 || (i < 60 && rotten.flips() <= 3); ++i) {
     ASSERT_NO_FATAL_FAILURE(Change(30 + static_cast<int64_t>(i)));
     ASSERT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
     rotten.Rot(Machine::Rotting::kBeginning);

@@ -14,14 +14,14 @@ SimOptions KafkaOptions(uint64_t seed, const std::string& faults) {
   return {.seed = seed, .duration_ms = 30'000, .faults = FaultSet::Parse(faults).value()};
 }
 
-std::string FirstFinding(void (*plant)(World& world), const std::string& faults) {
-  std::string finding;
-  for (uint64_t seed = 1; seed <= 20 && finding.empty(); ++seed) {
+// A planted fault may first break another rule.
+bool AnySeedFinds(void (*plant)(World& world), const std::string& faults, const char* pattern) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
     SimOptions options = KafkaOptions(seed, faults);
     options.prepare = plant;
-    finding = RunSim(options).finding;
+    if (testing::Value(RunSim(options).finding, testing::ContainsRegex(pattern))) return true;
   }
-  return finding;
+  return false;
 }
 
 TEST(KafkaSimTest, ClientsProduceAndConsumeDirectlyAndThroughGatewaysUnderFaults) {
@@ -39,18 +39,17 @@ TEST(KafkaSimTest, ClientsProduceAndConsumeDirectlyAndThroughGatewaysUnderFaults
 }
 
 TEST(KafkaSimTest, FindsARetryThatIsStoredTwice) {
-  EXPECT_THAT(FirstFinding(PlantInKafka<DropProducerId>, "client,crash,pause"),
-              testing::ContainsRegex("holds kafka-.*, too|kafka-.* before its predecessor"));
+  EXPECT_TRUE(AnySeedFinds(PlantInKafka<DropProducerId>, "client,crash,pause",
+                           "holds kafka-.*, too|kafka-.* before its predecessor"));
 }
 
 TEST(KafkaSimTest, FindsRecordsThatAConsumerNeverGets) {
-  EXPECT_THAT(FirstFinding(PlantInKafka<SkipRecords>, "none"),
-              testing::HasSubstr("skipped to offset"));
+  EXPECT_TRUE(AnySeedFinds(PlantInKafka<SkipRecords>, "none", "skipped to offset"));
 }
 
 TEST(KafkaSimTest, FindsADeletedKeyInACompactedTopic) {
-  EXPECT_THAT(FirstFinding(PlantInKafka<LoseTombstones>, "none"),
-              testing::ContainsRegex("kafka-table-writer.* should be deleted"));
+  EXPECT_TRUE(
+      AnySeedFinds(PlantInKafka<LoseTombstones>, "none", "kafka-table-writer.* should be deleted"));
 }
 
 }  // namespace

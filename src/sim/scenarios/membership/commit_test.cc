@@ -32,6 +32,7 @@ class CommitTest : public SimClusterTest, public testing::WithParamInterface<con
     for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).SetVersion(GetParam());
     ASSERT_NO_FATAL_FAILURE(SimClusterTest::SetUp());
     ASSERT_NO_FATAL_FAILURE(CreateTopic());
+    world_.fabric.RunFor(kSecond);  // leaders record their voters
     controller_ = cluster_.MachineOf(node().LeaderOf(cluster::kControllerGroup)).value();
     sender_ = (controller_ + 1) % 3;
   }

@@ -104,12 +104,15 @@ TEST_F(OldMetadataTest, ARemovedNodeVotesForNobody) {
   ASSERT_TRUE(RunUntil([&] { return topic(cluster_.machine(0)) != nullptr && Settled(); }));
   group_ = topic(cluster_.machine(0))->group(0);
   Give({NodeId(3), NodeId(4), NodeId(5)});
+  ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
   auto disk = MachineOf(5).CopyDisk();
 
   for (const int32_t node : {1, 2, 3, 5}) {
     world_.network.CutBoth(MachineOf(4).host(), MachineOf(node).host());
   }
   Give({NodeId(1), NodeId(2), NodeId(3)});
+  // Otherwise the drain may choose node 4.
+  ASSERT_TRUE(RunUntil([&] { return Says(0, "has not answered"); }));
   cluster_.machine(0).node().commands().Run(
       cluster::SetNodeState{
           .node = NodeId(5), .state = cluster::NodeState::kDraining, .time_ms = 0},
@@ -118,7 +121,7 @@ TEST_F(OldMetadataTest, ARemovedNodeVotesForNobody) {
     cluster_.machine(0).node().commands().Run(cluster::RemoveNode{.node = NodeId(5), .time_ms = 0},
                                               [](const auto&) {});
     return MachineOf(5).ended().has_value();
-  }));
+  })) << WhatIsSaidBy(0);
   MachineOf(5).Retire();
 
   Machine& copy = cluster_.Add({MachineOf(1).address()});
