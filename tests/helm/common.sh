@@ -31,7 +31,7 @@ p = sub, obj, act
 [policy_effect]
 e = some(where (p.eft == allow))
 [matchers]
-m = r.sub == p.sub && keyMatch(r.obj, p.obj)
+m = r.sub == p.sub && keyMatch(r.obj, p.obj) && (r.act == p.act || p.act == "any")
 END
   echo 'p, operator, *, any' >"$1/policy.csv"
 }
