@@ -267,6 +267,10 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Further host names at which browsers may reach this node without TLS, such as the name of a "
      "load balancer",
      SetList<&C::http_hosts>, ShowList<&C::http_hosts>},
+    {"gossip_advertise_host", "HOST",
+     "IP address that gossip advertises (default: that of advertise_addr). Set it if that name may "
+     "not resolve to this node yet when it starts, as on Kubernetes",
+     SetText<&C::gossip_advertise_host>, ShowText<&C::gossip_advertise_host>},
     {"advertise_addr", "HOST:PORT",
      "Address advertised to clients and other nodes (default: the listen address). Gossip "
      "advertises the same host",

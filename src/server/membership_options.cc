@@ -44,18 +44,21 @@ absl::Status ReadKeys(const ServerConfig& config, env::FileSystem& fs, monitorin
   return absl::OkStatus();
 }
 
-// The IP address that gossip advertises: the host of --advertise-addr, or for a wildcard address
-// the address of the host name. "": the bound address.
+// The IP address that gossip advertises: that of --gossip-advertise-host or --advertise-addr, or
+// for a wildcard address the address of the host name. "": the bound address.
 absl::StatusOr<std::string> AdvertisedIp(const ServerConfig& config,
                                          const std::string& advertised) {
   CAIRN_ASSIGN_OR_RETURN(const env::HostPort bind, env::ParseHostPort(config.bind_addr));
-  if (config.advertise_addr.empty() && !IsWildcard(bind.host)) return std::string();
+  const std::string& given = config.gossip_advertise_host;
+  if (given.empty() && config.advertise_addr.empty() && !IsWildcard(bind.host))
+    return std::string();
   CAIRN_ASSIGN_OR_RETURN(const env::HostPort own, env::ParseHostPort(advertised));
-  const auto found = env::ResolveHost(own.host);
+  const auto found = env::ResolveHost(given.empty() ? own.host : given);
   if (!found.ok()) {
-    return absl::Status(found.status().code(),
-                        base::StrCat(base::StdView(found.status().message()),
-                                     "; specify this node's address with --advertise-addr"));
+    return absl::Status(
+        found.status().code(),
+        base::StrCat(base::StdView(found.status().message()), "; specify this node's address with ",
+                     given.empty() ? "--advertise-addr" : "--gossip-advertise-host"));
   }
   // Prefer an address of the bound family.
   for (const std::string& address : *found) {

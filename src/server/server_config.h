@@ -41,9 +41,10 @@ struct ServerConfig {
   bool stay_when_drained = false;
   std::vector<std::string> http_hosts;  // further names of this node, for browsers
   std::string advertise_addr;  // host:port for clients and other nodes; "": the bound address
-  std::string encrypt;         // key of gossip, base64; "": that of keyring_file, or none
-  std::string keyring_file;    // "": gossip-keyring.json in data_dir
-  std::string rack;            // replicas of a partition go to different racks
+  std::string gossip_advertise_host;  // "": that of advertise_addr
+  std::string encrypt;                // key of gossip, base64; "": that of keyring_file, or none
+  std::string keyring_file;           // "": gossip-keyring.json in data_dir
+  std::string rack;                   // replicas of a partition go to different racks
   int64_t election_timeout_ms = consensus::RaftTimeouts{}.election_ms;
   int64_t heartbeat_ms = consensus::RaftTimeouts{}.heartbeat_ms;
   bool insecure = false;  // listen beyond loopback without TLS

@@ -4,10 +4,11 @@
 
 say() { printf '%s\n' "$*"; }
 die() {
-  say "$0: $*" >&2
   kubectl get pods,events --all-namespaces >&2 || true
   kubectl logs --prefix --tail=20 --selector app.kubernetes.io/instance=cairn >&2 || true
+  kubectl logs --prefix --tail=5 --previous --ignore-errors --selector app.kubernetes.io/instance=cairn >&2 || true
   tail -n 5 "$test_folder"/*.log >&2
+  say "$0: $*" >&2
   exit 1
 }
 

@@ -34,6 +34,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: CAIRN_ADVERTISE_ADDR
               value: $(CAIRN_NODE_NAME).{{ include "cairn.domain" . }}:8400
+            # The pod's name resolves only some time after it has started, and until then possibly to its previous address.
+            - name: CAIRN_GOSSIP_ADVERTISE_HOST
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
             {{- /* Variables, because an older image rejects unknown keys in its configuration file. */}}
             {{- if not (hasKey .Values.config "stay_when_drained") }}
             - { name: CAIRN_STAY_WHEN_DRAINED, value: "true" }
