@@ -10,6 +10,9 @@
 namespace cairn::cluster {
 namespace {
 
+// For this long after its start, a node takes no other node for silent.
+constexpr int64_t kHearsOthersMs = 30'000;
+
 bool HasBecomeVoter(const Metadata& metadata, const PartitionInfo& partition, NodeId node,
                     const std::vector<NodeId>& predecessors) {
   if (Contains(partition.initial, node) || Contains(partition.recorded.voters, node)) return true;
@@ -26,7 +29,8 @@ bool LacksCopy(const NodeCore& core, const Metadata& metadata, const PartitionIn
   const std::vector<NodeId>& replicas = partition.replicas;
   const auto heard = static_cast<size_t>(std::ranges::count_if(
       replicas, [&](NodeId node) { return node == core.id() || core.answering.Hears(node); }));
-  const bool has_quorum = 2 * heard > replicas.size();
+  const bool has_quorum =
+      2 * heard > replicas.size() || core.NowMs() - core.member_since_ms < kHearsOthersMs;
   if (Contains(replicas, core.id())) {
     if (!HasBecomeVoter(metadata, partition, core.id(), predecessors)) return has_quorum;
   } else if (replicas.size() < factor) {
