@@ -59,7 +59,7 @@ cluster::StopCheck CheckStopOf(const ClusterInfo& cluster, int32_t node) {
 // Returns whether the node has the lease. A refusal is added to `check`.
 absl::StatusOr<bool> TakeStopLease(Admin& admin, int32_t node, int64_t duration_ms,
                                    cluster::StopCheck& check) {
-  const absl::Status leased = admin.LeaseStop(node, duration_ms);
+  absl::Status leased = admin.LeaseStop(node, duration_ms);
   if (leased.ok()) return true;
   // An upgrade must be able to stop the older nodes.
   if (absl::IsUnimplemented(leased) || base::HasReason(leased, base::reason::kMixedVersions)) {

@@ -101,9 +101,10 @@ struct BalanceReport {
       v("missing_bytes", self.missing_bytes);
     }
   };
+  // Without member initializers, which clang rejects in an optional of the enclosing class.
   struct Outlook {
-    std::vector<NodeId> unstable = {};     // active nodes that neither give nor take replicas now
-    std::vector<Exposure> exposures = {};  // of all active nodes; only in a preview
+    std::vector<NodeId> unstable;     // active nodes that neither give nor take replicas now
+    std::vector<Exposure> exposures;  // of all active nodes; only in a preview
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {

@@ -33,7 +33,7 @@ inline constexpr int kMetadataFormat = 1;
 // Every node is a member of group 0, and a group has at most that many (consensus::kMaxMembers).
 inline constexpr size_t kMaxNodes = 1024;
 // Removed nodes are remembered, so that their data directories are refused; this bounds the memory.
-inline constexpr size_t kMaxNodesEver = 16 * 1024;
+inline constexpr size_t kMaxNodesEver = 16 * kMaxNodes;
 // What the metadata may grow to: about 100 bytes for each in every snapshot.
 inline constexpr int64_t kMaxPartitionsPerCluster = 100'000;
 
