@@ -11,6 +11,7 @@ constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] =
     {"auto.create.topics.enable",
      "Whether a Metadata request may create the topics that it names."},
     {"broker.id", "The id of this node."},
+    {"broker.rack", "The rack of this node."},
     {"cleanup.policy",
      "delete applies the retention limits; compact keeps the latest record of each key."},
     {"compression.type", "The codec of stored batches; producer keeps the codec that was sent."},

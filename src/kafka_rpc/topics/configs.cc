@@ -173,6 +173,9 @@ class ConfigsAnswer {
     };
     add("broker.id", self, ConfigType::kInt32);
     add("node.id", self, ConfigType::kInt32);
+    const cluster::NodeInfo* const own = view->metadata.FindNode(services_.node.id());
+    if (own != nullptr && !own->description.rack.empty())
+      add("broker.rack", own->description.rack, ConfigType::kText);
     add("log.dirs", options.data_dir, ConfigType::kText);
     add("num.partitions", base::StrCat(options.default_partitions), ConfigType::kInt32);
     add("default.replication.factor", base::StrCat(cluster.default_replication_factor),

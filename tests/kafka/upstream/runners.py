@@ -37,7 +37,8 @@ def cluster(count, first_port, *flags, obeys_deny_rules=False):
             node = subprocess.Popen(
                 [CAIRN, "server", "--data-dir", f"{directory}/{i}", "--node-name", f"n{i + 1}", "--rpc-port", str(first_port + i),
                  "--advertise-addr", f"localhost:{first_port + i}", "--bind-addr", f"127.0.0.1:{7000 + i}", "--group-initial-delay-ms", "0",
-                 "--journal-bytes", "8388608", "--acl-rules", "--super-users", super_user, *join, *flags], stdout=log, stderr=log)
+                 "--rack", f"RACK{i + 1}", "--journal-bytes", "8388608",
+                 "--acl-rules", "--super-users", super_user, *join, *flags], stdout=log, stderr=log)
         while cairn("cluster", "status", check=False).count(" active") <= i:
             assert node.poll() is None, "a node did not start; see nodes.log"
             time.sleep(0.2)
@@ -139,10 +140,13 @@ def librdkafka(tests):
     settings.write_text("bootstrap.servers=localhost:9092\ntest.timeout.multiplier=5\n")
     # Some tests call Kafka's tools.
     (WORK / "kafka/bin").mkdir(parents=True, exist_ok=True)
-    for script, tool in (("kafka-topics.sh", "TopicCommand"), ("kafka-acls.sh", "AclCommand")):
+    for script, main in (("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"), ("kafka-acls.sh", "org.apache.kafka.tools.AclCommand"),
+                         ("kafka-run-class.sh", "")):
         path = WORK / "kafka/bin" / script
-        path.write_text(f'#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -cp "{SCRATCH}/mvn/*" org.apache.kafka.tools.{tool} "$@"\n')
+        path.write_text(f'#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 -cp "$CLASSPATH:{SCRATCH}/mvn/*" {main} "$@"\n')
         path.chmod(0o755)
+    if not (WORK / "kafka/libs").exists():
+        (WORK / "kafka/libs").symlink_to(SCRATCH / "mvn")
     variables = {"RDKAFKA_TEST_CONF": str(settings), "LD_LIBRARY_PATH": "../src:../src-cpp", "TEST_KAFKA_VERSION": "3.9.0",
                  "KAFKA_PATH": str(WORK / "kafka"), "BROKERS": "localhost:9092"}
 
