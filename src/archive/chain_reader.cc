@@ -4,8 +4,8 @@
 #include <limits>
 
 #include "archive/object_names.h"
+#include "archive/opened_object.h"
 #include "archive/time_search.h"
-#include "base/crc32c.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -54,82 +54,6 @@ void CopyOutOfBlock(ChainReader::Batches& batches) {
 }
 
 }  // namespace
-
-// What the end of an object says of it.
-struct ChainReader::Opened {
-  struct Start {
-    Offset first;
-    uint32_t position;  // in the object
-  };
-  std::string name;
-  ObjectSummary summary;
-  Offset limit;  // what the chain has of it ends here
-  log::StoreHeader header;
-  std::vector<Start> starts;  // where a block may begin
-  uint32_t store_bytes = 0;
-
-  Opened(std::string n, const ObjectTail& tail, Offset chain_end)
-      : name(std::move(n)),
-        summary(tail.summary),
-        limit(std::min(tail.summary.end.offset, chain_end)),
-        header(StoreHeaderOf(tail.summary)),
-        store_bytes(tail.store_bytes) {
-    starts.push_back({summary.first_offset, log::kStoreHeaderBytes});
-    for (const log::IndexEntry& entry : tail.index) {
-      if (entry.position > starts.back().position) starts.push_back({entry.offset, entry.position});
-    }
-  }
-
-  struct Span {
-    Offset first;
-    Offset end;
-    env::ByteRange range;
-  };
-  // The block of about `block_bytes` that begins with, or shortly before, the offset.
-  Span SpanOf(Offset offset, size_t block_bytes) const {
-    const auto start = std::ranges::upper_bound(starts, offset, {}, &Start::first) - 1;
-    const auto next = std::ranges::lower_bound(start + 1, starts.end(),
-                                               start->position + block_bytes, {}, &Start::position);
-    const Start end = next == starts.end() ? Start{limit, store_bytes} : *next;
-    return {.first = start->first,
-            .end = std::min(end.first, limit),
-            .range = {.first = start->position, .size_bytes = end.position - start->position}};
-  }
-
-  absl::StatusOr<std::shared_ptr<const Block>> Parse(const Span& span, std::string bytes) const;
-};
-
-absl::StatusOr<std::shared_ptr<const Block>> ChainReader::Opened::Parse(const Span& span,
-                                                                        std::string bytes) const {
-  const env::ByteRange range = span.range;
-  const auto damaged = [&](size_t at, std::string_view why) {
-    return absl::DataLossError(base::StrCat(name, ": at byte ", range.first + at, ": ", why));
-  };
-  const auto buffer = std::make_shared<const std::string>(std::move(bytes));
-  if (buffer->size() != range.size_bytes) return damaged(buffer->size(), "the object is truncated");
-  auto block = std::make_shared<Block>();
-  block->first = block->end = span.first;
-  block->bytes = buffer->size();
-  for (size_t at = 0; at < buffer->size();) {
-    const std::string_view rest = std::string_view(*buffer).substr(at);
-    if (rest.size() < log::kEntryHeaderBytes) return damaged(at, "an entry is truncated");
-    const auto entry = log::DecodeEntryHeader(rest, header.SeedAt(range.first + at));
-    if (!entry.ok()) return damaged(at, base::StdView(entry.status().message()));
-    const std::string_view body = rest.substr(log::kEntryHeaderBytes, entry->body_bytes);
-    if (body.size() != entry->body_bytes) return damaged(at, "an entry is truncated");
-    if (base::Crc32c(body) != entry->body_crc) return damaged(at, "an entry's body CRC32C");
-    if (entry->base_offset != block->end) return damaged(at, "an entry is out of sequence");
-    if (block->end >= limit) break;  // what follows belongs to another chain
-    if (entry->kind == log::EntryKind::kBatch) {
-      block->batches.push_back(
-          {.header = *entry, .buffer = buffer, .body_position = at + log::kEntryHeaderBytes});
-    }
-    block->end = entry->end_offset();
-    at += log::kEntryHeaderBytes + entry->body_bytes;
-  }
-  if (block->batches.empty()) return damaged(0, "there are no records");
-  return block;
-}
 
 ChainReader::ChainReader(Dependencies dependencies, std::string folder)
     : dependencies_(std::move(dependencies)),
