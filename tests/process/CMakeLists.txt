@@ -47,3 +47,5 @@ foreach(scenario crashed stopped cluster)
 endforeach()
 cairn_script_test(process/growing-to-six-nodes-and-back-fails-no-record
   COMMAND tests/process/grow_test $<TARGET_FILE:cairn> LABELS process cluster kafka TIMEOUT 600)
+cairn_script_test(process/partitions-recover-when-two-of-five-nodes-are-lost
+  COMMAND tests/process/lost_quorum_test $<TARGET_FILE:cairn> LABELS process cluster kafka TIMEOUT 600)
