@@ -452,7 +452,9 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Size of the in-memory cache for records read from the archive; the default is capped at 8 % "
      "of the node's memory",
      SetInteger<&C::archive_cache_bytes, 0, kMaxBytes>, ShowInteger<&C::archive_cache_bytes>},
-    {"shards", "N", "Number of threads that serve partitions; 0 for one per hardware thread",
+    {"shards", "N",
+     "Number of threads that serve partitions; 0 for one per core that the CPU affinity and quota "
+     "allow",
      SetInteger<&C::shards, 0, kMaxShards>, ShowInteger<&C::shards>},
     {"memory_limit_bytes", "BYTES",
      "Memory that the node divides among its buffers and caches; 0 for the limit of its cgroup, or "

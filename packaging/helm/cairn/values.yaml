@@ -1,4 +1,4 @@
-# Nodes of the cluster. Topics have three replicas by default, so that one node may be away.
+# The number of nodes. Topics have three replicas by default, and so tolerate one failure.
 # When `helm upgrade` lowers it, a Job first drains the nodes with the highest ordinals (docs/ops/kubernetes.md).
 replicas: 3
 
@@ -9,23 +9,23 @@ image:
 imagePullSecrets: []
 
 tls:
-  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager makes one: shown to clients, and to other nodes. It has
-  # the extended key usages serverAuth and clientAuth, and the names that `helm install` prints.
+  # A Secret with tls.crt, tls.key and ca.crt, such as one from cert-manager. Nodes present it to clients and to each
+  # other, so it needs the extended key usages serverAuth and clientAuth, and the names that `helm install` prints.
   secretName: ""
-  # The same for what nodes show each other, where another authority signs it.
+  # A separate certificate for connections between nodes, if another CA signs it.
   peerSecretName: ""
-# Serve the whole cluster network without certificates. Without tls.secretName nothing else is possible.
+# Serve the whole cluster network without TLS. Required if tls.secretName is not set.
 insecure: false
 
 # A Secret with the password of the user admin, as one line. With it, clients may log in with a name and a password
-# instead of a certificate; `cairn user set` makes the other users. When the Secret changes, nodes take the new password
+# instead of a certificate; `cairn user set` creates other users. When the Secret changes, nodes reload the new password
 # within minutes:
 #   kubectl create secret generic cairn-admin --from-file=password=FILE
 passwords:
   secretName: ""
   key: password
 
-# A Secret with model.conf and policy.csv, of Casbin: who may do what. Needs certificates or passwords.
+# A Secret with the Casbin files model.conf and policy.csv. Requires certificates or passwords.
 policy:
   secretName: ""
 
@@ -45,22 +45,22 @@ oidc:
 #   - [quota, set, --topics, "shop-*", --stored-bytes, 500GB]
 setup: []
 
-# A Secret with the key that gossip is encrypted with, as `cairn cluster keygen` makes one.
+# A Secret with the gossip encryption key, from `cairn cluster keygen`.
 gossip:
   secretName: ""
   key: key
 
-# Copies of all records in a bucket (docs/ops/archive.md), and old records read from there.
+# Tiered storage in a bucket (docs/ops/archive.md).
 archive:
   url: ""       # s3://BUCKET/PREFIX
-  endpoint: ""  # of another store than Amazon's: https://HOST[:PORT]
+  endpoint: ""  # for stores other than Amazon S3: https://HOST[:PORT]
   region: ""    # default: us-east-1
-  # A Secret with the keys of the bucket, in a file as Amazon's tools have it:
+  # A Secret with an AWS credentials file for the bucket:
   #   kubectl create secret generic bucket --from-file=credentials=$HOME/.aws/credentials
-  # When it changes, nodes take the new keys within minutes, without a restart.
+  # When it changes, nodes reload the keys within minutes, without a restart.
   secretName: ""
   key: credentials
-  # Where the same Secret has the authorities for the endpoint's certificate, such as ca.crt; default: the public ones.
+  # The key in that Secret with the endpoint's CA certificate, such as ca.crt; default: the public CAs.
   caKey: ""
   # Instead of keys, use an IAM role: that of the service account (IRSA or EKS Pod Identity), or that of the machine.
   useRole: false
@@ -96,26 +96,26 @@ serviceAccount:
   #   eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/cairn
   annotations: {}
 
-# More variables of the nodes, from Secrets and ConfigMaps, as in
+# Environment variables for the nodes, from Secrets and ConfigMaps. For example:
 #   - secretRef: { name: bucket }   # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
 envFrom: []
 
-# More keys of the configuration (docs/ops/configuration.md), as in
+# Other configuration keys (docs/ops/configuration.md). For example:
 #   default_retention_ms: 604800000
 config: {}
 
 storage:
   size: 20Gi
-  className: ""  # default: that of the cluster
+  className: ""  # default: the cluster's default storage class
 
-# A node keeps below its memory, which should be 1 GiB at least; what it leaves caches files.
+# Give a node at least 1 GiB. It stays within its limit, and the rest serves as page cache.
 # A node sees only its limit, so without limits.memory the request is the limit, too.
 resources:
   requests:
     cpu: 500m
     memory: 1Gi
 
-# Of the client service; the nodes have names of their own behind a headless one.
+# The Service for clients. A separate headless Service gives each node its name.
 service:
   type: ClusterIP
   annotations: {}
@@ -128,13 +128,13 @@ serviceMonitor:
   secretName: ""  # with TLS: a Secret with tls.crt and tls.key, which Prometheus logs in with
   endpoint: {}    # more fields of the endpoint, such as interval or basicAuth
 
-# A second port for Kafka's clients that know one address alone (docs/ops/networks.md): behind `kubectl port-forward` or a
-# load balancer. 0: none.
+# A second port for Kafka clients that can reach only one address, such as a load balancer or `kubectl port-forward`
+# (docs/ops/kubernetes.md). 0: disabled.
 kafkaGateway:
   port: 0        # such as 9092
   advertise: ""  # HOST:PORT at which these clients reach it; default: 127.0.0.1 and the port, as behind a port-forward
 
-# How many nodes may be taken away at a time, as by the upgrade of machines.
+# How many pods may be evicted at a time, for example during a node pool upgrade.
 maxUnavailable: 1
 
 # Seconds for a shutdown. Raise it for thousands of partitions on slow volumes. `leave_on_stop` adds up to 60: a node that
@@ -153,13 +153,13 @@ zones:
   # node is a rack of its own. Not used when `config` has a `rack`.
   rackLabel: topology.kubernetes.io/zone
 
-# Of the nodes.
+# For the nodes.
 podAnnotations: {}
 affinity: {}
 extraVolumes: []
 extraVolumeMounts: []
 
-# Of all pods: the nodes, the Jobs and the mirror.
+# For all pods: the nodes, the Jobs and the mirror.
 podLabels: {}
 priorityClassName: ""
 nodeSelector: {}
@@ -171,7 +171,7 @@ podSecurityContext:
   fsGroup: 8400
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
-securityContext:  # of their containers
+securityContext:  # for their containers
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
