@@ -1,9 +1,14 @@
 #include "mirror/group_store.h"
 
+#include <algorithm>
+#include <array>
+#include <span>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
+#include "base/strings.h"
 #include "env/host_port.h"
 #include "kafka/error_code.h"
 #include "mirror/errors.h"
@@ -12,6 +17,25 @@ namespace cairn::mirror {
 namespace {
 
 using kafka::ErrorCode;
+
+constexpr int16_t kFetchesManyGroups = 8;  // the version of OffsetFetch
+constexpr size_t kGroupsPerRequest = 100;
+
+absl::StatusOr<GroupOffsets> OffsetsOf(const std::vector<kafka::OffsetFetchResponse::Topic>& topics,
+                                       const GroupStore::PartitionFilter& matters) {
+  GroupOffsets offsets;
+  for (const kafka::OffsetFetchResponse::Topic& topic : topics) {
+    const std::string name(topic.name);
+    for (const kafka::OffsetFetchResponse::Partition& row : topic.partitions) {
+      if (row.error != 0 && matters(name, row.partition))
+        return KafkaError(row.error, "read group offsets");
+      if (row.error != 0 || row.offset < 0) continue;
+      offsets[{name, row.partition}] = {static_cast<uint64_t>(row.offset),
+                                        std::string(row.metadata.value_or(""))};
+    }
+  }
+  return offsets;
+}
 
 class KafkaGroupStore final : public GroupStore {
  public:
@@ -24,6 +48,7 @@ class KafkaGroupStore final : public GroupStore {
                            kafka_.CallAny<kafka::MetadataResponse>(only_brokers));
     absl::Status status;
     std::vector<std::string> brokers;
+    share_groups_.clear();
     for (const kafka::MetadataResponse::Node& node : metadata.body.nodes) {
       brokers.push_back(env::FormatHostPort(node.host, static_cast<uint16_t>(node.port)));
       status.Update(ListAt(brokers.back(), groups));
@@ -33,24 +58,25 @@ class KafkaGroupStore final : public GroupStore {
     return status;
   }
 
+  std::set<std::string> share_groups() const override { return share_groups_; }
+
   absl::StatusOr<GroupOffsets> Read(const std::string& group) override {
-    const kafka::OffsetFetchRequest request{.group = group,
-                                            .stable = pending_ == PendingCommits::kReject};
-    CAIRN_ASSIGN_OR_RETURN(const auto reply,
-                           CallCoordinator<kafka::OffsetFetchResponse>(group, request));
-    GroupOffsets offsets;
-    // Share groups are listed, but have no committed offsets.
-    if (static_cast<ErrorCode>(reply.body.error) == ErrorCode::kUnknownGroup) return offsets;
-    if (reply.body.error != 0) return Failed(group, reply.body.error, "read group offsets");
-    for (const kafka::OffsetFetchResponse::Topic& topic : reply.body.topics) {
-      for (const kafka::OffsetFetchResponse::Partition& row : topic.partitions) {
-        if (row.error != 0) return Failed(group, row.error, "read group offsets");
-        if (row.offset < 0) continue;
-        offsets[{std::string(topic.name), row.partition}] = {
-            static_cast<uint64_t>(row.offset), std::string(row.metadata.value_or(""))};
-      }
+    return ReadOne(group, [](const std::string& /*topic*/, int32_t /*partition*/) { return true; });
+  }
+
+  OffsetsByGroup ReadAll(const std::set<std::string>& groups,
+                         const PartitionFilter& matters) override {
+    std::map<std::string, std::vector<std::string_view>> by_coordinator;
+    for (const std::string& group : groups) {
+      const auto known = coordinators_.find(group);
+      if (known != coordinators_.end()) by_coordinator[known->second].push_back(group);
     }
-    return offsets;
+    OffsetsByGroup all;
+    for (const auto& [address, names] : by_coordinator) ReadAt(address, names, matters, all);
+    for (const std::string& group : groups) {
+      if (!all.contains(group)) all.emplace(group, ReadOne(group, matters));
+    }
+    return all;
   }
 
   absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) override {
@@ -82,8 +108,52 @@ class KafkaGroupStore final : public GroupStore {
   absl::Status ListAt(const std::string& address, std::set<std::string>& groups) {
     CAIRN_ASSIGN_OR_RETURN(const auto reply, kafka_.Call<kafka::ListGroupsResponse>(
                                                  address, kafka::ListGroupsRequest()));
-    for (const auto& row : reply.body.groups) groups.emplace(row.group);
+    for (const auto& row : reply.body.groups) {
+      if (absl::EqualsIgnoreCase(base::AbslView(row.type), "share") ||
+          row.protocol_type == "share") {
+        share_groups_.emplace(row.group);
+        continue;
+      }
+      groups.emplace(row.group);
+      coordinators_.try_emplace(std::string(row.group), address);
+    }
     return reply.body.error == 0 ? absl::OkStatus() : KafkaError(reply.body.error, "list groups");
+  }
+
+  kafka::OffsetFetchRequest RequestFor(std::span<const std::string_view> groups) const {
+    kafka::OffsetFetchRequest request{.group = groups.front(),
+                                      .stable = pending_ == PendingCommits::kReject};
+    for (const std::string_view group : groups) request.groups.push_back({.group = group});
+    return request;
+  }
+
+  // Reads many groups with each request. Leaves out those that have to be asked for singly.
+  void ReadAt(const std::string& address, std::span<const std::string_view> groups,
+              const PartitionFilter& matters, OffsetsByGroup& all) {
+    while (!groups.empty()) {
+      const auto some = groups.first(std::min(groups.size(), kGroupsPerRequest));
+      groups = groups.subspan(some.size());
+      const auto reply = kafka_.Call<kafka::OffsetFetchResponse>(address, RequestFor(some));
+      if (!reply.ok() || reply->version < kFetchesManyGroups) return;
+      for (const kafka::OffsetFetchResponse::Group& row : reply->body.groups) {
+        if (row.error == 0) all.emplace(row.group, OffsetsOf(row.topics, matters));
+      }
+    }
+  }
+
+  absl::StatusOr<GroupOffsets> ReadOne(const std::string& group, const PartitionFilter& matters) {
+    const std::array<std::string_view, 1> names = {group};
+    const auto reply = CallCoordinator<kafka::OffsetFetchResponse>(group, RequestFor(names));
+    CAIRN_RETURN_IF_ERROR(reply.status());
+    const bool is_listed = reply->version >= kFetchesManyGroups;
+    if (is_listed && reply->body.groups.size() != 1) {
+      return SourceError(absl::StatusCode::kUnavailable, "the source sent no group offsets");
+    }
+    const int16_t error = is_listed ? reply->body.groups[0].error : reply->body.error;
+    // It was deleted since it was listed.
+    if (static_cast<ErrorCode>(error) == ErrorCode::kUnknownGroup) return GroupOffsets();
+    if (error != 0) return Failed(group, error, "read group offsets");
+    return OffsetsOf(is_listed ? reply->body.groups[0].topics : reply->body.topics, matters);
   }
 
   template <typename Response, typename Request>
@@ -109,6 +179,7 @@ class KafkaGroupStore final : public GroupStore {
   KafkaClient& kafka_;
   const PendingCommits pending_;
   std::map<std::string, std::string> coordinators_;  // their addresses, by group
+  std::set<std::string> share_groups_;
 };
 
 class CairnGroupStore final : public GroupStore {
@@ -136,6 +207,13 @@ class CairnGroupStore final : public GroupStore {
 };
 
 }  // namespace
+
+GroupStore::OffsetsByGroup GroupStore::ReadAll(const std::set<std::string>& groups,
+                                               const PartitionFilter& /*matters*/) {
+  OffsetsByGroup all;
+  for (const std::string& group : groups) all.emplace(group, Read(group));
+  return all;
+}
 
 std::unique_ptr<GroupStore> SourceGroups(KafkaClient& kafka, PendingCommits pending) {
   return std::make_unique<KafkaGroupStore>(kafka, pending);

@@ -3,6 +3,7 @@
 // Owned by one thread, which its calls block.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -23,6 +24,13 @@ class GroupStore {
   // Adds the names of the groups. After an error, `groups` has those that could be listed.
   virtual absl::Status List(std::set<std::string>& groups) = 0;
   virtual absl::StatusOr<GroupOffsets> Read(const std::string& group) = 0;
+  // An error of a single partition counts only if it `matters`.
+  using PartitionFilter = std::function<bool(const std::string& topic, int32_t partition)>;
+  using OffsetsByGroup = std::map<std::string, absl::StatusOr<GroupOffsets>>;
+  virtual OffsetsByGroup ReadAll(const std::set<std::string>& groups,
+                                 const PartitionFilter& matters);
+  // Those that the last List has left out, because they have no committed offsets.
+  virtual std::set<std::string> share_groups() const { return {}; }
   // Commits without a leader epoch, which has no meaning in another cluster. Returns false, and
   // commits nothing, if the group has members.
   virtual absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) = 0;

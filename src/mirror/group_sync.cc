@@ -23,15 +23,18 @@ absl::Status GroupSync::Run(const CopiedEnd& copied_end) {
     std::erase_if(synced_, [&](const auto& known) { return !groups.contains(known.first); });
   }
   in_use_.clear();
-  for (const std::string& group : groups) {
-    status.Update(
-        About(base::StrCat("group ", base::EscapeName(group)), SyncGroup(group, copied_end)));
+  const auto is_copied = [&](const std::string& topic, int32_t partition) {
+    return copied_end(topic, partition).has_value();
+  };
+  for (const auto& [group, offsets] : from_.ReadAll(groups, is_copied)) {
+    status.Update(About(base::StrCat("group ", base::EscapeName(group)),
+                        offsets.ok() ? SyncGroup(group, *offsets, copied_end) : offsets.status()));
   }
   return status;
 }
 
-absl::Status GroupSync::SyncGroup(const std::string& group, const CopiedEnd& copied_end) {
-  CAIRN_ASSIGN_OR_RETURN(const GroupOffsets original, from_.Read(group));
+absl::Status GroupSync::SyncGroup(const std::string& group, const GroupOffsets& original,
+                                  const CopiedEnd& copied_end) {
   GroupOffsets wanted;
   for (const auto& [place, committed] : original) {
     if (const auto end = copied_end(place.first, place.second)) {

@@ -41,7 +41,8 @@ class GroupSync {
     int64_t refreshed_ms = 0;
   };
 
-  absl::Status SyncGroup(const std::string& group, const CopiedEnd& copied_end);
+  absl::Status SyncGroup(const std::string& group, const GroupOffsets& original,
+                         const CopiedEnd& copied_end);
 
   GroupStore& from_;
   GroupStore& to_;

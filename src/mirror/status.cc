@@ -62,12 +62,11 @@ std::vector<PartitionStatus> ReadTopicStatus(const Context& context, KafkaClient
   return rows;
 }
 
-absl::Status AddGroupRows(GroupStore& source, GroupStore& mirror, const std::string& group,
+absl::Status AddGroupRows(GroupOffsets there, GroupStore& mirror, const std::string& group,
                           const std::set<std::string>& topics, std::vector<GroupStatus>& rows) {
-  // The mirror's offsets are read last, so that they are not older than the source's.
-  CAIRN_ASSIGN_OR_RETURN(GroupOffsets there, source.Read(group));
   std::erase_if(there, [&](const auto& entry) { return !topics.contains(entry.first.first); });
   if (there.empty()) return absl::OkStatus();
+  // The mirror's offsets are read last, so that they are not older than the source's.
   CAIRN_ASSIGN_OR_RETURN(const GroupOffsets here, mirror.Read(group));
   for (const auto& [place, committed] : there) {
     const auto copied = here.find(place);
@@ -91,8 +90,12 @@ absl::Status ReadGroupStatus(const Context& context, KafkaClient& kafka,
   const auto mirror = TargetGroups(context.target);
   std::set<std::string> groups;
   absl::Status status = source->List(groups);
-  for (const std::string& group : groups) {
-    status.Update(AddGroupRows(*source, *mirror, group, names, rows));
+  const auto is_mirrored = [&](const std::string& topic, int32_t /*partition*/) {
+    return names.contains(topic);
+  };
+  for (const auto& [group, offsets] : source->ReadAll(groups, is_mirrored)) {
+    status.Update(offsets.ok() ? AddGroupRows(*offsets, *mirror, group, names, rows)
+                               : offsets.status());
   }
   return status;
 }

@@ -34,7 +34,7 @@ std::pair<int16_t, int16_t> UsableVersions(const kafka::Api& api) {
     case ApiKey::kFindCoordinator:
       return {0, 3};  // one group per request
     case ApiKey::kOffsetFetch:
-      return {2, 7};  // all topics of one group
+      return {2, 9};  // all topics of a group, by name
     default:
       return {api.min_version, api.max_version};
   }
