@@ -85,6 +85,8 @@ absl::Status ValidateTopicSettings(const TopicSettings& settings) {
 
 log::RetentionPolicy RetentionOf(const TopicSettings& settings) {
   if ((settings.cleanup_policy & kCleanupDelete) == 0) return {};
+  // A mirror topic follows the log start of its source, whose segments end elsewhere.
+  if (settings.mirror.is_read_only()) return {};
   return {.bytes = settings.retention_bytes, .ms = settings.retention_ms};
 }
 

@@ -165,6 +165,9 @@ std::vector<absl::StatusOr<MirrorTarget::Range>> MirrorTarget::Ranges(
       if (row.leader() != view.node() || index >= ranges.size()) continue;
       if (row.error().empty()) {
         ranges[index] = Range{row.log_start(), row.high_watermark()};
+        if (row.has_last_stable_offset() && row.last_stable_offset() < row.high_watermark()) {
+          ranges[index]->open_transaction = row.last_stable_offset();
+        }
       } else {
         ranges[index] = absl::UnavailableError(row.error());
       }

@@ -25,6 +25,7 @@ class MirrorTarget {
   struct Range {
     uint64_t start = 0;
     uint64_t end = 0;
+    std::optional<uint64_t> open_transaction = std::nullopt;  // where the first one begins
   };
   struct Change {
     std::map<std::string, std::string> kafka_configs = {};

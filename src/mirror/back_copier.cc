@@ -20,6 +20,7 @@ namespace {
 constexpr size_t kBackBatchBytes = 512 << 10;
 // One request per topic must stay well below a broker's socket.request.max.bytes.
 constexpr size_t kBackRequestBytes = 16 << 20;
+constexpr int64_t kPartitionCountIntervalMs = 5'000;
 constexpr uint64_t kSequenceCount = uint64_t{1} << 31;
 
 uint64_t PromotedEnd(const broker::TopicInfo& topic, size_t partition) {
@@ -69,8 +70,10 @@ absl::Status BackCopier::Prepare(Topic& topic) {
     CAIRN_ASSIGN_OR_RETURN(topic.info, context_.target.AlterTopic(name, {.mirror = mirror}));
   }
   if (std::cmp_less(source.partitions.size(), topic.info.partition_count)) {
-    return Stopped(base::StrCat("the topic has ", topic.info.partition_count,
-                                " partitions; add the missing ones to the source topic"));
+    const std::string why = base::StrCat("the topic has ", topic.info.partition_count,
+                                         " partitions; add the missing ones to the source topic");
+    // A running copy waits, because the operator changes one cluster after the other.
+    return topic.partitions.empty() ? Stopped(why) : absl::UnavailableError(why);
   }
   topic.partitions.resize(static_cast<size_t>(topic.info.partition_count),
                           {.complete_at_ms = context_.NowMs()});
@@ -180,8 +183,14 @@ bool BackCopier::CopyTopic(Topic& topic) {
       request_bytes += (*next)->batch.size();
       batches.push_back(std::move((*next)->batch));
       ends.push_back((*next)->end);
+    } else if (const auto open = ranges[i]->open_transaction) {
+      notes_.Retrying(topic.source->partitions[i].name(),
+                      absl::UnavailableError(base::StrCat("an open transaction at offset ", *open,
+                                                          " holds back the records after it")));
+      if (*open >= partition.first_goal)
+        partition.first_goal = std::min(partition.first_goal, *partition.checked_end);
     } else {
-      // Any offsets that remain belong to transaction markers or to an open transaction.
+      // Any offsets that remain belong to transaction markers.
       partition.first_goal = std::min(partition.first_goal, *partition.checked_end);
       partition.complete_at_ms = now_ms;
     }
@@ -205,7 +214,21 @@ bool BackCopier::CopyTopic(Topic& topic) {
   return !routes.empty() && !has_failed;
 }
 
+void BackCopier::FollowPartitionCounts() {
+  if (context_.NowMs() < counts_due_ms_) return;
+  counts_due_ms_ = context_.NowMs() + kPartitionCountIntervalMs;
+  const auto listed = context_.target.ListTopics();
+  if (!listed.ok()) return notes_.Retrying("topics", listed.status());
+  for (Topic& topic : topics_) {
+    const auto now = std::ranges::find(*listed, topic.info.id, &broker::TopicInfo::id);
+    if (now == listed->end() || now->partition_count <= topic.info.partition_count) continue;
+    topic.info.partition_count = now->partition_count;
+    topic.source.reset();
+  }
+}
+
 bool BackCopier::CopyOnce() {
+  FollowPartitionCounts();
   bool has_sent = false;
   for (Topic& topic : topics_) {
     if (context_.stop().is_set()) break;

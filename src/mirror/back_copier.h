@@ -61,6 +61,7 @@ class BackCopier {
     uint64_t end = 0;
   };
 
+  void FollowPartitionCounts();
   absl::Status Prepare(Topic& topic);
   bool CopyTopic(Topic& topic);
   absl::Status CheckSourceEnd(Topic& topic, size_t index, const Range& here, uint64_t source_end);
@@ -75,6 +76,7 @@ class BackCopier {
   const std::unique_ptr<GroupStore> groups_there_;
   GroupSync groups_;
   int64_t groups_synced_ms_;
+  int64_t counts_due_ms_ = 0;
   std::vector<Topic> topics_;
 };
 

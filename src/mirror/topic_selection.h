@@ -22,6 +22,8 @@ class TopicSelection {
   bool Matches(std::string_view topic) const;
   // The patterns without a '*'.
   std::vector<std::string> names() const;
+  // It was given no pattern.
+  bool is_implicit() const { return patterns_.empty(); }
   // The argument for ReadMetadata: the names, or none if there are prefixes, too.
   std::vector<std::string> metadata_request() const;
 

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "mirror/compare.h"
 #include "mirror/group_sync.h"
+#include "mirror/record_cursor.h"
 #include "mirror/source/source_logs.h"
 #include "mirror/status.h"
 #include "mirror/topic_selection.h"
@@ -39,6 +40,7 @@ class Verifier {
       CAIRN_RETURN_IF_ERROR(VerifyTopic(topic));
       if (topic.settings.mirror.is_read_only()) read_only.push_back(topic);
     }
+    CAIRN_RETURN_IF_ERROR(AwaitBacklogs());
     // After the promotion, configs and groups change independently.
     for (const broker::TopicInfo& topic : read_only) {
       CAIRN_RETURN_IF_ERROR(
@@ -49,6 +51,20 @@ class Verifier {
   }
 
  private:
+  struct Backlog {
+    const broker::TopicInfo* topic;
+    int32_t partition;
+    uint64_t goal;
+    std::string name;
+    std::optional<uint64_t> lacking = std::nullopt;
+  };
+  // Of the topic that was last asked for. The backlogs of a topic are adjacent.
+  struct Ends {
+    const broker::TopicInfo* topic = nullptr;
+    std::vector<absl::StatusOr<Range>> here;
+    std::vector<absl::StatusOr<SourceRange>> there;
+  };
+
   void Differs(std::string_view subject, std::string_view how) {
     result_.differences.push_back(base::StrCat(subject, ": ", how));
   }
@@ -107,7 +123,70 @@ class Verifier {
       Differs(route.name(), base::StrCat("the source ends at offset ", source.end,
                                          ", but the mirror at ", mirror->end));
     }
+    if (promoted.empty() && source.start < mirror->start) {
+      Differs(route.name(), base::StrCat("the mirror has deleted offsets ", source.start, " to ",
+                                         mirror->start - 1, ", which the source still has"));
+    }
+    // A promoted topic owes its source records only once `cairn mirror back` has run.
+    const bool is_copied = promoted.empty() || topic.settings.mirror->back_producer_id >= 0;
+    if (is_copied && !difference && !differs_after_promotion) {
+      backlogs_.push_back({&topic, route.partition,
+                           promoted.empty() ? source.stable_end : mirror->end, route.name()});
+    }
     result_.partitions.push_back({topic.name, route.partition, compared->range, compared->records});
+    return absl::OkStatus();
+  }
+
+  // The offset at which the copy lacks a record before the goal; nullopt if it lacks none.
+  absl::StatusOr<std::optional<uint64_t>> FindFirstLacking(const Backlog& backlog, Ends& ends) {
+    const broker::TopicInfo& topic = *backlog.topic;
+    const auto index = static_cast<size_t>(backlog.partition);
+    const bool goes_back = topic.settings.mirror->is_promoted();
+    if (std::exchange(ends.topic, &topic) != &topic) {
+      ends.here = context_.target.Ranges(topic);
+      if (goes_back) {
+        CAIRN_ASSIGN_OR_RETURN(const SourceTopic source, ReadSourceTopic(kafka_, topic));
+        ends.there = ReadSourceRanges(kafka_, source);
+      }
+    }
+    CAIRN_ASSIGN_OR_RETURN(const Range here, ends.here[index]);
+    if (goes_back && index >= ends.there.size()) return uint64_t{0};
+    if (goes_back) CAIRN_RETURN_IF_ERROR(ends.there[index].status());
+    const uint64_t copied = goes_back ? ends.there[index]->end : here.end;
+    if (copied >= backlog.goal) return std::nullopt;
+    if (!goes_back || copied < here.start ||
+        here.open_transaction.value_or(backlog.goal) < backlog.goal)
+      return copied;
+    // Transaction markers at the end are not copied back.
+    RecordCursor cursor(TargetReader(context_.target, topic, backlog.partition),
+                        {copied, backlog.goal});
+    CAIRN_ASSIGN_OR_RETURN(const bool has_record, cursor.Next());
+    return has_record ? std::optional(copied) : std::nullopt;
+  }
+
+  // A copy is always a little behind its producers, so it has a few seconds to reach the end that
+  // the original had when it was compared.
+  absl::Status AwaitBacklogs() {
+    const int64_t deadline_ms = context_.NowMs() + kGroupCatchUpMs;
+    while (true) {
+      CAIRN_RETURN_IF_ERROR(context_.Retry([&]() -> absl::Status {
+        Ends ends;
+        for (Backlog& backlog : backlogs_) {
+          CAIRN_ASSIGN_OR_RETURN(backlog.lacking, FindFirstLacking(backlog, ends));
+        }
+        return absl::OkStatus();
+      }));
+      std::erase_if(backlogs_, [](const Backlog& backlog) { return !backlog.lacking; });
+      if (backlogs_.empty() || context_.NowMs() >= deadline_ms) break;
+      if (!context_.stop().Pause(Context::kRetryPauseMs))
+        return absl::CancelledError("interrupted");
+    }
+    for (const Backlog& backlog : backlogs_) {
+      Differs(
+          backlog.name,
+          base::StrCat("offsets ", *backlog.lacking, " to ", backlog.goal - 1, " are not copied",
+                       backlog.topic->settings.mirror->is_promoted() ? " back" : "", " yet"));
+    }
     return absl::OkStatus();
   }
 
@@ -171,6 +250,7 @@ class Verifier {
   const Retention retention_;
   VerifyProgress& progress_;
   KafkaClient kafka_;
+  std::vector<Backlog> backlogs_;
   Verification result_;
 };
 

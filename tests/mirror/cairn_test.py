@@ -121,6 +121,48 @@ class MirrorTest(unittest.TestCase):
         row = self.target.json("mirror", "status", self.topic)["groups"][0]
         self.assertEqual((row["group"], row["source_offset"], row["mirror_offset"]), ("readers", 99, 10))
 
+    def test_verify_and_promote_start_from_the_source(self) -> None:
+        self.create()
+        changelog = f"{self.topic}-app-counts-changelog"
+        self.source.run("topic", "create", changelog)
+        self.target.run(*self.once)
+        self.target.run("mirror", "verify", self.topic)
+        self.target.fails("mirror", "verify", self.topic + "*", saying=f"{changelog}: is not mirrored")
+        commit(self.source, f"{self.topic}-app", self.topic, 1)
+        self.assertIn("Kafka Streams", self.target.attempt("mirror", "status", self.topic).stderr)
+        self.target.fails("mirror", "promote", self.topic, saying=f"(?s){changelog}.*nothing was promoted")
+        self.target.run(*self.once, changelog)
+        produce(self.source, self.topic, 10, 12)
+        self.target.fails("mirror", "verify", self.topic, saying="offsets 10 to 11 are not copied yet")
+
+    def test_a_mirror_topic_applies_no_retention_until_it_is_promoted(self) -> None:
+        source = Cairn(lab, "lazy", flags=("--retention-interval-ms", "3600000"))
+        source.run("topic", "create", self.topic, "--retention-ms", "1d", "--segment-ms", "100")
+        source.call("log.v1.Log/Produce", {"topic": self.topic, "records": [record("of 2023")]})
+        target = Cairn(lab, "eager", flags=("--retention-interval-ms", "50"))
+        target.run("topic", "create", "witness", "--retention-ms", "1d", "--segment-ms", "100")
+        target.run("mirror", "run", "--once", "--from", source.address, self.topic)
+        target.call("log.v1.Log/Produce", {"topic": "witness", "records": [record("of 2023")]})
+        wait_until(lambda: not read_records(target.address, "witness"), "retention has run")
+        self.assertEqual(len(read_records(target.address, self.topic)), 1)
+        target.run("mirror", "promote", self.topic, "--force", "--yes")
+        wait_until(lambda: not read_records(target.address, self.topic), "the promoted topic applies its retention")
+
+    def test_back_follows_new_partitions_and_verify_waits_for_it(self) -> None:
+        self.create()
+        self.target.run(*self.once)
+        self.target.run("mirror", "promote", self.topic, "--quiet-ms", "0")
+        back = self.target.start_mirror("back", self.topic)
+        produce(self.target, self.topic, 0, 1)
+        wait_until(lambda: self.source.ends(self.topic) == [11], "it copies")
+        for cluster in (self.target, self.source):
+            cluster.run("topic", "alter", self.topic, "--partitions", "2")
+        self.target.run("produce", self.topic, "--partition", "1", stdin="new")
+        wait_until(lambda: self.source.ends(self.topic) == [11, 1], "it copies the new partition")
+        back.stop()
+        self.target.run("produce", self.topic, "--partition", "1", stdin="late")
+        self.target.fails("mirror", "verify", self.topic, saying="offsets 1 to 1 are not copied back yet")
+
     def test_foreign_writers_are_rejected(self) -> None:
         self.create()
         self.target.run(*self.once)

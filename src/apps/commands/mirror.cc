@@ -24,6 +24,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "mirror/back_copier.h"
+#include "mirror/omissions.h"
 #include "mirror/promote.h"
 
 namespace cairn::apps {
@@ -178,6 +179,15 @@ absl::Status CopyBack(const MirrorJob& job) {
                    watch);
 }
 
+// Logs the warnings, and returns what is missing.
+absl::StatusOr<std::vector<std::string>> FindMissing(const MirrorJob& job) {
+  CAIRN_ASSIGN_OR_RETURN(
+      mirror::Omissions found,
+      mirror::ReadOmissions(job.context, mirror::TopicSelection(job.flags.topics), job.topics));
+  for (const std::string& warning : found.warnings) job.log.Line("warning: " + warning);
+  return std::move(found.missing);
+}
+
 absl::Status ShowMirrorStatus(const MirrorJob& job) {
   const mirror::MirrorStatus status = mirror::ReadStatus(job.context, job.topics);
   PrintMirrorStatus(status, job.flags.client.output);
@@ -188,7 +198,11 @@ absl::Status ShowMirrorStatus(const MirrorJob& job) {
     has_read_only = true;
     CAIRN_RETURN_IF_ERROR(mirror::About(base::StrCat(row.topic, "/", row.partition), row.error));
   }
-  return has_read_only ? status.groups_error : absl::OkStatus();
+  if (!has_read_only) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(status.groups_error);
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
+  for (const std::string& line : missing) job.log.Line("warning: " + line);
+  return absl::OkStatus();
 }
 
 absl::Status VerifyMirror(const MirrorJob& job) {
@@ -207,6 +221,8 @@ absl::Status VerifyMirror(const MirrorJob& job) {
   });
   job.log.EndProgress();
   CAIRN_RETURN_IF_ERROR(result.status());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
+  result->differences.insert(result->differences.end(), missing.begin(), missing.end());
   PrintVerification(*result, job.flags.client.output);
   if (result->differences.empty()) return absl::OkStatus();
   return absl::DataLossError("the mirror differs from the source");
@@ -218,6 +234,11 @@ absl::Status PromoteMirror(const MirrorJob& job) {
         Confirm(base::StrCat("Promote ", base::JoinItems(mirror::NamesOf(job.topics), ", "),
                              " without the records that are not copied yet"),
                 job.flags.client, job.flags.yes));
+  } else {
+    CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
+    for (const std::string& line : missing) job.log.Line(line);
+    if (!missing.empty())
+      return mirror::Stopped("nothing was promoted, because topics are missing");
   }
   CAIRN_ASSIGN_OR_RETURN(const auto promoted,
                          mirror::Promote(job.context, job.topics, job.flags.promote));

@@ -1,0 +1,142 @@
+#include "mirror/omissions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/escaped_name.h"
+#include "base/items.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "mirror/group_store.h"
+
+namespace cairn::mirror {
+namespace {
+
+// A shared source may have thousands.
+constexpr size_t kMostNamesShown = 10;
+
+std::string SomeNames(const std::set<std::string>& names) {
+  std::vector<std::string> shown;
+  for (const std::string& name : names) {
+    if (shown.size() == kMostNamesShown) {
+      shown.push_back(base::StrCat("and ", names.size() - kMostNamesShown, " more"));
+      break;
+    }
+    shown.push_back(base::EscapeName(name));
+  }
+  return base::JoinItems(shown, ", ");
+}
+
+// Kafka Streams names its internal topics after its group. Returns the longest such group, or "".
+std::string StreamsGroupOf(const std::string& topic, const Inventory& inventory) {
+  if (!topic.ends_with("-changelog") && !topic.ends_with("-repartition")) return "";
+  for (size_t end = topic.rfind('-'); end != 0 && end != std::string::npos;
+       end = topic.rfind('-', end - 1)) {
+    if (inventory.topics_by_group.contains(topic.substr(0, end))) return topic.substr(0, end);
+  }
+  return "";
+}
+
+// The groups that read a selected mirror topic, each with its topics that are not mirrored.
+std::map<std::string, std::set<std::string>> MovingGroups(const Inventory& inventory,
+                                                          const TopicSelection& selection) {
+  std::map<std::string, std::set<std::string>> moving;
+  for (const auto& [group, topics] : inventory.topics_by_group) {
+    std::set<std::string> behind;
+    bool moves = false;
+    for (const std::string& topic : topics) {
+      const bool is_mirrored = inventory.mirror_topics.contains(topic);
+      moves = moves || (is_mirrored && selection.Matches(topic));
+      if (!is_mirrored && inventory.source_topics.contains(topic)) behind.insert(topic);
+    }
+    if (moves) moving[group] = std::move(behind);
+  }
+  return moving;
+}
+
+absl::Status ReadSourceGroups(KafkaClient& kafka, Inventory& inventory) {
+  const auto store = SourceGroups(kafka, PendingCommits::kIgnore);
+  std::set<std::string> groups;
+  absl::Status status = store->List(groups);
+  inventory.share_groups = store->share_groups();
+  const auto all = [](const std::string& /*topic*/, int32_t /*partition*/) { return true; };
+  for (const auto& [group, offsets] : store->ReadAll(groups, all)) {
+    status.Update(About(base::StrCat("group ", base::EscapeName(group)), offsets.status()));
+    if (!offsets.ok()) continue;
+    std::set<std::string>& topics = inventory.topics_by_group[group];
+    for (const auto& [place, committed] : *offsets) topics.insert(place.first);
+  }
+  return status;
+}
+
+}  // namespace
+
+Omissions FindOmissions(const Inventory& inventory, const TopicSelection& selection) {
+  Omissions found;
+  auto moving = MovingGroups(inventory, selection);
+  std::set<std::string> unselected;
+  for (const std::string& topic : inventory.source_topics) {
+    const bool is_writable = inventory.writable_topics.contains(topic);
+    // Every cairn cluster has its own default topic.
+    if (inventory.mirror_topics.contains(topic) || (is_writable && topic == broker::kDefaultTopic))
+      continue;
+    if (const auto group = moving.find(StreamsGroupOf(topic, inventory));
+        group != moving.end() && !group->first.empty()) {
+      group->second.erase(topic);
+      found.missing.push_back(base::StrCat(
+          topic, ": is not mirrored, but holds state of the Kafka Streams application ",
+          base::EscapeName(group->first), "; add it to `cairn mirror run`"));
+    } else if (!selection.Matches(topic)) {
+      continue;
+    } else if (is_writable) {
+      found.missing.push_back(base::StrCat(
+          topic, ": is not mirrored, because this cluster has a writable topic of that name"));
+    } else if (selection.is_implicit()) {
+      unselected.insert(topic);  // the mirror does not record which topics it was asked for
+    } else {
+      found.missing.push_back(
+          base::StrCat(topic, ": is not mirrored; add it to `cairn mirror run`"));
+    }
+  }
+  if (!unselected.empty())
+    found.warnings.push_back("these topics of the source are not mirrored: " +
+                             SomeNames(unselected));
+  for (const auto& [group, behind] : moving) {
+    if (behind.empty()) continue;
+    found.warnings.push_back(
+        base::StrCat("group ", base::EscapeName(group),
+                     " also reads topics that are not mirrored: ", SomeNames(behind)));
+  }
+  if (!inventory.share_groups.empty()) {
+    found.warnings.push_back("the positions of share groups are not mirrored: " +
+                             SomeNames(inventory.share_groups));
+  }
+  return found;
+}
+
+absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelection& selection,
+                                        const std::vector<broker::TopicInfo>& topics) {
+  const auto is_read_only = [](const auto& topic) { return topic.settings.mirror.is_read_only(); };
+  if (std::ranges::none_of(topics, is_read_only)) return Omissions();
+  KafkaClient kafka(context.source);
+  const absl::StatusOr<SourceMetadata> metadata = ReadMetadata(kafka, {});
+  if (!metadata.ok()) {
+    if (!selection.is_implicit() && selection.metadata_request().empty()) return metadata.status();
+    return Omissions{.warnings = {base::StrCat("the source's other topics were not checked: ",
+                                               metadata.status().message())}};
+  }
+  Inventory inventory;
+  for (const auto& [name, topic] : metadata->topics) inventory.source_topics.insert(name);
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<broker::TopicInfo> local, context.target.ListTopics());
+  for (const broker::TopicInfo& topic : local) {
+    (topic.settings.mirror ? inventory.mirror_topics : inventory.writable_topics)
+        .insert(topic.name);
+  }
+  const absl::Status groups = ReadSourceGroups(kafka, inventory);
+  Omissions found = FindOmissions(inventory, selection);
+  if (!groups.ok())
+    found.warnings.push_back(base::StrCat("not all groups were checked: ", groups.message()));
+  return found;
+}
+
+}  // namespace cairn::mirror

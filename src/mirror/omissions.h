@@ -1,0 +1,39 @@
+// What the source has and the mirror leaves out. `status`, `verify` and `promote` share this check,
+// which starts from the source's topics and groups.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "mirror/context.h"
+#include "mirror/topic_selection.h"
+
+namespace cairn::mirror {
+
+struct Omissions {
+  // Selected data, or the state of an application that reads it. Each line names a topic.
+  std::vector<std::string> missing;
+  // What may be left out on purpose, cannot be copied, or could not be checked.
+  std::vector<std::string> warnings;
+};
+
+struct Inventory {
+  std::set<std::string> source_topics;
+  std::map<std::string, std::set<std::string>> topics_by_group;  // of the source
+  std::set<std::string> share_groups;
+  std::set<std::string> mirror_topics;    // all of the destination, promoted or not
+  std::set<std::string> writable_topics;  // its other topics
+};
+
+// Pure.
+Omissions FindOmissions(const Inventory& inventory, const TopicSelection& selection);
+
+// Reads both clusters. Blocks. Finds nothing if all of `topics` are promoted, because the clusters
+// then change independently. Errors: the topics that a prefix selects could not be listed.
+absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelection& selection,
+                                        const std::vector<broker::TopicInfo>& topics);
+
+}  // namespace cairn::mirror
