@@ -214,8 +214,14 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
   absl::Status outcome;
   {
     const base::MutexLock lock(mutex_);
-    const auto wait = waits_.find(id);
+    auto wait = waits_.find(id);
     const bool found = answer.ok() && !answer->entries.empty();
+    // A client whose waits are shorter than the other node takes would otherwise never be served.
+    if (found && wait == waits_.end()) {
+      wait = std::ranges::find_if(waits_, [from](const auto& later) {
+        return later.second.from == from && !later.second.reserved.empty();
+      });
+    }
     base::MemoryPool::Share reserved;
     if (wait != waits_.end()) reserved = std::move(wait->second.reserved);
     if (answer.ok()) {

@@ -186,5 +186,17 @@ TEST_F(RemoteLogTest, HoldsRecordsOnlyWithinItsMemoryAndNotForLong) {
   EXPECT_EQ(memory_->used_bytes(), 0u);
 }
 
+TEST_F(RemoteLogTest, TheAnswerToACancelledWaitServesTheNextOneWithItsMemory) {
+  log_->RaiseEnds(Offset(6), {});
+  log_->Cancel(Await(3));
+  executor_.RunFor(1);
+  outcome_.reset();
+  Await(3);
+  const base::MemoryPool::Share others = memory_->Overdraw(memory_->limit_bytes());
+  Answer(Entries(3, 6));
+  EXPECT_EQ(outcome_, absl::OkStatus());
+  EXPECT_EQ(log_->Fetch(Offset(3), 1 << 20)->entries.size(), 3u);
+}
+
 }  // namespace
 }  // namespace cairn::cluster

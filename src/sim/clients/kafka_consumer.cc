@@ -165,7 +165,11 @@ class KafkaConsumer final : public KafkaReader {
   }
 
   std::string Unfinished() const override {
-    return served_after_stop_ ? "" : base::StrCat(name_, " cannot fetch: ", last_error());
+    if (served_after_stop_) return "";
+    return base::StrCat(name_, " cannot fetch ", target().topic, "/", target().partition,
+                        " (group ", target().group.value(), ") from offset ",
+                        position_.value_or(Offset()).value(), " to ", floor_.value(), ": ",
+                        last_error());
   }
 
  private:
