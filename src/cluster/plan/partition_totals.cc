@@ -23,6 +23,8 @@ bool IsMajorityHeard(const std::vector<NodeId>& nodes, const Observed& observed)
 const GroupView* LiveViewOf(GroupId group, const Observed& observed, int64_t now_ms) {
   const GroupView* const view = observed.FreshViewOf(group, now_ms);
   if (view == nullptr || !observed.Hears(view->leader)) return nullptr;
+  // A node that has been away since its report may not lead any more.
+  if (observed.Of(view->leader).reachable_since_ms > view->reported_ms + kSilentMs) return nullptr;
   // A leader may reach voters that the controller does not.
   const bool just_reported = now_ms - view->reported_ms <= kSilentMs;
   return just_reported || IsMajorityHeard(VotersOf(view->configuration), observed) ? view : nullptr;
