@@ -26,19 +26,19 @@ def run_logged(command, variables=None, directory=None):
 
 
 @contextlib.contextmanager
-def cluster(count, first_port, *flags, obeys_deny_rules=False):
+def cluster(count, first_port, *flags, obeys_deny_rules=False, has_racks=False):
     """Nodes on consecutive ports, which take their ids in that order. The tests' user may do everything."""
     def cairn(*words, check):
         return subprocess.run([CAIRN, *words, "--addr", f"127.0.0.1:{first_port}"], capture_output=True, text=True, check=check).stdout
 
     def start(i, super_user):
         join = ["--start-join-addrs", "127.0.0.1:7000"] if i else []
+        join += ["--rack", f"RACK{i + 1}"] if has_racks else []
         with open(LOGS / "nodes.log", "a") as log:
             node = subprocess.Popen(
                 [CAIRN, "server", "--data-dir", f"{directory}/{i}", "--node-name", f"n{i + 1}", "--rpc-port", str(first_port + i),
                  "--advertise-addr", f"localhost:{first_port + i}", "--bind-addr", f"127.0.0.1:{7000 + i}", "--group-initial-delay-ms", "0",
-                 "--rack", f"RACK{i + 1}", "--journal-bytes", "8388608",
-                 "--acl-rules", "--super-users", super_user, *join, *flags], stdout=log, stderr=log)
+                 "--journal-bytes", "8388608", "--acl-rules", "--super-users", super_user, *join, *flags], stdout=log, stderr=log)
         while cairn("cluster", "status", check=False).count(" active") <= i:
             assert node.poll() is None, "a node did not start; see nodes.log"
             time.sleep(0.2)
@@ -167,7 +167,7 @@ def librdkafka(tests):
     results = {}
     for names in filter(None, [[name for name in tests if name not in alone], *([name] for name in alone)]):
         flags = ["--no-kafka-auto-create"] if scenario_of(names[0]) == "noautocreate" else []
-        with cluster(3, 9092, "--default-partitions", "4", *flags, obeys_deny_rules=True), ThreadPoolExecutor(PARALLEL) as pool:
+        with cluster(3, 9092, "--default-partitions", "4", *flags, obeys_deny_rules=True, has_racks=True), ThreadPoolExecutor(PARALLEL) as pool:
             results.update(zip(names, pool.map(run_alone, names), strict=True))
     return results
 
