@@ -69,7 +69,7 @@ class Production : public std::enable_shared_from_this<Production> {
 
   // What is not stored in the client's time may be stored later. On the loop.
   void ExpireInTime() {
-    if (request_.acks == 0) return;
+    if (request_.acks == 0 || ended_ || call_->abandoned()) return;
     const int64_t timeout_ns = std::max(request_.timeout_ms, 0) * int64_t{1'000'000};
     call_->OnExpiry(call_->start_ns() + timeout_ns,
                     [self = shared_from_this()] { self->Expire(); });
@@ -364,17 +364,21 @@ transactions::Request VerificationOf(const Services& services, const Call& call,
 }
 
 // The requests after this one wait until its batches are handed over, so that they keep their
-// order.
+// order. It cannot expire before that, because its answer would let them pass.
 void RunInOrder(const Services& services, const CallPtr& call,
                 const std::shared_ptr<Production>& production, bool takes_long) {
   if (!takes_long) {
+    production->ExpireInTime();
     production->Run();
     return call->AllowNext();
   }
   call->HoldNext();
   const bool queued = services.workers.Submit([call, production] {
     production->Run();
-    call->loop().Post([call] { call->AllowNext(); });
+    call->loop().Post([call, production] {
+      production->ExpireInTime();
+      call->AllowNext();
+    });
   });
   if (queued) return;
   call->AllowNext();
@@ -450,7 +454,6 @@ void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest
   if (acks < -1 || acks > 1) {
     return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
   }
-  production->ExpireInTime();
   RunWithJudgedClock(services, call, production, verify, takes_long);
 }
 

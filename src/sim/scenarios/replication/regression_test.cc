@@ -266,5 +266,23 @@ TEST_F(RegressionTest, APipelinedBatchDoesNotOvertakeARejectedFirstBatch) {
   EXPECT_NE(errors[1], 0);
 }
 
+// Its answer would let the next batch be stored first.
+TEST_F(RegressionTest, AProduceThatAStartingNodeHoldsDoesNotExpire) {
+  ASSERT_NO_FATAL_FAILURE(CreatePartition(3));
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).Crash(true);
+  leader_->Boot();
+  const auto network = world_.network.AddHost("client", world_.fabric);
+  const auto connection = std::make_shared<KafkaConnection>(world_, std::string(kInvalidClient));
+  connection->Open(*network, leader_->address());
+  const std::string records = EncodeKafkaBatch(OneRecord("batch"));
+  kafka::ProduceRequest request{.acks = -1, .timeout_ms = 0};
+  request.topics.push_back({.name = "t", .partitions = {{.records = kafka::Bytes{records}}}});
+  bool answered = false;
+  connection->Send<kafka::ProduceResponse>(
+      request, 9, [&](const kafka::ProduceResponse* /*response*/) { answered = true; });
+  ASSERT_TRUE(RunUntil([&] { return answered; }));
+  EXPECT_FALSE(leader_->node().AwaitsClockJudgement());
+}
+
 }  // namespace
 }  // namespace cairn::sim
