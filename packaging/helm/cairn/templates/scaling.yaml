@@ -22,9 +22,9 @@ for node in $nodes; do cairn cluster drain "$node" --wait; done
 
 {{- /* A node that is removed while it runs would join again as a new node. */}}
 {{- define "cairn.removeScript" }}
-{{- include "cairn.findNodes" .pods }}
+{{- include "cairn.findNodes" . }}
 for node in $nodes; do
-  while getent hosts "$node.{{ .domain }}" >/dev/null; do sleep 1; done
+  while status=$(cairn cluster status) || exit 1; echo "$status" | grep -E "(^| )$node " | grep -qv 'does not answer'; do sleep 1; done
   cairn cluster remove "$node"
 done
 {{- end }}
@@ -45,7 +45,7 @@ for node in $nodes; do cairn cluster resume "$node"; done
 {{- $script := include "cairn.drainScript" $pods }}
 {{ include "cairn.job" (dict "root" . "name" "drain" "hook" "pre-upgrade" "retries" 0 "script" $script) }}
 ---
-{{- $script = include "cairn.removeScript" (dict "pods" $pods "domain" (include "cairn.domain" .)) }}
+{{- $script = include "cairn.removeScript" $pods }}
 {{ include "cairn.job" (dict "root" . "name" "remove" "hook" "post-upgrade" "retries" 3 "script" $script) }}
 {{- else }}
 {{- $script := include "cairn.resumeScript" $pods }}
