@@ -25,8 +25,8 @@ int64_t Reader::ReadCount() {
     return -1;
   }
   elements_ += static_cast<size_t>(count);
-  if (elements_ > kMaxElements) {
-    Fail(base::StrCat("over ", kMaxElements, " elements in the message"));
+  if (elements_ > max_elements_) {
+    Fail(base::StrCat("over ", max_elements_, " elements in the message"));
     return -1;
   }
   return count;

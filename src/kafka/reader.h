@@ -30,8 +30,8 @@ inline constexpr size_t kMaxElements = 200'000;
 class Reader {
  public:
   // `flexible`: lengths are varints, and structs end with tags.
-  Reader(std::string_view bytes, int16_t version, bool flexible)
-      : rest_(bytes), version_(version), flexible_(flexible) {}
+  Reader(std::string_view bytes, int16_t version, bool flexible, size_t max_elements = kMaxElements)
+      : rest_(bytes), version_(version), flexible_(flexible), max_elements_(max_elements) {}
 
   // OK, or INVALID_ARGUMENT naming the field and what is wrong with it.
   const absl::Status& status() const { return status_; }
@@ -223,6 +223,7 @@ class Reader {
   std::string_view rest_;
   const int16_t version_;
   const bool flexible_;
+  const size_t max_elements_;
   size_t elements_ = 0;
   bool named_ = false;
   absl::Status status_;

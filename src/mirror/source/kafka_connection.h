@@ -46,9 +46,10 @@ class KafkaConnection {
     kafka::Encode(request, reply.version, body);
     CAIRN_ASSIGN_OR_RETURN(const std::string_view message,
                            Exchange(Request::kApi, reply.version, std::move(body), reply.frame));
-    if (const absl::Status read = kafka::Decode(message, reply.version, reply.body); !read.ok()) {
-      return absl::DataLossError(read.message());
-    }
+    kafka::Reader reader(message, reply.version, kafka::IsFlexible(Response::kApi, reply.version),
+                         kMaxResponseElements);
+    reader.ReadStruct(reply.body);
+    if (!reader.status().ok()) return absl::DataLossError(reader.status().message());
     if constexpr (requires { reply.body.throttle_ms; }) {
       resume_at_ms_ = access_.NowMs() + reply.body.throttle_ms;
     }
@@ -56,6 +57,9 @@ class KafkaConnection {
   }
 
  private:
+  // The metadata of a partition with three replicas has seven, so this allows a million partitions.
+  static constexpr size_t kMaxResponseElements = 8'000'000;
+
   absl::StatusOr<int16_t> VersionOf(kafka::ApiKey key) const;
   // Returns the response's message, which borrows from `frame`.
   absl::StatusOr<std::string_view> Exchange(kafka::ApiKey key, int16_t version,
