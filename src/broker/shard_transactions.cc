@@ -23,9 +23,8 @@ std::optional<Offset> ShardPartition::PrepareMarker(log::Batch& request, Offset 
     if (epoch < std::numeric_limits<int16_t>::max()) ++epoch;
   } else if (producer.last && producer.last->number >= marker.number) {
     return producer.last->offset + 1;
-  } else if (!producer.open && batch_rules().is_mirror) {
-    return next;  // its offsets belong to its source
   }
+  if (batch_rules().is_mirror) return next;  // its offsets belong to its source
   if (producer.open) marker.first_offset = producer.open->first;
   // The marker looks like the producer's last batch: it fences older epochs, and its sequence is
   // the one before the producer's next.
