@@ -43,7 +43,11 @@ absl::Status CheckKept(const KeptSettings& kept) {
 
 // The first promotion and the first producer id win, so that concurrent commands agree.
 SharedMirror MirrorAfter(const SharedMirror& present, const SharedMirror& wanted) {
-  if (!present || !present->is_promoted() || !wanted->is_promoted()) return wanted;
+  if (!present || !present->is_promoted()) return wanted;
+  // Only an adoption undoes a promotion, and it begins a new epoch.
+  if (!wanted->is_promoted()) {
+    return wanted->epoch != 0 && wanted->epoch <= present->epoch ? present : wanted;
+  }
   if (present->back_producer_id >= 0) return present;
   TopicMirror mirror = *present;
   mirror.back_producer_id = wanted->back_producer_id;

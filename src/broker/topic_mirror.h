@@ -23,6 +23,14 @@ struct TopicMirror {
   std::vector<uint64_t> promoted_ends = {};
   // The producer id with which `cairn mirror back` writes to the source; -1: none yet.
   int64_t back_producer_id = -1;
+  // Names this direction of copying: kFirstEpoch for a topic that the mirror created, and a higher
+  // number after each adoption. Committed offsets carry it (docs/adr/0056). 0: the mirror or a node
+  // was older than 0.5, so the origin of offsets and `keeps_all` are unknown.
+  int32_t epoch = 0;
+  // The topic keeps the records that its source deletes.
+  bool keeps_all = false;
+
+  static constexpr int32_t kFirstEpoch = 1;
 
   bool is_promoted() const { return !promoted_ends.empty(); }
 

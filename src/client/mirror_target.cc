@@ -15,6 +15,7 @@
 #include "broker/topic_setting_table.h"
 #include "cairn/v1/admin.grpc.pb.h"
 #include "cairn/v1/groups.grpc.pb.h"
+#include "cairn/v1/transactions.grpc.pb.h"
 #include "client/any_node_call.h"
 #include "log/v1/log.grpc.pb.h"
 
@@ -54,7 +55,9 @@ absl::StatusOr<broker::TopicInfo> InfoOf(const v1::Topic& topic) {
        .source_cluster_id = mirror.source_cluster_id(),
        .source_topic_id = mirror.source_topic_id(),
        .promoted_ends = {mirror.promoted_ends().begin(), mirror.promoted_ends().end()},
-       .back_producer_id = mirror.has_back_producer_id() ? mirror.back_producer_id() : -1});
+       .back_producer_id = mirror.has_back_producer_id() ? mirror.back_producer_id() : -1,
+       .epoch = mirror.epoch(),
+       .keeps_all = mirror.keeps_all()});
   return info;
 }
 
@@ -68,6 +71,8 @@ void WriteChange(const MirrorTarget::Change& change, v1::TopicSettings& to) {
   mirror.set_source_topic_id(from.source_topic_id);
   mirror.mutable_promoted_ends()->Add(from.promoted_ends.begin(), from.promoted_ends.end());
   if (from.back_producer_id >= 0) mirror.set_back_producer_id(from.back_producer_id);
+  mirror.set_epoch(from.epoch);
+  mirror.set_keeps_all(from.keeps_all);
 }
 
 absl::Status TooOldForMirrors() {
@@ -210,6 +215,20 @@ absl::StatusOr<std::vector<log::StoredBatch>> MirrorTarget::Read(const broker::T
   return batches;
 }
 
+absl::StatusOr<std::string> MirrorTarget::FindOpenTransaction(const std::string& topic,
+                                                              int32_t partition) const {
+  v1::ListTransactionsRequest request;
+  request.set_open_ms(0);
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         AskAnyNode(client(), &v1::Transactions::Stub::ListTransactions, request));
+  for (const v1::Transaction& transaction : response.transactions()) {
+    for (const auto& row : transaction.partitions()) {
+      if (row.topic() == topic && row.partition() == partition) return transaction.id();
+    }
+  }
+  return absl::NotFoundError("no transaction is open in the partition");
+}
+
 absl::StatusOr<std::vector<std::string>> MirrorTarget::ListGroups() const {
   CAIRN_ASSIGN_OR_RETURN(const auto response,
                          AskAnyNode(client(), &GroupCalls::ListGroups, v1::ListGroupsRequest()));
@@ -226,7 +245,11 @@ absl::StatusOr<MirrorTarget::GroupOffsets> MirrorTarget::FetchOffsets(
                          AskAnyNode(client(), &GroupCalls::FetchOffsets, request));
   GroupOffsets offsets;
   for (const v1::GroupOffset& row : response.offsets()) {
-    if (row.has_offset()) offsets[{row.topic(), row.partition()}] = {row.offset(), row.metadata()};
+    if (!row.has_offset()) continue;
+    offsets[{row.topic(), row.partition()}] = {.offset = row.offset(),
+                                               .metadata = row.metadata(),
+                                               .mirror_epoch = row.mirror_epoch(),
+                                               .copied = row.copied()};
   }
   return offsets;
 }
@@ -240,6 +263,8 @@ absl::Status MirrorTarget::CommitOffsets(const std::string& group,
     row.set_topic(place.first);
     row.set_partition(place.second);
     row.set_offset(committed.offset);
+    row.set_copied(committed.replaces.has_value());
+    if (committed.replaces) row.set_replaces(*committed.replaces);
     if (committed.metadata.size() <= kMaxGroupMetadataBytes && base::IsUtf8(committed.metadata)) {
       row.set_metadata(committed.metadata);
     }

@@ -35,6 +35,10 @@ class MirrorTarget {
   struct GroupOffset {
     uint64_t offset = 0;
     std::string metadata;
+    // As in groups.proto. A commit ignores the first two, and is a copy if it has the third.
+    int32_t mirror_epoch = 0;
+    bool copied = false;
+    std::optional<int64_t> replaces = std::nullopt;
 
     friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
   };
@@ -61,6 +65,11 @@ class MirrorTarget {
   absl::StatusOr<std::vector<log::StoredBatch>> Read(const broker::TopicInfo& topic,
                                                      int32_t partition, uint64_t from,
                                                      uint32_t max_bytes) const;
+
+  // The id of a transaction that is open in a partition, for a message. Errors: also NOT_FOUND
+  // if the caller may describe none.
+  absl::StatusOr<std::string> FindOpenTransaction(const std::string& topic,
+                                                  int32_t partition) const;
 
   // Group names are arbitrary bytes, as in the Kafka protocol.
   absl::StatusOr<std::vector<std::string>> ListGroups() const;

@@ -16,6 +16,17 @@ constexpr size_t kMaxStateBytes = 32 << 20;
 constexpr size_t kMaxOffsetBytes = 8 << 20;
 constexpr size_t kMaxCommitBytes = 4 << 20;
 
+// A topic has a mirror epoch only if every node knows these tags. The node that received a copy has
+// set its origin.
+void RecordOrigins(const TopicCatalog& topics, std::vector<CommittedOffset>& offsets) {
+  std::string_view topic;
+  int32_t epoch = 0;
+  for (CommittedOffset& offset : offsets) {
+    if (std::exchange(topic, offset.topic) != offset.topic) epoch = topics.MirrorEpochOf(topic);
+    if (epoch != 0 && !offset.origin) offset.origin.emplace(OffsetOrigin{.mirror_epoch = epoch});
+  }
+}
+
 }  // namespace
 
 Coordinator::Coordinator(const Dependencies& dependencies, const CoordinatorOptions& options,
@@ -100,9 +111,14 @@ bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t rec
 
 void Coordinator::Commit(const std::string& group, const MemberRef& who,
                          std::vector<CommittedOffset> offsets, Done done) {
-  const ErrorCode error = MayCommit(group, who, offsets);
+  // The mirror may mark the offsets of a group with members as copied, because none of them moves.
+  const bool only_marks = !offsets.empty() && std::ranges::all_of(offsets, [](const auto& one) {
+    return one.replaces && *one.replaces == one.offset;
+  });
+  const ErrorCode error = only_marks ? ErrorCode::kNone : MayCommit(group, who, offsets);
   if (error != ErrorCode::kNone || offsets.empty()) return done(error);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+  RecordOrigins(dependencies_.topics, offsets);
   const size_t growth = table_.GrowthBy(group, offsets);
   std::string record = Encode(OffsetsRecord{
       .group = group, .committed_ms = dependencies_.clock.WallMs(), .offsets = std::move(offsets)});
@@ -121,6 +137,7 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
   if (error != ErrorCode::kNone || record.offsets.empty()) return done(error);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   record.time_ms = dependencies_.clock.WallMs();
+  RecordOrigins(dependencies_.topics, record.offsets);
   std::string bytes = Encode(record);
   // Pending offsets stand beside the committed ones, and are rewritten with them.
   size_t growth = bytes.size();

@@ -20,6 +20,11 @@ class NodeTopics final : public TopicCatalog {
     if (topic == nullptr) return std::nullopt;
     return KnownTopic{topic->id, static_cast<int32_t>(topic->partitions.size())};
   }
+  int32_t MirrorEpochOf(std::string_view name) const override {
+    const auto view = node_.metadata();
+    const cluster::Topic* topic = view->metadata.FindTopic(name);
+    return topic != nullptr && topic->settings.mirror ? topic->settings.mirror->epoch : 0;
+  }
   int64_t version() const override {
     return static_cast<int64_t>(node_.metadata()->applied.value());
   }

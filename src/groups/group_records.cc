@@ -38,6 +38,9 @@ std::string Encode(const AnyRecord& record) {
 
 // Tagged fields have no equality operator.
 bool operator==(const ConsumerRecord& a, const ConsumerRecord& b) { return Encode(a) == Encode(b); }
+bool operator==(const CommittedOffset& a, const CommittedOffset& b) {
+  return Encode(OffsetsRecord{.offsets = {a}}) == Encode(OffsetsRecord{.offsets = {b}});
+}
 bool operator==(const GoneRecord& a, const GoneRecord& b) { return Encode(a) == Encode(b); }
 
 absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {

@@ -89,6 +89,18 @@ struct GroupRecord {
   friend bool operator==(const GroupRecord&, const GroupRecord&) = default;
 };
 
+// Tells who committed an offset of a mirror topic (docs/adr/0056).
+struct OffsetOrigin {
+  int32_t mirror_epoch = 0;  // of the topic, at the commit
+  bool copied = false;       // by `cairn mirror`
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("mirror_epoch", self.mirror_epoch);
+    v("copied", self.copied);
+  }
+};
+
 struct CommittedOffset {
   std::string topic;
   base::Uuid topic_id;  // a topic that was made again begins without offsets
@@ -96,6 +108,9 @@ struct CommittedOffset {
   int64_t offset = 0;
   int32_t epoch = -1;
   std::string metadata;
+  kafka::Tagged<OffsetOrigin> origin = {};
+  // The commit has no effect unless the group has this offset; -1: unless it has none.
+  kafka::Tagged<int64_t> replaces = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -105,8 +120,10 @@ struct CommittedOffset {
     v("offset", self.offset);
     v("epoch", self.epoch);
     v("metadata", self.metadata);
+    v("origin", self.origin, kafka::FieldRule().Tag(0));
+    v("replaces", self.replaces, kafka::FieldRule().Tag(1));
   }
-  friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
+  friend bool operator==(const CommittedOffset& a, const CommittedOffset& b);
 };
 struct OffsetsRecord {
   static constexpr RecordKind kKind = RecordKind::kOffsets;

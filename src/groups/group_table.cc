@@ -18,6 +18,14 @@ size_t SizeOf(const CommittedOffset& offset) {
   return kOffsetBytes + offset.topic.size() + offset.metadata.size();
 }
 
+bool MeetsCondition(const GroupTable::Entry& entry, const CommittedOffset& offset) {
+  if (!offset.replaces) return true;
+  const auto old = entry.offsets.find({offset.topic, offset.partition});
+  const bool has_one = old != entry.offsets.end() && old->second.topic_id == offset.topic_id &&
+                       old->second.offset >= 0;
+  return *offset.replaces == (has_one ? old->second.offset : -1);
+}
+
 }  // namespace
 
 absl::Status GroupTable::Apply(std::string_view record) {
@@ -67,8 +75,10 @@ void GroupTable::Apply(const OffsetsRecord& record, std::string_view /*bytes*/) 
   Entry& entry = Open(record.group);
   entry.committed_ms = record.committed_ms;
   for (const CommittedOffset& offset : record.offsets) {
+    if (!MeetsCondition(entry, offset)) continue;
     Store(entry, offset);
-    DropPending(entry, offset, INT64_MAX);
+    // A copy is no newer than a transaction that is open here.
+    if (!offset.replaces) DropPending(entry, offset, INT64_MAX);
   }
 }
 
@@ -76,6 +86,7 @@ void GroupTable::Store(Entry& entry, const CommittedOffset& offset) {
   const auto [place, is_new] = entry.offsets.try_emplace({offset.topic, offset.partition});
   const size_t before = is_new ? 0 : SizeOf(place->second);
   place->second = offset;
+  place->second.replaces.reset();
   entry.offset_bytes += SizeOf(offset) - before;
   size_bytes_ += SizeOf(offset) - before;
 }

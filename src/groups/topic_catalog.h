@@ -21,6 +21,8 @@ class TopicCatalog {
  public:
   virtual ~TopicCatalog() = default;
   virtual std::optional<KnownTopic> Find(std::string_view name) const = 0;
+  // The topic's broker::TopicMirror::epoch; 0 if it has none.
+  virtual int32_t MirrorEpochOf(std::string_view /*name*/) const { return 0; }
   // Changes whenever a topic may have changed.
   virtual int64_t version() const = 0;
 };

@@ -19,15 +19,19 @@ absl::StatusOr<broker::SharedMirror> ReadMirror(const v1::TopicMirror& mirror) {
   }
   const auto too_large = [](uint64_t end) { return end > uint64_t{cluster::kMaxFirstOffset}; };
   if (mirror.promoted_ends_size() > broker::kMaxPartitionsPerTopic ||
-      std::ranges::any_of(mirror.promoted_ends(), too_large) || mirror.back_producer_id() < 0) {
-    return absl::InvalidArgumentError("`promoted_ends` or `back_producer_id` is out of range");
+      std::ranges::any_of(mirror.promoted_ends(), too_large) || mirror.back_producer_id() < 0 ||
+      mirror.epoch() < 0) {
+    return absl::InvalidArgumentError(
+        "`promoted_ends`, `back_producer_id` or `epoch` is out of range");
   }
   return broker::SharedMirror(
       {.source_address = mirror.source_address(),
        .source_cluster_id = mirror.source_cluster_id(),
        .source_topic_id = mirror.source_topic_id(),
        .promoted_ends = {mirror.promoted_ends().begin(), mirror.promoted_ends().end()},
-       .back_producer_id = mirror.has_back_producer_id() ? mirror.back_producer_id() : -1});
+       .back_producer_id = mirror.has_back_producer_id() ? mirror.back_producer_id() : -1,
+       .epoch = mirror.epoch(),
+       .keeps_all = mirror.keeps_all()});
 }
 
 void WriteMirror(const broker::TopicMirror& mirror, v1::TopicMirror& to) {
@@ -36,6 +40,8 @@ void WriteMirror(const broker::TopicMirror& mirror, v1::TopicMirror& to) {
   to.set_source_topic_id(mirror.source_topic_id);
   to.mutable_promoted_ends()->Add(mirror.promoted_ends.begin(), mirror.promoted_ends.end());
   if (mirror.back_producer_id >= 0) to.set_back_producer_id(mirror.back_producer_id);
+  to.set_epoch(mirror.epoch);
+  to.set_keeps_all(mirror.keeps_all);
 }
 
 absl::Status CheckMirrorAppend(const ServiceContext& context, const CallReport& report,

@@ -76,6 +76,8 @@ struct FieldList<broker::TopicMirror> {
     v("promoted", self.promoted_ends,
       field::Range(0, kMaxFirstOffset).List(broker::kMaxPartitionsPerTopic, "end"));
     v("back_producer_id", self.back_producer_id, field::Range(-1, INT64_MAX));
+    v("epoch", self.epoch, field::Range(0, INT32_MAX).IfSet());
+    v("keeps_all", self.keeps_all, field::IfSet());
   }
 };
 

@@ -28,7 +28,16 @@ Feature FeatureOf(const broker::TopicSettings& settings) {
   return needed;
 }
 
+void DropUnknown(const Metadata& metadata, broker::SharedMirror& mirror) {
+  if (!mirror || Has(metadata, feature::kMirrorEpochs)) return;
+  broker::TopicMirror known = *mirror;
+  known.epoch = 0;
+  known.keeps_all = false;
+  mirror = broker::SharedMirror(std::move(known));
+}
+
 void DropUnknown(const Metadata& metadata, broker::TopicSettings& settings) {
+  DropUnknown(metadata, settings.mirror);
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     if (!Has(metadata, FeatureOf(setting))) settings.own &= ~BitOf(setting);
   }
@@ -38,6 +47,7 @@ void DropUnknown(const Metadata& metadata, broker::TopicSettings& settings) {
 }
 
 void DropUnknown(const Metadata& metadata, broker::TopicSettingsChange& change) {
+  DropUnknown(metadata, change.mirror);
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     if (Has(metadata, FeatureOf(setting))) continue;
     (change.*setting.change).reset();

@@ -57,6 +57,7 @@ inline constexpr Feature kRequestIds{5, "request ids"};
 inline constexpr Feature kGroupSettings{5, "settings of consumer groups"};
 inline constexpr Feature kGroupRecordTags{5, "assignment epochs and racks of group members"};
 inline constexpr Feature kNewerKafkaVersions{5, "the request versions of Kafka 4"};
+inline constexpr Feature kMirrorEpochs{5, "epochs of mirror topics"};
 inline constexpr Feature kPins{5, "pinned partitions"};
 inline constexpr Feature kFiveVoters{5, "five voters for the controller and the internal topics"};
 inline constexpr Feature kOnlineRecovery{5, "recovering partitions in a running cluster"};

@@ -93,6 +93,10 @@ absl::StatusOr<std::vector<groups::CommittedOffset>> ReadGroupOffsets(const Serv
                     .partition = one.partition(),
                     .offset = static_cast<int64_t>(one.offset()),
                     .metadata = one.metadata()});
+    const broker::SharedMirror& mirror = topic->settings.mirror;
+    if (!one.copied() || !mirror || mirror->epoch == 0) continue;
+    read.back().origin.emplace(groups::OffsetOrigin{.mirror_epoch = mirror->epoch, .copied = true});
+    if (one.has_replaces()) read.back().replaces.emplace(one.replaces());
   }
   return read;
 }
@@ -103,6 +107,9 @@ void WriteGroupOffset(const groups::CommittedOffset& from, v1::GroupOffset& to) 
   if (from.offset >= 0) to.set_offset(static_cast<uint64_t>(from.offset));
   to.set_metadata(AsText(from.metadata));
   if (!from.topic_id.is_nil()) to.set_topic_id(from.topic_id.ToString());
+  if (!from.origin) return;
+  to.set_mirror_epoch(from.origin->mirror_epoch);
+  to.set_copied(from.origin->copied);
 }
 
 absl::StatusOr<groups::MemberOptions> ReadMemberOptions(const ServiceContext& context,
