@@ -49,10 +49,11 @@ absl::Status Rewrite(uint64_t from, log::StoredBatch& stored) {
   return absl::OkStatus();
 }
 
-// Makes the batch begin at `from`, which lies within it, and gives it a codec of the API.
-absl::Status Adapt(uint64_t from, log::StoredBatch& stored) {
+// Makes the batch begin at `from`, which lies within it, and gives it one of `codecs`.
+absl::Status Adapt(uint64_t from, Codecs codecs, log::StoredBatch& stored) {
   log::Batch& batch = stored.batch;
-  const bool lacks_codec = batch.codec == log::Codec::kGzip || batch.codec == log::Codec::kSnappy;
+  const bool lacks_codec = codecs == Codecs::kLz4AndZstd &&
+                           (batch.codec == log::Codec::kGzip || batch.codec == log::Codec::kSnappy);
   const bool needs_rewrite = from > stored.base_offset || batch.append_time;
   if (lacks_codec || needs_rewrite) {
     const log::Codec codec = lacks_codec ? log::Codec::kLz4 : batch.codec;
@@ -110,11 +111,11 @@ void CoverGap(uint64_t from, uint64_t to, const BatchSink& sink) {
   }
 }
 
-absl::Status CoverChunk(Chunk chunk, uint64_t from, const BatchSink& sink) {
+absl::Status CoverChunk(Chunk chunk, uint64_t from, Codecs codecs, const BatchSink& sink) {
   for (log::StoredBatch& stored : chunk.batches) {
     CoverGap(from, stored.base_offset, sink);
     from = std::max(from, stored.base_offset);
-    CAIRN_RETURN_IF_ERROR(Adapt(from, stored));
+    CAIRN_RETURN_IF_ERROR(Adapt(from, codecs, stored));
     if (stored.batch.records.empty()) continue;  // its last offsets become part of the next gap
     from = stored.end_offset();
     sink(std::move(stored));

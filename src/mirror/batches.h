@@ -20,9 +20,12 @@ using BatchSink = std::function<void(log::StoredBatch)>;
 // Passes `sink` batches without records for the offsets [from, to).
 void CoverGap(uint64_t from, uint64_t to, const BatchSink& sink);
 
+// Nodes before 0.5 accept neither gzip nor snappy from a mirror, so these become lz4.
+enum class Codecs : uint8_t { kAll, kLz4AndZstd };
+
 // Passes `sink` batches that take exactly the offsets [from, chunk.next). Errors: MIRROR_STOPPED
 // for a batch that cannot be decoded; the batches before it have been passed.
-absl::Status CoverChunk(Chunk chunk, uint64_t from, const BatchSink& sink);
+absl::Status CoverChunk(Chunk chunk, uint64_t from, Codecs codecs, const BatchSink& sink);
 
 // The uncompressed records section. Errors: MIRROR_STOPPED naming the offset.
 absl::StatusOr<std::string> PlainRecords(log::StoredBatch& stored);

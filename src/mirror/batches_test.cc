@@ -42,13 +42,14 @@ std::vector<std::string> Mirrored(const Chunk& chunk, uint64_t from) {
   const broker::BatchRules rules =
       broker::BatchRulesOf({.mirror = broker::SharedMirror(broker::TopicMirror())});
   Chunk copy{.next = from};
-  const absl::Status covered = CoverChunk(chunk, from, [&](log::StoredBatch stored) {
-    EXPECT_EQ(stored.base_offset, std::exchange(copy.next, stored.end_offset()));
-    EXPECT_THAT(stored.batch.codec,
-                testing::AnyOf(log::Codec::kNone, log::Codec::kLz4, log::Codec::kZstd));
-    EXPECT_EQ(broker::AdmitBatch(rules, true, 0, stored.batch), absl::OkStatus());
-    copy.batches.push_back(std::move(stored));
-  });
+  const absl::Status covered =
+      CoverChunk(chunk, from, Codecs::kLz4AndZstd, [&](log::StoredBatch stored) {
+        EXPECT_EQ(stored.base_offset, std::exchange(copy.next, stored.end_offset()));
+        EXPECT_THAT(stored.batch.codec,
+                    testing::AnyOf(log::Codec::kNone, log::Codec::kLz4, log::Codec::kZstd));
+        EXPECT_EQ(broker::AdmitBatch(rules, true, 0, stored.batch), absl::OkStatus());
+        copy.batches.push_back(std::move(stored));
+      });
   EXPECT_EQ(covered, absl::OkStatus());
   EXPECT_EQ(copy.next, chunk.next);
   std::vector<std::string> records;
@@ -88,7 +89,8 @@ TEST(MirrorBatchesTest, StopsBeforeABatchThatCannotBeDecoded) {
   chunk.batches[1].batch.codec = log::Codec::kGzip;
   uint64_t end = 0;
   const absl::Status status =
-      CoverChunk(chunk, 0, [&end](const log::StoredBatch& stored) { end = stored.end_offset(); });
+      CoverChunk(chunk, 0, Codecs::kLz4AndZstd,
+                 [&end](const log::StoredBatch& stored) { end = stored.end_offset(); });
   EXPECT_TRUE(IsStopped(status));
   EXPECT_THAT(std::string(status.message()), testing::HasSubstr("offset 1"));
   EXPECT_EQ(end, 1U);

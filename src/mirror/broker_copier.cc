@@ -258,7 +258,9 @@ absl::Status BrokerCopier::CopyChunk(Cursor& cursor, Chunk chunk) {
   cursor.of.progress->Update([&chunk](PartitionProgress::Values& progress) {
     progress.read = {chunk.last_epoch, chunk.next};
   });
+  const bool has_epoch = cursor.of.topic->settings.mirror->epoch != 0;
   return CoverChunk(std::move(chunk), *cursor.position,
+                    has_epoch ? Codecs::kAll : Codecs::kLz4AndZstd,
                     [&](log::StoredBatch batch) { Append(cursor, std::move(batch)); });
 }
 

@@ -96,7 +96,14 @@ absl::StatusOr<log::Batch> TakeReadyBatch(ProduceRequest& request) {
     }
   }
   log::Batch batch;
-  CAIRN_ASSIGN_OR_RETURN(batch.codec, ReadCodec(from.codec()));
+  // A mirror keeps the codecs of Kafka clients, and with them the size of the topic.
+  const int codec = from.codec();
+  if (!request.mirror().empty() && (codec == static_cast<int>(log::Codec::kGzip) ||
+                                    codec == static_cast<int>(log::Codec::kSnappy))) {
+    batch.codec = static_cast<log::Codec>(codec);
+  } else {
+    CAIRN_ASSIGN_OR_RETURN(batch.codec, ReadCodec(from.codec()));
+  }
   batch.records = std::move(*from.mutable_records());
   batch.record_count = from.record_count();
   batch.removed = from.removed_records();
