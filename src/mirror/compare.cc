@@ -142,9 +142,15 @@ absl::StatusOr<Comparison> ComparePartition(const Context& context, KafkaClient&
                              if (!ranges[0].ok()) return ranges[0].status();
                              return Range{ranges[0]->start, ranges[0]->stable_end};
                            }};
-  const ComparedLog mirror{
-      .read = TargetReader(context.target, topic, route.partition),
-      .range = [&] { return context.target.Ranges(topic)[static_cast<size_t>(route.partition)]; }};
+  return CompareWithMirror(context, source, topic, route.partition, on_progress);
+}
+
+absl::StatusOr<Comparison> CompareWithMirror(const Context& context, const ComparedLog& source,
+                                             const broker::TopicInfo& topic, int32_t partition,
+                                             const std::function<void(uint64_t)>& on_progress) {
+  const ComparedLog mirror{.read = TargetReader(context.target, topic, partition), .range = [&] {
+                             return context.target.Ranges(topic)[static_cast<size_t>(partition)];
+                           }};
   return CompareLogs(
       source, mirror,
       broker::IsCompacted(topic.settings) ? Equality::kLastValues : Equality::kAllRecords,

@@ -47,4 +47,9 @@ absl::StatusOr<Comparison> ComparePartition(
     const Context& context, KafkaClient& kafka, const Route& route, const broker::TopicInfo& topic,
     const std::function<void(uint64_t)>& on_progress = nullptr);
 
+// The same for any view of the source partition.
+absl::StatusOr<Comparison> CompareWithMirror(const Context& context, const ComparedLog& source,
+                                             const broker::TopicInfo& topic, int32_t partition,
+                                             const std::function<void(uint64_t)>& on_progress);
+
 }  // namespace cairn::mirror

@@ -10,7 +10,6 @@
 namespace cairn::mirror {
 namespace {
 
-constexpr int32_t kCursorReadBytes = 1 << 20;
 // A broker may need a moment to load records from object storage.
 constexpr int32_t kCursorWaitMs = 500;
 
@@ -50,12 +49,11 @@ absl::StatusOr<bool> RecordCursor::Next() {
   }
 }
 
-RecordCursor::ChunkReader SourceReader(KafkaClient& kafka, const Route& route) {
-  return [&kafka, &route](uint64_t from) -> absl::StatusOr<Chunk> {
+RecordCursor::ChunkReader SourceReader(KafkaClient& kafka, const Route& route, int32_t read_bytes) {
+  return [&kafka, &route, read_bytes](uint64_t from) -> absl::StatusOr<Chunk> {
     const int64_t deadline_ms = kafka.access().NowMs() + kafka.access().timeout_ms;
     while (kafka.access().NowMs() < deadline_ms) {
-      auto fetched =
-          Fetch(kafka, {&route}, {from}, {kCursorWaitMs, kCursorReadBytes, kCursorReadBytes});
+      auto fetched = Fetch(kafka, {&route}, {from}, {kCursorWaitMs, read_bytes, read_bytes});
       if (!fetched[0].ok()) return fetched[0].status();
       if (fetched[0]->chunk.next > from) return std::move(fetched[0]->chunk);
     }
@@ -68,7 +66,8 @@ RecordCursor::ChunkReader TargetReader(const client::MirrorTarget& target,
                                        const broker::TopicInfo& topic, int32_t partition) {
   return [&target, &topic, partition](uint64_t from) -> absl::StatusOr<Chunk> {
     Chunk chunk{.next = from};
-    CAIRN_ASSIGN_OR_RETURN(chunk.batches, target.Read(topic, partition, from, kCursorReadBytes));
+    CAIRN_ASSIGN_OR_RETURN(chunk.batches,
+                           target.Read(topic, partition, from, RecordCursor::kReadBytes));
     if (!chunk.batches.empty()) chunk.next = chunk.batches.back().end_offset();
     return chunk;
   };

@@ -22,6 +22,8 @@ class RecordCursor {
   // Returns the chunk that begins at an offset. A chunk that does not advance ends the cursor.
   using ChunkReader = std::function<absl::StatusOr<Chunk>(uint64_t from)>;
 
+  static constexpr int32_t kReadBytes = 1 << 20;
+
   RecordCursor(ChunkReader reader, Range range)
       : reader_(std::move(reader)), range_(range), chunk_{.next = range.start} {}
   RecordCursor(const RecordCursor&) = delete;
@@ -49,7 +51,8 @@ class RecordCursor {
 
 // The arguments outlive the readers. The source reader must be used only below the source's last
 // stable offset: it reports a log that does not advance as UNAVAILABLE.
-RecordCursor::ChunkReader SourceReader(KafkaClient& kafka, const Route& route);
+RecordCursor::ChunkReader SourceReader(KafkaClient& kafka, const Route& route,
+                                       int32_t read_bytes = RecordCursor::kReadBytes);
 RecordCursor::ChunkReader TargetReader(const client::MirrorTarget& target,
                                        const broker::TopicInfo& topic, int32_t partition);
 

@@ -43,6 +43,7 @@ struct SourceBatch {
   int32_t leader_epoch = 0;
   uint16_t attributes = 0;
   int64_t producer_id = 0;
+  int32_t base_sequence = 0;
 };
 
 absl::Status CorruptBatch(int64_t offset) {
@@ -71,7 +72,7 @@ absl::StatusOr<SourceBatch> DecodeSourceBatch(std::string_view bytes) {
   batch.max_timestamp_ms = fields.Take<int64_t>();
   result.producer_id = fields.Take<int64_t>();
   fields.Take<int16_t>();  // the producer's epoch
-  fields.Take<int32_t>();  // the sequence
+  result.base_sequence = fields.Take<int32_t>();
   const auto records = fields.Take<int32_t>();
   if (checksum != base::Crc32c(bytes.substr(kChecksumEnd)) || base_offset < 0 || offsets < 1 ||
       records < 0 || records > offsets ||
@@ -132,6 +133,10 @@ absl::Status AddToChunk(std::string_view bytes, AbortedTransactions& aborted, Ch
   }
   chunk.next = next.stored.end_offset();
   chunk.last_epoch = next.leader_epoch;
+  if (next.producer_id >= 0 && (next.attributes & (kTransactionalBit | kControlBit)) == 0) {
+    chunk.written.push_back(
+        {next.producer_id, next.base_sequence, next.stored.base_offset, chunk.next});
+  }
   if (is_committed) chunk.batches.push_back(std::move(next.stored));
   return absl::OkStatus();
 }

@@ -35,6 +35,8 @@ std::pair<int16_t, int16_t> UsableVersions(const kafka::Api& api) {
       return {0, 3};  // one group per request
     case ApiKey::kOffsetFetch:
       return {2, 9};  // all topics of a group, by name
+    case ApiKey::kEndTxn:
+      return {0, 3};  // the client adds the partitions, and keeps its epoch
     default:
       return {api.min_version, api.max_version};
   }

@@ -144,6 +144,27 @@ std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
   return ReadSourceRanges(kafka, routes);
 }
 
+std::vector<absl::StatusOr<uint64_t>> ReadSourceEnds(KafkaClient& kafka,
+                                                     const std::vector<const Route*>& routes) {
+  return ListOffsets(kafka, routes, kLatestTimestamp, kReadUncommitted);
+}
+
+absl::StatusOr<std::map<std::pair<std::string, int32_t>, uint64_t>> ReadSourceEnds(
+    KafkaClient& kafka, const SourceMetadata& metadata) {
+  std::vector<const Route*> routes;
+  for (const auto& [name, topic] : metadata.topics) {
+    CAIRN_RETURN_IF_ERROR(About(name, topic.status));
+    for (const Route& route : topic.partitions) routes.push_back(&route);
+  }
+  const auto read = ReadSourceEnds(kafka, routes);
+  std::map<std::pair<std::string, int32_t>, uint64_t> ends;
+  for (size_t i = 0; i < routes.size(); ++i) {
+    CAIRN_RETURN_IF_ERROR(About(routes[i]->name(), read[i].status()));
+    ends[{routes[i]->topic, routes[i]->partition}] = *read[i];
+  }
+  return ends;
+}
+
 std::vector<absl::StatusOr<Fetched>> Fetch(KafkaClient& kafka,
                                            const std::vector<const Route*>& routes,
                                            const std::vector<uint64_t>& offsets,
@@ -188,6 +209,21 @@ std::vector<absl::StatusOr<int64_t>> Produce(KafkaClient& kafka,
       kafka, routes, "produce", kafka::ProduceRequest{.acks = -1, .timeout_ms = timeout_ms},
       [&](size_t i, auto& partition) { partition.records = kafka::Bytes{batches[i]}; },
       [](size_t, const auto& partition) { return partition.base_offset; });
+}
+
+absl::StatusOr<int32_t> ReadLastSequence(KafkaClient& kafka, const Route& route, int64_t producer) {
+  const kafka::DescribeProducersRequest request{.topics = {{route.topic, {route.partition}}}};
+  CAIRN_ASSIGN_OR_RETURN(const auto reply,
+                         kafka.Call<kafka::DescribeProducersResponse>(route.address, request));
+  if (reply.body.topics.size() != 1 || reply.body.topics[0].partitions.size() != 1) {
+    return NoAnswer("the source omitted the partition");
+  }
+  const auto& partition = reply.body.topics[0].partitions[0];
+  if (partition.error != 0) return KafkaError(partition.error, "describe the producers");
+  for (const auto& row : partition.producers) {
+    if (row.producer == producer) return row.last_sequence;
+  }
+  return -1;
 }
 
 absl::StatusOr<int64_t> NewProducerId(KafkaClient& kafka) {

@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -28,6 +30,13 @@ std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
 // For all partitions of a topic.
 std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
                                                           const SourceTopic& topic);
+
+// Only their high watermarks.
+std::vector<absl::StatusOr<uint64_t>> ReadSourceEnds(KafkaClient& kafka,
+                                                     const std::vector<const Route*>& routes);
+// Those of all partitions in `metadata`, by topic and partition; or the first error.
+absl::StatusOr<std::map<std::pair<std::string, int32_t>, uint64_t>> ReadSourceEnds(
+    KafkaClient& kafka, const SourceMetadata& metadata);
 
 struct FetchLimits {
   int32_t wait_ms = 0;
@@ -54,6 +63,9 @@ std::vector<absl::StatusOr<int64_t>> ReadEpochEnds(KafkaClient& kafka,
 std::vector<absl::StatusOr<int64_t>> Produce(KafkaClient& kafka,
                                              const std::vector<const Route*>& routes,
                                              const std::vector<std::string>& batches);
+
+// The last sequence that the partition remembers of a producer; -1 if it does not know it.
+absl::StatusOr<int32_t> ReadLastSequence(KafkaClient& kafka, const Route& route, int64_t producer);
 
 // A new producer id, whose epoch is 0.
 absl::StatusOr<int64_t> NewProducerId(KafkaClient& kafka);
