@@ -14,6 +14,9 @@ namespace cairn::mirror {
 
 using Range = client::MirrorTarget::Range;
 
+// From the source to its mirror topics, or from promoted topics back to their source.
+enum class Direction : uint8_t { kToMirror, kBack };
+
 // Immutable and thread-safe. The referents outlive the command's threads.
 struct Context {
   // The pause before a failed step is tried again: short beside a leader election.

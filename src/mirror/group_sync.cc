@@ -1,6 +1,7 @@
 #include "mirror/group_sync.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/escaped_name.h"
@@ -11,64 +12,251 @@
 namespace cairn::mirror {
 namespace {
 
+using GroupOffset = client::MirrorTarget::GroupOffset;
+using GroupState = GroupDifference::State;
+
 // Unchanged offsets are committed again, because groups without members expire after a week.
 constexpr int64_t kGroupRefreshMs = int64_t{24} * 3600 * 1000;
 
-}  // namespace
+// Who committed an offset in the mirror's cluster.
+enum class Origin : uint8_t {
+  kUnknown,    // the topic has no mirror epoch
+  kInherited,  // anybody, before this direction of copying began
+  kMirror,
+  kClient,
+};
 
-absl::Status GroupSync::Run(const CopiedEnd& copied_end) {
-  std::set<std::string> groups;
-  absl::Status status = from_.List(groups);
-  if (status.ok()) {
-    std::erase_if(synced_, [&](const auto& known) { return !groups.contains(known.first); });
-  }
-  in_use_.clear();
-  const auto is_copied = [&](const std::string& topic, int32_t partition) {
-    return copied_end(topic, partition).has_value();
-  };
-  for (const auto& [group, offsets] : from_.ReadAll(groups, is_copied)) {
-    status.Update(About(base::StrCat("group ", base::EscapeName(group)),
-                        offsets.ok() ? SyncGroup(group, *offsets, copied_end) : offsets.status()));
-  }
-  return status;
+Origin OriginOf(const Place& place, const GroupOffset& offset, const MirrorEpochs& epochs) {
+  const auto epoch = epochs.find(place.first);
+  if (epoch == epochs.end() || epoch->second == 0) return Origin::kUnknown;
+  if (offset.mirror_epoch < epoch->second) return Origin::kInherited;
+  return offset.copied ? Origin::kMirror : Origin::kClient;
 }
 
-absl::Status GroupSync::SyncGroup(const std::string& group, const GroupOffsets& original,
-                                  const CopiedEnd& copied_end) {
-  GroupOffsets wanted;
-  for (const auto& [place, committed] : original) {
-    if (const auto end = copied_end(place.first, place.second)) {
-      wanted[place] = {std::min(committed.offset, *end), committed.metadata};
-    }
-  }
-  if (wanted.empty()) return absl::OkStatus();
-  const int64_t now_ms = clock_.MonotonicNs() / 1'000'000;
-  const auto known = synced_.find(group);
-  const bool refresh =
-      known == synced_.end() || now_ms - known->second.refreshed_ms >= kGroupRefreshMs;
-  if (!refresh && known->second.offsets == wanted) return absl::OkStatus();
+bool HasMoved(const GroupOffsets& offsets, const MirrorEpochs& epochs) {
+  return std::ranges::any_of(offsets, [&epochs](const auto& entry) {
+    return OriginOf(entry.first, entry.second, epochs) == Origin::kClient;
+  });
+}
 
-  CAIRN_ASSIGN_OR_RETURN(const GroupOffsets present, to_.Read(group));
-  GroupOffsets changes;
-  bool advances = false;
-  for (const auto& [place, committed] : wanted) {
-    const auto old = present.find(place);
-    const bool is_ahead = old == present.end() || committed.offset > old->second.offset;
-    const bool is_level = !is_ahead && committed.offset == old->second.offset;
-    if (is_ahead || (is_level && (refresh || committed != old->second))) changes[place] = committed;
-    advances = advances || is_ahead;
+GroupStore::PartitionFilter Within(const MirrorEpochs& epochs) {
+  return [&epochs](const std::string& topic, int32_t) { return epochs.contains(topic); };
+}
+
+std::string GroupSubject(const std::string& group) { return "group " + base::EscapeName(group); }
+
+// One offset of a group that both clusters have, with different values.
+struct Disagreement {
+  Origin origin;
+  uint64_t wanted;
+  uint64_t present;
+  std::optional<uint64_t> advanced;  // where the group has gone since the snapshot
+};
+
+// Another process may have stored a newer snapshot, which must not be undone.
+bool MirrorShouldFollow(const Disagreement& offset) {
+  if (offset.wanted > offset.present) return true;
+  if (offset.origin == Origin::kMirror) return offset.present > offset.advanced.value_or(0);
+  return offset.origin != Origin::kUnknown;
+}
+
+// An offset that was equal in both clusters differs because the group has committed at the source.
+bool SourceShouldFollow(const Disagreement& offset) {
+  if (offset.origin == Origin::kMirror) return false;
+  return offset.wanted > offset.present || (offset.origin == Origin::kClient && !offset.advanced);
+}
+
+}  // namespace
+
+MirrorEpochs EpochsOf(const std::vector<broker::TopicInfo>& topics) {
+  MirrorEpochs epochs;
+  for (const broker::TopicInfo& topic : topics) epochs[topic.name] = topic.settings.mirror->epoch;
+  return epochs;
+}
+
+GroupSync::Locate UpTo(std::map<Place, uint64_t> ends) {
+  return [all = std::move(ends)](const Place& place, uint64_t offset) -> absl::StatusOr<uint64_t> {
+    if (const auto end = all.find(place); end != all.end()) return std::min(offset, end->second);
+    return absl::UnavailableError(base::StrCat(place.first, "/", place.second, " is not copied"));
+  };
+}
+
+GroupSnapshot GroupSync::Take(MirrorEpochs epochs) {
+  GroupSnapshot snapshot{.epochs = std::move(epochs)};
+  if (snapshot.epochs.empty()) return snapshot;
+  std::set<std::string> names;
+  snapshot.status = from_.List(names);
+  for (auto& [group, offsets] : from_.ReadAll(names, Within(snapshot.epochs))) {
+    snapshot.status.Update(About(GroupSubject(group), offsets.status()));
+    if (!offsets.ok()) continue;
+    std::erase_if(*offsets,
+                  [&](const auto& entry) { return !snapshot.epochs.contains(entry.first.first); });
+    if (!offsets->empty()) snapshot.groups[group] = *std::move(offsets);
   }
-  if (!changes.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(const bool committed, to_.Commit(group, changes));
-    if (!committed && advances) {
-      in_use_.insert(group);
-      return absl::OkStatus();
+  if (!goes_back_) ResetInherited(snapshot);
+  std::erase_if(refreshed_ms_,
+                [&](const auto& one) { return !snapshot.groups.contains(one.first); });
+  return snapshot;
+}
+
+// An adopted topic has the offsets of its time as the active site. Where the source has none, the
+// results for them may be lost, so the group begins again.
+void GroupSync::ResetInherited(GroupSnapshot& snapshot) {
+  MirrorEpochs adopted = snapshot.epochs;
+  std::erase_if(adopted,
+                [](const auto& one) { return one.second <= broker::TopicMirror::kFirstEpoch; });
+  if (adopted.empty() || adopted == without_inherited_) return;
+  std::set<std::string> names;
+  snapshot.status.Update(to_.List(names));
+  bool has_any = false;
+  for (auto& [group, offsets] : to_.ReadAll(names, Within(adopted))) {
+    snapshot.status.Update(About(GroupSubject(group), offsets.status()));
+    if (!offsets.ok() || HasMoved(*offsets, snapshot.epochs)) continue;
+    const auto taken = snapshot.groups.find(group);
+    std::erase_if(*offsets, [&](const auto& entry) {
+      return OriginOf(entry.first, entry.second, adopted) != Origin::kInherited ||
+             (taken != snapshot.groups.end() && taken->second.contains(entry.first));
+    });
+    if (offsets->empty()) continue;
+    // A list omits the groups that the user may not describe, so it proves nothing.
+    auto there = from_.ReadAll({group}, Within(adopted)).at(group);
+    if (absl::IsPermissionDenied(there.status())) {
+      snapshot.warnings.push_back(
+          base::StrCat(GroupSubject(group),
+                       ": keeps its offsets from before the adoption: ", there.status().message()));
+      continue;
+    }
+    snapshot.status.Update(About(GroupSubject(group), there.status()));
+    if (!there.ok()) continue;
+    for (const auto& [place, offset] : *offsets) snapshot.groups[group][place] = (*there)[place];
+    has_any = true;
+  }
+  if (!has_any && snapshot.status.ok()) without_inherited_ = std::move(adopted);
+}
+
+bool GroupSync::IsRefreshDue(const std::string& group) const {
+  const auto last = refreshed_ms_.find(group);
+  return last == refreshed_ms_.end() ||
+         clock_.MonotonicNs() / 1'000'000 - last->second >= kGroupRefreshMs;
+}
+
+absl::StatusOr<GroupSync::Plan> GroupSync::PlanGroup(const std::string& group,
+                                                     const Readings& readings,
+                                                     const MirrorEpochs& epochs,
+                                                     const Locate& locate) const {
+  Plan plan;
+  const bool has_moved = !goes_back_ && HasMoved(readings.present, epochs);
+  const bool refresh = IsRefreshDue(group);
+  for (const auto& [place, taken] : readings.taken) {
+    const auto found = readings.latest.find(place);
+    const GroupOffset& latest = found == readings.latest.end() ? taken : found->second;
+    const bool has_advanced = latest.offset > taken.offset;
+    const GroupOffset& original = has_advanced ? taken : latest;
+    const auto old = readings.present.find(place);
+    const bool has_old = old != readings.present.end();
+    const Origin origin = OriginOf(place, goes_back_ || !has_old ? original : old->second, epochs);
+    if (goes_back_ && origin == Origin::kMirror && has_old && !refresh) continue;
+    CAIRN_ASSIGN_OR_RETURN(const uint64_t wanted, locate(place, original.offset));
+    const auto present = has_old ? std::optional(old->second.offset) : std::nullopt;
+    if (present != wanted) {
+      const auto follows = goes_back_ ? SourceShouldFollow : MirrorShouldFollow;
+      const auto advanced = has_advanced ? std::optional(latest.offset) : std::nullopt;
+      if (present && !follows({origin, wanted, *present, advanced})) continue;
+      plan.differences.push_back(
+          {group, place, wanted, present, has_moved ? GroupState::kMoved : GroupState::kNotCopied});
+    }
+    if (has_moved) continue;
+    if (present != wanted || refresh || old->second.metadata != original.metadata) {
+      plan.commits[place] = {.offset = wanted,
+                             .metadata = original.metadata,
+                             .replaces = present ? static_cast<int64_t>(*present) : -1};
+    }
+    if (goes_back_ && origin == Origin::kClient) {
+      (plan.marks[place] = original).replaces = static_cast<int64_t>(original.offset);
     }
   }
-  Synced& synced = synced_[group];
-  synced.offsets = std::move(wanted);
-  if (refresh) synced.refreshed_ms = now_ms;
-  return absl::OkStatus();
+  return plan;
+}
+
+std::map<std::string, GroupSync::Plan> GroupSync::PlanAll(const GroupSnapshot& snapshot,
+                                                          const Locate& locate,
+                                                          absl::Status& status) {
+  std::set<std::string> names;
+  for (const auto& [group, offsets] : snapshot.groups) names.insert(group);
+  const auto present = to_.ReadAll(names, Within(snapshot.epochs));
+  const auto latest = from_.ReadAll(names, Within(snapshot.epochs));
+  std::map<std::string, Plan> plans;
+  for (const auto& [group, taken] : snapshot.groups) {
+    absl::Status read = present.at(group).status();
+    read.Update(latest.at(group).status());
+    auto plan = read.ok() ? PlanGroup(group, {taken, *present.at(group), *latest.at(group)},
+                                      snapshot.epochs, locate)
+                          : read;
+    status.Update(About(GroupSubject(group), plan.status()));
+    if (plan.ok()) plans[group] = *std::move(plan);
+  }
+  return plans;
+}
+
+absl::Status GroupSync::CarryOut(const std::string& group, Plan& plan) {
+  if (!plan.commits.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(const bool is_accepted, to_.Commit(group, plan.commits));
+    for (GroupDifference& difference : plan.differences) {
+      difference.state = is_accepted ? GroupState::kSent : GroupState::kHasMembers;
+    }
+    if (!is_accepted && !plan.differences.empty()) return absl::OkStatus();
+  }
+  if (IsRefreshDue(group)) refreshed_ms_[group] = clock_.MonotonicNs() / 1'000'000;
+  return plan.marks.empty() ? absl::OkStatus() : from_.Commit(group, plan.marks).status();
+}
+
+GroupReport GroupSync::Store(const GroupSnapshot& snapshot, const Locate& locate) {
+  GroupReport report{.status = snapshot.status};
+  for (auto& [group, plan] : PlanAll(snapshot, locate, report.status)) {
+    report.status.Update(About(GroupSubject(group), CarryOut(group, plan)));
+    std::ranges::move(plan.differences, std::back_inserter(report.differences));
+  }
+  return report;
+}
+
+GroupReport GroupSync::Compare(const GroupSnapshot& snapshot, const Locate& locate) {
+  GroupReport report{.status = snapshot.status};
+  for (auto& [group, plan] : PlanAll(snapshot, locate, report.status)) {
+    std::ranges::move(plan.differences, std::back_inserter(report.differences));
+  }
+  return report;
+}
+
+std::string GroupSync::Describe(const GroupDifference& difference) const {
+  const std::string_view destination = goes_back_ ? "at the source" : "here";
+  std::string line = base::StrCat(
+      GroupSubject(difference.group), ": has reached offset ", difference.wanted, " of ",
+      difference.place.first, "/", difference.place.second, goes_back_ ? " here" : " at the source",
+      ", but ", difference.present ? base::StrCat(*difference.present) : "none", " ", destination);
+  if (difference.state == GroupState::kHasMembers) {
+    line += ", where it has members; stop them, or wait until their sessions expire";
+  } else if (difference.state == GroupState::kMoved) {
+    line += ", where it has committed, too; to follow the source again, delete the group here";
+  }
+  return line;
+}
+
+std::set<std::string> GroupSync::Remarks(const GroupReport& report) const {
+  const std::string_view destination = goes_back_ ? "at the source" : "here";
+  std::set<std::string> lines;
+  for (const GroupDifference& one : report.differences) {
+    const std::string group = GroupSubject(one.group);
+    if (one.state == GroupState::kHasMembers || one.state == GroupState::kMoved) {
+      lines.insert(base::StrCat(
+          group, one.state == GroupState::kMoved ? ": has committed " : ": has members ",
+          destination, ", so its offsets are not copied"));
+    } else if (one.state == GroupState::kSent && one.present > one.wanted) {
+      lines.insert(base::StrCat(group, ": lowered its offset of ", one.place.first, "/",
+                                one.place.second, " ", destination, " from ",
+                                one.present.value_or(0), " to ", one.wanted));
+    }
+  }
+  return lines;
 }
 
 }  // namespace cairn::mirror

@@ -1,7 +1,10 @@
-// GroupSync: copies committed offsets from one cluster's consumer groups to another's.
+// GroupSync: makes the committed offsets of one cluster's consumer groups follow another's
+// (docs/adr/0056).
 //
-// It never commits beyond the copied records, never lowers an offset, and leaves groups with
-// members alone. Owned by one thread, which its calls block.
+// The caller takes a snapshot of the offsets, reads the log ends, waits until those are copied, and
+// stores the snapshot. So an offset never arrives before the records that its group wrote earlier.
+//
+// Owned by one thread, which its calls block.
 #pragma once
 
 #include <cstdint>
@@ -10,45 +13,110 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "broker/topic.h"
 #include "env/clock.h"
+#include "mirror/context.h"
 #include "mirror/group_store.h"
 
 namespace cairn::mirror {
+
+// A topic and a partition.
+using Place = GroupOffsets::key_type;
+// The broker::TopicMirror::epoch of each topic whose offsets are copied.
+using MirrorEpochs = std::map<std::string, int32_t>;
+MirrorEpochs EpochsOf(const std::vector<broker::TopicInfo>& topics);
+
+struct GroupSnapshot {
+  MirrorEpochs epochs;
+  std::map<std::string, GroupOffsets> groups = {};
+  absl::Status status = {};  // the first error; the snapshot has the other groups
+  std::vector<std::string> warnings = {};
+
+  friend bool operator==(const GroupSnapshot&, const GroupSnapshot&) = default;
+};
+
+// An offset that was not equal in both clusters.
+struct GroupDifference {
+  enum class State : uint8_t {
+    kNotCopied,   // only compared
+    kSent,        // committed now; this has no effect if somebody else was faster
+    kHasMembers,  // at the destination
+    kMoved,       // the group has committed at the destination
+  };
+
+  std::string group;
+  Place place;
+  uint64_t wanted = 0;  // as an offset of the destination
+  std::optional<uint64_t> present = std::nullopt;
+  State state = State::kNotCopied;
+
+  bool is_behind() const { return !present || *present < wanted; }
+};
+
+struct GroupReport {
+  absl::Status status = {};  // the first error, including the snapshot's; all groups were tried
+  std::vector<GroupDifference> differences = {};
+};
 
 class GroupSync {
  public:
   // How often a running mirror copies the offsets.
   static constexpr int64_t kIntervalMs = 5'000;
 
-  // The offset up to which a partition is copied; nullopt for a partition to leave out.
-  using CopiedEnd = std::function<std::optional<uint64_t>(const std::string& topic, int32_t)>;
+  // Converts an offset into one of the destination, at most the end of the copy.
+  using Locate = std::function<absl::StatusOr<uint64_t>(const Place&, uint64_t offset)>;
 
-  // The arguments outlive it.
-  GroupSync(GroupStore& from, GroupStore& to, const env::Clock& clock)
-      : from_(from), to_(to), clock_(clock) {}
+  // The referents outlive it.
+  GroupSync(GroupStore& source, GroupStore& mirror, Direction direction, const env::Clock& clock)
+      : goes_back_(direction == Direction::kBack),
+        from_(goes_back_ ? mirror : source),
+        to_(goes_back_ ? source : mirror),
+        clock_(clock) {}
 
-  // Copies the offsets of all groups. Returns the first error, after trying every group.
-  absl::Status Run(const CopiedEnd& copied_end);
+  GroupSnapshot Take(MirrorEpochs epochs);
+  // Raises and lowers the destination's offsets, except those of groups that are active there.
+  GroupReport Store(const GroupSnapshot& snapshot, const Locate& locate);
+  // Reports what Store would do.
+  GroupReport Compare(const GroupSnapshot& snapshot, const Locate& locate);
 
-  // The groups that the last Run could not advance, because they have members.
-  const std::set<std::string>& groups_in_use() const { return in_use_; }
+  // One line for the operator, which begins with the group.
+  std::string Describe(const GroupDifference& difference) const;
+  // The lines that a log needs: offsets that were lowered, and groups that are left alone.
+  std::set<std::string> Remarks(const GroupReport& report) const;
 
  private:
-  struct Synced {
-    GroupOffsets offsets;
-    int64_t refreshed_ms = 0;
+  // What to do with one group.
+  struct Plan {
+    GroupOffsets commits = {};  // at the destination
+    GroupOffsets marks = {};    // in the mirror's cluster, after they were copied back
+    std::vector<GroupDifference> differences = {};
+  };
+  struct Readings {
+    const GroupOffsets& taken;
+    const GroupOffsets& present;  // at the destination
+    const GroupOffsets& latest;   // at the origin, read after `present`
   };
 
-  absl::Status SyncGroup(const std::string& group, const GroupOffsets& original,
-                         const CopiedEnd& copied_end);
+  void ResetInherited(GroupSnapshot& snapshot);
+  std::map<std::string, Plan> PlanAll(const GroupSnapshot& snapshot, const Locate& locate,
+                                      absl::Status& status);
+  absl::StatusOr<Plan> PlanGroup(const std::string& group, const Readings& readings,
+                                 const MirrorEpochs& epochs, const Locate& locate) const;
+  absl::Status CarryOut(const std::string& group, Plan& plan);
+  bool IsRefreshDue(const std::string& group) const;
 
+  const bool goes_back_;
   GroupStore& from_;
   GroupStore& to_;
   const env::Clock& clock_;
-  std::map<std::string, Synced> synced_;
-  std::set<std::string> in_use_;
+  std::map<std::string, int64_t> refreshed_ms_;  // by group
+  MirrorEpochs without_inherited_;               // ResetInherited has nothing to do in these topics
 };
+
+// A Locate for copies that have the offsets of their originals, and reach `ends`.
+GroupSync::Locate UpTo(std::map<Place, uint64_t> ends);
 
 }  // namespace cairn::mirror

@@ -22,12 +22,18 @@ class MemoryGroups final : public GroupStore {
   absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) override {
     if (has_members) return false;
     ++commits;
-    for (const auto& [place, committed] : offsets) groups[group][place] = committed;
+    for (const auto& [place, committed] : offsets) {
+      groups[group][place] = {committed.offset, committed.metadata, epoch, epoch != 0};
+    }
     return true;
   }
 
-  uint64_t& offset(const std::string& group) { return groups[group][{"orders", 0}].offset; }
+  uint64_t offset(const std::string& group) { return groups[group][{"orders", 0}].offset; }
+  void CommitAsClient(const std::string& group, uint64_t offset) {
+    groups[group][{"orders", 0}] = {.offset = offset, .mirror_epoch = epoch};
+  }
 
+  int32_t epoch = 0;
   std::map<std::string, GroupOffsets> groups;
   std::string unreadable;
   bool has_members = false;
@@ -39,56 +45,115 @@ class GroupSyncTest : public testing::Test, public env::Clock {
   int64_t WallMs() const override { return now_ms_; }
   int64_t MonotonicNs() const override { return now_ms_ * 1'000'000; }
 
-  absl::Status Sync(uint64_t end = 100) {
-    return sync_.Run([end](const std::string& topic, int32_t) {
-      return topic == "orders" ? std::optional(end) : std::nullopt;
-    });
+  void SetUp() override { mirror_.epoch = 1; }
+
+  GroupSnapshot Take(GroupSync& sync) const { return sync.Take({{"orders", mirror_.epoch}}); }
+  static GroupReport Store(GroupSync& sync, const GroupSnapshot& snapshot) {
+    return sync.Store(snapshot, UpTo({{{"orders", 0}, 100}}));
+  }
+  // Each returns the offset of "billing" at the destination.
+  uint64_t Follow(uint64_t at_source) {
+    source_.CommitAsClient("billing", at_source);
+    report_ = Store(forward_, Take(forward_));
+    EXPECT_TRUE(report_.status.ok()) << report_.status;
+    return mirror_.offset("billing");
+  }
+  uint64_t CopyBack() {
+    GroupSync back(source_, mirror_, Direction::kBack, *this);
+    EXPECT_TRUE(Store(back, Take(back)).status.ok());
+    return source_.offset("billing");
   }
 
   int64_t now_ms_ = 0;
-  MemoryGroups from_;
-  MemoryGroups to_;
-  GroupSync sync_{from_, to_, *this};
+  MemoryGroups source_;
+  MemoryGroups mirror_;
+  GroupSync forward_{source_, mirror_, Direction::kToMirror, *this};
+  GroupReport report_;
 };
 
-TEST_F(GroupSyncTest, FollowsTheCopiedRecordsOfMirroredTopicsOnly) {
-  from_.offset("billing") = 50;
-  from_.groups["billing"][{"other", 0}].offset = 7;
-  ASSERT_TRUE(Sync(20).ok());
-  EXPECT_EQ(to_.offset("billing"), 20U);
-  ASSERT_TRUE(Sync(60).ok());
-  EXPECT_EQ(to_.offset("billing"), 50U);
-  EXPECT_EQ(to_.groups["billing"].size(), 1U);
+TEST_F(GroupSyncTest, RaisesAndLowersTheOffsetsOfMirroredTopicsUpToTheirEnds) {
+  source_.groups["billing"][{"other", 0}].offset = 7;
+  EXPECT_EQ(Follow(50), 50U);
+  EXPECT_EQ(Follow(20), 20U);
+  EXPECT_EQ(Follow(999), 100U);
+  EXPECT_EQ(mirror_.groups["billing"].size(), 1U);
 }
 
-TEST_F(GroupSyncTest, LeavesAGroupAloneWhileItHasMembersOrIsAhead) {
-  from_.offset("billing") = 50;
-  to_.has_members = true;
-  ASSERT_TRUE(Sync().ok());
-  EXPECT_EQ(sync_.groups_in_use(), std::set<std::string>{"billing"});
-  to_.has_members = false;
-  ASSERT_TRUE(Sync().ok());
-  EXPECT_EQ(to_.offset("billing"), 50U);
-  EXPECT_TRUE(sync_.groups_in_use().empty());
+TEST_F(GroupSyncTest, LeavesAGroupAloneWhileItHasMembersAndOnceItHasCommitted) {
+  EXPECT_EQ(Follow(10), 10U);
+  mirror_.has_members = true;
+  EXPECT_EQ(Follow(50), 10U);
+  EXPECT_EQ(report_.differences.at(0).state, GroupDifference::State::kHasMembers);
+  mirror_.has_members = false;
+  EXPECT_EQ(Follow(50), 50U);
+  mirror_.CommitAsClient("billing", 70);
+  EXPECT_EQ(Follow(60), 70U);
+  EXPECT_EQ(Follow(80), 70U);
+  EXPECT_EQ(report_.differences.at(0).state, GroupDifference::State::kMoved);
+}
 
-  from_.offset("billing") = 60;
-  to_.offset("billing") = 70;
-  ASSERT_TRUE(Sync().ok());
-  EXPECT_EQ(to_.offset("billing"), 70U);
+TEST_F(GroupSyncTest, AnAdoptionDiscardsWhatWasCommittedBefore) {
+  mirror_.CommitAsClient("billing", 90);
+  mirror_.CommitAsClient("never-copied", 90);
+  ++mirror_.epoch;
+  EXPECT_EQ(Follow(60), 60U);
+  EXPECT_EQ(mirror_.offset("never-copied"), 0U);
+}
+
+TEST_F(GroupSyncTest, AGroupThatCannotBeReadAtTheSourceIsNotReset) {
+  mirror_.CommitAsClient("billing", 90);
+  ++mirror_.epoch;
+  source_.unreadable = "billing";
+  EXPECT_FALSE(Store(forward_, Take(forward_)).status.ok());
+  EXPECT_EQ(mirror_.offset("billing"), 90U);
+}
+
+TEST_F(GroupSyncTest, OnlyRaisesOffsetsOfUnknownOrigin) {
+  mirror_.epoch = 0;
+  EXPECT_EQ(Follow(50), 50U);
+  EXPECT_EQ(Follow(20), 50U);
+}
+
+TEST_F(GroupSyncTest, AnOldSnapshotUndoesNeitherANewerOneNorARewind) {
+  source_.CommitAsClient("billing", 50);
+  const GroupSnapshot old = Take(forward_);
+  for (const uint64_t later : {80U, 20U}) {
+    EXPECT_EQ(Follow(later), later);
+    EXPECT_TRUE(Store(forward_, old).status.ok());
+    EXPECT_EQ(mirror_.offset("billing"), later);
+  }
+}
+
+TEST_F(GroupSyncTest, StoresTheSnapshotAndNotWhatWasCommittedSince) {
+  source_.CommitAsClient("billing", 50);
+  const GroupSnapshot snapshot = Take(forward_);
+  source_.CommitAsClient("billing", 80);
+  EXPECT_TRUE(Store(forward_, snapshot).status.ok());
+  EXPECT_EQ(mirror_.offset("billing"), 50U);
+}
+
+TEST_F(GroupSyncTest, CopiesEachCommitBackOnce) {
+  EXPECT_EQ(Follow(50), 50U);
+  source_.CommitAsClient("billing", 40);
+  EXPECT_EQ(CopyBack(), 40U) << "the group has not moved";
+  mirror_.CommitAsClient("billing", 30);
+  EXPECT_EQ(CopyBack(), 30U);
+  source_.CommitAsClient("billing", 90);
+  EXPECT_EQ(CopyBack(), 90U) << "the group has returned";
 }
 
 TEST_F(GroupSyncTest, CommitsUnchangedOffsetsOnceADay) {
-  from_.offset("billing") = 50;
-  for (int hour = 0; hour <= 48; ++hour, now_ms_ += 3'600'000) ASSERT_TRUE(Sync().ok());
-  EXPECT_EQ(to_.commits, 3);
+  for (int hour = 0; hour <= 48; ++hour, now_ms_ += 3'600'000) Follow(50);
+  EXPECT_EQ(mirror_.commits, 3);
 }
 
 TEST_F(GroupSyncTest, OneFailingGroupDoesNotHoldBackTheOthers) {
-  from_.offset("a") = from_.offset("b") = 5;
-  to_.unreadable = "a";
-  EXPECT_EQ(Sync().message(), "group a: no coordinator");
-  EXPECT_FALSE(to_.groups.contains("a"));
-  EXPECT_EQ(to_.offset("b"), 5U);
+  source_.CommitAsClient("a", 5);
+  source_.CommitAsClient("b", 5);
+  mirror_.unreadable = "a";
+  EXPECT_EQ(Store(forward_, Take(forward_)).status.message(), "group a: no coordinator");
+  EXPECT_FALSE(mirror_.groups.contains("a"));
+  EXPECT_EQ(mirror_.offset("b"), 5U);
 }
 
 }  // namespace

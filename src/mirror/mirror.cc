@@ -62,6 +62,7 @@ void Mirror::Follow() {
 }
 
 absl::Status Mirror::Refresh() {
+  if (has_new_topic_.exchange(false)) follower_.ExpectNewTopics();
   auto topics = follower_.Refresh();
   reachable_ = topics.ok();
   CAIRN_RETURN_IF_ERROR(topics.status());
@@ -80,6 +81,7 @@ std::map<std::string, std::vector<Assignment>> Mirror::Assign(FollowedTopics top
   std::map<std::string, std::vector<Assignment>> assignments;
   const int64_t now_ms = context_.NowMs();
   const base::MutexLock lock(mutex_);
+  ignored_ = follower_.ignored();
   std::erase_if(topics_, [&topics](const auto& entry) { return !topics.contains(entry.first); });
   for (auto& [name, followed] : topics) {
     TopicState& state =
@@ -109,70 +111,111 @@ std::map<std::string, std::vector<Assignment>> Mirror::Assign(FollowedTopics top
   return assignments;
 }
 
+// Kafka Streams deletes the records that it has processed. So log starts are read before the group
+// offsets and applied after them, unless the offsets are held back for a whole interval.
 void Mirror::FollowGroups() {
   groups_thread_.Post([this] {
-    KafkaClient kafka(context_.source);
-    const auto from = SourceGroups(kafka, PendingCommits::kIgnore);
-    const auto to = TargetGroups(context_.target);
-    GroupSync sync(*from, *to, context_.source.clock);
-    TopicFollower trimmer(context_, notes_, options_);
+    GroupFollower groups = NewGroupFollower(PendingCommits::kIgnore);
+    Trims trims;
     int64_t trim_due_ms = 0;
     while (context_.stop().Pause(GroupSync::kIntervalMs)) {
-      if (const absl::Status status = SyncGroups(sync); !status.ok()) {
+      if (context_.NowMs() >= trim_due_ms) {
+        Trim(std::exchange(trims, ReadLogStarts()));
+        trim_due_ms = context_.NowMs() + kLogStartIntervalMs;
+      }
+      if (const absl::Status status = SyncGroups(groups); status.ok()) {
+        Trim(std::exchange(trims, {}));
+      } else {
         notes_.Retrying("consumer groups", status);
       }
-      if (context_.NowMs() < trim_due_ms) continue;
-      FollowLogStarts(trimmer);
-      trim_due_ms = context_.NowMs() + kLogStartIntervalMs;
     }
   });
 }
 
 absl::Status Mirror::SyncOnce() {
-  TopicFollower trimmer(context_, notes_, options_);
-  FollowLogStarts(trimmer);
-  KafkaClient kafka(context_.source);
-  const auto from = SourceGroups(kafka, PendingCommits::kReject);
-  const auto to = TargetGroups(context_.target);
-  GroupSync sync(*from, *to, context_.source.clock);
-  return context_.Retry([&] { return SyncGroups(sync); });
+  const Trims trims = ReadLogStarts();
+  GroupFollower groups = NewGroupFollower(PendingCommits::kReject);
+  CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return SyncGroups(groups); }));
+  Trim(trims);
+  return absl::OkStatus();
 }
 
-absl::Status Mirror::SyncGroups(GroupSync& sync) {
-  const int64_t began_ms = context_.NowMs();
-  const absl::Status status =
-      sync.Run([this](const std::string& topic, int32_t partition) -> std::optional<uint64_t> {
-        const base::MutexLock lock(mutex_);
-        const auto state = topics_.find(topic);
-        if (state == topics_.end() || !state->second.followed.status.ok() ||
-            static_cast<size_t>(partition) >= state->second.partitions.size()) {
-          return std::nullopt;
-        }
-        const auto progress = state->second.partitions[static_cast<size_t>(partition)]->Get();
-        if (!progress.is_known || !progress.stopped.ok()) return std::nullopt;
-        return progress.copied_end;
-      });
-  for (const std::string& group : sync.groups_in_use()) {
-    notes_.Once(base::StrCat("group ", group, ": has members here, so its offsets are not copied"));
+GroupFollower Mirror::NewGroupFollower(PendingCommits pending) {
+  return {context_, notes_, options_.topics, pending,
+          [this](const Place& place) { return CopiedEnd(place); }};
+}
+
+absl::StatusOr<std::optional<uint64_t>> Mirror::CopiedEnd(const Place& place) {
+  const base::MutexLock lock(mutex_);
+  if (ignored_.contains(place.first)) return std::nullopt;
+  const auto state = topics_.find(place.first);
+  const auto index = static_cast<size_t>(place.second);
+  if (state != topics_.end()) {
+    const FollowedTopic& followed = state->second.followed;
+    if (!followed.status.ok() && !IsRetriable(followed.status) && !followed.has_mirror) {
+      return std::nullopt;
+    }
+    CAIRN_RETURN_IF_ERROR(followed.status);
   }
-  if (status.ok()) groups_synced_ms_ = began_ms;
-  return status;
+  if (state == topics_.end() || index >= state->second.partitions.size()) {
+    has_new_topic_ = is_stale_ = true;
+    return absl::UnavailableError("the mirror does not have the partition yet");
+  }
+  const PartitionProgress::Values progress = state->second.partitions[index]->Get();
+  CAIRN_RETURN_IF_ERROR(progress.stopped);
+  if (!progress.is_known) return absl::UnavailableError("the partition could not be checked yet");
+  return progress.copied_end;
 }
 
-void Mirror::FollowLogStarts(TopicFollower& follower) {
+absl::Status Mirror::SyncGroups(GroupFollower& groups) {
+  const int64_t began_ms = context_.NowMs();
+  MirrorEpochs epochs;
+  {
+    const base::MutexLock lock(mutex_);
+    for (const auto& [name, state] : topics_) {
+      if (state.followed.topic) epochs[name] = state.followed.topic->settings.mirror->epoch;
+    }
+  }
+  CAIRN_RETURN_IF_ERROR(groups.Run(std::move(epochs)));
+  groups_synced_ms_ = began_ms;
+  return absl::OkStatus();
+}
+
+Mirror::Trims Mirror::ReadLogStarts() {
+  if (options_.retention == Retention::kKeepAll) return {};
   std::map<std::string, TopicState> topics;
   {
     const base::MutexLock lock(mutex_);
     topics = topics_;
   }
+  KafkaClient kafka(context_.source);
+  Trims trims;
   for (const auto& [name, state] : topics) {
     if (state.followed.topic == nullptr || context_.stop().is_set()) continue;
-    std::vector<bool> may_trim;
-    for (const auto& partition : state.partitions) {
-      const PartitionProgress::Values progress = partition->Get();
-      may_trim.push_back(progress.is_known && progress.stopped.ok());
+    const std::vector<Route>& routes = state.followed.routes;
+    const auto ranges = ReadSourceRanges(kafka, SourceTopic{.partitions = routes});
+    LogStarts starts;
+    for (size_t i = 0; i < ranges.size(); ++i) {
+      const PartitionProgress::Values progress = state.partitions[i]->Get();
+      if (!ranges[i].ok()) {
+        notes_.Retrying(routes[i].name(), About("cannot follow the log start", ranges[i].status()));
+      } else if (progress.is_known && progress.stopped.ok() && ranges[i]->start > 0) {
+        starts[routes[i].partition] = std::min(ranges[i]->start, progress.copied_end);
+      }
     }
-    follower.FollowLogStarts(state.followed, may_trim);
+    trims.emplace_back(state.followed.topic, std::move(starts));
+  }
+  return trims;
+}
+
+void Mirror::Trim(const Trims& trims) {
+  for (const auto& [topic, starts] : trims) {
+    {
+      const base::MutexLock lock(mutex_);
+      if (!topics_.contains(topic->name)) continue;  // it was promoted meanwhile
+    }
+    const absl::Status status = FollowLogStarts(context_, *topic, starts);
+    if (!status.ok()) notes_.Retrying("log starts", status);
   }
 }
 

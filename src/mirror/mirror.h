@@ -9,14 +9,17 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "base/mutex.h"
 #include "env/task_thread.h"
 #include "mirror/broker_copier.h"
-#include "mirror/group_sync.h"
+#include "mirror/group_follower.h"
+#include "mirror/log_starts.h"
 #include "mirror/run_stats.h"
 #include "mirror/topic_follower.h"
 
@@ -49,12 +52,16 @@ class Mirror {
     int64_t first_seen_ms = 0;
     std::vector<std::shared_ptr<PartitionProgress>> partitions = {};
   };
+  using Trims = std::vector<std::pair<std::shared_ptr<const broker::TopicInfo>, LogStarts>>;
 
   absl::Status Refresh();
   // Returns the partitions to copy, by the address of their leader.
   std::map<std::string, std::vector<Assignment>> Assign(FollowedTopics topics);
-  void FollowLogStarts(TopicFollower& follower);
-  absl::Status SyncGroups(GroupSync& sync);
+  Trims ReadLogStarts();
+  void Trim(const Trims& trims);
+  GroupFollower NewGroupFollower(PendingCommits pending);
+  absl::StatusOr<std::optional<uint64_t>> CopiedEnd(const Place& place);
+  absl::Status SyncGroups(GroupFollower& groups);
 
   const Context& context_;
   const FollowOptions options_;
@@ -64,6 +71,8 @@ class Mirror {
 
   mutable base::Mutex mutex_;
   std::map<std::string, TopicState> topics_ CAIRN_GUARDED_BY(mutex_);
+  std::set<std::string> ignored_ CAIRN_GUARDED_BY(mutex_);
+  std::atomic<bool> has_new_topic_ = false;
   std::atomic<bool> is_stale_ = false;
   std::atomic<bool> reachable_ = false;
   std::atomic<int64_t> groups_synced_ms_;

@@ -54,13 +54,12 @@ std::map<std::string, std::set<std::string>> MovingGroups(const Inventory& inven
   return moving;
 }
 
-absl::Status ReadSourceGroups(KafkaClient& kafka, Inventory& inventory) {
-  const auto store = SourceGroups(kafka, PendingCommits::kIgnore);
+absl::Status ReadGroupTopics(GroupStore& store, Inventory& inventory) {
   std::set<std::string> groups;
-  absl::Status status = store->List(groups);
-  inventory.share_groups = store->share_groups();
+  absl::Status status = store.List(groups);
+  inventory.share_groups = store.share_groups();
   const auto all = [](const std::string& /*topic*/, int32_t /*partition*/) { return true; };
-  for (const auto& [group, offsets] : store->ReadAll(groups, all)) {
+  for (const auto& [group, offsets] : store.ReadAll(groups, all)) {
     status.Update(About(base::StrCat("group ", base::EscapeName(group)), offsets.status()));
     if (!offsets.ok()) continue;
     std::set<std::string>& topics = inventory.topics_by_group[group];
@@ -69,10 +68,40 @@ absl::Status ReadSourceGroups(KafkaClient& kafka, Inventory& inventory) {
   return status;
 }
 
+Omissions FindWithGroups(GroupStore& store, Inventory inventory, const TopicSelection& selection) {
+  const absl::Status groups = ReadGroupTopics(store, inventory);
+  Omissions found = FindOmissions(inventory, selection);
+  if (!groups.ok())
+    found.warnings.push_back(base::StrCat("not all groups were checked: ", groups.message()));
+  return found;
+}
+
+absl::StatusOr<Omissions> ReadBackOmissions(const Context& context,
+                                            const TopicSelection& selection) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<broker::TopicInfo> local, context.target.ListTopics());
+  Inventory inventory{.direction = Direction::kBack};
+  bool goes_back = false;
+  for (const broker::TopicInfo& topic : local) {
+    const broker::SharedMirror& mirror = topic.settings.mirror;
+    if (topic.name == broker::kDefaultTopic || mirror.is_read_only()) continue;
+    inventory.source_topics.insert(topic.name);
+    if (!mirror || mirror->back_producer_id < 0) continue;
+    inventory.mirror_topics.insert(topic.name);
+    goes_back = goes_back || selection.Matches(topic.name);
+  }
+  if (!goes_back) return Omissions();
+  return FindWithGroups(*TargetGroups(context.target), std::move(inventory), selection);
+}
+
 }  // namespace
 
 Omissions FindOmissions(const Inventory& inventory, const TopicSelection& selection) {
   Omissions found;
+  const bool goes_back = inventory.direction == Direction::kBack;
+  const std::string_view copied = goes_back ? "copied back" : "mirrored";
+  const std::string_view advice =
+      goes_back ? "; add it to `cairn mirror back`, and if it is new, create it at the source"
+                : "; add it to `cairn mirror run`";
   auto moving = MovingGroups(inventory, selection);
   std::set<std::string> unselected;
   for (const std::string& topic : inventory.source_topics) {
@@ -83,9 +112,9 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
     if (const auto group = moving.find(StreamsGroupOf(topic, inventory));
         group != moving.end() && !group->first.empty()) {
       group->second.erase(topic);
-      found.missing.push_back(base::StrCat(
-          topic, ": is not mirrored, but holds state of the Kafka Streams application ",
-          base::EscapeName(group->first), "; add it to `cairn mirror run`"));
+      found.missing.push_back(base::StrCat(topic, ": is not ", copied,
+                                           ", but holds state of the Kafka Streams application ",
+                                           base::EscapeName(group->first), advice));
     } else if (!selection.Matches(topic)) {
       continue;
     } else if (is_writable) {
@@ -94,18 +123,17 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
     } else if (selection.is_implicit()) {
       unselected.insert(topic);  // the mirror does not record which topics it was asked for
     } else {
-      found.missing.push_back(
-          base::StrCat(topic, ": is not mirrored; add it to `cairn mirror run`"));
+      found.missing.push_back(base::StrCat(topic, ": is not ", copied, advice));
     }
   }
   if (!unselected.empty())
-    found.warnings.push_back("these topics of the source are not mirrored: " +
-                             SomeNames(unselected));
+    found.warnings.push_back(base::StrCat("these topics ", goes_back ? "" : "of the source ",
+                                          "are not ", copied, ": ", SomeNames(unselected)));
   for (const auto& [group, behind] : moving) {
     if (behind.empty()) continue;
-    found.warnings.push_back(
-        base::StrCat("group ", base::EscapeName(group),
-                     " also reads topics that are not mirrored: ", SomeNames(behind)));
+    found.warnings.push_back(base::StrCat("group ", base::EscapeName(group),
+                                          " also reads topics that are not ", copied, ": ",
+                                          SomeNames(behind)));
   }
   if (!inventory.share_groups.empty()) {
     found.warnings.push_back("the positions of share groups are not mirrored: " +
@@ -117,7 +145,7 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
 absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelection& selection,
                                         const std::vector<broker::TopicInfo>& topics) {
   const auto is_read_only = [](const auto& topic) { return topic.settings.mirror.is_read_only(); };
-  if (std::ranges::none_of(topics, is_read_only)) return Omissions();
+  if (std::ranges::none_of(topics, is_read_only)) return ReadBackOmissions(context, selection);
   KafkaClient kafka(context.source);
   const absl::StatusOr<SourceMetadata> metadata = ReadMetadata(kafka, {});
   if (!metadata.ok()) {
@@ -132,11 +160,8 @@ absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelec
     (topic.settings.mirror ? inventory.mirror_topics : inventory.writable_topics)
         .insert(topic.name);
   }
-  const absl::Status groups = ReadSourceGroups(kafka, inventory);
-  Omissions found = FindOmissions(inventory, selection);
-  if (!groups.ok())
-    found.warnings.push_back(base::StrCat("not all groups were checked: ", groups.message()));
-  return found;
+  return FindWithGroups(*SourceGroups(kafka, PendingCommits::kIgnore), std::move(inventory),
+                        selection);
 }
 
 }  // namespace cairn::mirror

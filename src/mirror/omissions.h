@@ -1,5 +1,5 @@
-// What the source has and the mirror leaves out. `status`, `verify` and `promote` share this check,
-// which starts from the source's topics and groups.
+// What the source has and the mirror leaves out. `status`, `verify`, `promote` and `back` share
+// this check, which starts from the topics and groups of the cluster that is copied.
 #pragma once
 
 #include <map>
@@ -20,19 +20,21 @@ struct Omissions {
   std::vector<std::string> warnings;
 };
 
+// On the way back, the "source" is this cluster, and the mirror topics are those that are copied.
 struct Inventory {
   std::set<std::string> source_topics;
   std::map<std::string, std::set<std::string>> topics_by_group;  // of the source
   std::set<std::string> share_groups;
   std::set<std::string> mirror_topics;    // all of the destination, promoted or not
   std::set<std::string> writable_topics;  // its other topics
+  Direction direction = Direction::kToMirror;
 };
 
 // Pure.
 Omissions FindOmissions(const Inventory& inventory, const TopicSelection& selection);
 
-// Reads both clusters. Blocks. Finds nothing if all of `topics` are promoted, because the clusters
-// then change independently. Errors: the topics that a prefix selects could not be listed.
+// Reads both clusters. Blocks. If all of `topics` are promoted, it checks the way back, once
+// `cairn mirror back` has run for one of them. Errors: the selected topics could not be listed.
 absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelection& selection,
                                         const std::vector<broker::TopicInfo>& topics);
 

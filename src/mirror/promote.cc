@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "mirror/group_sync.h"
+#include "mirror/log_starts.h"
+#include "mirror/mirrored_configs.h"
 #include "mirror/tail_check.h"
 #include "mirror/topic_selection.h"
 
@@ -37,8 +41,11 @@ absl::StatusOr<EndOffsets> ReadMirrorEnds(const Context& context,
 // Waits for the moment at which a promotion loses nothing.
 class CutOver {
  public:
-  CutOver(const Context& context, const std::vector<broker::TopicInfo>& topics, int64_t quiet_ms)
-      : context_(context), topics_(topics), quiet_ms_(quiet_ms), kafka_(context.source) {}
+  CutOver(const Context& context, std::vector<broker::TopicInfo> topics, int64_t quiet_ms)
+      : context_(context),
+        topics_(std::move(topics)),
+        quiet_ms_(quiet_ms),
+        kafka_(context.source) {}
 
   absl::StatusOr<EndOffsets> Await() {
     // An unreachable source is reported at once.
@@ -47,7 +54,7 @@ class CutOver {
     while (true) {
       absl::Status status = Try();
       if (status.ok()) return ends_;
-      if (!IsRetriable(status)) return status;
+      if (!IsRetriable(status)) return About("nothing was promoted", status);
       if (context_.NowMs() >= deadline_ms) {
         return Stopped(base::StrCat("nothing was promoted: ", status.message()));
       }
@@ -67,10 +74,12 @@ class CutOver {
     if (context_.NowMs() - moved_ms_ < quiet_ms_) {
       return NotYet(moved_topic_, "producers still write to the source");
     }
+    warnings_.clear();
     CAIRN_RETURN_IF_ERROR(CopyGroupOffsets());
+    CAIRN_RETURN_IF_ERROR(CopyConfigsAndLogStarts());
     CAIRN_RETURN_IF_ERROR(ObserveSource(metadata));
     if (!is_complete_) return NotYet(moved_topic_, "producers still write to the source");
-    for (const std::string& line : warnings_) context_.note(line);
+    for (const std::string& line : warnings_) context_.note("warning: " + line);
     return absl::OkStatus();
   }
 
@@ -87,6 +96,7 @@ class CutOver {
     for (size_t i = 0; i < routes.size(); ++i) {
       CAIRN_RETURN_IF_ERROR(About(routes[i]->name(), ranges[i].status()));
       ends[routes[i]->topic].push_back(ranges[i]->end);
+      source_starts_[routes[i]->topic][routes[i]->partition] = ranges[i]->start;
       if (ranges[i]->stable_end < ranges[i]->end) {
         open_transaction = NotYet(routes[i]->name(), "the source has an open transaction");
       }
@@ -100,62 +110,139 @@ class CutOver {
     return open_transaction;
   }
 
+  absl::Status CheckPartitionCount(broker::TopicInfo& topic, size_t at_source) const {
+    if (std::cmp_equal(at_source, topic.partition_count)) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(const auto listed, context_.target.ListTopics());
+    const auto now = std::ranges::find(listed, topic.id, &broker::TopicInfo::id);
+    if (now != listed.end()) topic.partition_count = now->partition_count;
+    if (std::cmp_equal(at_source, topic.partition_count)) return absl::OkStatus();
+    return NotYet(topic.name,
+                  base::StrCat("the source has ", at_source, " partitions, and the mirror ",
+                               topic.partition_count, "; `cairn mirror run` adds them"));
+  }
+
   absl::Status CheckComplete(const SourceMetadata& metadata) {
-    warnings_.clear();
-    for (const broker::TopicInfo& topic : topics_) {
+    for (broker::TopicInfo& topic : topics_) {
       const std::vector<uint64_t>& ends = ends_.at(topic.name);
-      if (std::cmp_not_equal(ends.size(), topic.partition_count)) {
-        return Stopped(base::StrCat(topic.name, ": the source has ", ends.size(),
-                                    " partitions, and the mirror ", topic.partition_count,
-                                    "; try again when `cairn mirror run` has added them"));
-      }
+      CAIRN_RETURN_IF_ERROR(CheckPartitionCount(topic, ends.size()));
       const auto tails = CheckTails(context_, kafka_, metadata.topics.at(topic.name), topic);
       for (size_t i = 0; i < tails.size(); ++i) {
         const std::string name = base::StrCat(topic.name, "/", i);
         CAIRN_RETURN_IF_ERROR(About(name, tails[i].status()));
+        mirror_starts_[topic.name][static_cast<int32_t>(i)] = tails[i]->mirror.start;
         if (tails[i]->mirror.end == ends[i]) continue;
         return NotYet(name,
                       base::StrCat("the mirror ends at offset ", tails[i]->mirror.end,
                                    ", and the source at ", tails[i]->source.end,
                                    "; stop the producers, and keep `cairn mirror run` running"));
       }
-      if (std::ranges::any_of(tails, [](const auto& tail) { return tail->ends_with_gap; })) {
-        warnings_.push_back(
-            base::StrCat(topic.name,
-                         ": seems to be written in transactions; `cairn mirror back` cannot copy "
-                         "past the first one after the promotion"));
-      }
     }
     return absl::OkStatus();
   }
 
   absl::Status CopyGroupOffsets() {
-    const auto from = SourceGroups(kafka_, PendingCommits::kReject);
-    const auto to = TargetGroups(context_.target);
-    GroupSync sync(*from, *to, context_.source.clock);
-    CAIRN_RETURN_IF_ERROR(
-        sync.Run([this](const std::string& topic, int32_t partition) -> std::optional<uint64_t> {
-          const auto ends = ends_.find(topic);
-          const auto index = static_cast<size_t>(partition);
-          if (ends == ends_.end() || index >= ends->second.size()) return std::nullopt;
-          return ends->second[index];
-        }));
-    for (const std::string& group : sync.groups_in_use()) {
-      warnings_.push_back(base::StrCat(
-          "group ", group, ": is ahead at the source, but has members here; its offsets are kept"));
+    const auto source = SourceGroups(kafka_, PendingCommits::kReject);
+    const auto mirror = TargetGroups(context_.target);
+    GroupSync sync(*source, *mirror, Direction::kToMirror, context_.source.clock);
+    std::map<Place, uint64_t> ends;
+    for (const auto& [topic, offsets] : ends_) {
+      for (size_t i = 0; i < offsets.size(); ++i)
+        ends[{topic, static_cast<int32_t>(i)}] = offsets[i];
+    }
+    const GroupSync::Locate locate = UpTo(std::move(ends));
+    const GroupSnapshot snapshot = sync.Take(EpochsOf(topics_));
+    warnings_.insert(snapshot.warnings.begin(), snapshot.warnings.end());
+    CAIRN_RETURN_IF_ERROR(CheckUnreadRecords(snapshot));
+    const GroupReport report = sync.Store(snapshot, locate);
+    CAIRN_RETURN_IF_ERROR(report.status);
+    warnings_.merge(sync.Remarks(report));
+    // Members that have never committed here may be left over from a site that failed.
+    const auto settled = [&](const GroupReport& of, GroupDifference::State blocking) {
+      for (const GroupDifference& one : of.differences) {
+        if (one.state == blocking && snapshot.epochs.at(one.place.first) != 0) {
+          return absl::UnavailableError(sync.Describe(one));
+        }
+      }
+      return of.status;
+    };
+    CAIRN_RETURN_IF_ERROR(settled(report, GroupDifference::State::kHasMembers));
+    if (report.differences.empty()) return absl::OkStatus();
+    // A commit has no effect if the running mirror has changed the offset at the same moment.
+    return settled(sync.Compare(snapshot, locate), GroupDifference::State::kNotCopied);
+  }
+
+  // An adopted topic may have deleted records that its source still has.
+  absl::Status CheckUnreadRecords(const GroupSnapshot& snapshot) {
+    for (const auto& [group, offsets] : snapshot.groups) {
+      for (const auto& [place, committed] : offsets) {
+        const uint64_t next = std::max(committed.offset, source_starts_[place.first][place.second]);
+        const uint64_t start = mirror_starts_[place.first][place.second];
+        if (next >= start) continue;
+        return Stopped(base::StrCat(place.first, "/", place.second,
+                                    ": the mirror has deleted offsets ", next, " to ", start - 1,
+                                    ", which group ", base::EscapeName(group),
+                                    " has yet to read; delete the topic to copy it again"));
+      }
     }
     return absl::OkStatus();
   }
 
+  // The running mirror follows these only from time to time.
+  absl::Status CopyConfigsAndLogStarts() {
+    const auto configs = ReadConfigs(kafka_, NamesOf(topics_));
+    for (broker::TopicInfo topic : topics_) {
+      const broker::TopicMirror mirror = *topic.settings.mirror;
+      if (mirror.epoch == 0) {
+        warnings_.insert(topic.name +
+                         ": was mirrored by cairn 0.4, so its configs and log starts stay "
+                         "as `cairn mirror run` left them");
+        continue;
+      }
+      CAIRN_RETURN_IF_ERROR(CopyConfigs(configs.at(topic.name), topic));
+      LogStarts starts;
+      for (const auto& [partition, start] : source_starts_[topic.name]) {
+        const uint64_t here = mirror_starts_[topic.name][partition];
+        if (start > here && !mirror.keeps_all) starts[partition] = start;
+        if (start < here)
+          warnings_.insert(topic.name + ": has deleted records that the source still has");
+      }
+      CAIRN_RETURN_IF_ERROR(FollowLogStarts(context_, topic, starts));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CopyConfigs(const absl::StatusOr<Configs>& source, broker::TopicInfo& topic) {
+    if (absl::IsPermissionDenied(source.status())) {
+      warnings_.insert(
+          base::StrCat(topic.name, ": its configs were not checked: ", source.status().message()));
+      return absl::OkStatus();
+    }
+    CAIRN_RETURN_IF_ERROR(About(topic.name, source.status()));
+    const Retention retention =
+        topic.settings.mirror->keeps_all ? Retention::kKeepAll : Retention::kAsSource;
+    const MirroredConfigs wanted = SelectConfigs(*source, retention);
+    for (const std::string& why : wanted.rejected)
+      warnings_.insert(base::StrCat(topic.name, ": ", why));
+    const Configs missing = MissingConfigs(wanted.configs, topic);
+    if (missing.empty()) return absl::OkStatus();
+    auto altered = context_.target.AlterTopic(topic.name, {.kafka_configs = missing});
+    CAIRN_RETURN_IF_ERROR(
+        About(base::StrCat(topic.name, ": cannot set ", missing.begin()->first), altered.status()));
+    topic = *std::move(altered);
+    return absl::OkStatus();
+  }
+
   const Context& context_;
-  const std::vector<broker::TopicInfo>& topics_;
+  std::vector<broker::TopicInfo> topics_;
   const int64_t quiet_ms_;
   KafkaClient kafka_;
   EndOffsets ends_;  // of the source
+  std::map<std::string, LogStarts> source_starts_;
+  std::map<std::string, LogStarts> mirror_starts_;
   int64_t moved_ms_ = 0;
   std::string moved_topic_;
   bool is_complete_ = false;  // the mirror has everything before ends_
-  std::vector<std::string> warnings_;
+  std::set<std::string> warnings_;
 };
 
 // A leader that has not heard of the promotion would reject the first producers.

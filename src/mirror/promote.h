@@ -16,10 +16,10 @@ struct PromoteOptions {
   int64_t quiet_ms = 5'000;
 };
 
-// Waits until the source topics are quiet and completely copied, copies the group offsets a last
-// time, and promotes the topics. Topics that are promoted already stay as they are. Returns all
-// topics. Errors: MIRROR_STOPPED if the wait exceeds the timeout or a topic has diverged, and then
-// no topic is promoted; those of either cluster.
+// Waits until the source topics are quiet and completely copied, copies the group offsets, configs
+// and log starts a last time, and promotes the topics. Topics that are promoted already stay as
+// they are. Returns all topics. Errors: MIRROR_STOPPED if the wait exceeds the timeout or a topic
+// has diverged, and then no topic is promoted; those of either cluster.
 absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
                                                        std::vector<broker::TopicInfo> topics,
                                                        const PromoteOptions& options);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "mirror/back/back_log.h"
 #include "mirror/group_store.h"
 #include "mirror/tail_check.h"
 #include "mirror/topic_selection.h"
@@ -31,6 +32,10 @@ void AskSource(const Context& context, KafkaClient& kafka, const SourceTopic& so
     const auto [behind, ahead] = is_promoted ? std::pair(*row.source_end, *row.mirror_end)
                                              : std::pair(*row.mirror_end, *row.source_end);
     row.lag = ahead - std::min(ahead, behind);
+    if (topic.settings.mirror->back_producer_id < 0 || *row.lag == 0) continue;
+    const auto position = BackLog(kafka, source.partitions[i], topic).Locate(*ranges[i]);
+    row.error = position.status();
+    if (position.ok() && position->is_shifted) row.lag = ahead - std::min(ahead, position->next);
   }
   if (is_promoted) return;
   const auto tails = CheckTails(context, kafka, source, topic);
@@ -79,8 +84,7 @@ absl::Status AddGroupRows(GroupOffsets there, GroupStore& mirror, const std::str
   return absl::OkStatus();
 }
 
-}  // namespace
-
+// Adds the offsets that the source's groups have in `topics`. Returns the first error.
 absl::Status ReadGroupStatus(const Context& context, KafkaClient& kafka,
                              const std::vector<broker::TopicInfo>& topics,
                              std::vector<GroupStatus>& rows) {
@@ -99,6 +103,8 @@ absl::Status ReadGroupStatus(const Context& context, KafkaClient& kafka,
   }
   return status;
 }
+
+}  // namespace
 
 MirrorStatus ReadStatus(const Context& context, const std::vector<broker::TopicInfo>& topics) {
   KafkaClient kafka(context.source);

@@ -46,9 +46,4 @@ struct MirrorStatus {
 // Blocks. If the source is unreachable, the partitions have that error and their mirror_end.
 MirrorStatus ReadStatus(const Context& context, const std::vector<broker::TopicInfo>& topics);
 
-// Adds the offsets that the source's groups have in `topics`. Returns the first error.
-absl::Status ReadGroupStatus(const Context& context, KafkaClient& kafka,
-                             const std::vector<broker::TopicInfo>& topics,
-                             std::vector<GroupStatus>& rows);
-
 }  // namespace cairn::mirror

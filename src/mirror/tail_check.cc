@@ -1,6 +1,7 @@
 #include "mirror/tail_check.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -54,6 +55,9 @@ struct TailProbe {
   uint64_t position = 0;
   std::optional<LastRecord> expected;  // until the source has shown it
   bool is_beyond_source = false;       // the source reports an end below the mirror's
+  // Of a compacted topic: the offsets of the source's values after the mirror's last record, by
+  // key.
+  std::map<std::string, uint64_t> lacking = {};
 };
 
 absl::Status SourceDiffersAt(uint64_t offset) {
@@ -77,9 +81,17 @@ absl::Status Advance(const TailQuery& query, Chunk chunk, TailProbe& probe) {
       probe.expected.reset();
     } else if (!is_compacted) {
       return SourceDiffersAt(cursor.offset());
+    } else if (const auto key = cursor.record().key; key && cursor.record().value) {
+      probe.lacking[std::string(*key)] = cursor.offset();
+    } else if (key) {
+      probe.lacking.erase(std::string(*key));
     }
   }
   probe.position = range.end;
+  // Only a later record of its key can have removed a value, and the mirror has none.
+  if (probe.position >= query.range->end && !probe.lacking.empty() && !query.is_prefix) {
+    return SourceDiffersAt(probe.lacking.begin()->second);
+  }
   if (probe.expected && !is_compacted) return SourceDiffersAt(probe.expected->offset);
   return absl::OkStatus();
 }
@@ -130,13 +142,16 @@ void FetchTails(KafkaClient& kafka, const std::vector<TailQuery>& queries,
 absl::StatusOr<std::optional<TailProbe>> BeginProbe(const Context& context, const TailQuery& query,
                                                     size_t index, Tail& tail) {
   if (context.stop().is_set()) return absl::CancelledError("interrupted");
+  if (tail.mirror.open_transaction && query.topic->settings.mirror.is_read_only()) {
+    return Diverged(base::StrCat("a transaction was open at offset ", *tail.mirror.open_transaction,
+                                 " when the topic was adopted"));
+  }
   if (tail.source.end < tail.mirror.end) {
     return TailProbe{.index = index, .position = tail.mirror.end, .is_beyond_source = true};
   }
   CAIRN_ASSIGN_OR_RETURN(std::optional<LastRecord> last, FindLastRecord(context, query));
   const uint64_t first = last ? last->offset : tail.mirror.start;
   if (last) tail.last_timestamp_ms = last->timestamp_ms;
-  tail.ends_with_gap = first + (last ? 1 : 0) < tail.mirror.end;
   const uint64_t position = std::max(first, tail.source.start);
   if (position >= tail.mirror.end) return std::nullopt;
   if (position > first) last.reset();

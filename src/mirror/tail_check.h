@@ -19,6 +19,8 @@ struct TailQuery {
   absl::StatusOr<Range> range;
   // For records that were written back to a source topic with LogAppendTime.
   bool ignores_timestamps = false;
+  // The topic goes on after `range`, so compaction may have removed any record in it.
+  bool is_prefix = false;
 };
 
 struct Tail {
@@ -26,7 +28,6 @@ struct Tail {
   SourceRange source;
   // Of the mirror's last record; nullopt if it has none.
   std::optional<int64_t> last_timestamp_ms = std::nullopt;
-  bool ends_with_gap = false;
 };
 
 // Returns one result for each query. Blocks. Errors: MIRROR_STOPPED if the logs have diverged;

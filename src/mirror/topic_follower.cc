@@ -15,11 +15,28 @@ namespace cairn::mirror {
 namespace {
 
 constexpr int64_t kConfigIntervalMs = 20'000;
+// A source is large if it has so many topics besides the selected ones.
+constexpr size_t kManyOtherTopics = 100;
 
 absl::Status CannotAdopt(const Route& route, std::string_view why) {
   return Stopped(base::StrCat(
       "cannot adopt partition ", route.partition, ": ", why,
       "; save the records that only this cluster has, and delete the topic to copy it again"));
+}
+
+// A mirror topic gets no markers, so the transaction would stay open forever.
+absl::Status CheckNoOpenTransaction(const Context& context, const broker::TopicInfo& topic) {
+  const auto ranges = context.target.Ranges(topic);
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    CAIRN_ASSIGN_OR_RETURN(const Range range, ranges[i]);
+    if (!range.open_transaction) continue;
+    const auto id = context.target.FindOpenTransaction(topic.name, static_cast<int32_t>(i));
+    return Stopped(base::StrCat(
+        "cannot adopt partition ", i, ": ", id.ok() ? "the transaction " + *id : "a transaction",
+        " is open at offset ", *range.open_transaction,
+        "; wait for its timeout, or end it with `cairn transaction abort`"));
+  }
+  return absl::OkStatus();
 }
 
 // Checks that a writable partition holds nothing that its source lacks.
@@ -46,11 +63,13 @@ std::vector<std::string> TopicFollower::SelectNames(const SourceMetadata& metada
                                                     const LocalTopics& local) {
   const std::vector<std::string> named = options_.topics.names();
   std::set<std::string> names(named.begin(), named.end());
+  ignored_.clear();
   for (const auto& [name, source] : metadata.topics) {
     const auto here = local.find(name);
     // Every cairn cluster has its own default topic.
     if (name == broker::kDefaultTopic && here != local.end() && !here->second.settings.mirror) {
       if (options_.topics.Matches(name) && !names.contains(name)) {
+        ignored_.insert(name);
         notes_.Once("default: not mirrored, because this cluster has its own default topic");
       }
     } else if (options_.topics.Matches(name)) {
@@ -66,6 +85,7 @@ std::vector<std::string> TopicFollower::SelectNames(const SourceMetadata& metada
     if (has_this_source && !mirror->is_promoted()) names.insert(name);
     if (has_this_source && mirror->is_promoted() && !options_.adopt) {
       names.erase(name);
+      ignored_.insert(name);
       notes_.Once(base::StrCat(name, ": is promoted, and no longer mirrored"));
     }
   }
@@ -73,14 +93,22 @@ std::vector<std::string> TopicFollower::SelectNames(const SourceMetadata& metada
 }
 
 absl::StatusOr<FollowedTopics> TopicFollower::Refresh() {
-  CAIRN_ASSIGN_OR_RETURN(const SourceMetadata metadata,
-                         ReadMetadata(kafka_, options_.topics.metadata_request()));
   CAIRN_ASSIGN_OR_RETURN(std::vector<broker::TopicInfo> listed, context_.target.ListTopics());
   LocalTopics local;
   for (broker::TopicInfo& topic : listed) local[topic.name] = std::move(topic);
+  const bool all_due = context_.NowMs() >= configs_due_ms_;
+  // A mirror topic that another process has created must not seem deleted at the source.
+  if (all_due || std::exchange(local_topics_, local.size()) != local.size()) known_names_.clear();
+  CAIRN_ASSIGN_OR_RETURN(
+      const SourceMetadata metadata,
+      ReadMetadata(kafka_,
+                   known_names_.empty() ? options_.topics.metadata_request() : known_names_));
   const std::vector<std::string> names = SelectNames(metadata, local);
 
-  const bool all_due = context_.NowMs() >= configs_due_ms_;
+  if (known_names_.empty() && metadata.topics.size() > names.size() + kManyOtherTopics) {
+    known_names_ = names;
+    known_names_.insert(known_names_.end(), ignored_.begin(), ignored_.end());
+  }
   if (all_due) configs_due_ms_ = context_.NowMs() + kConfigIntervalMs;
   std::vector<std::string> due = names;
   std::erase_if(due, [&](const std::string& name) {
@@ -96,6 +124,7 @@ absl::StatusOr<FollowedTopics> TopicFollower::Refresh() {
         Follow(name, metadata, local, of_topic == configs.end() ? nullptr : &of_topic->second);
     FollowedTopic& followed = result[name];
     followed.status = topic.status();
+    followed.has_mirror = local.contains(name) && local.at(name).settings.mirror.is_read_only();
     if (!topic.ok() || options_.dry_run) continue;
     followed.routes = metadata.topics.at(name).partitions;
     // A broker's metadata may lag behind an earlier response.
@@ -123,7 +152,9 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Follow(const std::string& name,
   CAIRN_RETURN_IF_ERROR(source.status);
   broker::TopicMirror mirror{.source_address = base::JoinItems(context_.source.bootstrap, ","),
                              .source_cluster_id = metadata.cluster_id,
-                             .source_topic_id = source.id};
+                             .source_topic_id = source.id,
+                             .epoch = broker::TopicMirror::kFirstEpoch,
+                             .keeps_all = options_.retention == Retention::kKeepAll};
   if (here == local.end()) {
     CAIRN_RETURN_IF_ERROR(configs->status());
     return Create(name, source, std::move(mirror), **configs);
@@ -187,6 +218,7 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& 
     return Stopped("cannot adopt the topic: it has more partitions than the source topic");
   }
   WarnOfTwoReplicas(topic);
+  CAIRN_RETURN_IF_ERROR(CheckNoOpenTransaction(context_, topic));
   const auto tails = CheckTails(context_, kafka_, source, topic);
   for (size_t i = 0; i < tails.size(); ++i) {
     CAIRN_RETURN_IF_ERROR(CheckAdoptable(context_, kafka_, source.partitions[i], topic, tails[i]));
@@ -195,6 +227,8 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& 
     notes_.Once(base::StrCat(topic.name, ": would become a read-only mirror topic"));
     return topic;
   }
+  const int32_t last_epoch = topic.settings.mirror ? topic.settings.mirror->epoch : 0;
+  mirror.epoch = std::clamp(last_epoch, broker::TopicMirror::kFirstEpoch, INT32_MAX - 1) + 1;
   auto adopted = context_.target.AlterTopic(topic.name, {.mirror = std::move(mirror)});
   if (adopted.ok()) notes_.Always(base::StrCat(topic.name, ": is now a read-only mirror topic"));
   return adopted;
@@ -216,6 +250,13 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Update(broker::TopicInfo topic,
     apply({.partition_count = count}, base::StrCat(count, " partitions"));
   }
   if (configs == nullptr) return topic;
+  if (const bool keeps_all = options_.retention == Retention::kKeepAll;
+      topic.settings.mirror.is_read_only() && topic.settings.mirror->epoch != 0 &&
+      topic.settings.mirror->keeps_all != keeps_all) {
+    broker::TopicMirror mirror = *topic.settings.mirror;
+    mirror.keeps_all = keeps_all;
+    apply({.mirror = std::move(mirror)}, keeps_all ? "--keep-all" : "the retention of the source");
+  }
   if (!configs->ok()) {
     notes_.Retrying(topic.name, configs->status());
     return topic;
@@ -225,28 +266,6 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Update(broker::TopicInfo topic,
   for (const auto& [name, value] : missing) texts.push_back(base::StrCat(name, "=", value));
   if (!missing.empty()) apply({.kafka_configs = missing}, base::JoinItems(texts, ", "));
   return topic;
-}
-
-void TopicFollower::FollowLogStarts(const FollowedTopic& followed,
-                                    const std::vector<bool>& may_trim) {
-  const broker::TopicInfo& topic = *followed.topic;
-  if (options_.retention == Retention::kKeepAll || !broker::CheckMayDeleteRecords(topic).ok()) {
-    return;
-  }
-  const auto sources = ReadSourceRanges(kafka_, SourceTopic{.partitions = followed.routes});
-  const auto mirrors = context_.target.Ranges(topic);
-  for (size_t i = 0; i < sources.size() && !context_.stop().is_set(); ++i) {
-    if (!may_trim[i]) continue;
-    absl::Status status = sources[i].ok() ? mirrors[i].status() : sources[i].status();
-    if (status.ok()) {
-      const uint64_t start = std::min(sources[i]->start, mirrors[i]->end);
-      if (start <= mirrors[i]->start) continue;
-      status = context_.target.DeleteBefore(topic.name, static_cast<int32_t>(i), start);
-    }
-    if (!status.ok()) {
-      notes_.Retrying(followed.routes[i].name(), About("cannot follow the log start", status));
-    }
-  }
 }
 
 }  // namespace cairn::mirror

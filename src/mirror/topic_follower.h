@@ -1,5 +1,5 @@
-// TopicFollower: creates the mirror topics, and keeps their partition counts, configs and log
-// starts like those of the source.
+// TopicFollower: creates the mirror topics, and keeps their partition counts and configs
+// like those of the source.
 //
 // Owned by one thread, which its calls block.
 #pragma once
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ struct FollowedTopic {
   absl::Status status;                             // why the topic cannot be copied at present
   std::shared_ptr<const broker::TopicInfo> topic;  // null after an error, and in a dry run
   std::vector<Route> routes;                       // by partition
+  bool has_mirror = false;                         // a mirror topic existed before this refresh
 };
 using FollowedTopics = std::map<std::string, FollowedTopic>;
 
@@ -44,9 +46,10 @@ class TopicFollower {
   // the result. Errors: those of listing the topics of either cluster.
   absl::StatusOr<FollowedTopics> Refresh();
 
-  // Deletes the records that the source has deleted. `may_trim` tells which partitions are still a
-  // prefix of the source's.
-  void FollowLogStarts(const FollowedTopic& followed, const std::vector<bool>& may_trim);
+  // The selected topics that the last Refresh left out on purpose.
+  const std::set<std::string>& ignored() const { return ignored_; }
+  // Makes the next Refresh look for new topics.
+  void ExpectNewTopics() { known_names_.clear(); }
 
  private:
   using LocalTopics = std::map<std::string, broker::TopicInfo>;
@@ -70,6 +73,10 @@ class TopicFollower {
   const FollowOptions options_;
   KafkaClient kafka_;
   int64_t configs_due_ms_ = 0;
+  std::set<std::string> ignored_;
+  // The selected topics of a large source, which is listed whole only when the configs are due.
+  std::vector<std::string> known_names_;
+  size_t local_topics_ = 0;
 };
 
 }  // namespace cairn::mirror

@@ -1,15 +1,17 @@
 #include "mirror/verify.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "mirror/back/back_log.h"
 #include "mirror/compare.h"
 #include "mirror/group_sync.h"
 #include "mirror/record_cursor.h"
 #include "mirror/source/source_logs.h"
-#include "mirror/status.h"
 #include "mirror/topic_selection.h"
 
 namespace cairn::mirror {
@@ -17,6 +19,11 @@ namespace {
 
 // A running mirror copies the group offsets at least once within this time.
 constexpr int64_t kGroupCatchUpMs = GroupSync::kIntervalMs * 3 / 2;
+
+// A promoted topic owes its source records only once `cairn mirror back` has run.
+bool GoesBack(const broker::TopicInfo& topic) {
+  return topic.settings.mirror->back_producer_id >= 0;
+}
 
 class Verifier {
  public:
@@ -26,6 +33,7 @@ class Verifier {
   absl::StatusOr<Verification> Run(const std::vector<broker::TopicInfo>& topics) && {
     CAIRN_ASSIGN_OR_RETURN(const SourceMetadata metadata, ReadMetadata(kafka_, NamesOf(topics)));
     std::vector<broker::TopicInfo> read_only;
+    std::vector<broker::TopicInfo> going_back;
     for (const broker::TopicInfo& topic : topics) {
       for (const auto& range : context_.target.Ranges(topic)) {
         if (range.ok()) progress_.total += range->end - range->start;
@@ -39,14 +47,18 @@ class Verifier {
       }
       CAIRN_RETURN_IF_ERROR(VerifyTopic(topic));
       if (topic.settings.mirror.is_read_only()) read_only.push_back(topic);
+      if (GoesBack(topic)) going_back.push_back(topic);
     }
     CAIRN_RETURN_IF_ERROR(AwaitBacklogs());
-    // After the promotion, configs and groups change independently.
-    for (const broker::TopicInfo& topic : read_only) {
-      CAIRN_RETURN_IF_ERROR(
-          About(topic.name, context_.Retry([&] { return VerifyConfigs(topic); })));
+    for (const auto* list : {&read_only, &going_back}) {
+      for (const broker::TopicInfo& topic : *list) {
+        CAIRN_RETURN_IF_ERROR(
+            About(topic.name, context_.Retry([&] { return VerifyConfigs(topic); })));
+      }
     }
-    if (!read_only.empty()) CAIRN_RETURN_IF_ERROR(VerifyGroups(read_only));
+    CAIRN_RETURN_IF_ERROR(VerifyGroups(read_only, Direction::kToMirror));
+    CAIRN_RETURN_IF_ERROR(VerifyGroups(going_back, Direction::kBack));
+    result_.warnings.assign(warnings_.begin(), warnings_.end());
     return std::move(result_);
   }
 
@@ -62,8 +74,16 @@ class Verifier {
   struct Ends {
     const broker::TopicInfo* topic = nullptr;
     std::vector<absl::StatusOr<Range>> here;
-    std::vector<absl::StatusOr<SourceRange>> there;
   };
+  struct CopiedBack {
+    const broker::TopicInfo* topic = nullptr;
+    Route route;
+    BackPosition position;
+  };
+
+  void Warn(std::string_view subject, std::string_view what) {
+    warnings_.insert(base::StrCat(subject, ": ", what));
+  }
 
   void Differs(std::string_view subject, std::string_view how) {
     result_.differences.push_back(base::StrCat(subject, ": ", how));
@@ -92,11 +112,35 @@ class Verifier {
     return absl::OkStatus();
   }
 
+  absl::Status LocateBack(const broker::TopicInfo& topic, const Route& route) {
+    CAIRN_ASSIGN_OR_RETURN(const SourceRange range, ReadSourceRanges(kafka_, {&route})[0]);
+    CAIRN_ASSIGN_OR_RETURN(const BackPosition position,
+                           BackLog(kafka_, route, topic).Locate(range));
+    back_[{topic.name, route.partition}] = {&topic, route, position};
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Comparison> Compare(const broker::TopicInfo& topic, const Route& route) {
+    const auto count = [this](uint64_t offsets) { progress_.compared += offsets; };
+    if (!GoesBack(topic)) return ComparePartition(context_, kafka_, route, topic, count);
+    const absl::Status located = LocateBack(topic, route);
+    if (IsStopped(located)) {
+      Differs(route.name(),
+              "the source has had another writer since the promotion, or has lost records");
+      return ComparePartition(context_, kafka_, route, topic, count);
+    }
+    CAIRN_RETURN_IF_ERROR(located);
+    const BackPosition& position = back_.at({topic.name, route.partition}).position;
+    if (!position.is_shifted) return ComparePartition(context_, kafka_, route, topic, count);
+    Warn(topic.name, "records have other offsets at the source; only group offsets are translated");
+    const BackLog log(kafka_, route, topic);
+    CAIRN_ASSIGN_OR_RETURN(const ComparedLog source, log.Unshifted(position));
+    return CompareWithMirror(context_, source, topic, route.partition, count);
+  }
+
   absl::Status VerifyPartition(const broker::TopicInfo& topic, const Route& route) {
     const auto index = static_cast<size_t>(route.partition);
-    const auto compared =
-        ComparePartition(context_, kafka_, route, topic,
-                         [this](uint64_t offsets) { progress_.compared += offsets; });
+    const auto compared = Compare(topic, route);
     // Retention has moved a log start meanwhile.
     if (absl::IsOutOfRange(compared.status()))
       return absl::AbortedError(compared.status().message());
@@ -110,7 +154,7 @@ class Verifier {
 
     const std::optional<Difference>& difference = compared->difference;
     const bool differs_after_promotion =
-        index < promoted.size() &&
+        index < promoted.size() && !back_.contains({topic.name, route.partition}) &&
         (difference ? difference->offset >= promoted[index] : source.end > mirror->end);
     if (differs_after_promotion) {
       Differs(route.name(),
@@ -127,8 +171,10 @@ class Verifier {
       Differs(route.name(), base::StrCat("the mirror has deleted offsets ", source.start, " to ",
                                          mirror->start - 1, ", which the source still has"));
     }
-    // A promoted topic owes its source records only once `cairn mirror back` has run.
-    const bool is_copied = promoted.empty() || topic.settings.mirror->back_producer_id >= 0;
+    if (GoesBack(topic) && mirror->start > source.start && source.start < source.end) {
+      Warn(topic.name, "the source may still have records that were deleted here");
+    }
+    const bool is_copied = promoted.empty() || back_.contains({topic.name, route.partition});
     if (is_copied && !difference && !differs_after_promotion) {
       backlogs_.push_back({&topic, route.partition,
                            promoted.empty() ? source.stable_end : mirror->end, route.name()});
@@ -141,23 +187,15 @@ class Verifier {
   absl::StatusOr<std::optional<uint64_t>> FindFirstLacking(const Backlog& backlog, Ends& ends) {
     const broker::TopicInfo& topic = *backlog.topic;
     const auto index = static_cast<size_t>(backlog.partition);
-    const bool goes_back = topic.settings.mirror->is_promoted();
-    if (std::exchange(ends.topic, &topic) != &topic) {
-      ends.here = context_.target.Ranges(topic);
-      if (goes_back) {
-        CAIRN_ASSIGN_OR_RETURN(const SourceTopic source, ReadSourceTopic(kafka_, topic));
-        ends.there = ReadSourceRanges(kafka_, source);
-      }
-    }
+    if (std::exchange(ends.topic, &topic) != &topic) ends.here = context_.target.Ranges(topic);
     CAIRN_ASSIGN_OR_RETURN(const Range here, ends.here[index]);
-    if (goes_back && index >= ends.there.size()) return uint64_t{0};
-    if (goes_back) CAIRN_RETURN_IF_ERROR(ends.there[index].status());
-    const uint64_t copied = goes_back ? ends.there[index]->end : here.end;
+    if (!GoesBack(topic)) return here.end < backlog.goal ? std::optional(here.end) : std::nullopt;
+    const CopiedBack& back = back_.at({topic.name, backlog.partition});
+    if (back.position.next < backlog.goal) CAIRN_RETURN_IF_ERROR(LocateBack(topic, back.route));
+    const uint64_t copied = std::max(back.position.next, here.start);
     if (copied >= backlog.goal) return std::nullopt;
-    if (!goes_back || copied < here.start ||
-        here.open_transaction.value_or(backlog.goal) < backlog.goal)
-      return copied;
-    // Transaction markers at the end are not copied back.
+    if (here.open_transaction.value_or(backlog.goal) < backlog.goal) return copied;
+    // A gap at the end need not be copied back.
     RecordCursor cursor(TargetReader(context_.target, topic, backlog.partition),
                         {copied, backlog.goal});
     CAIRN_ASSIGN_OR_RETURN(const bool has_record, cursor.Next());
@@ -191,58 +229,77 @@ class Verifier {
   }
 
   absl::Status VerifyConfigs(const broker::TopicInfo& topic) {
-    CAIRN_ASSIGN_OR_RETURN(const Configs source, ReadConfigs(kafka_, {topic.name}).at(topic.name));
-    for (const auto& [name, value] :
-         MissingConfigs(SelectConfigs(source, retention_).configs, topic)) {
-      Differs(topic.name,
-              base::StrCat("the source has ", name, "=", value, ", but not the mirror"));
+    const absl::StatusOr<Configs> source = ReadConfigs(kafka_, {topic.name}).at(topic.name);
+    if (absl::IsPermissionDenied(source.status())) {
+      Warn(topic.name, base::StrCat("its configs were not checked: ", source.status().message()));
+      return absl::OkStatus();
     }
-    return absl::OkStatus();
-  }
-
-  // An active group is always a little ahead at the source. So the mirror has a few seconds to
-  // reach the offsets that the source had at first, as far as their records are copied.
-  absl::Status VerifyGroups(const std::vector<broker::TopicInfo>& topics) {
-    std::vector<GroupStatus> behind;
-    CAIRN_RETURN_IF_ERROR(context_.Retry([&] {
-      behind.clear();
-      return ReadGroupStatus(context_, kafka_, topics, behind);
-    }));
-    for (GroupStatus& row : behind) {
-      const auto verified = std::ranges::find_if(result_.partitions, [&](const auto& partition) {
-        return partition.partition == row.partition && partition.topic == row.topic;
-      });
-      if (verified == result_.partitions.end()) continue;
-      row.source_offset = std::min(row.source_offset, verified->range.end);
-    }
-    const int64_t deadline_ms = context_.NowMs() + kGroupCatchUpMs;
-    while (true) {
-      std::erase_if(behind,
-                    [](const GroupStatus& row) { return row.mirror_offset && row.lag() == 0; });
-      if (behind.empty() || context_.NowMs() >= deadline_ms) break;
-      if (!context_.stop().Pause(Context::kRetryPauseMs))
-        return absl::CancelledError("interrupted");
-      CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return ReadMirrorOffsets(behind); }));
-    }
-    for (const GroupStatus& row : behind) {
-      Differs(base::StrCat("group ", row.group),
-              base::StrCat("has reached offset ", row.source_offset, " of ", row.topic, "/",
-                           row.partition, " at the source, but ",
-                           row.mirror_offset ? base::StrCat(*row.mirror_offset) : "none", " here"));
-    }
-    return absl::OkStatus();
-  }
-
-  // The rows of a group are adjacent.
-  absl::Status ReadMirrorOffsets(std::vector<GroupStatus>& rows) const {
-    GroupOffsets offsets;
-    for (size_t i = 0; i < rows.size(); ++i) {
-      if (i == 0 || rows[i].group != rows[i - 1].group) {
-        CAIRN_ASSIGN_OR_RETURN(offsets, context_.target.FetchOffsets(rows[i].group));
+    CAIRN_RETURN_IF_ERROR(source.status());
+    const MirroredConfigs wanted =
+        SelectConfigs(*source, topic.settings.mirror->keeps_all ? Retention::kKeepAll : retention_);
+    for (const std::string& why : wanted.rejected) Warn(topic.name, why);
+    for (const auto& [name, value] : MissingConfigs(wanted.configs, topic)) {
+      const std::string line =
+          base::StrCat("the source has ", name, "=", value, ", but not the mirror");
+      if (GoesBack(topic)) {
+        Warn(topic.name, line + "; configs are not copied back");
+      } else {
+        Differs(topic.name, line);
       }
-      const auto found = offsets.find({rows[i].topic, rows[i].partition});
-      if (found != offsets.end()) rows[i].mirror_offset = found->second.offset;
     }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<uint64_t> OffsetInCopy(const Place& place, uint64_t offset) {
+    const auto back = back_.find(place);
+    if (back == back_.end()) {
+      const auto end = source_ends_.find(place);
+      return end == source_ends_.end() ? offset : std::min(offset, end->second);
+    }
+    const CopiedBack& copy = back->second;
+    if (offset > copy.position.next) CAIRN_RETURN_IF_ERROR(LocateBack(*copy.topic, copy.route));
+    return BackLog(kafka_, copy.route, *copy.topic).Translate(copy.position, offset);
+  }
+
+  // An active group is always a little ahead of its copy. So the copy has a few seconds to reach
+  // the offsets that the group had at first.
+  absl::Status VerifyGroups(const std::vector<broker::TopicInfo>& topics, Direction direction) {
+    if (topics.empty()) return absl::OkStatus();
+    const auto source = SourceGroups(kafka_, PendingCommits::kIgnore);
+    const auto mirror = TargetGroups(context_.target);
+    GroupSync sync(*source, *mirror, direction, context_.source.clock);
+    GroupSnapshot snapshot;
+    CAIRN_RETURN_IF_ERROR(
+        context_.Retry([&] { return (snapshot = sync.Take(EpochsOf(topics))).status; }));
+    warnings_.insert(snapshot.warnings.begin(), snapshot.warnings.end());
+    if (direction == Direction::kToMirror && !snapshot.groups.empty()) {
+      CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return ReadEnds(topics); }));
+    }
+    const auto locate = [this](const Place& place, uint64_t offset) {
+      return OffsetInCopy(place, offset);
+    };
+    // The offsets wait for the next round, and then for their records.
+    const int64_t deadline_ms = context_.NowMs() + kGroupCatchUpMs + GroupSync::kIntervalMs;
+    GroupReport report;
+    do {
+      CAIRN_RETURN_IF_ERROR(
+          context_.Retry([&] { return (report = sync.Compare(snapshot, locate)).status; }));
+    } while (std::ranges::count(report.differences, GroupDifference::State::kNotCopied,
+                                &GroupDifference::state) > 0 &&
+             context_.NowMs() < deadline_ms && context_.stop().Pause(Context::kRetryPauseMs));
+    warnings_.merge(sync.Remarks(report));
+    for (const GroupDifference& one : report.differences) {
+      // A group that has moved here is ahead of the source.
+      if (one.state != GroupDifference::State::kMoved || one.is_behind()) {
+        result_.differences.push_back(sync.Describe(one));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadEnds(const std::vector<broker::TopicInfo>& topics) {
+    CAIRN_ASSIGN_OR_RETURN(const SourceMetadata metadata, ReadMetadata(kafka_, NamesOf(topics)));
+    CAIRN_ASSIGN_OR_RETURN(source_ends_, ReadSourceEnds(kafka_, metadata));
     return absl::OkStatus();
   }
 
@@ -251,6 +308,9 @@ class Verifier {
   VerifyProgress& progress_;
   KafkaClient kafka_;
   std::vector<Backlog> backlogs_;
+  std::map<Place, uint64_t> source_ends_;  // of read-only topics
+  std::map<Place, CopiedBack> back_;
+  std::set<std::string> warnings_;
   Verification result_;
 };
 

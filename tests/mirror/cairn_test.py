@@ -112,9 +112,9 @@ class MirrorTest(unittest.TestCase):
         offsets = sorted(int(line.split()[1]) for line in read_records(self.target.address, self.topic))
         self.assertEqual(offsets, [*range(10), *range(25, 30)])
 
-    def test_group_offsets_never_pass_the_copy_and_never_go_back(self) -> None:
+    def test_group_offsets_follow_the_source_and_never_pass_the_copy(self) -> None:
         self.create()
-        for at_source, expected in ((4, 4), (2, 4), (99, 10)):
+        for at_source, expected in ((4, 4), (2, 2), (99, 10)):
             commit(self.source, "readers", self.topic, at_source)
             self.target.run(*self.once)
             self.assertEqual(committed(self.target, "readers"), [(expected, "note")])

@@ -23,7 +23,8 @@
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "mirror/back_copier.h"
+#include "mirror/back/back_copier.h"
+#include "mirror/back/new_topics.h"
 #include "mirror/omissions.h"
 #include "mirror/promote.h"
 
@@ -38,6 +39,7 @@ struct MirrorFlags {
   std::vector<std::string> topics;
   std::string metrics_address;
   uint64_t rate = 0;
+  uint64_t max_gap = mirror::BackCopier::kDefaultMaxGap;
   bool once = false;
   bool dry_run = false;
   bool keep_all = false;
@@ -54,7 +56,8 @@ struct MirrorFlags {
 struct MirrorJob {
   const MirrorFlags& flags;
   const mirror::Context& context;
-  const std::vector<broker::TopicInfo>& topics;  // the selected mirror topics; empty for `run`
+  const std::vector<broker::TopicInfo>&
+      topics;  // the selected mirror topics; not for `run` and `back`
   mirror::StopSignal& stop;
   ConsoleLog& log;
 };
@@ -153,32 +156,6 @@ absl::Status RunMirror(const MirrorJob& job) {
                    watch);
 }
 
-absl::Status CopyBack(const MirrorJob& job) {
-  for (const broker::TopicInfo& topic : job.topics) {
-    if (topic.settings.mirror->is_promoted()) continue;
-    return mirror::Stopped(
-        base::StrCat(topic.name, " is not promoted; run `cairn mirror promote`"));
-  }
-  const Stopwatch watch;
-  const mirror::Context& context = job.context;
-  mirror::BackCopier copier(context, job.topics);
-  CAIRN_RETURN_IF_ERROR(copier.Start());
-  CatchInterrupts();
-  int64_t groups_due_ms = context.NowMs() + mirror::GroupSync::kIntervalMs;
-  const auto step = [&] {
-    if (!copier.CopyOnce()) WaitInterrupted(mirror::Context::kRetryPauseMs);
-    if (context.NowMs() < groups_due_ms) return;
-    copier.SyncGroups().IgnoreError();  // logged, and retried at the next interval
-    groups_due_ms = context.NowMs() + mirror::GroupSync::kIntervalMs;
-  };
-  return Supervise(job,
-                   {.step = step,
-                    .stats = [&] { return copier.Stats(); },
-                    .last_failure = [&] { return copier.last_failure(); },
-                    .finish = [&] { return context.Retry([&] { return copier.SyncGroups(); }); }},
-                   watch);
-}
-
 // Logs the warnings, and returns what is missing.
 absl::StatusOr<std::vector<std::string>> FindMissing(const MirrorJob& job) {
   CAIRN_ASSIGN_OR_RETURN(
@@ -186,6 +163,49 @@ absl::StatusOr<std::vector<std::string>> FindMissing(const MirrorJob& job) {
       mirror::ReadOmissions(job.context, mirror::TopicSelection(job.flags.topics), job.topics));
   for (const std::string& warning : found.warnings) job.log.Line("warning: " + warning);
   return std::move(found.missing);
+}
+
+absl::Status RequireComplete(const MirrorJob& job, std::string_view otherwise) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
+  for (const std::string& line : missing) job.log.Line(line);
+  if (missing.empty()) return absl::OkStatus();
+  return mirror::Stopped(base::StrCat(otherwise, ", because topics are missing"));
+}
+
+absl::Status CopyBack(const MirrorJob& job) {
+  const Stopwatch watch;
+  const mirror::Context& context = job.context;
+  const mirror::TopicSelection selection(job.flags.topics);
+  CAIRN_RETURN_IF_ERROR(context.Retry([&] { return mirror::LinkNewTopics(context, selection); }));
+  CAIRN_ASSIGN_OR_RETURN(const auto topics, mirror::FindMirrorTopics(context.target, selection));
+  for (const broker::TopicInfo& topic : topics) {
+    if (topic.settings.mirror->is_promoted()) continue;
+    return mirror::Stopped(
+        base::StrCat(topic.name, " is not promoted; run `cairn mirror promote`"));
+  }
+  mirror::BackCopier copier(context, topics, job.flags.max_gap);
+  CAIRN_RETURN_IF_ERROR(copier.Start());
+  CatchInterrupts();
+  const auto check = [&job] { return RequireComplete(job, "a rollback would be incomplete"); };
+  if (!job.flags.once) {
+    copier.CopyOnce();  // marks the topics as copied back
+    if (const absl::Status status = check(); !status.ok())
+      job.log.Line(base::StrCat("warning: ", status.message()));
+  }
+  const auto step = [&] {
+    if (!copier.CopyOnce()) WaitInterrupted(mirror::Context::kRetryPauseMs);
+    if (!job.flags.once) copier.FollowGroups();
+  };
+  const auto finish = [&] {
+    const absl::Status groups = copier.SyncGroupsNow();
+    return groups.ok() ? check() : groups;
+  };
+  return Supervise(job,
+                   {.step = step,
+                    .stats = [&] { return copier.Stats(); },
+                    .last_failure = [&] { return copier.last_failure(); },
+                    .finish = finish},
+                   watch);
 }
 
 absl::Status ShowMirrorStatus(const MirrorJob& job) {
@@ -221,6 +241,7 @@ absl::Status VerifyMirror(const MirrorJob& job) {
   });
   job.log.EndProgress();
   CAIRN_RETURN_IF_ERROR(result.status());
+  for (const std::string& warning : result->warnings) job.log.Line("warning: " + warning);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
   result->differences.insert(result->differences.end(), missing.begin(), missing.end());
   PrintVerification(*result, job.flags.client.output);
@@ -235,10 +256,7 @@ absl::Status PromoteMirror(const MirrorJob& job) {
                              " without the records that are not copied yet"),
                 job.flags.client, job.flags.yes));
   } else {
-    CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
-    for (const std::string& line : missing) job.log.Line(line);
-    if (!missing.empty())
-      return mirror::Stopped("nothing was promoted, because topics are missing");
+    CAIRN_RETURN_IF_ERROR(RequireComplete(job, "nothing was promoted"));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto promoted,
                          mirror::Promote(job.context, job.topics, job.flags.promote));
@@ -253,7 +271,8 @@ absl::Status DoMirrorWork(MirrorWork work, const MirrorFlags& flags) {
   const client::MirrorTarget target(std::move(connection));
   SourceFlags source = flags.source;
   std::vector<broker::TopicInfo> topics;
-  if (work != RunMirror) {
+  // With an address, `back` also accepts topics that were never mirrored.
+  if (work != RunMirror && (work != CopyBack || source.address.empty())) {
     CAIRN_ASSIGN_OR_RETURN(topics,
                            mirror::FindMirrorTopics(target, mirror::TopicSelection(flags.topics)));
     // Credentials go only to an address that the caller has named.
@@ -345,6 +364,11 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
       "Keep copying new records and group offsets of promoted topics back to their source",
       CopyBack);
   AddCopyFlags(*back, *back_flags);
+  back->add_option(
+          "--max-gap", back_flags->max_gap,
+          "Write offset gaps up to this size; after a larger one, translate the group offsets")
+      ->check(CLI::Range(uint64_t{0}, uint64_t{1'000'000}))
+      ->capture_default_str();
 }
 
 }  // namespace cairn::apps
