@@ -164,8 +164,6 @@ class KafkaTest(unittest.TestCase):
         for deleted in self.admin.delete_acls([AclBindingFilter(*acls[-1])]).values():
             deleted.result()
         self.follow("promote")
-        # Only the source runs transactions in this test. After the cut-over, all three writers are idempotent producers.
-        writers[2].transactions = False
         for writer in writers:
             writer.start(at_cairn)
         await_traffic()
@@ -191,6 +189,7 @@ class KafkaTest(unittest.TestCase):
         back.stop()
         self.follow("rollback")
         self.assert_equal_records(PLAIN)
+        self.assert_equal_records(TRANSACTIONAL)
         # The group resumes at Kafka where it stopped at cairn.
         returned = Reader([PLAIN])
         returned.start(at_kafka)

@@ -1,0 +1,226 @@
+#!/usr/bin/env python3
+"""tests/mirror/switch_test.py CAIRN [TEST...] — what applications find after a promotion, an adoption and a rollback. Needs kcat."""
+import base64
+import os
+import shutil
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+
+from cairn_test import commit, committed, produce
+from harness import Cairn, Lab, read_records, wait_until
+
+lab: Lab
+
+
+class Transaction:
+    """Writes `values` to partition 0, and stays open."""
+
+    def __init__(self, cluster, topic, values):
+        self.cluster = cluster
+        self.who = {"id": f"writer-of-{topic}"}
+        self.who |= cluster.call_until_ok("cairn.v1.Transactions/InitProducer", self.who)
+        for first in range(0, len(values), 500):
+            records = [{"key": "aw==", "value": base64.b64encode(value.encode()).decode()} for value in values[first:first + 500]]
+            cluster.call_until_ok("cairn.v1.Transactions/WriteRecords", self.who | {"batches": [{"topic": topic, "baseSequence": first, "records": records}]})
+
+    def end(self, commits):
+        self.cluster.call_until_ok("cairn.v1.Transactions/EndTransaction", self.who | {"commit": commits})
+        wait_until(lambda: self.cluster.call_until_ok("cairn.v1.Transactions/DescribeTransaction", {"id": self.who["id"]})["transaction"]["state"]
+                   .startswith("Complete"), "the markers are written")
+
+
+class SwitchTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.east, cls.west = Cairn(lab, "east"), Cairn(lab, "west")
+
+    def setUp(self):
+        self.topic = self.id().rsplit(".test_")[-1]
+        self.once = ("mirror", "run", "--once", "--from", self.east.address, self.topic + "*")
+        self.adopt = ("mirror", "run", "--once", "--adopt", "--from", self.west.address, self.topic)
+        self.promote = ("mirror", "promote", self.topic + "*", "--quiet-ms", "0")
+        self.back = ("mirror", "back", "--once", self.topic + "*")
+        self.east.run("topic", "create", self.topic)
+        produce(self.east, self.topic, 0, 10)
+
+    def move(self):
+        self.west.run(*self.once)
+        self.west.run(*self.promote)
+
+    def offset(self, cluster):
+        return committed(cluster, self.topic)[0][0]
+
+    def kcat(self, cluster, text, *flags):
+        subprocess.run(["kcat", "-P", "-b", cluster.address, "-t", self.topic, *flags], input=text.encode(), check=True)
+
+    def test_promote_brings_configs_and_deletions(self):
+        self.west.run(*self.once)
+        self.east.run("topic", "alter", self.topic, "--retention-ms", "9d")
+        self.east.run("topic", "delete-records", self.topic, "--before", "7")
+        self.west.run(*self.promote)
+        self.assertEqual(len(read_records(self.west.address, self.topic)), 3)
+        self.assertEqual(self.west.call("cairn.v1.Admin/DescribeTopic", {"name": self.topic})["topic"]["settings"]["retentionMs"], "777600000")
+
+    def test_promote_respects_keep_all(self):
+        self.west.run(*self.once)
+        self.west.run(*self.once, "--keep-all")
+        self.east.run("topic", "delete-records", self.topic, "--before", "7")
+        self.west.run(*self.promote)
+        self.assertEqual(len(read_records(self.west.address, self.topic)), 10)
+
+    def test_promote_needs_no_permission_beyond_the_copy(self):
+        password = lab.write("password", "a password")
+        west = Cairn(lab, "ruled", flags=("--passwords", "--admin-password-file", password, "--acl-rules"), login=("--user", "admin", "--password-file", password))
+        west.run("user", "set", "mirror", "--new-password-file", password)
+        west.run("acl", "allow", "mirror", "create,alter,produce,consume,delete", "--topics", self.topic)
+        west.login = ("--user", "mirror", "--password-file", password)
+        west.run(*self.once)
+        west.run(*self.promote)
+        west.fails("topic", "alter", self.topic, "--retention-ms", "9d", saying="alter-configs")
+
+    def test_gzip_batches_keep_their_size(self):
+        self.kcat(self.east, "".join(os.urandom(500).hex() + "\n" for _ in range(500)), "-z", "gzip")
+        self.assertLess(self.west.json(*self.once)["topics"][0]["bytes"], 350_000)
+
+    def test_offsets_wait_for_the_results(self):
+        results = self.topic + "-results"
+        self.east.run("topic", "create", results)
+        commit(self.east, self.topic, self.topic, 2)
+        self.west.run(*self.once)
+        transaction = Transaction(self.east, results, ["open"])
+        produce(self.east, results, 2, 10)
+        commit(self.east, self.topic, self.topic, 10)
+        self.west.fails(*self.once, "--timeout", "3", saying=f"offsets wait until {results}/0 is copied")
+        self.assertEqual(self.offset(self.west), 2)
+        transaction.end(commits=False)
+        self.west.run(*self.once)
+        self.assertEqual(self.offset(self.west), 10)
+
+    def test_a_group_that_has_committed_here_is_left_alone(self):
+        commit(self.east, self.topic, self.topic, 2)
+        self.west.run(*self.once)
+        self.west.run("consume", self.topic, "--group", self.topic, "-n", "3")
+        self.west.nodes[0].stop()
+        self.west.nodes[0].start()
+        self.assertIn("has committed here", self.west.attempt(*self.once).stderr)
+        self.west.run("mirror", "verify", self.topic)
+        commit(self.east, self.topic, self.topic, 9)
+        self.west.run(*self.once)
+        self.assertEqual(self.offset(self.west), 5)
+        self.west.fails("mirror", "verify", self.topic, saying="delete the group here")
+        self.west.call_until_ok("cairn.v1.Groups/DeleteGroup", {"group": self.topic})
+        self.west.run(*self.once)
+        self.assertEqual(self.offset(self.west), 9)
+
+    def test_a_copy_replaces_only_the_offset_that_it_has_read(self):
+        self.west.run(*self.once)
+        for offset, replaces, expected in ((3, -1, 3), (5, -1, 3), (5, 4, 3), (5, 3, 5)):
+            copy = {"topic": self.topic, "offset": offset, "copied": True, "replaces": replaces}
+            self.west.call_until_ok("cairn.v1.Groups/CommitOffsets", {"group": self.topic, "offsets": [copy]})
+            self.assertEqual(self.offset(self.west), expected)
+
+    def test_adoption_refuses_an_open_transaction_and_replaces_stale_offsets(self):
+        self.move()
+        commit(self.east, self.topic, self.topic, 10)
+        commit(self.west, self.topic, self.topic, 6)
+        transaction = Transaction(self.east, self.topic, ["open"])
+        self.east.fails(*self.adopt, saying=f"the transaction writer-of-{self.topic} is open at offset 10")
+        transaction.end(commits=False)
+        Transaction(self.west, self.topic, ["the same gap"]).end(commits=False)
+        self.east.run(*self.adopt)
+        self.assertEqual(self.offset(self.east), 6)
+
+    def test_a_late_marker_is_acknowledged_and_not_written(self):
+        transaction = Transaction(self.east, self.topic, ["open"])
+        self.east.call_until_ok("cairn.v1.Admin/AlterTopic", {"name": self.topic, "settings": {"mirror": {"sourceAddress": self.west.address}}})
+        self.east.fails("produce", self.topic, stdin="foreign", saying="read-only mirror")
+        transaction.end(commits=False)
+        self.assertEqual(self.east.ends(self.topic), [11])
+
+    def test_back_writes_the_gaps_of_transactions(self):
+        self.move()
+        for _ in range(2):  # the second run continues after a gap
+            for commits in (True, False, True):
+                Transaction(self.west, self.topic, ["a", "b"]).end(commits)
+            self.west.run(*self.back)
+            self.assertEqual(read_records(self.east.address, self.topic), read_records(self.west.address, self.topic))
+            self.assertEqual(self.east.ends(self.topic), self.west.ends(self.topic))
+        self.west.run("mirror", "verify", self.topic)
+        self.west.run(*self.once, "--adopt")
+
+    def test_back_translates_group_offsets_after_a_large_gap(self):
+        self.move()
+        Transaction(self.west, self.topic, ["x" * 1000] * 3000).end(commits=False)
+        for turn in range(3):
+            Transaction(self.west, self.topic, [f"{turn}-{number}" for number in range(4)]).end(commits=True)
+            self.west.run(*self.back)
+        for offset in (3026, 3025, 3018, 3015, 3011, 500, 4):
+            commit(self.west, self.topic, self.topic, offset)
+            self.west.run(*self.back)
+            self.assertEqual(*(site.run("consume", self.topic, "--from", str(self.offset(site))) for site in (self.east, self.west)))
+        self.assertIn("22 equal records", self.west.run("mirror", "verify", self.topic))
+        self.east.run("topic", "delete-records", self.topic, "--before", "15")
+        self.assertIn("7 equal records", self.west.run("mirror", "verify", self.topic))
+        self.east.run("produce", self.topic, stdin="a forgotten producer")
+        self.west.fails("mirror", "verify", self.topic, saying="another writer")
+        self.west.fails(*self.back, saying="another writer")
+
+    def test_back_continues_after_either_side_has_deleted_its_records(self):
+        self.move()
+        Transaction(self.west, self.topic, ["a", "b"]).end(commits=True)
+        self.west.run(*self.back)
+        produce(self.west, self.topic, 0, 5)
+        self.east.run("topic", "delete-records", self.topic, "--before", "13")
+        self.west.run("topic", "delete-records", self.topic, "--before", "16")
+        self.assertEqual(self.west.json(*self.back)["topics"][0]["lost_offsets"], 3)
+        self.assertEqual(read_records(self.east.address, self.topic), read_records(self.west.address, self.topic))
+
+    def test_back_compresses_a_record_below_the_limit(self):
+        self.east.run("topic", "alter", self.topic, "-c", "max.message.bytes=100000")
+        self.move()
+        self.kcat(self.west, os.urandom(75_000).hex(), "-z", "zstd")
+        self.assertIn("copied 1 record ", self.west.run(*self.back))
+
+    def test_back_names_a_new_topic_and_copies_it_once_the_source_has_it(self):
+        self.move()
+        new = self.topic + "-new"
+        self.west.run("topic", "create", new)
+        produce(self.west, new, 0, 3)
+        self.west.fails(*self.back, saying=f"{new}: is not copied back")
+        self.west.fails("mirror", "verify", self.topic + "*", saying=f"{new}: is not copied back")
+        self.east.run("topic", "create", new)
+        self.west.run(*self.back)
+        self.assertEqual(read_records(self.east.address, new), read_records(self.west.address, new))
+
+    def test_lists_a_source_with_100000_partitions(self):
+        def array(items):
+            return struct.pack(">i", len(items)) + b"".join(items)
+
+        def text(value):
+            return struct.pack(">h", len(value)) + value.encode()
+
+        def serve(server):  # ApiVersions 0, and then Metadata 4
+            partitions = array([struct.pack(">h10i", 0, number, 1, *(3, 1, 2, 3) * 2) for number in range(100)])
+            broker = struct.pack(">i", 1) + text("127.0.0.1") + struct.pack(">ih", server.getsockname()[1], -1)
+            topics = array([bytes(2) + text(f"t{number}") + bytes(1) + partitions for number in range(1000)])
+            with server.accept()[0] as connection, connection.makefile("rb") as requests:
+                for body in (struct.pack(">hihhh", 0, 1, 3, 4, 4), bytes(4) + array([broker]) + text("large") + bytes(4) + topics):
+                    request = requests.read(int.from_bytes(requests.read(4)))
+                    connection.sendall(struct.pack(">i", 4 + len(body)) + request[4:8] + body)
+
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            threading.Thread(target=serve, args=[server], daemon=True).start()
+            self.west.run("mirror", "run", "--dry-run", "--from", f"127.0.0.1:{server.getsockname()[1]}", "shop-*")
+
+
+if __name__ == "__main__":
+    if not shutil.which("kcat"):
+        print("kcat is not installed: skipped")
+        sys.exit(77)
+    with tempfile.TemporaryDirectory() as scratch, Lab(sys.argv.pop(1), scratch) as lab:
+        unittest.main()
