@@ -19,6 +19,10 @@ constexpr int64_t kCleanReportEveryMs = 5'000;
 constexpr int64_t kFailedPassPauseMs = 60'000;
 // A shorter pause when the pass failed because the log changed.
 constexpr int64_t kChangedLogPauseMs = 2'000;
+// Space may return at any moment. So after a lack of it, the pause is a multiple of the wasted
+// work.
+constexpr int64_t kMinNoRoomPauseMs = 10'000;
+constexpr int64_t kNoRoomPauseFactor = 10;
 // The size of a cleaned file is not known in advance. A pass begins if the disk has this much room.
 constexpr uint64_t kMinPassFreeBytes = 512 << 10;
 // It gives up before its unfinished file makes the node reject writes. If the disk was nearly full
@@ -450,6 +454,7 @@ void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan, uint6
   if (plan.deletions_before > place.state->used_mark) place.marked_ms = looked_ms_;
   TellDeletions(*hosted, place, plan.deletions_before);
   has_pass_ = true;
+  place.next_ms = NowMs();
   std::make_shared<Pass>(shared_from_this(), hosted, plan, *place.state, floor_bytes)->Start();
 }
 
@@ -466,7 +471,12 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
     // The log was closed or removed, or begins later by now.
     const bool passing = absl::IsAborted(status) || absl::IsUnavailable(status) ||
                          absl::IsNotFound(status) || absl::IsOutOfRange(status);
-    place->second.next_ms = NowMs() + (passing ? kChangedLogPauseMs : kFailedPassPauseMs);
+    int64_t pause_ms = passing ? kChangedLogPauseMs : kFailedPassPauseMs;
+    if (place->second.no_room) {
+      const int64_t wasted_ms = NowMs() - place->second.next_ms;  // which Begin has set
+      pause_ms = std::clamp(kNoRoomPauseFactor * wasted_ms, kMinNoRoomPauseMs, pause_ms);
+    }
+    place->second.next_ms = NowMs() + pause_ms;
     if (!passing) dependencies_.on_failure(group, status);
     return;
   }

@@ -319,7 +319,7 @@ TEST_F(LoneCompactionTest, ItNeedsRoomForItsResultOnlyAndReportsWhenThereIsNone)
   EXPECT_TRUE(RunUntil([&] { return !Says(0, words); }));
 }
 
-TEST_F(LoneCompactionTest, AFailedPassGivesItsDiskSpaceBack) {
+TEST_F(LoneCompactionTest, AFailedPassGivesItsDiskSpaceBackAndIsRepeatedSoonAfterSpaceReturns) {
   ASSERT_NO_FATAL_FAILURE(CreateTopic(Paused({.segment_bytes = 8 << 20, .segment_ms = 3'600'000})));
   Machine& machine = cluster_.machine(0);
   const auto hosted = machine.node().host().Find(topic()->group(0));
@@ -336,6 +336,9 @@ TEST_F(LoneCompactionTest, AFailedPassGivesItsDiskSpaceBack) {
   EXPECT_EQ(counters.passes, 0U);
   EXPECT_GT(machine.node().FreeDiskBytes().value_or(0), uint64_t{5} << 20);
   Produce(1);
+  machine.SetFreeBytes(UINT64_MAX);
+  world_.fabric.RunFor(25 * kSecond);  // simulated
+  EXPECT_GT(counters.passes, 0U);
 }
 
 TEST_F(LoneCompactionTest, SmallPartitionsAreCompactedOneDirectlyAfterAnother) {
