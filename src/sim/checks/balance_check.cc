@@ -86,6 +86,10 @@ void BalanceCheck::JudgeChange(const cluster::Metadata& now, GroupId group,
   }
 }
 
+size_t VotersToKeep(const VoterCounts& counts) {
+  return std::min({counts.present, counts.factor, std::max(counts.kept, counts.assigned)});
+}
+
 void BalanceCheck::LookAtVoters(const cluster::Metadata& metadata) {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (!cluster_.machine(i).works() || !cluster_.Belongs(cluster_.machine(i))) continue;
@@ -101,7 +105,12 @@ void BalanceCheck::LookAtVoters(const cluster::Metadata& metadata) {
         world_.Find(base::StrCat(metadata.GroupText(replica->group()), " has ", voters,
                                  " voters of ", most));
       }
-      most = std::min(voters, static_cast<size_t>(metadata.ReplicationFactor(*topic)));
+      const auto index = static_cast<size_t>(cluster::PartitionOf(replica->group()).value());
+      if (index >= topic->partitions.size()) continue;
+      most = VotersToKeep({.kept = most,
+                           .present = voters,
+                           .assigned = topic->partitions[index].replicas.size(),
+                           .factor = static_cast<size_t>(metadata.ReplicationFactor(*topic))});
     }
   }
 }

@@ -16,6 +16,15 @@
 
 namespace cairn::sim {
 
+struct VoterCounts {
+  size_t kept = 0;  // the last result
+  size_t present = 0;
+  size_t assigned = 0;
+  size_t factor = 0;
+};
+// The voters below which a group must not fall. The additional voter of a move does not count.
+size_t VotersToKeep(const VoterCounts& counts);
+
 class BalanceCheck {
  public:
   explicit BalanceCheck(SimCluster& cluster) : cluster_(cluster), world_(cluster.world()) {}

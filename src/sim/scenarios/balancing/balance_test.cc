@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "sim/checks/balance_check.h"
 #include "sim/checks/planted_faults_testing.h"
 #include "sim/scenarios/balancing/balance_testing.h"
 #include "sim/sim_run.h"
@@ -13,6 +14,12 @@ namespace cairn::sim {
 namespace {
 
 using Counts = std::vector<int>;
+
+TEST(BalanceCheckTest, AMoveMayDropItsAdditionalVoterButNoAssignedOne) {
+  EXPECT_EQ(VotersToKeep({.kept = 1, .present = 2, .assigned = 1, .factor = 2}), 1U);
+  EXPECT_EQ(VotersToKeep({.kept = 1, .present = 2, .assigned = 2, .factor = 2}), 2U);
+  EXPECT_EQ(VotersToKeep({.kept = 3, .present = 3, .assigned = 2, .factor = 3}), 3U);
+}
 
 TEST_F(BalanceSimTest, ANewNodeTakesItsShareAndARollingRestartMovesNothing) {
   ASSERT_NO_FATAL_FAILURE(Create(4));
