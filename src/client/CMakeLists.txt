@@ -16,7 +16,7 @@ target_include_directories(cairn_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
 if(NOT CAIRN_CLIENT_ONLY)
   # The parts that only the tools of the program need.
   cairn_layer(client_tools EXCEPTIONS
-    SOURCES batch_reader.cc batch_writer.cc mirror_target.cc mirror_writer.cc rpc_load.cc
+    SOURCES batch_reader.cc batch_writer.cc mirror_target.cc mirror_writer.cc rpc_load.cc state_calls.cc
     DEPENDS cairn::client cairn::broker)
 endif()
 

@@ -24,7 +24,7 @@ constexpr std::array kAllOperations = {
     &kCancelMove, &kDrainNode, &kResumeNode, &kRemoveNode, &kDemoteNode, &kLeaseStop,
     &kUnpinPartitions, &kConfirmClock, &kAcceptLoss,
     &kAlterCluster, &kChangeKeys, &kSendEvent, &kGetAccessPolicy, &kSetAccessPolicy,
-    &kListUsers, &kSetUser, &kDeleteUser, &kListAcls, &kChangeAcls, &kDescribeClientQuotas,
+    &kListUsers, &kExportVerifiers, &kSetUser, &kDeleteUser, &kListAcls, &kChangeAcls, &kDescribeClientQuotas,
     &kListQuotas, &kSetQuota,
 };
 // clang-format on

@@ -231,6 +231,10 @@ inline constexpr Operation kSendEvent = Change("SendEvent", needs::kAdminister);
 inline constexpr Operation kGetAccessPolicy = Use("GetAccessPolicy", needs::kSeeSecurity);
 inline constexpr Operation kSetAccessPolicy = Change("SetAccessPolicy", needs::kAdminister);
 inline constexpr Operation kListUsers = Use("ListUsers", needs::kSeeSecurity);
+// A verifier allows guessing its password offline. No ACL rule grants this, only being a super
+// user.
+inline constexpr Operation kExportVerifiers =
+    Change("ExportVerifiers", needs::Cluster(needs::Action::kCluster, needs::Acl::kUnspecified));
 inline constexpr Operation kSetUser = ChangeOfItems("SetUser", needs::kAdminister);
 inline constexpr Operation kDeleteUser = ChangeOfItems("DeleteUser", needs::kAdminister);
 inline constexpr Operation kListAcls = Use("ListAcls", needs::kSeeSecurity);

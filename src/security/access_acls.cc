@@ -35,6 +35,9 @@ Access::Verdict Access::DecideByAcls(const Caller& caller, const Permission& per
   if (acl_options()->super_users.Contains(caller)) {
     return {.allowed = true, .rule = words ? "allowed: a super user" : ""};
   }
+  if (permission.acl == AclOperation::kUnspecified) {
+    return {.rule = words ? "denied: not a super user" : ""};
+  }
   const std::vector<std::string> principals = AllPrincipalsOf(caller);
   const std::string host = AclHostOf(caller);
   const auto ask = [&](AclResource resource, AclOperation operation) {

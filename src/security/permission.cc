@@ -64,6 +64,7 @@ Resource ParsePolicyObject(std::string_view object) {
 }
 
 std::string DescribeAcl(const Permission& permission, std::string_view name) {
+  if (permission.acl == AclOperation::kUnspecified) return "a super user";
   std::string text(ToString(permission.acl));
   if (permission.or_acl != AclOperation::kUnspecified) {
     text += base::StrCat(" or ", ToString(permission.or_acl));

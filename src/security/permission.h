@@ -30,7 +30,7 @@ struct Permission {
   bool acls_only = false;
 
   // Under ACL rules, `acl` is required on the resource. One of the others can stand in for it.
-  AclOperation acl = AclOperation::kAlter;
+  AclOperation acl = AclOperation::kAlter;  // kUnspecified: only super users have it
   AclOperation or_acl = AclOperation::kUnspecified;
   AclOperation or_on_cluster = AclOperation::kUnspecified;
   // A rule that denies `acl` cannot be overridden by `or_acl` or `or_on_cluster`.

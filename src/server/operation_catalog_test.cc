@@ -29,7 +29,9 @@ std::string PermissionCells(const Operation& operation) {
   const security::Permission& needed = operation.permission;
   std::string policy = needed.acls_only ? "none" : AsCode(ToString(needed.action));
   if (needed.or_action) policy += " or " + AsCode(ToString(*needed.or_action));
-  std::string acl = AsCode(ToString(needed.acl));
+  std::string acl = needed.acl == security::AclOperation::kUnspecified
+                        ? "a super user"
+                        : AsCode(ToString(needed.acl));
   if (needed.or_acl != security::AclOperation::kUnspecified)
     acl += " or " + AsCode(ToString(needed.or_acl));
   if (needed.or_on_cluster != security::AclOperation::kUnspecified) {

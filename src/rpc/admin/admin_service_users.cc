@@ -60,8 +60,9 @@ void AdminService::SetUser(UnaryCall* call, const v1::SetUserRequest* request,
                               EndWithStatus(call));
 }
 
-void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*request*/,
+void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* request,
                              v1::ListUsersResponse* response) {
+  if (request->with_keys() && !call->May(operations::kExportVerifiers, {})) return;
   const auto view = context_.node.metadata();
   for (const auto& [name, user] : view->metadata.users.users) {
     v1::ListUsersResponse::User& row = *response->add_users();
@@ -72,6 +73,10 @@ void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* /*requ
       salt.set_mechanism(std::string(security::MechanismOf(hash)));
       salt.set_iterations(record.iterations);
       salt.set_salt(record.salt);
+      if (request->with_keys()) {
+        salt.set_stored_key(record.stored_key);
+        salt.set_server_key(record.server_key);
+      }
       row.set_set_ms(std::max(row.set_ms(), record.set_ms));
     }
   }

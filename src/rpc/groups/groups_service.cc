@@ -1,11 +1,13 @@
 #include "rpc/groups/groups_service.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/escaped_name.h"
+#include "base/strings.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "rpc/groups/describe_group.h"
@@ -42,6 +44,10 @@ void GroupsService::AddTo(Methods& methods) {
   add("/cairn.v1.Groups/DescribeGroup", operations::kDescribeGroup, &GroupsService::DescribeGroup);
   add("/cairn.v1.Groups/ResetOffsets", operations::kResetOffsets, &GroupsService::ResetOffsets);
   add("/cairn.v1.Groups/DeleteGroup", operations::kDeleteGroup, &GroupsService::DeleteGroup);
+  add("/cairn.v1.Groups/ListGroupSettings", operations::kListGroups,
+      &GroupsService::ListGroupSettings);
+  add("/cairn.v1.Groups/AlterGroupSettings", operations::kAlterGroupConfigs,
+      &GroupsService::AlterGroupSettings);
   methods.Add("/cairn.v1.Groups/Join", operations::kUseGroup,
               {.many_requests = true, .start = [this](ServerCall& call, std::string_view) {
                  StartJoinStream(context_, call);
@@ -77,7 +83,10 @@ void GroupsService::ListGroups(UnaryCall* call, const v1::ListGroupsRequest* /*r
   context_.groups.List([call, response](auto groups) {
     if (!groups.ok()) return call->End(groups.status());
     for (const auto& [name, group] : *groups) {
-      if (!call->report().May(operations::kListGroups, name)) continue;
+      if (!call->report().May(operations::kListGroups, name)) {
+        response->set_incomplete(true);
+        continue;
+      }
       auto& row = *response->add_groups();
       row.set_group(base::EscapeName(name));
       row.set_state(group.state);
@@ -116,6 +125,44 @@ void GroupsService::DeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* r
       [call, group](const absl::StatusOr<groups::Outcome>& answer) {
         call->End(answer.ok() ? groups::StatusOf(answer->error, group) : answer.status());
       });
+}
+
+void GroupsService::ListGroupSettings(UnaryCall* call,
+                                      const v1::ListGroupSettingsRequest* /*request*/,
+                                      v1::ListGroupSettingsResponse* response) {
+  if (!context_.node.informed()) {
+    return call->End(absl::UnavailableError("the node has not loaded the cluster's metadata yet"));
+  }
+  const auto view = context_.node.metadata();
+  for (const auto& [group, settings] : view->metadata.group_settings) {
+    if (!call->report().May(operations::kDescribeGroupConfigs, base::UnescapeName(group))) {
+      response->set_incomplete(true);
+      continue;
+    }
+    auto& row = *response->add_groups();
+    row.set_group(group);
+    row.mutable_settings()->insert(settings.begin(), settings.end());
+  }
+  call->End(absl::OkStatus());
+}
+
+void GroupsService::AlterGroupSettings(UnaryCall* call,
+                                       const v1::AlterGroupSettingsRequest* request,
+                                       v1::AlterGroupSettingsResponse* /*response*/) {
+  if (!MayUseGroup(*call, request->group())) return;
+  cluster::ConfigureGroup command{.group = base::EscapeName(base::UnescapeName(request->group()))};
+  // As in the Kafka protocol, resetting an unknown setting has no effect.
+  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+    const auto& names = request->use_default();
+    if (std::count(names.begin(), names.end(), setting.name) > 0)
+      command.settings[std::string(setting.name)].reset();
+  }
+  for (const auto& one : request->settings()) command.settings[one.first] = base::Trim(one.second);
+  cluster::GroupSettingsTable table = context_.node.metadata()->metadata.group_settings;
+  if (absl::Status valid = Change(table, command); !valid.ok()) return call->End(std::move(valid));
+  context_.node.commands().Run(
+      std::move(command), call->report().ForChange().commit,
+      [call](const absl::StatusOr<cluster::CommandResult>& result) { call->End(result.status()); });
 }
 
 }  // namespace cairn::rpc

@@ -26,6 +26,10 @@ class GroupsService final {
                     v1::ResetOffsetsResponse* response);
   void DeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* request,
                    v1::DeleteGroupResponse* response);
+  void ListGroupSettings(UnaryCall* call, const v1::ListGroupSettingsRequest* request,
+                         v1::ListGroupSettingsResponse* response);
+  void AlterGroupSettings(UnaryCall* call, const v1::AlterGroupSettingsRequest* request,
+                          v1::AlterGroupSettingsResponse* response);
 
  private:
   const ServiceContext& context_;
