@@ -1,0 +1,22 @@
+// The one topic setting without a Kafka name, as an entry in a list of configs.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "broker/topic.h"
+#include "broker/topic_config_table.h"
+
+namespace cairn::broker {
+
+inline constexpr std::string_view kRecordLimit = "max_record_bytes";
+
+// Returns nullopt unless `text` is a valid limit.
+inline std::optional<int64_t> ParseRecordLimit(std::string_view text) {
+  int64_t bytes = 0;
+  if (!ParseWhole(text, bytes) || bytes < 1 || bytes > kMaxTopicBatchBytes) return std::nullopt;
+  return bytes;
+}
+
+}  // namespace cairn::broker
