@@ -11,6 +11,7 @@
 #include "archive/chain_start.h"
 #include "archive/object_check.h"
 #include "archive/tree_owner.h"
+#include "backup/snapshot_objects.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/waiting.h"
@@ -46,6 +47,16 @@ absl::Status VerifyBase(env::ObjectStore& store, const std::string& list, bool d
   const absl::Status whole =
       base.ok() ? CheckBase(store, archive::ChainOfBaseList(list), *base, deep) : base.status();
   if (!whole.ok()) verifier.Find(list, base::StdView(whole.message()));
+  return absl::OkStatus();
+}
+
+absl::Status VerifySnapshot(env::ObjectStore& store, const std::string& name,
+                            archive::ChainVerifier& verifier) {
+  const auto text = env::GetObject(store, name);
+  if (absl::IsNotFound(text.status())) return absl::OkStatus();  // it has expired
+  CAIRN_RETURN_IF_ERROR(text.status());
+  const absl::Status sealed = CheckSnapshotSeal(*text);
+  if (!sealed.ok()) verifier.Find(name, base::StdView(sealed.message()));
   return absl::OkStatus();
 }
 
@@ -103,6 +114,9 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
     }
     if (object.name.ends_with(kOwnerName)) {
       CAIRN_RETURN_IF_ERROR(TakeOwner(store, object.name, verifier));
+    }
+    if (deep && topic.empty() && ParseSnapshotName(object.name)) {
+      CAIRN_RETURN_IF_ERROR(VerifySnapshot(store, object.name, verifier));
     }
     // The cluster has a few other objects beside the chains.
     if (object.name.find("/topics/") == std::string::npos) continue;

@@ -1,0 +1,75 @@
+// Plan: the changes that give a cluster a wanted state. `cairn apply`, restores and the mirror all
+// compare states here. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "cluster/plan/group_settings.h"
+#include "cluster/plan/tenant_commands.h"
+#include "state/cluster_state.h"
+
+namespace cairn::state {
+
+struct TopicEdit {
+  std::string name;
+  TopicState set = {};
+  std::vector<std::string> reset = {};
+};
+struct UserEdit {
+  std::string name;
+  Verifiers verifiers = {};
+};
+struct OffsetsEdit {
+  std::string group;
+  GroupOffsets offsets = {};
+};
+
+enum class Action : uint8_t { kCreate, kAlter, kDelete };
+
+struct Change {
+  Action action;
+  std::string subject;               // "topic orders"
+  std::vector<std::string> details;  // "partitions 3 -> 6"
+  std::variant<TopicEdit, UserEdit, security::AclRule, cluster::SetQuota, cluster::ConfigureGroup,
+               OffsetsEdit>
+      edit;
+};
+// "~ topic orders: partitions 3 -> 6".
+std::string Describe(const Change& change);
+
+struct Rejection {
+  std::string subject;
+  std::string why;
+};
+
+struct Plan {
+  // In the order of application. Changes that may lock the caller out come last.
+  std::vector<Change> changes;
+  std::vector<Rejection> rejected;         // entries that this cluster cannot accept
+  std::vector<std::string> missing_users;  // that cannot be created without their verifiers
+  std::vector<std::string> warnings;
+};
+
+struct PlanOptions {
+  // Delete the configs, users, ACLs, quotas and group settings that are not wanted.
+  bool deletes = false;
+  bool deletes_topics = false;
+  // The topics on which existing offsets are replaced. Elsewhere, only missing ones are set.
+  std::set<std::string> replaces_offsets = {};
+  LogEnds log_ends = {};              // of the cluster, by topic name
+  std::optional<int32_t> nodes = {};  // of the cluster, if known
+  std::string caller = {};            // this user is never deleted
+};
+
+// Compares the sections that both states have.
+Plan MakePlan(const ClusterState& current, const ClusterState& wanted, const PlanOptions& options);
+
+// The plan's warnings, and one line for each rejected entry and missing user.
+std::vector<std::string> OmissionsOf(const Plan& plan);
+
+}  // namespace cairn::state
