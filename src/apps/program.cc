@@ -32,10 +32,11 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
   for (const auto add :
        {AddServerCommand,  AddProduceCommand,     AddConsumeCommand, AddTopicCommand,
         AddGroupCommand,   AddTransactionCommand, AddClusterCommand, AddBackupCommand,
-        AddRestoreCommand, AddMirrorCommand,      AddTopCommand,     AddDebugCommand,
-        AddLogCommand,     AddCertsCommand,       AddArchiveCommand, AddAclCommand,
-        AddUserCommand,    AddQuotaCommand,       AddBenchCommand,   AddSimCommand,
-        AddProfileCommand, AddDocsCommand,        AddVersionCommand, AddHelpCommand}) {
+        AddRestoreCommand, AddExportCommand,      AddApplyCommand,   AddMirrorCommand,
+        AddTopCommand,     AddDebugCommand,       AddLogCommand,     AddCertsCommand,
+        AddArchiveCommand, AddAclCommand,         AddUserCommand,    AddQuotaCommand,
+        AddBenchCommand,   AddSimCommand,         AddProfileCommand, AddDocsCommand,
+        AddVersionCommand, AddHelpCommand}) {
     add(*app, chosen);
   }
   AddExamples(*app);

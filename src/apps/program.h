@@ -28,6 +28,8 @@ void AddAcceptLossCommand(CLI::App& cluster, Chosen& chosen);
 void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
 void AddBackupCommand(CLI::App& app, Chosen& chosen);
 void AddRestoreCommand(CLI::App& app, Chosen& chosen);
+void AddExportCommand(CLI::App& app, Chosen& chosen);
+void AddApplyCommand(CLI::App& app, Chosen& chosen);
 void AddMirrorCommand(CLI::App& app, Chosen& chosen);
 void AddTopCommand(CLI::App& app, Chosen& chosen);
 void AddDebugCommand(CLI::App& app, Chosen& chosen);

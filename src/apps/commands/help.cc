@@ -36,6 +36,10 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
      "cairn group reset billing --topic orders --to 1h --dry-run\n"
      "cairn group reset billing --topic orders:2 --to 1042"},
     {"transaction list", "cairn transaction list --longer-than 10m"},
+    {"export",
+     "cairn export --only topics,acls,quotas >cluster.yaml\n"
+     "cairn export --from kafka-1:9092 >kafka.yaml"},
+    {"apply", "cairn apply cluster.yaml --delete --dry-run"},
     {"mirror run",
      "cairn mirror run --from kafka-1:9092 orders 'billing.*'\n"
      "cairn mirror run --from kafka-1:9093 --from-tls --from-user mirror --from-password-file pw"},

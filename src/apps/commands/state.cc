@@ -1,0 +1,259 @@
+// cairn export, cairn apply FILE: a cluster's state as a YAML document.
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <iostream>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "apps/command.h"
+#include "apps/interactive.h"
+#include "apps/state/apply_plan.h"
+#include "apps/state/cairn_state.h"
+#include "apps/state/source_state.h"
+#include "base/error_info.h"
+#include "base/items.h"
+#include "base/json.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "base/text_encoding.h"
+#include "state/document.h"
+
+namespace cairn::apps {
+namespace {
+
+struct StateFlags {
+  ClientFlags client;
+  std::vector<std::string> only;
+  // Of export.
+  SourceFlags source;
+  bool with_verifiers = false;
+  // Of apply.
+  std::string file;
+  bool dry_run = false;
+  bool deletes = false;
+  bool deletes_topics = false;
+  bool resets_offsets = false;
+  bool yes = false;
+
+  state::Sections Select(state::Sections sections) const {
+    std::erase_if(sections, [&](state::Section section) {
+      return !only.empty() &&
+             std::count(only.begin(), only.end(),
+                        state::kSectionNames.at(static_cast<size_t>(section))) == 0;
+    });
+    return sections;
+  }
+};
+
+void PrintStateWarnings(const std::vector<std::string>& warnings) {
+  for (const std::string& line : warnings)
+    std::cerr << "warning: " << base::Printable(line) << '\n';
+}
+
+absl::StatusOr<StateReading> ReadForExport(const StateFlags& flags) {
+  const StateRequest request{flags.Select(state::AllSections()), flags.with_verifiers};
+  if (flags.source.address.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
+    return ReadCairnState(client, request);
+  }
+  const mirror::StopSignal stop;
+  CAIRN_ASSIGN_OR_RETURN(
+      const mirror::SourceAccess access,
+      AccessOf(flags.source, static_cast<int64_t>(flags.client.timeout_s * 1000), stop));
+  return SourceState(flags.source, access).Read(request);
+}
+
+absl::Status ExportState(const StateFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(StateReading read, ReadForExport(flags));
+  PrintStateWarnings(read.warnings);
+  std::cout << state::WriteDocument({.state = std::move(read.state)}) << std::flush;
+  return std::cout ? absl::OkStatus() : absl::DataLossError("cannot write to standard output");
+}
+
+// With a reason, the exit status is 1 and not that of a usage error.
+absl::Status InvalidStateFile(const StateFlags& flags, absl::string_view why) {
+  return base::MakeError(absl::StatusCode::kInvalidArgument,
+                         base::StrCat(flags.file == "-" ? "standard input" : flags.file, ": ", why),
+                         "INVALID_DOCUMENT");
+}
+
+// The file may be a pipe.
+absl::StatusOr<std::string> ReadStateBytes(std::FILE* file) {
+  std::string bytes;
+  std::array<char, 1 << 16> buffer{};
+  while (std::feof(file) == 0) {
+    bytes.append(buffer.data(), std::fread(buffer.data(), 1, buffer.size(), file));
+    if (std::ferror(file) != 0) return absl::ErrnoToStatus(errno, "cannot read it");
+    if (bytes.size() > state::kMaxDocumentBytes) {
+      return absl::OutOfRangeError(
+          base::StrCat("it exceeds the limit of ", state::kMaxDocumentBytes >> 20, " MiB"));
+    }
+  }
+  return bytes;
+}
+
+absl::StatusOr<state::Document> ReadStateFile(const std::string& path) {
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
+      path == "-" ? nullptr : std::fopen(path.c_str(), "rb"), std::fclose);
+  if (path != "-" && file == nullptr) return absl::ErrnoToStatus(errno, "cannot open it");
+  CAIRN_ASSIGN_OR_RETURN(std::string bytes, ReadStateBytes(file == nullptr ? stdin : file.get()));
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, base::DecodeText(std::move(bytes)));
+  return state::ReadDocument(text, state::ConfigCheck::kValidate);
+}
+
+absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>& client,
+                                                   const StateFlags& flags,
+                                                   const state::ClusterState& wanted) {
+  state::PlanOptions options{.deletes = flags.deletes,
+                             .deletes_topics = flags.deletes_topics,
+                             .caller = flags.client.user};
+  Admin admin(client);
+  CAIRN_ASSIGN_OR_RETURN(const auto topics, admin.ListTopics());
+  if (wanted.topics && !topics.empty()) {
+    // Asking about one topic needs no permission on the cluster.
+    CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster(topics.front().name));
+    options.nodes = static_cast<int32_t>(cluster.nodes.size());
+  }
+  if (!wanted.offsets) return options;
+  std::set<std::string> consumed;
+  for (const auto& [group, offsets] : *wanted.offsets) {
+    for (const auto& [place, committed] : offsets) consumed.insert(place.first);
+  }
+  for (const TopicInfo& topic : topics) {
+    if (!consumed.contains(topic.name)) continue;
+    CAIRN_ASSIGN_OR_RETURN(options.log_ends[topic.name], ReadLogEnds(client, topic));
+  }
+  if (flags.resets_offsets) options.replaces_offsets = std::move(consumed);
+  return options;
+}
+
+absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
+                                         const StateFlags& flags, state::Document document) {
+  const state::Sections sections = flags.Select(SectionsOf(document.state));
+  CAIRN_ASSIGN_OR_RETURN(const StateReading current, ReadCairnState(client, {sections}));
+  if (SectionsOf(current.state) != sections) {
+    return absl::FailedPreconditionError(base::StrCat("cannot compare the file with the cluster (",
+                                                      base::JoinItems(current.warnings, "; "),
+                                                      "); select other sections with --only"));
+  }
+  if (!current.state.topics) document.state.topics.reset();
+  if (!current.state.offsets) document.state.offsets.reset();
+  CAIRN_ASSIGN_OR_RETURN(const auto options, OptionsForApply(client, flags, document.state));
+  state::Plan plan = MakePlan(current.state, document.state, options);
+  if (!plan.rejected.empty()) {
+    const state::Rejection& first = plan.rejected.front();
+    return InvalidStateFile(flags, base::StrCat("line ", document.lines[first.subject], ": ",
+                                                first.subject, ": ", first.why));
+  }
+  plan.warnings.insert(plan.warnings.begin(), current.warnings.begin(), current.warnings.end());
+  return plan;
+}
+
+void PrintAppliedJson(const state::Plan& plan, const std::vector<absl::Status>& results,
+                      bool dry_run) {
+  constexpr std::array kActions = {"create", "alter", "delete"};
+  auto rows = nlohmann::ordered_json::array();
+  for (size_t i = 0; i < results.size(); ++i) {
+    const state::Change& change = plan.changes[i];
+    rows.push_back({{"action", kActions.at(static_cast<size_t>(change.action))},
+                    {"subject", change.subject},
+                    {"details", change.details}});
+    if (!results[i].ok()) rows.back()["error"] = std::string(results[i].message());
+  }
+  std::cout << base::DumpJson(nlohmann::ordered_json{{"dry_run", dry_run},
+                                                     {"changes", std::move(rows)},
+                                                     {"warnings", OmissionsOf(plan)}})
+            << '\n';
+}
+
+void PrintAppliedText(const state::Plan& plan, const std::vector<absl::Status>& results,
+                      bool dry_run) {
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (results[i].ok()) continue;
+    std::cout << "NOT APPLIED  " << plan.changes[i].subject << ": "
+              << base::Printable(base::StdView(results[i].message())) << '\n';
+  }
+  const auto count = std::ranges::count(results, absl::OkStatus());
+  std::cout << (results.empty() ? "no changes\n"
+                                : base::StrCat(dry_run ? "would apply " : "applied ", count,
+                                               count == 1 ? " change\n" : " changes\n"));
+}
+
+absl::Status ApplyStateFile(const StateFlags& flags) {
+  auto document = ReadStateFile(flags.file);
+  if (!document.ok()) return InvalidStateFile(flags, document.status().message());
+  CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
+  CAIRN_ASSIGN_OR_RETURN(const state::Plan plan, PlanForApply(client, flags, *std::move(document)));
+  const bool json = flags.client.output == OutputFormat::kJson;
+  if (!json) {
+    for (const state::Change& change : plan.changes) std::cout << Describe(change) << '\n';
+    std::cout.flush();
+    PrintStateWarnings(OmissionsOf(plan));
+  }
+  std::vector<absl::Status> results(plan.changes.size());
+  if (!flags.dry_run && !plan.changes.empty()) {
+    if (flags.deletes || flags.deletes_topics || flags.resets_offsets) {
+      CAIRN_RETURN_IF_ERROR(Confirm("Apply these changes", flags.client, flags.yes));
+    }
+    results = ApplyPlan(client, plan);
+  }
+  (json ? PrintAppliedJson : PrintAppliedText)(plan, results, flags.dry_run);
+  if (std::ranges::all_of(results, &absl::Status::ok)) return absl::OkStatus();
+  return absl::AbortedError("some changes were not applied");
+}
+
+void FinishStateCommand(CLI::App& command, Chosen& chosen, const std::shared_ptr<StateFlags>& flags,
+                        absl::Status (*work)(const StateFlags&)) {
+  const std::vector<std::string> names(state::kSectionNames.begin(), state::kSectionNames.end());
+  command
+      .add_option("--only", flags->only, "Limit the command to these sections, separated by commas")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->type_name("SECTION")
+      ->transform(CLI::IsMember(names, CLI::ignore_case));
+  AddClientFlags(command, flags->client);
+  OnChosen(command, chosen, flags->client.output, [&chosen, flags, work] {
+    const absl::Status status = work(*flags);
+    return status.ok() ? kDone : Fail(chosen, status);
+  });
+}
+
+}  // namespace
+
+void AddExportCommand(CLI::App& app, Chosen& chosen) {
+  const auto flags = std::make_shared<StateFlags>();
+  CLI::App* const command = app.add_subcommand(
+      "export", "Print the topics, users, ACLs, quotas and consumer groups of a cluster as YAML");
+  command->add_flag("--password-verifiers", flags->with_verifiers,
+                    "Include the users' SCRAM credentials. Requires a super user");
+  AddSourceFlags(*command, flags->source);
+  // The variable of a mirror must not change which cluster is exported.
+  command->get_option("--from")->envname("")->description(
+      "Export this Apache Kafka or cairn cluster instead of the one at --addr");
+  FinishStateCommand(*command, chosen, flags, ExportState);
+}
+
+void AddApplyCommand(CLI::App& app, Chosen& chosen) {
+  const auto flags = std::make_shared<StateFlags>();
+  CLI::App* const command = app.add_subcommand(
+      "apply", "Show how the cluster differs from a YAML file, and apply the differences");
+  command
+      ->add_option("FILE", flags->file,
+                   "A file as `cairn export` prints it, or - for standard input")
+      ->required();
+  command->add_flag("--dry-run", flags->dry_run, "Show the differences, and change nothing");
+  command->add_flag("--delete", flags->deletes,
+                    "Delete the topic configs, users, ACLs, quotas and group settings that the "
+                    "file's sections do not list");
+  command->add_flag("--delete-topics", flags->deletes_topics,
+                    "Delete the topics that the file does not list, with their records");
+  command->add_flag("--reset-offsets", flags->resets_offsets,
+                    "Also replace offsets that a group has already committed");
+  AddYesFlag(*command, flags->yes);
+  FinishStateCommand(*command, chosen, flags, ApplyStateFile);
+}
+
+}  // namespace cairn::apps

@@ -1,0 +1,200 @@
+#include "apps/state/cairn_state.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "apps/backup/topic_settings.h"
+#include "apps/report.h"
+#include "apps/workers.h"
+#include "base/escaped_name.h"
+#include "base/status_macros.h"
+#include "broker/internal_topic.h"
+#include "broker/topic_setting_table.h"
+#include "client/state_calls.h"
+
+namespace cairn::apps {
+namespace {
+
+// Hides the latency of one request for each group.
+constexpr size_t kGroupsReadAtATime = 8;
+
+broker::TopicInfo WithBrokerSettings(const TopicInfo& topic) {
+  broker::TopicInfo info{.name = topic.name,
+                         .partition_count = topic.partition_count,
+                         .replication_factor = topic.replication_factor,
+                         .settings = {.kept = topic.settings.kafka_configs}};
+  for (const auto& [name, value] : SettingsByName(topic.settings)) {
+    const broker::TopicSetting& setting = *broker::FindTopicSetting(name);
+    info.settings.*setting.value = value;
+    if (std::ranges::count(topic.inherited_settings, name) == 0)
+      info.settings.own |= BitOf(setting);
+  }
+  return info;
+}
+
+class CairnStateReader {
+ public:
+  CairnStateReader(const std::shared_ptr<Client>& client, const StateRequest& request)
+      : client_(client), admin_(client), request_(request) {}
+
+  absl::StatusOr<StateReading> Read() && {
+    using state::Section;
+    const auto wants = [&](Section section) { return request_.sections.contains(section); };
+    if (wants(Section::kAcls)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the ACLs", Acls()));
+    if (wants(Section::kUsers)) {
+      CAIRN_RETURN_IF_ERROR(request_.with_verifiers ? Users()
+                                                    : read_.Tolerate("the users", Users()));
+    }
+    if (wants(Section::kQuotas)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the quotas", Quotas()));
+    if (wants(Section::kTopics)) CAIRN_RETURN_IF_ERROR(Topics());
+    if (wants(Section::kGroups))
+      CAIRN_RETURN_IF_ERROR(read_.Tolerate("the group settings", Groups()));
+    if (wants(Section::kOffsets))
+      CAIRN_RETURN_IF_ERROR(read_.Tolerate("the group offsets", Offsets()));
+    return std::move(read_);
+  }
+
+ private:
+  absl::Status Topics() {
+    CAIRN_ASSIGN_OR_RETURN(const auto topics, admin_.ListTopics());
+    read_.state.topics.emplace();
+    for (const TopicInfo& topic : topics) {
+      if (broker::IsInternalName(topic.name)) continue;
+      (*read_.state.topics)[topic.name] = state::StateOf(WithBrokerSettings(topic));
+      if (topic.settings_hidden) {
+        read_.LeaveOut("the configs of topic " + topic.name, "an ACL denies describe-configs");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Users() {
+    CAIRN_ASSIGN_OR_RETURN(const UsersInfo info, request_.with_verifiers
+                                                     ? client::ExportVerifiers(client_->impl())
+                                                     : admin_.ListUsers());
+    read_.state.users.emplace();
+    for (const UserInfo& user : info.users) {
+      state::Verifiers& verifiers = (*read_.state.users)[user.name];
+      for (const PasswordRecord& one : user.salts) {
+        if (const auto hash = security::ParseScramHash(one.mechanism)) {
+          verifiers[*hash] = {one.iterations, one.salt, one.stored_key, one.server_key};
+        } else {
+          read_.LeaveOut("a password of user " + user.name, "unknown mechanism " + one.mechanism);
+        }
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Acls() {
+    CAIRN_ASSIGN_OR_RETURN(const AclsInfo info, admin_.ListAcls());
+    read_.state.acls.emplace();
+    for (const Acl& acl : info.acls) {
+      CAIRN_ASSIGN_OR_RETURN(
+          security::AclRule rule,
+          security::ReadAclRule({acl.resource, acl.name, acl.prefixed, acl.principal, acl.host,
+                                 acl.operation, acl.deny}));
+      read_.state.acls->insert(std::move(rule));
+    }
+    CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo policy, admin_.GetAccessPolicy());
+    if (policy.in_use && policy.version > 0) {
+      read_.LeaveOut("the Casbin policy", "save it with `cairn acl get`");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Quotas() {
+    CAIRN_ASSIGN_OR_RETURN(const auto quotas, admin_.ListQuotas());
+    read_.state.quotas.emplace();
+    for (const QuotaInfo& quota : quotas) {
+      const cluster::QuotaEntity entity{quota.entity.user, quota.entity.client_id,
+                                        quota.entity.topics, quota.entity.groups};
+      if (const auto key = cluster::ParseQuotaKey(quota.key); key.ok()) {
+        (*read_.state.quotas)[entity][*key] = quota.limit;
+      } else {
+        read_.LeaveOut("a " + state::QuotaSubject(entity), "unknown limit " + quota.key);
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Groups() {
+    CAIRN_ASSIGN_OR_RETURN(auto listed, client::ListGroupSettings(client_->impl()));
+    read_.state.groups = std::move(listed.items);
+    if (listed.incomplete) {
+      read_.LeaveOut("the settings of some groups", "this user may not describe their configs");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Offsets() {
+    CAIRN_ASSIGN_OR_RETURN(const auto ids, client::ListGroupIds(client_->impl()));
+    if (ids.incomplete)
+      read_.LeaveOut("the offsets of some groups", "this user may not describe them");
+    using Fetched = client::MirrorTarget::GroupOffsets;
+    std::vector<absl::StatusOr<Fetched>> fetched(ids.items.size(), Fetched());
+    const auto fetch = [&](size_t i) {
+      fetched[i] = client::MirrorTarget(client_).FetchOffsets(base::UnescapeName(ids.items[i]));
+      return fetched[i].ok() || absl::IsPermissionDenied(fetched[i].status());
+    };
+    WorkOn(fetched.size(), kGroupsReadAtATime, fetch, [] {});
+    std::map<std::string, state::GroupOffsets> offsets;
+    for (size_t i = 0; i < fetched.size(); ++i) {
+      if (absl::IsPermissionDenied(fetched[i].status())) {
+        read_.LeaveOut("the offsets of " + state::GroupSubject(ids.items[i]),
+                       "this user may not describe it");
+        continue;
+      }
+      CAIRN_RETURN_IF_ERROR(fetched[i].status());
+      for (const auto& [place, committed] : *fetched[i]) {
+        offsets[ids.items[i]][place] = {committed.offset, committed.metadata};
+      }
+    }
+    read_.state.offsets = std::move(offsets);
+    return absl::OkStatus();
+  }
+
+  const std::shared_ptr<Client>& client_;
+  Admin admin_;
+  const StateRequest& request_;
+  StateReading read_;
+};
+
+}  // namespace
+
+absl::StatusOr<StateReading> ReadCairnState(const std::shared_ptr<Client>& client,
+                                            const StateRequest& request) {
+  return CairnStateReader(client, request).Read();
+}
+
+absl::StatusOr<std::vector<client::MirrorTarget::Range>> ReadLeaderRanges(
+    const std::shared_ptr<Client>& client, const TopicInfo& topic) {
+  broker::TopicInfo info{.name = topic.name, .partition_count = topic.partition_count};
+  CAIRN_ASSIGN_OR_RETURN(info.id, base::Uuid::Parse(topic.id));
+  const double timeout_s = static_cast<double>(client->impl().options().timeout_ms) / 1000;
+  const Stopwatch watch;
+  for (int attempt = 0;; ++attempt) {
+    std::vector<client::MirrorTarget::Range> ranges;
+    absl::Status status;
+    for (const auto& range : client::MirrorTarget(client).Ranges(info)) {
+      status.Update(range.status());
+      if (range.ok()) ranges.push_back(*range);
+    }
+    if (status.ok()) return ranges;
+    if (!absl::IsUnavailable(status) || watch.seconds() > timeout_s) {
+      return absl::Status(status.code(), base::StrCat(topic.name, ": ", status.message()));
+    }
+    std::this_thread::sleep_for(client::BackOff(attempt));
+  }
+}
+
+absl::StatusOr<std::vector<uint64_t>> ReadLogEnds(const std::shared_ptr<Client>& client,
+                                                  const TopicInfo& topic) {
+  CAIRN_ASSIGN_OR_RETURN(const auto ranges, ReadLeaderRanges(client, topic));
+  std::vector<uint64_t> ends(ranges.size());
+  std::ranges::transform(ranges, ends.begin(), &client::MirrorTarget::Range::end);
+  return ends;
+}
+
+}  // namespace cairn::apps

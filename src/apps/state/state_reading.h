@@ -1,0 +1,34 @@
+// What a command wants to read of a cluster's state, and what it got. Values.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "base/strings.h"
+#include "state/cluster_state.h"
+
+namespace cairn::apps {
+
+struct StateRequest {
+  state::Sections sections = state::AllSections();
+  bool with_verifiers = false;
+};
+
+struct StateReading {
+  state::ClusterState state;
+  std::vector<std::string> warnings;  // each names something that is left out
+
+  void LeaveOut(std::string_view what, std::string_view why) {
+    warnings.push_back(base::StrCat("left out ", what, ": ", why));
+  }
+  // Turns a missing permission or an unsupported request into a warning, and returns other errors.
+  absl::Status Tolerate(std::string_view what, const absl::Status& status) {
+    if (!absl::IsPermissionDenied(status) && !absl::IsUnimplemented(status)) return status;
+    LeaveOut(what, base::StdView(status.message()));
+    return absl::OkStatus();
+  }
+};
+
+}  // namespace cairn::apps
