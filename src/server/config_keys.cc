@@ -448,6 +448,9 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      SetFile<&C::archive, &A::credentials_file>, ShowFile<&C::archive, &A::credentials_file>},
     {"archive_delay_ms", "MS", "Maximum time that records are batched before they are archived",
      SetInteger<&C::archive_delay_ms, 0, 86'400'000>, ShowInteger<&C::archive_delay_ms>},
+    {"archive_password_verifiers", "",
+     "Include the users' SCRAM credentials in the archive, so that a restore can create the users",
+     SetBool<&C::archive_password_verifiers>, ShowBool<&C::archive_password_verifiers>},
     {"archive_cache_bytes", "BYTES",
      "Size of the in-memory cache for records read from the archive; the default is capped at 8 % "
      "of the node's memory",

@@ -68,6 +68,7 @@ absl::Status Server::Impl::Start() {
   }
   groups_ = std::make_unique<ServerGroups>(config_, *node_, groups_loop_, reader_, logger_);
   groups_here_ = groups_.get();
+  if (archive_ != nullptr) archive_->StartSnapshots(config_, *node_, groups_->client());
   StartServices();
   StartKafka();
   StartHttp();

@@ -13,6 +13,7 @@
 #include "env/event_loop.h"
 #include "env/posix.h"
 #include "monitoring/node_events.h"
+#include "state/snapshot_writer.h"
 
 namespace cairn::server {
 namespace {
@@ -29,6 +30,20 @@ struct ServerArchive::Parts {
   std::unique_ptr<archive::StoreMeter> meter;
   std::unique_ptr<archive::StoreGate> gate;
   std::shared_ptr<cluster::ArchiveService> service;
+  std::unique_ptr<state::SnapshotWriter> snapshots;  // null while the server starts
+
+  // On the loop. The records are flushed after the snapshot, so that they reach its log ends.
+  void Flush(cluster::InquiryDone done) const {
+    auto flush_records = [records = service, then = std::move(done)](bool is_running) mutable {
+      if (!is_running) return then(absl::UnavailableError("the node is stopping"));
+      auto flush = [archive = records.get(), answer = std::move(then)]() mutable {
+        archive->Flush();
+        answer(Encode(archive->Report()));
+      };
+      records->IsReady() ? records->Look(std::move(flush)) : flush();
+    };
+    snapshots == nullptr ? flush_records(true) : snapshots->Flush(std::move(flush_records));
+  }
 
   template <typename Task>
   void RunOnLoop(Task task) {
@@ -86,8 +101,23 @@ ServerArchive::ServerArchive(std::unique_ptr<Parts> parts, int64_t delay_ms)
 
 ServerArchive::~ServerArchive() { Stop(); }
 
+void ServerArchive::StartSnapshots(const ServerConfig& config, cluster::Node& node,
+                                   groups::GroupClient& groups) {
+  parts_->RunOnLoop([&] {
+    parts_->snapshots = std::make_unique<state::SnapshotWriter>(state::SnapshotWriter::Dependencies{
+        .store = parts_->gate.get(),
+        .loop = &parts_->loop,
+        .node = &node,
+        .groups = &groups,
+        .is_store_ready = [this] { return parts_->service->IsReady(); },
+        .delay_ms = delay_ms_,
+        .with_verifiers = config.archive_password_verifiers});
+  });
+}
+
 void ServerArchive::Stop() {
   parts_->RunOnLoop([this] {
+    if (parts_->snapshots != nullptr) parts_->snapshots->Stop();
     parts_->service->Stop();
     parts_->gate->Close();
   });
@@ -99,7 +129,10 @@ void ServerArchive::Drain() {
 
 cluster::ArchiveStatus ServerArchive::status() const { return parts_->service->status(); }
 
-absl::Status ServerArchive::Check() const { return parts_->service->status().Check(delay_ms_); }
+absl::Status ServerArchive::Check() const {
+  CAIRN_RETURN_IF_ERROR(parts_->service->status().Check(delay_ms_));
+  return parts_->snapshots->Check();
+}
 
 void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string>& names,
                            cluster::InquiryDone done) {
@@ -108,14 +141,17 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
   }
   auto question = cluster::ReadArchiveQuestion(names);
   if (!question.ok()) return done(question.status());
+  if (question->deed == cluster::ArchiveQuestion::Deed::kFlush) {
+    return archive->parts_->loop.Post(
+        [parts = archive->parts_.get(), then = std::move(done)]() mutable {
+          parts->Flush(std::move(then));
+        });
+  }
   archive->parts_->loop.Post(
       [service = archive->parts_->service, question = *question, done = std::move(done)]() mutable {
         using Deed = cluster::ArchiveQuestion::Deed;
         const Deed deed = question.deed;
-        if (deed == Deed::kNothing || deed == Deed::kFlush) {
-          if (deed == Deed::kFlush) service->Flush();
-          return done(Encode(service->Report()));
-        }
+        if (deed == Deed::kNothing) return done(Encode(service->Report()));
         auto answer = [done = std::move(done)](const absl::Status& status) mutable {
           if (status.ok()) return done("");
           if (!absl::IsUnavailable(status) || base::GetErrorInfo(status)) return done(status);

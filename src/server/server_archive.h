@@ -11,6 +11,7 @@
 #include "cluster/archive/archive_service.h"
 #include "cluster/node/node.h"
 #include "env/file_system.h"
+#include "groups/group_client.h"
 #include "monitoring/logger.h"
 #include "server/memory_budget.h"
 #include "server/server_config.h"
@@ -31,12 +32,16 @@ class ServerArchive {
                                                               monitoring::Logger& logger);
   ~ServerArchive();
 
+  // Begins to archive the cluster's state while `node` is the controller. Blocking. Call it before
+  // Check. `groups` outlives Stop.
+  void StartSnapshots(const ServerConfig& config, cluster::Node& node, groups::GroupClient& groups);
+
   // Stops writing. Blocking. Call it before the node stops.
   void Stop();
   // Releases all parts of the node. Blocking. Call it after the node has stopped.
   void Drain();
 
-  // OK, or why records are archived late or not at all.
+  // OK, or why records or the state are archived late or not at all.
   absl::Status Check() const;
   // Adds the metrics that belong to no single partition.
   void AddTo(telemetry::Samples& samples) const;

@@ -93,6 +93,7 @@ struct ServerConfig {
 
   archive::StoreSettings archive;      // url "": no archive. Keys come from the environment
   int64_t archive_delay_ms = 600'000;  // how long records wait to be archived together
+  bool archive_password_verifiers = false;
   uint64_t archive_cache_bytes = 256 << 20;
 
   uint32_t shards = 0;              // 0 means one per hardware thread

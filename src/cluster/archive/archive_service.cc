@@ -199,7 +199,7 @@ void ArchiveService::Tick() {
   if (const auto store = CheckStore(); IsReady() && store && !store->ok()) SetUsable(*store);
   if (IsReady()) {
     topics_->Look();
-    Look();
+    Look([] {});
     WriteDue();
     RemoveDue();
     KeepBases();
@@ -311,7 +311,7 @@ void ArchiveService::SetUsable(absl::Status usable) {
   for (auto& go_on : std::exchange(after_check_, {})) go_on();
 }
 
-void ArchiveService::Look() {
+void ArchiveService::Look(absl::AnyInvocable<void()> done) {
   env::ByExecutor<Led> led;
   for (const auto& hosted : dependencies_.node->host().All()) {
     if (hosted->replica != nullptr && hosted->replica->serves())
@@ -319,12 +319,15 @@ void ArchiveService::Look() {
   }
   // The results leave out partitions that this node no longer leads.
   const base::Gather<std::vector<Led>> all(
-      [this](const std::vector<Led>& found) { TakeLook(found); });
+      [this, then = std::move(done)](const std::vector<Led>& found) mutable {
+        TakeLook(found);
+        then();
+      });
   for (auto& [loop, groups] : led) {
     auto add = all.Part([](std::vector<Led>& found, const std::vector<Led>& more) {
       found.insert(found.end(), more.begin(), more.end());
     });
-    loop->Post([groups = std::move(groups), done = scope_.Bind(std::move(add))]() mutable {
+    loop->Post([groups = std::move(groups), take = scope_.Bind(std::move(add))]() mutable {
       for (Led& one : groups) {
         consensus::RaftReplica& replica = *one.hosted->replica;
         one.committed = {.log = replica.log(),
@@ -332,7 +335,7 @@ void ArchiveService::Look() {
                          .end_offset = one.hosted->partition->decided_end(),
                          .aborted = one.hosted->partition->aborted()};
       }
-      done(std::move(groups));
+      take(std::move(groups));
     });
   }
 }

@@ -69,6 +69,11 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   // the result.
   using Archived = std::map<GroupId, ArchivedRange>;
   std::shared_ptr<const Archived> archived() const;
+  // Whether the store has passed its check, so that objects may be written.
+  bool IsReady() const { return checked_ && totals_.usable.ok(); }
+  // Finds the led partitions and their committed records, which Report and Flush otherwise know as
+  // of a second ago. Requires IsReady. `done` does not run after Stop.
+  void Look(absl::AnyInvocable<void()> done);
   // Reports on each partition that this node leads.
   ArchiveReport Report() const;
   // Archives all committed records without the usual delay.
@@ -106,7 +111,6 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
-  bool IsReady() const { return checked_ && totals_.usable.ok(); }
   void Tick();
   void Check();
   // Checks the store again soon, because an object could not be written.
@@ -120,7 +124,6 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   // True if the metadata names this store as the cluster's archive. Otherwise it proposes the name.
   bool IsNamed();
   void SetUsable(absl::Status usable);
-  void Look();
   void TakeLook(const std::vector<Led>& led);
   Work MakeWork(const std::shared_ptr<const broker::HostedReplica>& hosted) const;
   void WriteDue();
