@@ -49,6 +49,7 @@ struct RestoreWork {
   std::vector<PartitionWork> partitions;
   std::vector<std::string> findings;  // what was not restored, which did not stop the others
   std::vector<std::string> notes;     // what the user should know of the topics that were restored
+  std::vector<std::string> state;     // the groups, users, ACLs and quotas that were restored
 
   // By partition.
   std::vector<PartitionWork*> PartitionsOf(size_t topic);
@@ -56,12 +57,19 @@ struct RestoreWork {
 };
 
 struct RestoreChoice {
+  enum class Offsets : uint8_t {
+    kConsistent,  // never ahead of the restored records of any topic
+    kNewest,
+    kNone,  // and no group settings
+  };
   std::string cluster;              // "": the only one there is beside `into`
   base::Uuid into;                  // the cluster that gets them; nil: nobody does
   std::vector<std::string> topics;  // none: all that exist
   std::string as;                   // "": their names
   std::optional<int64_t> until_ms;  // as they were then
   bool allow_incomplete = false;    // also compacted topics that may lack keys
+  Offsets offsets = Offsets::kConsistent;
+  bool access = false;  // also users, ACLs and quotas
 };
 
 // What follows waits for the store, and for the cluster, and has their errors. What concerns one

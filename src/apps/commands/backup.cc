@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/backup/backup_state.h"
 #include "apps/backup/copy_partitions.h"
 #include "apps/backup/remote_partition.h"
 #include "apps/backup/topic_settings.h"
@@ -31,6 +32,7 @@
 #include "cairn/admin.h"
 #include "env/posix.h"
 #include "env/waiting.h"
+#include "state/snapshots.h"
 
 namespace cairn::apps {
 namespace {
@@ -48,6 +50,7 @@ struct BackupFlags {
   bool verify = false;
   bool verify_all = false;
   bool existing = false;
+  bool with_verifiers = false;
 };
 
 struct PartitionRow {
@@ -62,6 +65,7 @@ struct BackupResult {
   bool is_new = false;  // the store had no backup of this cluster
   std::vector<PartitionRow> partitions;
   std::vector<std::string> findings;  // faults of single partitions; the other partitions went on
+  std::vector<std::string> warnings;  // about the state
 };
 
 // The topics to copy. Errors: NOT_FOUND (UNKNOWN_TOPIC).
@@ -218,6 +222,21 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
       result.findings);
 }
 
+void WarnIfBehind(const state::Document& snapshot, BackupResult& result) {
+  state::LogEnds copied;
+  for (const PartitionRow& row : result.partitions) {
+    copied[row.chain.topic_id.ToString()].push_back(row.done.end_offset);
+  }
+  const auto behind = FindTopicBehind(snapshot, copied);
+  for (const auto& [name, id] : snapshot.topic_ids) {
+    if (id != behind) continue;
+    result.warnings.push_back(base::StrCat(
+        "the backup of ", name,
+        " stops before its end, as it does at an open transaction; until a later run gets further, "
+        "a restore uses the group offsets of an earlier run, if there is one"));
+  }
+}
+
 absl::Status VerifyAll(env::ObjectStore& store, const base::Uuid& cluster,
                        const std::vector<std::string>& topics, BackupResult& result) {
   for (const std::string& topic : topics.empty() ? std::vector<std::string>{""} : topics) {
@@ -246,7 +265,8 @@ void PrintJson(const base::Uuid& cluster, const BackupResult& result) {
                                    {"new", result.is_new},
                                    {"whole", result.findings.empty()},
                                    {"partitions", std::move(rows)},
-                                   {"findings", result.findings}})
+                                   {"findings", result.findings},
+                                   {"warnings", result.warnings}})
             << '\n';
 }
 
@@ -268,6 +288,9 @@ void PrintText(const std::string& place, const BackupResult& result) {
       std::cout << row.topic << '/' << row.chain.partition << "  " << WithCommas(row.done.skipped)
                 << " offsets skipped: already deleted by retention\n";
     }
+  }
+  for (const std::string& warning : result.warnings) {
+    std::cerr << "warning: " << Printable(warning) << '\n';
   }
   for (const std::string& finding : result.findings) {
     std::cout << "WRONG  " << Printable(finding) << '\n';
@@ -306,7 +329,16 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
                         flags.topics.empty() ? archive::TopicList::Given::kAll
                                              : archive::TopicList::Given::kSome));
     result.partitions = RowsOf(list, cluster, *topics);
+    const StateBackup of_state{.cluster = cluster,
+                               .topics = *topics,
+                               .list = list,
+                               .is_whole = flags.topics.empty(),
+                               .with_verifiers = flags.with_verifiers,
+                               .verify = flags.verify};
+    CAIRN_ASSIGN_OR_RETURN(const auto snapshot,
+                           BackUpState(*client, store, of_state, result.warnings));
     CAIRN_RETURN_IF_ERROR(BackUpPartitions(*client, store, flags.verify, result));
+    WarnIfBehind(snapshot, result);
     return flags.verify_all ? VerifyAll(store, cluster, flags.topics, result) : absl::OkStatus();
   }();
   if (!status.ok()) return Fail(chosen, status);
@@ -319,8 +351,9 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
 
 void AddBackupCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<BackupFlags>();
-  CLI::App* backup = app.add_subcommand(
-      "backup", "Back up topics to a directory or an S3 bucket. Subsequent runs are incremental");
+  CLI::App* backup = app.add_subcommand("backup",
+                                        "Back up topics and the cluster's state to a directory or "
+                                        "an S3 bucket. Subsequent runs are incremental");
   backup
       ->add_option("DEST", flags->place,
                    "Destination: s3://BUCKET/PREFIX, or a directory such as /mnt/backup")
@@ -334,6 +367,8 @@ void AddBackupCommand(CLI::App& app, Chosen& chosen) {
   backup->add_flag(
       "--existing", flags->existing,
       "Fail unless the destination already contains a backup. Guards against an unmounted disk");
+  backup->add_flag("--password-verifiers", flags->with_verifiers,
+                   "Include the users' SCRAM credentials. Requires a super user");
   backup->footer(
       "An interrupted backup resumes on the next run. Use `cairn restore` to restore topics.\n"
       "S3 credentials come from the standard AWS variables, profiles or roles, or from a "

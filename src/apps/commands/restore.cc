@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "apps/backup/restore_state.h"
 #include "apps/backup/restore_work.h"
 #include "apps/backup/store_list.h"
 #include "apps/command.h"
@@ -35,6 +36,7 @@ struct RestoreFlags {
   std::string source;
   RestoreChoice choice;
   std::string at;  // the text of choice.until_ms
+  std::string offsets = "consistent";
   bool list = false;
   bool copy = false;
   bool dry_run = false;
@@ -56,7 +58,8 @@ void PrintJson(const RestoreWork& work, bool dry_run) {
   std::cout << base::DumpJson(Json{{"dry_run", dry_run},
                                    {"partitions", std::move(rows)},
                                    {"findings", work.findings},
-                                   {"notes", work.notes}})
+                                   {"notes", work.notes},
+                                   {"state", work.state}})
             << '\n';
 }
 
@@ -77,6 +80,9 @@ void PrintText(const RestoreWork& work, bool dry_run) {
                 << WithCommas(chain.left_out)
                 << " records skipped: they precede a gap, and a log must be contiguous\n";
     }
+  }
+  for (const std::string& subject : work.state) {
+    std::cout << (dry_run ? "would restore " : "restored ") << subject << '\n';
   }
   for (const std::string& note : work.notes) std::cout << Printable(note) << '\n';
   for (const std::string& finding : work.findings) {
@@ -139,6 +145,8 @@ absl::StatusOr<RestoreWork> PlanOnly(env::ObjectStore& store, const RestoreFlags
     }
   }
   CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
+  CAIRN_ASSIGN_OR_RETURN(auto state, ChooseState(store, flags.choice, work));
+  CAIRN_RETURN_IF_ERROR(RestoreState(nullptr, std::move(state), work));
   return work;
 }
 
@@ -161,6 +169,8 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
   CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
   CAIRN_RETURN_IF_ERROR(LinkTopics(admin, store, flags.keep_all, flags.choice.into, work));
   CAIRN_RETURN_IF_ERROR(CopyTopics(client, store, flags.keep_all, work));
+  CAIRN_ASSIGN_OR_RETURN(auto state, ChooseState(store, flags.choice, work));
+  CAIRN_RETURN_IF_ERROR(RestoreState(client, std::move(state), work));
   return work;
 }
 
@@ -171,6 +181,8 @@ int Run(const Chosen& chosen, RestoreFlags& flags) {
                             "--as applies to a single topic: select one with --topic"));
   }
   if (absl::Status time = ReadTime(flags); !time.ok()) return Fail(chosen, time);
+  if (flags.offsets == "newest") flags.choice.offsets = RestoreChoice::Offsets::kNewest;
+  if (flags.offsets == "none") flags.choice.offsets = RestoreChoice::Offsets::kNone;
   archive::StoreSettings settings = flags.store;
   const auto url = StoreUrlOf(flags.source);
   if (!url.ok()) return Fail(chosen, url.status());
@@ -198,9 +210,10 @@ int Run(const Chosen& chosen, RestoreFlags& flags) {
 
 void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<RestoreFlags>();
-  CLI::App* restore = app.add_subcommand("restore",
-                                         "Restore topics from a backup or from a cluster's "
-                                         "archive. Run it again to resume after an interruption");
+  CLI::App* restore =
+      app.add_subcommand("restore",
+                         "Restore topics and group offsets from a backup or from a cluster's "
+                         "archive. Run it again to resume after an interruption");
   restore
       ->add_option("--from", flags->source,
                    "Location of the backup or archive: s3://BUCKET/PREFIX, or a directory")
@@ -238,6 +251,14 @@ void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
   restore->add_flag(
       "--allow-incomplete", flags->choice.allow_incomplete,
       "Restore a compacted topic even if its last backup did not finish, so that it may lack keys");
+  restore
+      ->add_option("--offsets", flags->offsets,
+                   "Which group offsets to restore. Consistent ones are never ahead of the results "
+                   "that their applications wrote")
+      ->type_name("WHICH")
+      ->transform(CLI::IsMember({"consistent", "newest", "none"}, CLI::ignore_case))
+      ->capture_default_str();
+  restore->add_flag("--access", flags->choice.access, "Also restore users, ACLs and quotas");
   AddStoreFlags(*restore, flags->store);
   AddClientFlags(*restore, flags->client);
   OnChosen(*restore, chosen, flags->client.output,
