@@ -11,6 +11,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
+#include "broker/record_limit.h"
 #include "broker/topic_configs.h"
 #include "kafka_rpc/changes.h"
 #include "kafka_rpc/cluster/node_throttles.h"
@@ -140,6 +141,15 @@ class ConfigsAnswer {
                static_cast<int8_t>(config.own ? ConfigSource::kTopic : ConfigSource::kDefault),
            .type = static_cast<int8_t>(config.type)},
           ConfigDocumentation(name), std::move(config.default_value), told);
+    }
+    // Only by name, for `cairn mirror`: tools that copy all configs would offer it to Apache Kafka.
+    if (resource.names && std::ranges::count(*resource.names, broker::kRecordLimit) > 0) {
+      Add({.name = broker::kRecordLimit,
+           .value = Keep(base::StrCat(topic->settings.max_record_bytes)),
+           .read_only = true,
+           .source = static_cast<int8_t>(ConfigSource::kTopic),
+           .type = static_cast<int8_t>(ConfigType::kInt32)},
+          "The largest record that the topic accepts.", std::nullopt, told);
     }
     return std::nullopt;
   }
