@@ -1,0 +1,91 @@
+"""tests/state/apply_test.py CAIRN [TEST...] — `cairn export` and `cairn apply`."""
+import unittest
+
+from harness import Cairn
+from sites import SitesTest, apply, commit, fill, offsets
+
+
+class ApplyTest(SitesTest):
+    def test_an_export_gives_another_cluster_the_same_state(self):
+        east, west = self.secure("east"), self.secure("west")
+        self.add_shop(east)
+        east.run("topic", "create", "table", "-p", "3", "--cleanup-policy", "compact", "--max-record-bytes", "16MiB",
+                 "-c", "delete.retention.ms=5000")
+        fill(west, "shop-orders")
+        document, before = east.run("export", "--password-verifiers"), west.run("export")
+        self.assertIn("+ topic table: partitions 3", apply(west, document, "--dry-run"))
+        self.assertEqual(west.run("export"), before)
+        apply(west, document)
+        self.assertEqual(west.run("export", "--password-verifiers"), document)
+        self.assertEqual(apply(west, document, "--delete", "--delete-topics"), "no changes\n")
+        self.assertEqual(self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4)
+        self.assertEqual(west.json("topic", "describe", "table")["settings"], east.json("topic", "describe", "table")["settings"])
+
+    def test_only_a_super_user_who_asks_gets_verifiers(self):
+        east = self.secure("east")
+        operator = self.add_user(east, "operator", "all", "--cluster")
+        self.assertIn("  operator: {}\n", east.run("export"))
+        self.assertIn("  operator: {}\n", operator.run("export"))
+        operator.fails("export", "--password-verifiers", saying="requires a super user")
+
+    def test_a_team_exports_and_applies_its_own_part(self):
+        east = self.secure("east")
+        self.add_shop(east)
+        shop = self.as_user(east, "shop")
+        done = shop.attempt("export")
+        self.assertRegex(done.stderr, "left out the ACLs.*\n.*left out the users.*\n.*left out the quotas")
+        self.assertNotIn("acls", done.stdout)
+        self.assertIn("partitions 1 -> 2", apply(shop, done.stdout.replace("partitions: 1", "partitions: 2")))
+        shop.fails("apply", "-", stdin="acls: []", saying="cannot compare")
+        shop.fails("apply", "-", stdin="groups: {other: {consumer.session.timeout.ms: 9000}}", saying="NOT APPLIED  group other")
+
+    def test_deletes_only_when_asked(self):
+        east = self.secure("east")
+        self.add_shop(east)
+        nothing = "format: 1\nusers: {}\nacls: []\nquotas: []\ngroups: {}\n"
+        self.assertEqual(apply(east, nothing + "topics: {}"), "no changes\n")
+        apply(east, nothing + "topics: {}", "--delete")
+        self.assertEqual(east.run("export", "--only", "users,acls,quotas,groups"), nothing)
+        self.assertEqual(apply(east, "topics: {}", "--delete-topics"), "- topic shop-orders\napplied 1 change\n")
+        self.assertEqual(east.ends("shop-orders"), [])
+
+    def test_one_run_reaches_any_combination_of_size_limits(self):
+        east = Cairn(self.lab, "east")
+        choices = ["", "max.message.bytes: 2000", "max_record_bytes: 2000", "max.message.bytes: 3000",
+                   "max.message.bytes: 2000, max_record_bytes: 2000", "max.message.bytes: 3000, max_record_bytes: 2000"]
+        pairs = [(first, second) for first in choices for second in choices]
+        for step in (0, 1):
+            text = "topics:\n" + "".join(f"  t{i}: {{configs: {{{pair[step]}}}}}\n" for i, pair in enumerate(pairs))
+            apply(east, text, "--delete")
+            self.assertEqual(apply(east, text, "--delete"), "no changes\n")
+
+    def test_an_invalid_file_changes_nothing(self):
+        east = Cairn(self.lab, "east")
+        apply(east, "topics: {wide: {partitions: 2}}")
+        before = east.run("export")
+        for entry in ("b: {configs: {retention.ms: soon}}", "wide: {partitions: 1}", "b: {replication_factor: 3}", "b: [",
+                      "b: {configs: {cleanup.policy: compact, local.retention.ms: 5}}"):
+            east.fails("apply", self.lab.write("bad.yaml", f"topics:\n  a: {{}}\n  {entry}\n"), saying="bad.yaml: line 3: ")
+        east.fails("apply", "/dev/zero", saying="limit of 32 MiB")
+        self.assertEqual(east.run("export"), before)
+
+    def test_reads_a_file_that_was_saved_on_windows(self):
+        path = self.lab.directory / "windows.yaml"
+        path.write_bytes("quotas:\r\n- user: müller\r\n  connections: 3\r\n".encode("utf-16"))
+        self.assertEqual(Cairn(self.lab, "east").json("apply", str(path))["changes"],
+                         [{"action": "create", "subject": "quota of user müller", "details": ["connections 3"]}])
+
+    def test_an_old_export_rewinds_a_group_only_when_asked(self):
+        east = Cairn(self.lab, "east")
+        fill(east, "orders")
+        commit(east, "billing", "orders", 3)
+        document = east.run("export")
+        commit(east, "billing", "orders", 8)
+        apply(east, document)
+        self.assertEqual(offsets(east, "billing"), {"orders": 8})
+        apply(east, document, "--reset-offsets")
+        self.assertEqual(offsets(east, "billing"), {"orders": 3})
+
+
+if __name__ == "__main__":
+    unittest.main()
