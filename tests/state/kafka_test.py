@@ -36,7 +36,7 @@ class KafkaTest(SitesTest):
     def test_the_state_of_kafka_reaches_cairn(self):
         kafka = Kafka(self.lab, JARS, settings=("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                                                 "super.users=User:ANONYMOUS"))
-        tools, configs = "org.apache.kafka.tools", "kafka.admin.ConfigCommand --alter --add-config"
+        tools, configs = "org.apache.kafka.tools", "org.apache.kafka.tools.ConfigCommand --alter --add-config"
         for command in (
             f"{tools}.TopicCommand --create --topic orders --partitions 2 --config retention.ms=86400000 --config min.insync.replicas=3",
             (f"{tools}.AclCommand --add --allow-principal User:shop --deny-principal User:spy --deny-host 127.0.0.9 "
