@@ -12,7 +12,7 @@
 namespace cairn::state {
 
 inline constexpr int kDocumentFormat = 1;
-// Room for more than a million offsets. Reading it takes up to 600 MB.
+// Room for more than a million offsets. Reading a million takes 300 MB.
 inline constexpr size_t kMaxDocumentBytes = 32 << 20;
 
 struct Document {

@@ -86,6 +86,7 @@ TEST(DocumentTest, NamesTheLineAndTheCauseOfAnError) {
       {"topics:\n  a:\n    partition: 3\n", "line 3: unknown key partition"},
       {"topics:\n  a:\n  a:\n", "line 3: a appears twice"},
       {"topics:\n\ta: {}\n", "line 2: indent with spaces"},
+      {"topics:\u00a0{}\n", "line 1: replace the no-break space"},
       {"topics:\n  - a\n", "line 1: topics must be a mapping"},
       {"topics:\n  a: {partitions: 1.5}\n", "line 2: partitions must be a whole number"},
       {"topics:\n  a:\n    configs:\n      retention.ms: 7d\n", "line 4: retention.ms must be"},
@@ -107,6 +108,7 @@ TEST(DocumentTest, NamesTheLineAndTheCauseOfAnError) {
 
 TEST(DocumentTest, BoundsNestingAndAliases) {
   EXPECT_THAT(ErrorOf(std::string(10'000, '[')), testing::HasSubstr("nested too deeply"));
+  EXPECT_THAT(ErrorOf("[" + std::string(2 << 20, '\n')), testing::HasSubstr("exceeds 1 MiB"));
   std::string text = "a0: &a0 " + std::string(1000, 'x') + "\n";
   for (int i = 1; i < 12; ++i) {
     text += base::StrCat("a", i, ": &a", i, " [x");
