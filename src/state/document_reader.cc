@@ -93,7 +93,7 @@ class DocumentReader {
     return fields;
   }
 
-  // Returns the one field that has `name` or `other`; `parent` after an error.
+  // Returns the one field that has `name` or `other`; an empty node after an error.
   const YamlNode& Required(const YamlNode& parent, Fields& fields, std::string_view name,
                            std::string_view other = "") {
     const YamlNode* const first = fields[name];
@@ -102,7 +102,7 @@ class DocumentReader {
     if (first == nullptr && second != nullptr) return *second;
     Reject(parent, other.empty() ? base::StrCat(name, " is missing")
                                  : base::StrCat("specify either ", name, " or ", other));
-    return parent;
+    return absent_;
   }
 
   std::string Text(const YamlNode& node) {
@@ -274,6 +274,7 @@ class DocumentReader {
   }
 
   const bool validates_;
+  const YamlNode absent_ = {};
   Document document_;
   absl::Status error_;
 };
