@@ -12,6 +12,7 @@
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/record_limit.h"
 #include "broker/topic_setting_table.h"
 #include "cairn/v1/admin.grpc.pb.h"
 #include "cairn/v1/groups.grpc.pb.h"
@@ -63,6 +64,13 @@ absl::StatusOr<broker::TopicInfo> InfoOf(const v1::Topic& topic) {
 
 void WriteChange(const MirrorTarget::Change& change, v1::TopicSettings& to) {
   to.mutable_kafka_configs()->insert(change.kafka_configs.begin(), change.kafka_configs.end());
+  const auto limit = change.kafka_configs.find(std::string(broker::kRecordLimit));
+  if (limit != change.kafka_configs.end()) {
+    to.mutable_kafka_configs()->erase(limit->first);
+    to.set_max_record_bytes(broker::ParseRecordLimit(limit->second).value_or(0));
+    // A limit that equals the default stays unset, because a set one also binds Kafka clients.
+    to.add_use_default(limit->first);
+  }
   if (!change.mirror) return;
   const broker::TopicMirror& from = *change.mirror;
   v1::TopicMirror& mirror = *to.mutable_mirror();

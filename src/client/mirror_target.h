@@ -28,7 +28,7 @@ class MirrorTarget {
     std::optional<uint64_t> open_transaction = std::nullopt;  // where the first one begins
   };
   struct Change {
-    std::map<std::string, std::string> kafka_configs = {};
+    std::map<std::string, std::string> kafka_configs = {};  // and broker::kRecordLimit
     std::optional<int32_t> partition_count = std::nullopt;
     std::optional<broker::TopicMirror> mirror = std::nullopt;
   };

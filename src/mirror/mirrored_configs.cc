@@ -3,6 +3,8 @@
 #include <string_view>
 
 #include "base/strings.h"
+#include "broker/batch_rules.h"
+#include "broker/record_limit.h"
 #include "broker/topic_config_table.h"
 #include "broker/topic_configs.h"
 
@@ -20,6 +22,10 @@ MirroredConfigs SelectConfigs(const Configs& source, Retention retention) {
   MirroredConfigs result;
   for (const auto& [name, value] : source) {
     if (BelongsToCluster(name)) continue;
+    if (name == broker::kRecordLimit && broker::ParseRecordLimit(value)) {
+      result.configs[name] = value;
+      continue;
+    }
     broker::TopicConfigChange trial({}, {});
     auto refusal = trial.Set(name, value);
     if (!refusal) refusal = broker::CheckConfigs(broker::Apply({}, trial.change()));
@@ -41,6 +47,12 @@ Configs MissingConfigs(const Configs& wanted, const broker::TopicInfo& topic) {
     const auto found = missing.find(present.name);
     if (found != missing.end() && found->second == present.value) missing.erase(found);
   }
+  // A new batch limit would also change the record limit, unless that is given with it.
+  const auto limit = missing.find(std::string(broker::kRecordLimit));
+  if (limit != missing.end() && !missing.contains(std::string(broker::kKafkaBatchLimit)) &&
+      broker::ParseRecordLimit(limit->second) == topic.settings.max_record_bytes) {
+    missing.erase(limit);
+  }
   return missing;
 }
 
@@ -48,7 +60,8 @@ Configs ConfigsForCreation(const Configs& wanted) {
   Configs configs = MissingConfigs(wanted, {});
   // A node may have other defaults for its native settings.
   for (const auto& [name, value] : wanted) {
-    if (broker::FindByKafkaName(name) != nullptr) configs[name] = value;
+    if (broker::FindByKafkaName(name) != nullptr || name == broker::kRecordLimit)
+      configs[name] = value;
   }
   return configs;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "broker/record_limit.h"
 #include "env/host_port.h"
 #include "kafka/error_code.h"
 #include "mirror/errors.h"
@@ -35,6 +36,24 @@ SourceTopic TopicOf(const kafka::MetadataResponse::Topic& from,
                                   "the source does not list all partitions of the topic")};
   }
   return topic;
+}
+
+// cairn reveals this setting only by name. Other brokers ignore or reject the name.
+void AddRecordLimits(KafkaClient& kafka, kafka::DescribeConfigsRequest request,
+                     std::map<std::string, absl::StatusOr<Configs>>& configs) {
+  for (auto& resource : request.resources) resource.names = std::vector{broker::kRecordLimit};
+  const auto reply = kafka.CallAny<kafka::DescribeConfigsResponse>(request);
+  if (!reply.ok()) {
+    for (const auto& resource : request.resources)
+      configs[std::string(resource.name)] = reply.status();
+    return;
+  }
+  for (const kafka::DescribeConfigsResponse::Result& result : reply->body.results) {
+    absl::StatusOr<Configs>& of_topic = configs[std::string(result.name)];
+    for (const auto& config : result.configs) {
+      if (of_topic.ok() && config.value) (*of_topic)[std::string(config.name)] = *config.value;
+    }
+  }
 }
 
 }  // namespace
@@ -92,6 +111,7 @@ std::map<std::string, absl::StatusOr<Configs>> ReadConfigs(KafkaClient& kafka,
         if (config.value) (*of_topic)[std::string(config.name)] = *config.value;
       }
     }
+    AddRecordLimits(kafka, std::move(request), configs);
   }
   return configs;
 }
