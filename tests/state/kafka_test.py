@@ -54,6 +54,11 @@ class KafkaTest(SitesTest):
         self.assertEqual(done.stdout, EXPECTED, done.stderr)
         self.assertRegex(done.stderr, "(?s)min.insync.replicas of topic orders.*quota of ip 127.0.0.9.*share.auto.offset.reset")
         cairn.fails("export", *source, "--password-verifiers", saying="does not reveal")
+        standby = Cairn(self.lab, "standby")
+        standby.run("mirror", "run", "--once", *source, "--access")
+        standby.fails("mirror", "verify", saying="user shop: is missing")
+        standby.run("user", "set", "shop", "--new-password-file", self.login("shop")[-1])
+        standby.run("mirror", "verify")
         apply(cairn, EXPECTED)
         self.assertEqual(cairn.run("export").partition("acls:")[2], EXPECTED.partition("acls:")[2])
 

@@ -16,6 +16,7 @@
 #include "apps/interrupt.h"
 #include "apps/mirror/console_log.h"
 #include "apps/mirror/metrics_server.h"
+#include "apps/mirror/mirror_access.h"
 #include "apps/mirror/mirror_output.h"
 #include "apps/mirror/source_flags.h"
 #include "apps/number_flag.h"
@@ -23,6 +24,7 @@
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/task_thread.h"
 #include "mirror/back/back_copier.h"
 #include "mirror/back/new_topics.h"
 #include "mirror/omissions.h"
@@ -45,6 +47,9 @@ struct MirrorFlags {
   bool keep_all = false;
   bool adopt = false;
   bool yes = false;
+  bool data_only = false;
+  bool copies_access = false;
+  AccessCopy access;
   mirror::PromoteOptions promote;
 
   mirror::Retention retention() const {
@@ -60,6 +65,7 @@ struct MirrorJob {
       topics;  // the selected mirror topics; not for `run` and `back`
   mirror::StopSignal& stop;
   ConsoleLog& log;
+  MirrorAccess& access;
 };
 
 // A process that copies in one direction.
@@ -141,18 +147,28 @@ absl::Status RunMirror(const MirrorJob& job) {
                          .adopt = flags.adopt,
                          .dry_run = flags.dry_run},
                         flags.rate);
+  std::optional<env::TaskThread> access_thread;  // joined after the stop
   const absl::Cleanup stop = [&job] { job.stop.Set(); };
   CAIRN_RETURN_IF_ERROR(mirror.Start());
   if (mirror.Stats().topics.empty()) job.log.Line("no topic to mirror matches at present");
-  if (flags.dry_run) return TotalOf(mirror.Stats()).error;
+  AccessCopy access = flags.access;
+  access.dry_run = flags.dry_run;
+  const auto with_access = [&](absl::Status status) {
+    if (flags.copies_access) status.Update(job.access.Copy(access));
+    return status;
+  };
+  if (flags.dry_run) return with_access(TotalOf(mirror.Stats()).error);
   CatchInterrupts();
   mirror.Follow();
   if (!flags.once) mirror.FollowGroups();
+  if (!flags.once && flags.copies_access) {
+    access_thread.emplace("mirror-access").Post([&job] { job.access.Follow(job.flags.access); });
+  }
   return Supervise(job,
                    {.step = [] { WaitInterrupted(kMirrorPollMs); },
                     .stats = [&] { return mirror.Stats(); },
                     .last_failure = [&] { return mirror.last_failure(); },
-                    .finish = [&] { return mirror.SyncOnce(); }},
+                    .finish = [&] { return with_access(mirror.SyncOnce()); }},
                    watch);
 }
 
@@ -208,6 +224,16 @@ absl::Status CopyBack(const MirrorJob& job) {
                    watch);
 }
 
+void WarnOfAccess(const MirrorJob& job) {
+  const auto found = job.access.Compare(job.topics);
+  if (!found.ok()) {
+    return job.log.Line(base::StrCat("warning: users, ACLs and quotas were not checked: ",
+                                     found.status().message()));
+  }
+  for (const std::string& line : found->missing) job.log.Line("warning: " + line);
+  for (const std::string& line : found->warnings) job.log.Line("warning: " + line);
+}
+
 absl::Status ShowMirrorStatus(const MirrorJob& job) {
   const mirror::MirrorStatus status = mirror::ReadStatus(job.context, job.topics);
   PrintMirrorStatus(status, job.flags.client.output);
@@ -222,6 +248,7 @@ absl::Status ShowMirrorStatus(const MirrorJob& job) {
   CAIRN_RETURN_IF_ERROR(status.groups_error);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
   for (const std::string& line : missing) job.log.Line("warning: " + line);
+  WarnOfAccess(job);
   return absl::OkStatus();
 }
 
@@ -244,6 +271,11 @@ absl::Status VerifyMirror(const MirrorJob& job) {
   for (const std::string& warning : result->warnings) job.log.Line("warning: " + warning);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
   result->differences.insert(result->differences.end(), missing.begin(), missing.end());
+  if (!job.flags.data_only) {
+    CAIRN_ASSIGN_OR_RETURN(const mirror::Omissions access, job.access.Compare(job.topics));
+    for (const std::string& line : access.warnings) job.log.Line("warning: " + line);
+    for (const std::string& line : access.missing) result->differences.push_back(line);
+  }
   PrintVerification(*result, job.flags.client.output);
   if (result->differences.empty()) return absl::OkStatus();
   return absl::DataLossError("the mirror differs from the source");
@@ -257,6 +289,7 @@ absl::Status PromoteMirror(const MirrorJob& job) {
                 job.flags.client, job.flags.yes));
   } else {
     CAIRN_RETURN_IF_ERROR(RequireComplete(job, "nothing was promoted"));
+    WarnOfAccess(job);
   }
   CAIRN_ASSIGN_OR_RETURN(const auto promoted,
                          mirror::Promote(job.context, job.topics, job.flags.promote));
@@ -267,8 +300,8 @@ absl::Status PromoteMirror(const MirrorJob& job) {
 using MirrorWork = absl::Status (*)(const MirrorJob&);
 
 absl::Status DoMirrorWork(MirrorWork work, const MirrorFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(auto connection, Connect(flags.client));
-  const client::MirrorTarget target(std::move(connection));
+  CAIRN_ASSIGN_OR_RETURN(const auto connection, Connect(flags.client));
+  const client::MirrorTarget target(connection);
   SourceFlags source = flags.source;
   std::vector<broker::TopicInfo> topics;
   // With an address, `back` also accepts topics that were never mirrored.
@@ -287,7 +320,8 @@ absl::Status DoMirrorWork(MirrorWork work, const MirrorFlags& flags) {
                          AccessOf(source, target.client().options().timeout_ms, stop));
   ConsoleLog log;
   const mirror::Context context{access, target, [&log](const auto& line) { log.Line(line); }};
-  return work({flags, context, topics, stop, log});
+  MirrorAccess rules(context, source, connection, mirror::TopicSelection(flags.topics));
+  return work({flags, context, topics, stop, log, rules});
 }
 
 std::pair<CLI::App*, std::shared_ptr<MirrorFlags>> AddMirrorSubcommand(
@@ -335,6 +369,16 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
   run->add_flag("--adopt", run_flags->adopt,
                 "Turn writable topics into mirror topics, if they are a prefix of their source")
       ->needs(once);
+  CLI::Option* const access =
+      run->add_flag("--access", run_flags->copies_access,
+                    "Also copy all ACLs, quotas and group settings of the source");
+  run->add_flag("--password-verifiers", run_flags->access.with_verifiers,
+                "Also copy the users with their SCRAM credentials. Requires a super user at a "
+                "cairn source")
+      ->needs(access);
+  run->add_flag("--delete-access", run_flags->access.deletes,
+                "Delete the users, ACLs, quotas and group settings that the source does not have")
+      ->needs(access);
   run->add_flag("--dry-run", run_flags->dry_run,
                 "Show what would be created and what cannot be mirrored, and change nothing");
 
@@ -345,6 +389,8 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
       *group, chosen, "verify",
       "Compare records, configs and group offsets with the source; exit with 1 if they differ",
       VerifyMirror);
+  verify->add_flag("--data-only", verify_flags->data_only,
+                   "Do not check that this cluster has the source's users, ACLs and quotas");
   verify->add_flag("--keep-all", verify_flags->keep_all,
                    "Expect the retention settings of `run --keep-all`");
 

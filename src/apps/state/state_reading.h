@@ -19,6 +19,7 @@ struct StateRequest {
 struct StateReading {
   state::ClusterState state;
   std::vector<std::string> warnings;  // each names something that is left out
+  bool was_denied = false;            // a request, for lack of a permission
 
   void LeaveOut(std::string_view what, std::string_view why) {
     warnings.push_back(base::StrCat("left out ", what, ": ", why));
@@ -26,6 +27,7 @@ struct StateReading {
   // Turns a missing permission or an unsupported request into a warning, and returns other errors.
   absl::Status Tolerate(std::string_view what, const absl::Status& status) {
     if (!absl::IsPermissionDenied(status) && !absl::IsUnimplemented(status)) return status;
+    was_denied = was_denied || absl::IsPermissionDenied(status);
     LeaveOut(what, base::StdView(status.message()));
     return absl::OkStatus();
   }
