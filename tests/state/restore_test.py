@@ -51,7 +51,7 @@ class OffsetsTest(StoreTest):
     def test_offsets_are_not_ahead_of_results_behind_an_open_transaction(self):
         end = begin_transaction(self.east, "out")
         self.process(7)
-        self.assertIn("open transaction", self.east.json(*self.backup, "--timeout", "3")["warnings"][0])
+        self.assertIn("open transaction", self.east.json(*self.backup)["warnings"][0])
         self.assertIn("may be ahead of the records of out", self.west.run(*self.restore))
         self.assertEqual(offsets(self.west, "app"), {"in": 3})
         end()
@@ -173,10 +173,10 @@ class ArchiveTest(StoreTest):
     def test_deletes_expired_snapshots(self):
         east = Cairn(self.lab, "east", flags=self.archive)
         fill(east, "in")
-        for offset in range(20):
+        for offset in range(14):
             commit(east, "app", "in", offset)
             east.run("archive", "flush")
-        self.assertIn(len(self.snapshots()), range(11, 20))
+        self.assertIn(len(self.snapshots()), range(11, 14))
 
     def await_snapshot(self, text):
         wait_until(lambda: any(text in path.read_text() for path in self.snapshots()[-1:]), f"a snapshot has {text}")

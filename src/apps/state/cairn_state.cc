@@ -12,6 +12,7 @@
 #include "broker/internal_topic.h"
 #include "broker/topic_setting_table.h"
 #include "client/state_calls.h"
+#include "mirror/errors.h"
 
 namespace cairn::apps {
 namespace {
@@ -31,6 +32,18 @@ broker::TopicInfo WithBrokerSettings(const TopicInfo& topic) {
       info.settings.own |= BitOf(setting);
   }
   return info;
+}
+
+// The client does not repeat every call that fails while a node starts or a leader is elected.
+template <typename Read>
+auto WhileUnavailable(const Client& client, const Read& read) {
+  const double timeout_s = static_cast<double>(client.impl().options().timeout_ms) / 1000;
+  const Stopwatch watch;
+  for (int attempt = 0;; ++attempt) {
+    auto result = read();
+    if (!absl::IsUnavailable(result.status()) || watch.seconds() > timeout_s) return result;
+    std::this_thread::sleep_for(client::BackOff(attempt));
+  }
 }
 
 class CairnStateReader {
@@ -165,28 +178,22 @@ class CairnStateReader {
 
 absl::StatusOr<StateReading> ReadCairnState(const std::shared_ptr<Client>& client,
                                             const StateRequest& request) {
-  return CairnStateReader(client, request).Read();
+  return WhileUnavailable(*client, [&] { return CairnStateReader(client, request).Read(); });
 }
 
 absl::StatusOr<std::vector<client::MirrorTarget::Range>> ReadLeaderRanges(
     const std::shared_ptr<Client>& client, const TopicInfo& topic) {
   broker::TopicInfo info{.name = topic.name, .partition_count = topic.partition_count};
   CAIRN_ASSIGN_OR_RETURN(info.id, base::Uuid::Parse(topic.id));
-  const double timeout_s = static_cast<double>(client->impl().options().timeout_ms) / 1000;
-  const Stopwatch watch;
-  for (int attempt = 0;; ++attempt) {
-    std::vector<client::MirrorTarget::Range> ranges;
-    absl::Status status;
+  using Ranges = std::vector<client::MirrorTarget::Range>;
+  return WhileUnavailable(*client, [&]() -> absl::StatusOr<Ranges> {
+    Ranges ranges;
     for (const auto& range : client::MirrorTarget(client).Ranges(info)) {
-      status.Update(range.status());
-      if (range.ok()) ranges.push_back(*range);
+      CAIRN_RETURN_IF_ERROR(mirror::About(topic.name, range.status()));
+      ranges.push_back(*range);
     }
-    if (status.ok()) return ranges;
-    if (!absl::IsUnavailable(status) || watch.seconds() > timeout_s) {
-      return absl::Status(status.code(), base::StrCat(topic.name, ": ", status.message()));
-    }
-    std::this_thread::sleep_for(client::BackOff(attempt));
-  }
+    return ranges;
+  });
 }
 
 absl::StatusOr<std::vector<uint64_t>> ReadLogEnds(const std::shared_ptr<Client>& client,
