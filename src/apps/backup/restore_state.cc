@@ -163,7 +163,8 @@ absl::StatusOr<StateReading> StateBeforeRestore(const std::shared_ptr<Client>& c
 bool IsOptionalInRestore(const state::Change& change, const absl::Status& error) {
   const bool is_group = std::holds_alternative<state::OffsetsEdit>(change.edit) ||
                         std::holds_alternative<cluster::ConfigureGroup>(change.edit);
-  return is_group && (absl::IsPermissionDenied(error) || absl::IsFailedPrecondition(error));
+  return is_group && (absl::IsPermissionDenied(error) || absl::IsFailedPrecondition(error) ||
+                      absl::IsUnimplemented(error));
 }
 
 }  // namespace

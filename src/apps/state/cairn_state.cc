@@ -133,9 +133,12 @@ class CairnStateReader {
   }
 
   absl::Status Groups() {
-    CAIRN_ASSIGN_OR_RETURN(auto listed, client::ListGroupSettings(client_->impl()));
-    read_.state.groups = std::move(listed.items);
-    if (listed.incomplete) {
+    auto listed = client::ListGroupSettings(client_->impl());
+    // No group has settings while a node is older than 0.5.
+    if (absl::IsUnimplemented(listed.status())) listed.emplace();
+    CAIRN_RETURN_IF_ERROR(listed.status());
+    read_.state.groups = std::move(listed->items);
+    if (listed->incomplete) {
       read_.LeaveOut("the settings of some groups", "this user may not describe their configs");
     }
     return absl::OkStatus();
