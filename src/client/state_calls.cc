@@ -1,5 +1,7 @@
 #include "client/state_calls.h"
 
+#include <grpcpp/channel.h>
+
 #include "cairn/v1/admin.grpc.pb.h"
 #include "cairn/v1/groups.grpc.pb.h"
 #include "client/any_node_call.h"
