@@ -1,22 +1,28 @@
 // MemoryPool: the bytes that one kind of work may hold on a node (docs/adr/0050).
 //
 // A user takes a share before it allocates, and keeps the share as long as the memory. When nothing
-// is left, users wait in the order of their arrival, so that large shares get their turn.
+// is left, users wait in the order of their arrival, so that large shares get their turn. A named
+// client is also held to its part of the pool (pool_shares.h), and other clients overtake it while
+// it waits for that. Work without a name may use the whole pool.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
+#include "base/pool_shares.h"
 
 namespace cairn::base {
 
 // Thread-safe. Shares keep it alive.
-class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
+class MemoryPool final : public Pool, public std::enable_shared_from_this<MemoryPool> {
  public:
   // Bytes that were taken; its destructor returns them. Empty after a move.
   class Share {
@@ -37,6 +43,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
    private:
     friend class MemoryPool;
     std::shared_ptr<MemoryPool> pool_;
+    std::string user_;
     size_t size_bytes_ = 0;
   };
   using Granted = absl::AnyInvocable<void(Share)>;
@@ -47,19 +54,23 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
 
   // Returns the share if the bytes are free and nobody waits. Otherwise it returns an empty one,
   // and calls `granted` later, on the thread that returns bytes; it must not block. A request
-  // beyond the limit gets the whole pool. `size_bytes` is not 0.
-  Share Take(size_t size_bytes, Granted granted);
+  // beyond the user's largest part gets that part. `size_bytes` is not 0.
+  Share Take(size_t size_bytes, Granted granted, const PoolUser& user = {});
   // For work that can do with less: up to `most_bytes`, and less as the pool fills, so that later
   // users get some, too. Empty if the pool is full or somebody waits.
-  Share TakeSome(size_t most_bytes);
+  Share TakeSome(size_t most_bytes, const PoolUser& user = {});
   // For memory that is in use already. It succeeds even beyond the limit.
-  Share Overdraw(size_t size_bytes);
+  Share Overdraw(size_t size_bytes, const PoolUser& user = {});
 
   // Drops the waiting callbacks without calling them.
   void DropWaiting();
 
-  bool short_of_bytes() const { return waiting() > 0; }
-  bool overdrawn() const { return used_bytes() > limit_; }
+  // Whether `user` holds up a waiter: one of its own, or of a user that holds less. Without a name,
+  // any waiter counts.
+  bool short_of_bytes(const PoolUser& user = {}) const;
+  // Whether the pool, or the user's largest part of it, is exceeded.
+  bool overdrawn(const PoolUser& user = {}) const;
+  PoolUsage Usage() const override;
   size_t waiting() const;
   size_t used_bytes() const;
   size_t limit_bytes() const { return limit_; }
@@ -68,20 +79,28 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   struct Waiter {
     size_t size_bytes;
     Granted granted;
+    PoolUser user;
+    uint64_t arrival;
   };
 
-  explicit MemoryPool(size_t limit_bytes) : limit_(limit_bytes) {}
-
-  Share MakeShare(size_t size_bytes);
-  void Exchange(size_t returned_bytes, size_t taken_bytes);
+  explicit MemoryPool(size_t limit_bytes) : limit_(limit_bytes), shares_(limit_bytes) {}
+  Share MakeShare(const std::string& user, size_t size_bytes);
+  void Exchange(const std::string& user, size_t returned_bytes, size_t taken_bytes);
   std::optional<Waiter> NextServed();
-  size_t FreeBytes() const CAIRN_REQUIRES(mutex_) { return limit_ - std::min(used_, limit_); }
+  // Takes the bytes, unless they are not free or are due to a waiter.
+  bool TakeNow(const PoolUser& user, size_t size_bytes) CAIRN_REQUIRES(mutex_);
+  // The arrival of the first waiter whose user holds nothing; UINT64_MAX if there is none.
+  uint64_t FirstStarving() const CAIRN_REQUIRES(mutex_);
+  bool MayTake(const PoolUser& user, size_t size_bytes, bool overtakes_starving) const
+      CAIRN_REQUIRES(mutex_);
 
   const size_t limit_;
   mutable base::Mutex mutex_;
-  size_t used_ CAIRN_GUARDED_BY(mutex_) = 0;
+  PoolShares shares_ CAIRN_GUARDED_BY(mutex_);
+  uint64_t arrivals_ CAIRN_GUARDED_BY(mutex_) = 0;
   bool serving_ CAIRN_GUARDED_BY(mutex_) = false;  // a thread calls the waiters
-  std::deque<Waiter> waiters_ CAIRN_GUARDED_BY(mutex_);
+  // By user. No queue is empty.
+  std::map<std::string, std::deque<Waiter>> waiters_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::base
