@@ -19,6 +19,7 @@
 #include "base/backoff.h"
 #include "base/memory_pool.h"
 #include "base/mutex.h"
+#include "base/shared_pool.h"
 #include "broker/broker.h"
 #include "broker/node_counters.h"
 #include "broker/replica_store.h"
@@ -135,6 +136,7 @@ class ReplicaHost {
   const std::shared_ptr<log::TailCache>& tail_cache() const { return tail_cache_; }
   const log::IndexCache& index_cache() const { return *index_cache_; }
   const base::MemoryPool& replication_memory() const { return *replication_memory_; }
+  const std::shared_ptr<base::SharedPool>& write_shares() const { return write_shares_; }
   // Where the group's log is opened, closed and removed.
   env::Executor& opener(GroupId group) const;
   NodeCounters& counters() { return counters_; }
@@ -197,6 +199,8 @@ class ReplicaHost {
       tail_cache_;  // shared with the logs, which readers may keep
   const std::shared_ptr<log::IndexCache> index_cache_;          // likewise
   const std::shared_ptr<base::MemoryPool> replication_memory_;  // shared with its shares
+  const std::shared_ptr<base::SharedPool> write_shares_ =
+      base::SharedPool::New("bytes of writes in flight", options_.max_inflight_bytes);
   NodeCounters counters_;
   ReplicaStore store_;
   consensus::NodeHeartbeats heartbeats_;

@@ -17,6 +17,7 @@
 
 #include "base/lazy_deque.h"
 #include "base/mutex.h"
+#include "base/shared_pool.h"
 #include "broker/batch_rules.h"
 #include "broker/node_counters.h"
 #include "broker/partition.h"
@@ -49,6 +50,8 @@ class ShardPartition final : public Partition,
     Offset deleted_before = {};           // see DeleteBefore
     // May reject a new batch of this size, on the loop. May be empty.
     std::function<absl::Status(uint64_t bytes)> admit_append = {};
+    // Divides max_inflight_bytes among named senders. May be null.
+    base::SharedPool* write_shares = nullptr;
   };
 
   // `producers` holds the states from the replica's log. Its batches count as committed only when
@@ -141,7 +144,8 @@ class ShardPartition final : public Partition,
   struct Waiter {
     Offset until;
     absl::StatusOr<ProduceResult> result;
-    uint64_t bytes = 0;  // taken from the node's budget
+    uint64_t bytes = 0;             // taken from the node's budget
+    base::SharedPool::Lease share;  // of these, if the sender has a name
     uint32_t records = 0;
     int64_t start_ns = 0;
     // Set while this node proves that it leads. Shared with the read barrier.

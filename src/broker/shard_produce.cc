@@ -40,6 +40,10 @@ absl::Status ShardPartition::CheckRequest(Request& request, int64_t now_ms) cons
                      dependencies_.max_inflight_bytes, "; try again later"),
         base::reason::kOverloaded);
   }
+  if (dependencies_.write_shares != nullptr && !batch.sender.name.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(request.waiter.share,
+                           dependencies_.write_shares->Take(batch.sender, batch.records.size()));
+  }
   return CheckOpen();
 }
 
@@ -214,6 +218,7 @@ void ShardPartition::Answer() {
     waiters_.pop_front();
     if (waiter.proof != nullptr && !(*waiter.proof)->ok()) waiter.result = **waiter.proof;
     dependencies_.counters->inflight_bytes.fetch_sub(waiter.bytes, std::memory_order_relaxed);
+    waiter.share.reset();
     Count(waiter, now_ns);
     waiter.done(std::move(waiter.result));
   }

@@ -3,7 +3,7 @@ cairn_layer(cluster
           node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
           peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
-          replicas/entries_codec.cc replicas/repairer.cc quota/client_quotas.cc quota/storage_quotas.cc
+          replicas/entries_codec.cc replicas/repairer.cc quota/client_quotas.cc quota/shared_pools.cc quota/storage_quotas.cc
   COLD archive/archive_loader.cc node/archive_references.cc plan/drain_warnings.cc plan/lost_majority.cc replicas/lag_table.cc
        archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
        membership/formation.cc membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc

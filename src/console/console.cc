@@ -62,6 +62,7 @@ Console::Console(Options options)
   records_ = std::make_shared<RecordsEndpoint>(
       RecordsEndpoint::Dependencies{.broker = options.node,
                                     .quotas = &options.node->tenants().client_quotas(),
+                                    .pools = &options.node->tenants().pools(),
                                     .executor = options.executor,
                                     .clock = options.clock,
                                     .observer = options.observer,
@@ -71,6 +72,7 @@ Console::Console(Options options)
   search_ = std::make_shared<SearchEndpoint>(
       SearchEndpoint::Dependencies{.broker = options.node,
                                    .quotas = &options.node->tenants().client_quotas(),
+                                   .pools = &options.node->tenants().pools(),
                                    .executor = options.searcher,
                                    .clock = options.clock,
                                    .observer = options.observer,

@@ -29,7 +29,7 @@ struct RecordsEndpoint::Poll {
   RecordsQuery query;
   uint64_t guard_version = 0;
   std::shared_ptr<broker::Partition> partition;
-  bool counted = false;  // in admitted_
+  base::SharedPool::Lease lease;
 
   // Used on the executor.
   std::optional<decoding::RecordDecoder> decoder;
@@ -61,7 +61,6 @@ http::RouteTable::Abandon RecordsEndpoint::Ask(const http::Request& request,
   poll->start_ns = dependencies_.clock->MonotonicNs();
   const absl::Status admitted = Admit(*poll);
   if (!admitted.ok()) {
-    if (poll->counted) --admitted_;
     Report(*poll, admitted);
     poll->respond(JsonError(admitted));
     return [] {};
@@ -87,12 +86,9 @@ absl::Status RecordsEndpoint::Admit(Poll& poll) {
   CAIRN_ASSIGN_OR_RETURN(poll.partition,
                          dependencies_.broker->FindPartition(poll.query.topic, poll.query.partition,
                                                              broker::Isolation::kCommitted));
-  // Release decrements the count.
-  poll.counted = true;
-  if (++admitted_ <= kMaxPolls) return absl::OkStatus();
-  return base::MakeError(absl::StatusCode::kResourceExhausted,
-                         base::StrCat("more than ", kMaxPolls, " requests for records are waiting"),
-                         base::reason::kOverloaded);
+  CAIRN_ASSIGN_OR_RETURN(poll.lease, pool_->Take(dependencies_.pools->UserOf(
+                                         poll.request.subject, poll.request.principals)));
+  return absl::OkStatus();
 }
 
 void RecordsEndpoint::Begin(const PollPtr& poll) {
@@ -174,7 +170,7 @@ void RecordsEndpoint::Finish(const PollPtr& poll, const absl::Status& status, st
 
 void RecordsEndpoint::Release(const PollPtr& poll, const absl::Status& status) {
   if (std::exchange(poll->finished, true)) return;
-  --admitted_;
+  poll->lease.reset();
   poll->reading.Cancel();
   dependencies_.executor->Cancel(poll->timer);
   poll->partition = nullptr;

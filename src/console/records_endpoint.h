@@ -7,14 +7,15 @@
 // over, or the endpoint stops.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <set>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/shared_pool.h"
 #include "broker/broker.h"
 #include "cluster/quota/client_quotas.h"
+#include "cluster/quota/shared_pools.h"
 #include "console/records_json.h"
 #include "console/records_query.h"
 #include "decoding/record_decoder.h"
@@ -28,8 +29,7 @@
 
 namespace cairn::console {
 
-// Limit of the polls. It is below the HTTP server's connection limit, so that health checks and
-// scrapes always find room.
+// Limit of the polls, each of which may hold an answer of kMaxAnswerBytes.
 inline constexpr size_t kMaxPolls = 128;
 
 // Lives in a shared_ptr, because shards may answer after the client has gone.
@@ -38,6 +38,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
   struct Dependencies {
     const broker::Broker* broker;
     cluster::ClientQuotas* quotas;
+    cluster::SharedPools* pools;
     env::Executor* executor;  // may block
     env::Clock* clock;
     rpc::RpcObserver* observer;  // gets each request like an RPC
@@ -78,7 +79,9 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
 
   const Dependencies dependencies_;
   env::ExecutorWorkers workers_;
-  std::atomic<size_t> admitted_{0};
+  const std::shared_ptr<base::SharedPool> pool_ =
+      base::SharedPool::New("waiting requests for records", kMaxPolls);
+  const std::shared_ptr<void> listed_ = dependencies_.pools->Add("console_reads", pool_);
   // On the executor.
   std::set<PollPtr> polls_;
   bool stopped_ = false;

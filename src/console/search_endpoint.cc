@@ -21,6 +21,7 @@ struct SearchEndpoint::Search {
   http::Request request;
   int64_t start_ns = 0;
   std::unique_ptr<SearchQuery> query;  // null: the request was refused before parsing
+  base::SharedPool::Lease lease;
   std::atomic<bool> abandoned{false};
 };
 
@@ -38,23 +39,21 @@ http::RouteTable::Abandon SearchEndpoint::Ask(const http::Request& request,
   search->request = request;
   search->start_ns = dependencies_.clock->MonotonicNs();
   absl::Status admitted = Admit(request, search->query);
-  if (admitted.ok() && admitted_ >= kMaxSearches) {
-    admitted = base::MakeError(
-        absl::StatusCode::kResourceExhausted,
-        base::StrCat(kMaxSearches, " searches are already waiting; try again in a moment"),
-        base::reason::kOverloaded);
+  if (admitted.ok()) {
+    auto lease = pool_->Take(dependencies_.pools->UserOf(request.subject, request.principals));
+    admitted = lease.status();
+    if (lease.ok()) search->lease = *std::move(lease);
   }
   if (!admitted.ok()) {
     Report(*search, admitted);
     respond(JsonError(admitted));
     return [] {};
   }
-  ++admitted_;
   dependencies_.executor->PostAfter(
       ChargeRequest(*dependencies_.quotas, request),
       [self = shared_from_this(), search, respond = std::move(respond)]() mutable {
         if (!search->abandoned) respond(self->Run(*search));
-        --self->admitted_;
+        search->lease.reset();
       });
   return [search] { search->abandoned = true; };
 }

@@ -11,8 +11,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/shared_pool.h"
 #include "broker/broker.h"
 #include "cluster/quota/client_quotas.h"
+#include "cluster/quota/shared_pools.h"
 #include "console/search_query.h"
 #include "decoding/record_decoder.h"
 #include "env/clock.h"
@@ -34,6 +36,7 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
   struct Dependencies {
     const broker::Broker* broker;
     cluster::ClientQuotas* quotas;
+    cluster::SharedPools* pools;
     env::Executor* executor;  // may block; used for nothing else
     env::Clock* clock;
     rpc::RpcObserver* observer;
@@ -58,7 +61,9 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
   void Report(const Search& search, const absl::Status& status) const;
 
   const Dependencies dependencies_;
-  std::atomic<size_t> admitted_{0};
+  const std::shared_ptr<base::SharedPool> pool_ =
+      base::SharedPool::New("waiting searches", kMaxSearches);
+  const std::shared_ptr<void> listed_ = dependencies_.pools->Add("console_searches", pool_);
   std::atomic<bool> stopped_{false};
 };
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "base/pool_user.h"
 #include "groups/group_records.h"
 #include "groups/topic_catalog.h"
 #include "kafka/error_code.h"
@@ -30,12 +31,16 @@ struct MemberRef {
   std::string member;
   std::string instance;  // "": a dynamic member
   int32_t generation = -1;
+  kafka::Tagged<base::PoolUser> user = {};  // of joins and commits
+
+  base::PoolUser sender() const { return user.value_or(base::PoolUser()); }
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("member", self.member);
     v("instance", self.instance);
     v("generation", self.generation);
+    v("user", self.user, kafka::FieldRule().Tag(0));
   }
 };
 

@@ -10,8 +10,6 @@ namespace {
 constexpr int64_t kLoadNs = 5'000 * kNsPerMs;
 constexpr int64_t kExpiryNs = 600'000 * kNsPerMs;
 
-// The topic's retention relies on this limit (groups_topic.h).
-constexpr size_t kMaxStateBytes = 32 << 20;
 // Limit of one group's offsets, which are rewritten in one batch with the group's record.
 constexpr size_t kMaxOffsetBytes = 8 << 20;
 constexpr size_t kMaxCommitBytes = 4 << 20;
@@ -51,6 +49,9 @@ void Coordinator::Start() {
 
 void Coordinator::BecomeReady() {
   state_ = State::kReady;
+  if (cluster::SharedPools* const pools = dependencies_.pools) {
+    listed_pools_ = {pools->Add("groups", table_.pool()), pools->Add("new_groups", new_groups_)};
+  }
   for (const auto& [id, entry] : table_.entries()) OpenStored(id, entry);
   scope_.Every(kExpiryNs, [this] {
     Expire();
@@ -80,6 +81,7 @@ void Coordinator::End(ErrorCode error) {
     dependencies_.executor.Cancel(live->timer);
     live->group->Dismiss(error);
   }
+  listed_pools_.clear();
   log_.End();
   for (Task& task : std::exchange(waiting_, {})) task(nullptr, error);
 }
@@ -100,13 +102,12 @@ ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who,
   return still_owns ? ErrorCode::kNone : error;
 }
 
-bool Coordinator::HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const {
+bool Coordinator::HasRoomForOffsets(const std::string& group, size_t growth,
+                                    size_t record_bytes) const {
   const GroupTable::Entry* entry = table_.Find(group);
   const size_t before = entry == nullptr ? 0 : entry->offset_bytes;
-  const bool grows_too_far =
-      growth > 0 &&
-      (!HasRoomFor(growth) || before + log_.queued_bytes() + growth > kMaxOffsetBytes);
-  return record_bytes <= kMaxCommitBytes && !grows_too_far && IsWithinQuota(group);
+  const bool grows_too_far = growth > 0 && before + log_.queued_bytes() + growth > kMaxOffsetBytes;
+  return record_bytes <= kMaxCommitBytes && !grows_too_far;
 }
 
 void Coordinator::Commit(const std::string& group, const MemberRef& who,
@@ -122,8 +123,11 @@ void Coordinator::Commit(const std::string& group, const MemberRef& who,
   const size_t growth = table_.GrowthBy(group, offsets);
   std::string record = Encode(OffsetsRecord{
       .group = group, .committed_ms = dependencies_.clock.WallMs(), .offsets = std::move(offsets)});
-  if (!HasRoomFor(group, growth, record.size())) return done(ErrorCode::kTooManyOffsets);
-  Write({std::move(record)}, std::move(done));
+  if (!HasRoomForOffsets(group, growth, record.size()) ||
+      !HasRoomFor(group, who.sender(), growth, base::Claim::kNew)) {
+    return done(ErrorCode::kTooManyOffsets);
+  }
+  WriteFor(group, who.sender(), growth, {std::move(record)}, std::move(done));
 }
 
 void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done) {
@@ -142,15 +146,20 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
   // Pending offsets stand beside the committed ones, and are rewritten with them.
   size_t growth = bytes.size();
   if (const GroupTable::Entry* entry = table_.Find(record.group)) growth += entry->pending_bytes();
-  if (growth > kMaxCommitBytes || !HasRoomFor(record.group, growth, bytes.size())) {
+  const size_t size = bytes.size();
+  const base::Claim claim =
+      table_.GrowthBy(record.group, record.offsets) > 0 ? base::Claim::kNew : base::Claim::kRunning;
+  if (growth > kMaxCommitBytes || !HasRoomForOffsets(record.group, growth, size) ||
+      !HasRoomFor(record.group, who.sender(), size, claim)) {
     return done(ErrorCode::kTooManyOffsets);
   }
-  Write({std::move(bytes)},
-        [this, group = record.group, producer = record.producer, number = record.number,
-         done = std::move(done)](ErrorCode written) mutable {
-          const bool late = written == ErrorCode::kNone && table_.HasEnded(group, producer, number);
-          done(late ? ErrorCode::kTransactionAbortable : written);
-        });
+  WriteFor(record.group, who.sender(), size, {std::move(bytes)},
+           [this, group = record.group, producer = record.producer, number = record.number,
+            done = std::move(done)](ErrorCode written) mutable {
+             const bool late =
+                 written == ErrorCode::kNone && table_.HasEnded(group, producer, number);
+             done(late ? ErrorCode::kTransactionAbortable : written);
+           });
 }
 
 void Coordinator::EndTransaction(TransactionEndRecord record, Done done) {
@@ -247,19 +256,40 @@ void Coordinator::Expire() {
 
 // ---- the log ----
 
-bool Coordinator::HasRoomFor(size_t bytes) const {
-  if (table_.size_bytes() + log_.queued_bytes() + bytes <= kMaxStateBytes) return true;
-  if (dependencies_.on_full) dependencies_.on_full();
-  return false;
+base::PoolUser Coordinator::PayerOf(const std::string& group, base::PoolUser sender) const {
+  const GroupTable::Entry* const entry = table_.Find(group);
+  if (entry != nullptr && !entry->owner.empty()) sender.name = entry->owner;
+  return sender;
+}
+
+bool Coordinator::HasRoomFor(const std::string& group, const base::PoolUser& sender, size_t growth,
+                             base::Claim claim) const {
+  if (growth == 0) return true;
+  return table_.pool()->Allows(PayerOf(group, sender), growth, claim) &&
+         (claim == base::Claim::kRunning || !dependencies_.admit_group ||
+          dependencies_.admit_group(group, table_));
 }
 
 bool Coordinator::MayWriteTags() const {
   return !dependencies_.may_write_tags || dependencies_.may_write_tags();
 }
 
-bool Coordinator::IsWithinQuota(const std::string& group) const {
-  return table_.Find(group) != nullptr || !dependencies_.admit_group ||
-         dependencies_.admit_group(group, table_);
+void Coordinator::WriteFor(const std::string& group, const base::PoolUser& sender, size_t growth,
+                           std::vector<std::string> records, Done done) {
+  const GroupTable::Entry* const entry = table_.Find(group);
+  const bool has_owner = entry != nullptr && !entry->owner.empty();
+  if (!has_owner && !sender.name.empty() && !sender.privileged && MayWriteTags()) {
+    records.push_back(Encode(OffsetsRecord{.group = group,
+                                           .committed_ms = dependencies_.clock.WallMs(),
+                                           .offsets = {},
+                                           .owner = sender.name}));
+  }
+  if (growth == 0) return Write(std::move(records), std::move(done));
+  Write(std::move(records), [lease = table_.pool()->Overdraw(PayerOf(group, sender).name, growth),
+                             then = std::move(done)](ErrorCode error) mutable {
+    lease.reset();
+    then(error);
+  });
 }
 
 void Coordinator::Write(std::vector<std::string> records, Done done) {

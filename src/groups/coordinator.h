@@ -18,6 +18,7 @@
 
 #include "broker/partition.h"
 #include "broker/state_log.h"
+#include "cluster/quota/shared_pools.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/random.h"
@@ -27,6 +28,9 @@
 #include "groups/group_table.h"
 
 namespace cairn::groups {
+
+// Groups of which nothing is stored yet.
+inline constexpr size_t kMaxNewGroups = 1000;
 
 struct CoordinatorOptions {
   GroupOptions group;
@@ -47,10 +51,9 @@ class Coordinator final : public GroupStore,
     // True if every node can coordinate a group that has members of both protocols.
     std::function<bool()> may_mix_protocols;
     std::function<void(const absl::Status& why)> on_failure;
-    // True if the quotas allow a group that the table does not have. May be empty.
+    // True if the quotas allow a new group, or allow a stored one to grow. May be empty.
     std::function<bool(const std::string& group, const GroupTable& table)> admit_group = {};
-    // Called when a request is rejected because the coordinator is full. May be empty.
-    std::function<void()> on_full = {};
+    cluster::SharedPools* pools = nullptr;  // lists the coordinator's pools; may be null
     // True if every node knows the tags of release 0.5 in the records. Empty: they do.
     std::function<bool()> may_write_tags = {};
   };
@@ -117,6 +120,8 @@ class Coordinator final : public GroupStore,
     std::unique_ptr<AnyGroup> group;
     env::Executor::TimerId timer = 0;
     int64_t timer_ns = kNever;
+    base::PoolUser user = {};                    // of the last join
+    base::SharedPool::Lease unstored = nullptr;  // of new_groups_, until its first record
   };
   int64_t now_ns() const { return dependencies_.clock.MonotonicNs(); }
   void BecomeReady();
@@ -126,7 +131,10 @@ class Coordinator final : public GroupStore,
   // Returns the group of this kind, and creates it if needed. An empty group takes the kind of its
   // next member. Returns null and an error for a group of the other kind, or when there are too
   // many groups.
-  std::shared_ptr<Live> Open(const std::string& group, GroupKind kind, ErrorCode& error);
+  std::shared_ptr<Live> Open(const std::string& group, GroupKind kind, const MemberRef& who,
+                             ErrorCode& error);
+  // Forgets a new group whose first member was rejected, or never came back.
+  void DropIfUnused(const Live& live);
   // Replaces any group with the same id.
   std::shared_ptr<Live> Install(std::unique_ptr<AnyGroup> group);
   // Convert a group that has members. Upgrade returns an error if that is not possible. Downgrade
@@ -134,7 +142,7 @@ class Coordinator final : public GroupStore,
   ErrorCode Upgrade(AnyGroup& classic);
   void Downgrade(const AnyGroup& mixed);
   // True if a member may join a KIP-848 group.
-  bool HasRoomForConsumer(const std::string& group) const;
+  bool HasRoomForConsumer(const std::string& group, const MemberRef& who) const;
   std::string NewMemberId();
   std::shared_ptr<Live> FindLive(const std::string& group) const;
   // For the requests of KIP-848 groups. Null for no group, or one of another kind.
@@ -144,13 +152,25 @@ class Coordinator final : public GroupStore,
                       const std::vector<CommittedOffset>& offsets);
   bool MayWriteTags() const;
   // True if the group has room for these offsets, in a record of this size.
-  bool HasRoomFor(const std::string& group, size_t growth, size_t record_bytes) const;
-  // True if the partition has room for this many more bytes.
-  bool HasRoomFor(size_t bytes) const;
-  // True if the group is stored already, or its quotas have room.
-  bool IsWithinQuota(const std::string& group) const;
+  bool HasRoomForOffsets(const std::string& group, size_t growth, size_t record_bytes) const;
+  // Whose share the group uses when `sender` changes it.
+  base::PoolUser PayerOf(const std::string& group, base::PoolUser sender) const;
+  // True if the payer's share has room for this many more bytes. Only a new claim is also held to
+  // the group's quotas.
+  bool HasRoomFor(const std::string& group, const base::PoolUser& sender, size_t growth,
+                  base::Claim claim) const;
+  // The members of a stored group are running work.
+  base::Claim ClaimOfMembers(const std::string& group) const;
+
   // Calls `done` when the records are applied.
   void Write(std::vector<std::string> records, Done done);
+  // As Write, and holds `growth` meanwhile. The sender becomes the owner of a group that has none,
+  // unless it is a super user, who may only prepare the group for a team.
+  void WriteFor(const std::string& group, const base::PoolUser& sender, size_t growth,
+                std::vector<std::string> records, Done done);
+  // As WriteFor, with the records of a group's members.
+  void WriteMembers(const std::string& group, size_t growth, std::vector<std::string> records,
+                    Done done);
   void Expire();
 
   const Dependencies dependencies_;
@@ -163,6 +183,9 @@ class Coordinator final : public GroupStore,
 
   GroupTable table_;  // the committed state
   broker::StateLog log_;
+  const std::shared_ptr<base::SharedPool> new_groups_ =
+      base::SharedPool::New("new groups", kMaxNewGroups);
+  std::vector<std::shared_ptr<void>> listed_pools_;
   std::map<std::string, std::shared_ptr<Live>> live_;  // shared with pending writes
 };
 

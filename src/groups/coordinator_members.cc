@@ -8,8 +8,6 @@
 namespace cairn::groups {
 namespace {
 
-// Groups of which nothing is stored yet.
-constexpr size_t kMaxNewGroups = 1000;
 // Of the members of one group whose coordinator assigns: they are written anew together.
 constexpr size_t kMaxConsumerBytes = 4 << 20;
 
@@ -42,14 +40,23 @@ void Coordinator::OpenStored(const std::string& group, const GroupTable::Entry& 
 }
 
 std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, GroupKind kind,
-                                                     ErrorCode& error) {
+                                                     const MemberRef& who, ErrorCode& error) {
   std::shared_ptr<Live> known = FindLive(group);
+  if (known != nullptr) known->user = who.sender();
   if (known != nullptr && known->group->kind() == kind) return known;
   error = ErrorCode::kInconsistentProtocol;
   if (known != nullptr && known->group->has_members()) return nullptr;
   error = ErrorCode::kGroupFull;
-  if (known == nullptr && live_.size() >= table_.entries().size() + kMaxNewGroups) return nullptr;
-  if (known == nullptr && !IsWithinQuota(group)) return nullptr;
+  if (known == nullptr) {
+    Live first{.group = nullptr, .user = who.sender()};
+    if (table_.Find(group) == nullptr) {
+      auto lease = new_groups_->Take(first.user);
+      if (!lease.ok() || !HasRoomFor(group, first.user, group.size(), base::Claim::kNew))
+        return nullptr;
+      first.unstored = *std::move(lease);
+    }
+    live_[group] = std::make_shared<Live>(std::move(first));  // Install completes it
+  }
   error = ErrorCode::kNone;
   const int32_t generation = known == nullptr ? 0 : known->group->Record(0).generation;
   if (kind == GroupKind::kClassic) {
@@ -62,10 +69,36 @@ std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, G
 
 std::shared_ptr<Coordinator::Live> Coordinator::Install(std::unique_ptr<AnyGroup> group) {
   std::shared_ptr<Live>& live = live_[group->id()];
-  if (live != nullptr) dependencies_.executor.Cancel(live->timer);
-  live = std::make_shared<Live>(Live{.group = std::move(group)});
+  Live next{.group = std::move(group)};
+  if (live != nullptr) {
+    dependencies_.executor.Cancel(live->timer);
+    next.user = live->user;
+    next.unstored = std::move(live->unstored);
+  }
+  live = std::make_shared<Live>(std::move(next));
   Schedule(live);
   return live;
+}
+
+void Coordinator::DropIfUnused(const Live& live) {
+  if (!live.group->is_unused() || table_.Find(live.group->id()) != nullptr) return;
+  dependencies_.executor.Cancel(live.timer);
+  live_.erase(live.group->id());
+}
+
+base::Claim Coordinator::ClaimOfMembers(const std::string& group) const {
+  return table_.Find(group) == nullptr ? base::Claim::kNew : base::Claim::kRunning;
+}
+
+void Coordinator::WriteMembers(const std::string& group, size_t growth,
+                               std::vector<std::string> records, Done done) {
+  const std::shared_ptr<Live> live = FindLive(group);
+  // The group lives until it has heard of it.
+  WriteFor(group, live == nullptr ? base::PoolUser() : live->user, growth, std::move(records),
+           [live, then = std::move(done)](ErrorCode error) mutable {
+             if (live != nullptr) live->unstored.reset();
+             then(error);
+           });
 }
 
 ConsumerGroup* Coordinator::ConsumersOf(const std::shared_ptr<Live>& live) {
@@ -91,10 +124,7 @@ void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
         AnyGroup& group = *live->group;
         group.Look(self->now_ns());
         self->Schedule(live);
-        // Its first member never came back.
-        if (group.is_unused() && self->table_.Find(group.id()) == nullptr) {
-          self->live_.erase(group.id());
-        }
+        self->DropIfUnused(*live);
       });
 }
 
@@ -110,7 +140,8 @@ void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone d
   const std::shared_ptr<Live> mixed = FindLive(group);
   ConsumerGroup* const consumers = ConsumersOf(mixed);
   if (consumers != nullptr && consumers->has_members() && dependencies_.may_mix_protocols()) {
-    if (!consumers->members().contains(request.who.member) && !HasRoomForConsumer(group)) {
+    if (!consumers->members().contains(request.who.member) &&
+        !HasRoomForConsumer(group, request.who)) {
       return done({.error = ErrorCode::kGroupFull, .member = request.who.member});
     }
     const std::string new_id =
@@ -120,10 +151,11 @@ void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone d
     return Schedule(mixed);
   }
   ErrorCode error = ErrorCode::kNone;
-  const std::shared_ptr<Live> live = Open(group, GroupKind::kClassic, error);
+  const std::shared_ptr<Live> live = Open(group, GroupKind::kClassic, request.who, error);
   if (live == nullptr) return done({.error = error, .member = request.who.member});
   static_cast<Group&>(*live->group).Join(std::move(request), now_ns(), std::move(done));
   Schedule(live);
+  DropIfUnused(*live);
 }
 
 void Coordinator::Sync(const std::string& group, const SyncRequest& request, SyncDone done) {
@@ -158,17 +190,23 @@ ErrorCode Coordinator::Leave(const std::string& group, const MemberRef& who) {
 
 void Coordinator::Keep(const Group& group, absl::AnyInvocable<void(ErrorCode error)> done) {
   std::string record = Encode(group.Record(dependencies_.clock.WallMs()));
-  if (group.has_members() && !HasRoomFor(record.size())) return done(ErrorCode::kGroupFull);
-  // The group lives until it has heard of it.
-  Write({std::move(record)}, [live = FindLive(group.id()),
-                              done = std::move(done)](ErrorCode error) mutable { done(error); });
+  const GroupTable::Entry* const entry = table_.Find(group.id());
+  const size_t growth =
+      record.size() - std::min(record.size(), entry == nullptr ? 0 : entry->stored.size());
+  const std::shared_ptr<Live> live = FindLive(group.id());
+  if (group.has_members() && live != nullptr &&
+      !HasRoomFor(group.id(), live->user, growth, base::Claim::kRunning)) {
+    return done(ErrorCode::kGroupFull);
+  }
+  WriteMembers(group.id(), growth, {std::move(record)}, std::move(done));
 }
 
 // ---- members whose coordinator assigns ----
 
-bool Coordinator::HasRoomForConsumer(const std::string& group) const {
+bool Coordinator::HasRoomForConsumer(const std::string& group, const MemberRef& who) const {
   const GroupTable::Entry* entry = table_.Find(group);
-  return (entry == nullptr || entry->consumer_bytes <= kMaxConsumerBytes) && HasRoomFor(0);
+  return (entry == nullptr || entry->consumer_bytes <= kMaxConsumerBytes) &&
+         HasRoomFor(group, who.sender(), 1, ClaimOfMembers(group));
 }
 
 std::string Coordinator::NewMemberId() {
@@ -184,20 +222,21 @@ void Coordinator::Beat(const std::string& group, ConsumerBeat beat, ConsumerDone
   std::shared_ptr<Live> live = FindLive(group);
   if (beat.who.generation == kJoins) {
     if (log_.read_only()) return refuse(ErrorCode::kCoordinatorLoading);
-    if (!HasRoomForConsumer(group)) return refuse(ErrorCode::kGroupFull);
+    if (!HasRoomForConsumer(group, beat.who)) return refuse(ErrorCode::kGroupFull);
     ErrorCode error = ErrorCode::kNone;
     if (live != nullptr && live->group->kind() == GroupKind::kClassic &&
         live->group->has_members()) {
       error = Upgrade(*live->group);
     }
     if (error != ErrorCode::kNone) return refuse(error);
-    live = Open(group, GroupKind::kConsumer, error);
+    live = Open(group, GroupKind::kConsumer, beat.who, error);
     if (live == nullptr) return refuse(error);
   }
   ConsumerGroup* const consumers = ConsumersOf(live);
   if (consumers == nullptr) return refuse(ErrorCode::kUnknownMember);
   consumers->Beat(std::move(beat), now_ns(), std::move(done));
   Schedule(live);
+  DropIfUnused(*live);
 }
 
 void Coordinator::Keep(const ConsumerGroup& group, const std::vector<AnyRecord>& records,
@@ -211,8 +250,7 @@ void Coordinator::Keep(const ConsumerGroup& group, const std::vector<AnyRecord>&
                                                    : Encode(WithoutNewerTags(*member)));
   }
   if (!group.has_members()) bytes.push_back(Encode(group.Record(dependencies_.clock.WallMs())));
-  Write(std::move(bytes), [live = FindLive(group.id()),
-                           done = std::move(done)](ErrorCode error) mutable { done(error); });
+  WriteMembers(group.id(), 0, std::move(bytes), std::move(done));
 }
 
 // ---- migration between the protocols ----
@@ -225,7 +263,8 @@ ErrorCode Coordinator::Upgrade(AnyGroup& classic) {
   if (!members || !dependencies_.may_mix_protocols()) return ErrorCode::kInconsistentProtocol;
   size_t bytes = 0;
   for (const ConsumerRecord& member : *members) bytes += Encode(member).size();
-  if (bytes > kMaxConsumerBytes || !HasRoomFor(bytes)) return ErrorCode::kGroupFull;
+  if (bytes > kMaxConsumerBytes || !HasRoomFor(group.id, {}, bytes, base::Claim::kRunning))
+    return ErrorCode::kGroupFull;
   classic.Dismiss(ErrorCode::kRebalanceInProgress);
   auto upgraded = std::make_unique<ConsumerGroup>(
       group.id, group.generation, *members, options_.group, dependencies_.topics, *this, now_ns());

@@ -53,7 +53,9 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
     };
     cluster::Tenants& tenants = from.node.tenants();
     const auto admit_group = [&tenants](const std::string& group, const GroupTable& table) {
-      return tenants.storage_quotas().AdmitGroup(group, MeterOf(table)).ok();
+      const base::Claim claim =
+          table.Find(group) == nullptr ? base::Claim::kNew : base::Claim::kRunning;
+      return tenants.storage_quotas().AdmitGroup(group, MeterOf(table), claim).ok();
     };
     return std::make_shared<Coordinator>(
         Coordinator::Dependencies{.executor = from.executor,
@@ -64,7 +66,7 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
                                   .may_mix_protocols = may_mix,
                                   .on_failure = std::move(on_failure),
                                   .admit_group = admit_group,
-                                  .on_full = [&tenants] { tenants.NoteFullCoordinator(); },
+                                  .pools = &tenants.pools(),
                                   .may_write_tags = may_write_tags},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});
   };

@@ -67,9 +67,9 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
           name,
           " has reached the limit on members or subscriptions, or its quota; use another group"));
     case ErrorCode::kTooManyOffsets:
-      return absl::ResourceExhaustedError(
-          base::StrCat("there is no space for more offsets of ", name,
-                       "; delete unused groups, or see `cairn quota list`"));
+      return absl::ResourceExhaustedError(base::StrCat(
+          "there is no space for more offsets of ", name,
+          "; delete unused groups, or see `cairn quota list` and `cairn cluster why`"));
     default:
       return absl::InternalError(base::StrCat("the coordinator of ", name, " returned error code ",
                                               static_cast<int>(error)));

@@ -131,14 +131,16 @@ struct OffsetsRecord {
   std::string group;
   int64_t committed_ms = 0;
   std::vector<CommittedOffset> offsets;
+  kafka::Tagged<std::string> owner = {};  // from here on, the group counts for this user
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("group", self.group);
     v("committed_ms", self.committed_ms);
     v("offsets", self.offsets);
+    v("owner", self.owner, kafka::FieldRule().Tag(0));
   }
-  friend bool operator==(const OffsetsRecord&, const OffsetsRecord&) = default;
+  friend bool operator==(const OffsetsRecord& a, const OffsetsRecord& b);
 };
 
 // Offsets that are gone; of the whole group when there are none here.

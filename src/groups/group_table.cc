@@ -1,5 +1,7 @@
 #include "groups/group_table.h"
 
+#include <type_traits>
+
 #include "base/status_macros.h"
 
 namespace cairn::groups {
@@ -28,9 +30,32 @@ bool MeetsCondition(const GroupTable::Entry& entry, const CommittedOffset& offse
 
 }  // namespace
 
+template <typename Record>
+void GroupTable::ApplyAndCharge(const std::string& group, const Record& record,
+                                std::string_view bytes) {
+  size_t of_others = size_bytes_;
+  if (const Entry* const before = Find(group)) {
+    of_others -= before->size_bytes;
+    pool_->Exchange(before->owner, before->size_bytes, 0);
+  }
+  Apply(record, bytes);
+  if (const auto after = entries_.find(group); after != entries_.end()) {
+    after->second.size_bytes = size_bytes_ - of_others;
+    pool_->Exchange(after->second.owner, 0, after->second.size_bytes);
+  }
+}
+
 absl::Status GroupTable::Apply(std::string_view record) {
   CAIRN_ASSIGN_OR_RETURN(const AnyRecord decoded, Decode(record));
-  std::visit([&](const auto& one) { Apply(one, record); }, decoded);
+  std::visit(
+      [&]<typename Record>(const Record& one) {
+        if constexpr (std::is_same_v<Record, GroupRecord>) {
+          ApplyAndCharge(one.id, one, record);
+        } else if constexpr (!std::is_same_v<Record, LeadsRecord>) {
+          ApplyAndCharge(one.group, one, record);
+        }
+      },
+      decoded);
   return absl::OkStatus();
 }
 
@@ -44,9 +69,7 @@ size_t GroupTable::BytesWithPrefix(std::string_view prefix) const {
   size_t bytes = 0;
   for (auto next = entries_.lower_bound(std::string(prefix));
        next != entries_.end() && next->first.starts_with(prefix); ++next) {
-    const Entry& entry = next->second;
-    bytes += next->first.size() + entry.stored.size() + entry.consumer_bytes + entry.offset_bytes +
-             entry.pending_bytes() + kProducerBytes * entry.producers.size();
+    bytes += next->second.size_bytes;
   }
   return bytes;
 }
@@ -74,6 +97,10 @@ void GroupTable::Apply(const GroupRecord& record, std::string_view bytes) {
 void GroupTable::Apply(const OffsetsRecord& record, std::string_view /*bytes*/) {
   Entry& entry = Open(record.group);
   entry.committed_ms = record.committed_ms;
+  if (record.owner) {
+    size_bytes_ += record.owner->size() - entry.owner.size();
+    entry.owner = *record.owner;
+  }
   for (const CommittedOffset& offset : record.offsets) {
     if (!MeetsCondition(entry, offset)) continue;
     Store(entry, offset);
@@ -194,10 +221,7 @@ void GroupTable::Apply(const GoneRecord& record, std::string_view /*bytes*/) {
     offsets.erase(offset);
   }
   if (!record.offsets.empty()) return;
-  for (auto& [id, producer] : entry->second.producers) ClearPending(producer);
-  size_bytes_ -= kProducerBytes * entry->second.producers.size();
-  size_bytes_ -= entry->first.size() + entry->second.stored.size() + entry->second.consumer_bytes +
-                 entry->second.offset_bytes;
+  size_bytes_ -= entry->second.size_bytes;
   entries_.erase(entry);
 }
 
@@ -245,7 +269,8 @@ std::vector<std::string> GroupTable::RecordsBehind(std::string& after, size_t ma
       add(Encode(offsets));
       offsets.offsets.clear();
     }
-    if (!offsets.offsets.empty()) add(Encode(offsets));
+    if (!entry.owner.empty()) offsets.owner.emplace(entry.owner);
+    if (!offsets.offsets.empty() || offsets.owner) add(Encode(offsets));
     for (const auto& [id, producer] : entry.producers) {
       add(Encode(TransactionEndRecord{
           .group = group, .producer = id, .number = producer.ended, .time_ms = producer.time_ms}));

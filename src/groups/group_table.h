@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -12,10 +13,14 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/shared_pool.h"
 #include "broker/state_log.h"
 #include "groups/group_records.h"
 
 namespace cairn::groups {
+
+// The topic's retention relies on this limit (groups_topic.h).
+inline constexpr size_t kMaxStateBytes = 32 << 20;
 
 // Thread-compatible.
 class GroupTable final : public broker::StateLog::State {
@@ -39,6 +44,8 @@ class GroupTable final : public broker::StateLog::State {
     Offsets offsets;
     size_t offset_bytes = 0;  // approximate size of the offsets as records
     std::map<int64_t, Producer> producers;
+    std::string owner;      // "": none
+    size_t size_bytes = 0;  // its part of the table's size
 
     // The partitions with offsets in open transactions.
     std::set<std::pair<std::string, int32_t>> Pending() const;
@@ -55,6 +62,8 @@ class GroupTable final : public broker::StateLog::State {
 
   // The approximate size of the whole table as records.
   size_t size_bytes() const override { return size_bytes_; }
+  // That size by the owners of the groups.
+  const std::shared_ptr<base::SharedPool>& pool() const { return pool_; }
   // The part of that size which belongs to the groups with this prefix.
   size_t BytesWithPrefix(std::string_view prefix) const;
   // How many bytes these offsets would add, or 0.
@@ -66,10 +75,12 @@ class GroupTable final : public broker::StateLog::State {
 
  private:
   Entry& Open(const std::string& group);
+  // Applies the record, and charges the change of size to the group's owner.
+  template <typename Record>
+  void ApplyAndCharge(const std::string& group, const Record& record, std::string_view bytes);
   void Apply(const GroupRecord& record, std::string_view bytes);
   void Apply(const OffsetsRecord& record, std::string_view bytes);
   void Apply(const GoneRecord& record, std::string_view bytes);
-  void Apply(const LeadsRecord& /*record*/, std::string_view /*bytes*/) {}
   void Apply(const ConsumerRecord& record, std::string_view bytes);
   void Apply(const ConsumerGoneRecord& record, std::string_view bytes);
   void Apply(const PendingOffsetsRecord& record, std::string_view bytes);
@@ -83,6 +94,8 @@ class GroupTable final : public broker::StateLog::State {
 
   std::map<std::string, Entry> entries_;  // by group
   size_t size_bytes_ = 0;
+  std::shared_ptr<base::SharedPool> pool_ =
+      base::SharedPool::New("bytes of groups", kMaxStateBytes);
 };
 
 }  // namespace cairn::groups

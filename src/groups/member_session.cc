@@ -91,14 +91,15 @@ void MemberSession::Join() {
   state_ = State::kJoining;
   generation_ = -1;
   dependencies_.executor.Cancel(heartbeat_timer_);
-  JoinCall call{.group = options_.group,
-                .join = {.who = {.member = member_, .instance = options_.instance},
-                         .client_id = options_.client_id,
-                         .client_host = options_.client_host,
-                         .protocol_type = std::string(kafka::kConsumerProtocol),
-                         .session_ms = options_.session_ms,
-                         .rebalance_ms = options_.rebalance_ms,
-                         .joins_twice = true}};
+  JoinCall call{
+      .group = options_.group,
+      .join = {.who = {.member = member_, .instance = options_.instance, .user = options_.user},
+               .client_id = options_.client_id,
+               .client_host = options_.client_host,
+               .protocol_type = std::string(kafka::kConsumerProtocol),
+               .session_ms = options_.session_ms,
+               .rebalance_ms = options_.rebalance_ms,
+               .joins_twice = true}};
   const std::string subscription = kafka::EncodeSubscription(options_.topics);
   for (const std::string_view name : kafka::kAssignors) {
     call.join.protocols.push_back({.name = std::string(name), .metadata = subscription});

@@ -38,6 +38,7 @@ struct MemberOptions {
   // let go of its partitions since.
   std::string member;
   int32_t generation = -1;
+  base::PoolUser user = {};
 };
 
 // What a member may read.
@@ -95,7 +96,10 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   template <typename What>
   void Later(int64_t delay_ns, const What& what);
   MemberRef Self() const {
-    return {.member = member_, .instance = options_.instance, .generation = generation_};
+    return {.member = member_,
+            .instance = options_.instance,
+            .generation = generation_,
+            .user = options_.user};
   }
 
   void Join();

@@ -6,6 +6,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <future>
+#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -93,6 +94,10 @@ class HttpServer::Shared {
     return log_in != nullptr && !request.Header("authorization").empty();
   }
 
+  std::optional<base::PoolUser> PoolUserOf(const Request& request) const {
+    return users.pool_user ? users.pool_user(request) : base::PoolUser();
+  }
+
   // With the headers that every answer has.
   Response Complete(Response response) const {
     response.headers.emplace_back("Date", HttpDate(env::SystemClock().WallMs()));
@@ -128,7 +133,12 @@ class HttpServer::Shared {
   const RefusedCallback on_refused;
   const LogIn log_in;
   const Users users;
-  uint64_t body_bytes = 0;  // taken by the large bodies that are read or answered now
+  const std::shared_ptr<base::SharedPool> connections =
+      base::SharedPool::New("connections for HTTP/1.1", limits.connections);
+  const std::shared_ptr<base::SharedPool> bodies =
+      base::SharedPool::New("bytes of concurrent large requests", limits.all_body_bytes);
+  uint64_t last_session = 0;
+  std::map<uint64_t, Session*> unclaimed;  // by their numbers
   bool stopped = false;
   std::unordered_map<Session*, std::shared_ptr<Session>> sessions;
 };
@@ -145,9 +155,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
         unparsed_(std::move(bytes)) {}
 
   void Start() {
-    if (shared_->sessions.size() > shared_->limits.connections) {
-      return Refuse(503, base::StrCat("too many connections for HTTP/1.1: the limit is ",
-                                      shared_->limits.connections));
+    shared_->unclaimed.emplace(number_, this);
+    if (shared_->unclaimed.size() > shared_->limits.unclaimed_connections) {
+      shared_->unclaimed.begin()->second->GiveWay();
     }
     NextRequest();
   }
@@ -155,7 +165,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   void Close() {
     const auto self = shared_from_this();
     shared_->executor.Cancel(timer_);
-    GiveBodyBack();
+    body_.reset();
+    claim_.reset();
+    shared_->unclaimed.erase(number_);
     connection_.reset();  // completes what is pending with CANCELLED
     users_.Release();
     shared_->sessions.erase(this);
@@ -171,9 +183,16 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     kLingering,  // they are the rest of a request that was refused, and are dropped
   };
 
+  void GiveWay() {
+    if (state_ != State::kRequest) return Close();
+    shared_->unclaimed.erase(number_);
+    Refuse(503, base::StrCat("too many new connections for HTTP/1.1: the limit is ",
+                             shared_->limits.unclaimed_connections));
+  }
+
   void NextRequest() {
     state_ = State::kRequest;
-    GiveBodyBack();
+    body_.reset();
     header_seen_ = false;
     parser_.emplace();
     parser_->header_limit(shared_->limits.header_bytes);
@@ -220,15 +239,22 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     const HttpLimits& limits = shared_->limits;
     const uint64_t size =
         parser_->chunked() ? limits.body_bytes : parser_->content_length().value_or(0);
-    if (size > limits.free_body_bytes) {
-      if (shared_->body_bytes + size > limits.all_body_bytes) {
-        Refuse(503, base::StrCat("too many concurrent large requests: the limit is ",
-                                 limits.all_body_bytes, " bytes in total; try again"));
-        return false;
-      }
-      shared_->body_bytes += size;
-      body_bytes_ = size;
-    }
+    if (size <= limits.free_body_bytes) return InvitesBody();
+    Identify([this, size](const absl::StatusOr<Request>& known) {
+      if (!known.ok()) return AnswerAndLeave(Shared::NotLoggedIn(known.status(), ContentType()));
+      // Clients without a name must not take the memory of users.
+      auto lease = shared_->bodies->Take(
+          shared_->PoolUserOf(*known).value_or(base::PoolUser{.name = security::kAnonymous}), size);
+      if (!lease.ok()) return Refuse(503, std::string(lease.status().message()));
+      body_ = *std::move(lease);
+      state_ = State::kRequest;
+      if (InvitesBody()) Parse();
+    });
+    return false;
+  }
+
+  // False when the request continues later.
+  bool InvitesBody() {
     const auto& message = parser_->get();
     if (parser_->is_done() || message.version() < 11 ||
         !EqualNoCase(ToString(message[beast_http::field::expect]), "100-continue")) {
@@ -246,7 +272,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     return false;
   }
 
-  void GiveBodyBack() { shared_->body_bytes -= std::exchange(body_bytes_, 0); }
+  std::string ContentType() const {
+    return ToString(parser_->get()[beast_http::field::content_type]);
+  }
 
   void Read() {
     if (std::exchange(reading_, true)) return;
@@ -286,30 +314,42 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   // At one of our limits.
   void Refuse(int status, const std::string& why) {
     if (shared_->on_refused) shared_->on_refused(connection_->peer_address(), why);
-    const std::string type =
-        parser_ ? ToString(parser_->get()[beast_http::field::content_type]) : std::string();
-    AnswerAndLeave(Refusal(status, type, why));
+    AnswerAndLeave(Refusal(status, ContentType(), why));
   }
 
-  void Dispatch() {
+  // Calls `then` with the request and its sender, unless the connection closes first.
+  void Identify(std::function<void(const absl::StatusOr<Request>&)> then) {
     Request request = ToRequest(parser_->get());
     request.subject = subject_;
     request.principals = principals_;
     request.address = connection_->peer_address();
-    if (!shared_->ShowsPassword(request)) return Carry(request);
+    if (!shared_->ShowsPassword(request)) return then(std::move(request));
     state_ = State::kAnswering;  // the request's timer goes on: it bounds the wait
-    shared_->log_in(std::move(request), [weak = weak_from_this(),
-                                         shared = shared_](absl::StatusOr<Request> known) {
-      shared->executor.Post([weak, known = std::move(known)] {
+    shared_->log_in(std::move(request), [weak = weak_from_this(), shared = shared_,
+                                         then = std::move(then)](absl::StatusOr<Request> known) {
+      shared->executor.Post([weak, then, known = std::move(known)] {
         const auto self = weak.lock();
-        if (self == nullptr || self->connection_ == nullptr) return;
-        if (known.ok()) return self->Carry(*known);
-        const auto& message = self->parser_->get();
-        const std::string type = ToString(message[beast_http::field::content_type]);
-        self->Answer(Shared::NotLoggedIn(known.status(), type), message.keep_alive(),
-                     message.method() == beast_http::verb::head);
+        if (self != nullptr && self->connection_ != nullptr) then(known);
       });
     });
+  }
+
+  void Dispatch() {
+    Identify([this](const absl::StatusOr<Request>& known) {
+      if (known.ok()) return Carry(*known);
+      const auto& message = parser_->get();
+      Answer(Shared::NotLoggedIn(known.status(), ContentType()), message.keep_alive(),
+             message.method() == beast_http::verb::head);
+    });
+  }
+
+  // The connection counts for its first user.
+  absl::Status ClaimConnection(const Request& request) {
+    const auto user = claim_ == nullptr ? shared_->PoolUserOf(request) : std::nullopt;
+    if (!user) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(claim_, shared_->connections->Take(*user));
+    shared_->unclaimed.erase(number_);
+    return absl::OkStatus();
   }
 
   void Carry(const Request& request) {
@@ -318,6 +358,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
       const absl::Status admitted =
           users_.Admit(shared_->users.admit, request.subject, request.principals);
       if (!admitted.ok()) return Refuse(429, std::string(admitted.message()));
+    }
+    if (const absl::Status claimed = ClaimConnection(request); !claimed.ok()) {
+      return Refuse(503, std::string(claimed.message()));
     }
     const auto& message = parser_->get();
     const bool head_only = request.method == "HEAD";
@@ -386,9 +429,11 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   env::Executor::TimerId timer_ = 0;
   State state_ = State::kRequest;
   bool reading_ = false;
-  bool header_seen_ = false;     // of the request that is read
-  uint64_t body_bytes_ = 0;      // its share of shared_->body_bytes
-  RouteTable::Abandon abandon_;  // while somebody waits for what it stands for
+  bool header_seen_ = false;  // of the request that is read
+  const uint64_t number_ = ++shared_->last_session;
+  base::SharedPool::Lease claim_;  // null while it is unclaimed
+  base::SharedPool::Lease body_;   // of a large request
+  RouteTable::Abandon abandon_;    // while somebody waits for what it stands for
 };
 
 HttpServer::HttpServer(env::Executor& executor, RouteTable routes, HttpLimits limits,
@@ -397,6 +442,9 @@ HttpServer::HttpServer(env::Executor& executor, RouteTable routes, HttpLimits li
                                        std::move(log_in), std::move(users))) {}
 
 HttpServer::~HttpServer() = default;
+
+std::shared_ptr<const base::Pool> HttpServer::connections() const { return shared_->connections; }
+std::shared_ptr<const base::Pool> HttpServer::bodies() const { return shared_->bodies; }
 
 void HttpServer::Serve(std::unique_ptr<env::Connection> connection, std::string first_bytes,
                        std::string subject, security::Principals principals) {

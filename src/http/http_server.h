@@ -12,11 +12,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/shared_pool.h"
 #include "env/executor.h"
 #include "env/network.h"
 #include "http/route_table.h"
@@ -38,7 +40,11 @@ struct HttpLimits {
   int64_t write_timeout_ns = 10'000'000'000;  // for a client that does not read its answer
   // For the answer of a WaitingHandler, which has limits of its own below this.
   int64_t wait_timeout_ns = 30'000'000'000;
-  size_t connections = 256;  // each costs a descriptor; scrapers and browsers are few
+  // Of users; each costs a descriptor. The share of one user is 360.
+  size_t connections = 512;
+  // Connections that no user has claimed: new ones, and those of probes. One more replaces the
+  // oldest, so a probe is always served.
+  size_t unclaimed_connections = 512;
   // A client that still sends a request when it was refused is read on for so long: the answer
   // could be lost with the connection otherwise (RFC 9112, section 9.6).
   int64_t linger_ns = 2'000'000'000;
@@ -57,6 +63,9 @@ class HttpServer {
   struct Users {
     std::string challenge;  // of a 401 answer; "": browsers ask for a name and a password
     port::AdmitUser admit;  // a connection over its quota gets 429, and is closed
+    // Whose share of the connections and bodies a request uses; nullopt: it claims no connection.
+    // Empty: all clients are anonymous.
+    std::function<std::optional<base::PoolUser>(const Request&)> pool_user;
   };
 
   // `executor` is the one the connections work on; it outlives the server.
@@ -66,7 +75,7 @@ class HttpServer {
   ~HttpServer();
 
   // Serves a connection of which `first_bytes` have been read; `subject` is who has shown a
-  // certificate on it. Over the limit: answers 503 and closes.
+  // certificate on it. Beyond the user's share: answers 503 and closes.
   void Serve(std::unique_ptr<env::Connection> connection, std::string first_bytes,
              std::string subject = "", security::Principals principals = nullptr);
 
@@ -78,6 +87,10 @@ class HttpServer {
   // Closes every connection; afterwards no route is called. Blocking; not from the executor's
   // thread. Idempotent.
   void Stop();
+
+  // Any thread.
+  std::shared_ptr<const base::Pool> connections() const;
+  std::shared_ptr<const base::Pool> bodies() const;
 
  private:
   class Session;

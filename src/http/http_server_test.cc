@@ -282,7 +282,7 @@ TEST_F(HttpServerTest, LargeBodiesShareABudget) {
   EXPECT_THAT(small.ReceiveUntil("abcd"), StartsWith("HTTP/1.1 200 "));
   RawClient second(address_);
   second.Send(head + "a");
-  EXPECT_THAT(second.ReceiveUntil("150000 bytes in total; try again\n"),
+  EXPECT_THAT(second.ReceiveUntil("reserved for others; try again later\n"),
               StartsWith("HTTP/1.1 503 "));
   first.Send(std::string(99'998, 'a') + "z");
   EXPECT_THAT(first.ReceiveUntil("az"), StartsWith("HTTP/1.1 200 "));
@@ -327,7 +327,17 @@ TEST_F(HttpServerTest, AnswersBusyOverTheConnectionLimit) {
   first.Send("GET /hello?1 HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_THAT(first.ReceiveUntil("hello 1"), StartsWith("HTTP/1.1 200"));
   RawClient second(address_);
+  second.Send("GET /hello?2 HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_THAT(second.ReceiveUntil("\r\n\r\n"), StartsWith("HTTP/1.1 503 "));
+}
+
+TEST_F(HttpServerTest, ANewConnectionReplacesTheOldestOneWithoutARequest) {
+  StartServer({.unclaimed_connections = 1});
+  RawClient silent(address_);
+  RawClient probe(address_);
+  probe.Send("GET /hello?1 HTTP/1.1\r\nHost: x\r\n\r\n");
+  EXPECT_THAT(probe.ReceiveUntil("hello 1"), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(silent.ReceiveUntil("\r\n\r\n"), StartsWith("HTTP/1.1 503 "));
 }
 
 TEST_F(HttpServerTest, StopClosesIdleConnections) {

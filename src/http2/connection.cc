@@ -286,9 +286,13 @@ void Connection::Reset(const Stream& stream) {
 }
 
 base::MemoryPool::Share Connection::TakeMemory(const Stream& stream, size_t size_bytes) {
+  const auto opener = stream.opener();
+  const base::PoolUser user =
+      context_.pool_user((opener != nullptr ? opener : client()->caller).get(), client()->address);
   return context_.budget->Take(
-      size_bytes, [weak = weak_from_this(), id = stream.id_,
-                   &loop = context_.loop](base::MemoryPool::Share share) mutable {
+      size_bytes,
+      [weak = weak_from_this(), id = stream.id_,
+       &loop = context_.loop](base::MemoryPool::Share share) mutable {
         loop.Post([weak = std::move(weak), id, share = std::move(share)]() mutable {
           const auto self = weak.lock();
           if (self == nullptr || self->socket_ == nullptr) return;
@@ -297,7 +301,8 @@ base::MemoryPool::Share Connection::TakeMemory(const Stream& stream, size_t size
             self->context_.mailbox.Touch(self);
           }
         });
-      });
+      },
+      user);
 }
 
 void Connection::SetDeadline(Stream& stream, int64_t at_ns) {
@@ -385,12 +390,16 @@ void Connection::CloseWhenDone() {
 }
 
 bool Connection::HoldsUpOthers() {
-  bool is_stalled = false;
+  if (context_.responses == nullptr) return false;
   for (Stream* stream : streams_) {
     if (stream->output_.size_bytes() > 0) ++stream->stalled_looks_;
-    is_stalled = is_stalled || stream->stalled_looks_ >= kMaxStalledLooks;
+    if (stream->stalled_looks_ < kMaxStalledLooks) continue;
+    const auto opener = stream->opener();
+    const base::PoolUser user =
+        opener == nullptr ? base::PoolUser() : context_.pool_user(opener.get(), client()->address);
+    if (context_.responses->short_of_bytes(user)) return true;
   }
-  return is_stalled && context_.responses != nullptr && context_.responses->short_of_bytes();
+  return false;
 }
 
 void Connection::Look(int64_t now) {

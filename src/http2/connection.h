@@ -46,6 +46,9 @@ struct RequestHead {
   void Clear();
 };
 
+// Whose share of the memory a client uses. `caller` may be null.
+using PoolUserOf = std::function<base::PoolUser(const Caller* caller, const std::string& address)>;
+
 class Connection final : public std::enable_shared_from_this<Connection> {
  public:
   struct Context {
@@ -54,6 +57,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     Mailbox& mailbox;
     const std::shared_ptr<base::MemoryPool>& budget;
     const base::MemoryPool* responses;  // may be null
+    const PoolUserOf& pool_user;
     // Makes the stream for a request, which deletes itself.
     std::function<Stream*(Connection&, int32_t id, const RequestHead&)> begin;
     // Hears why a client was cut off.

@@ -46,6 +46,7 @@ struct Application {
   port::AdmitUser admit_user = nullptr;
   // The pool that responses hold shares of. Null: there is none.
   const base::MemoryPool* responses = nullptr;
+  PoolUserOf pool_user = [](const Caller*, const std::string&) { return base::PoolUser(); };
 };
 
 // Belongs to the loop.

@@ -51,6 +51,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   void OnDeadline() override;
   void OnDismissed(const absl::Status& why) override { Abort(why); }
   void OnMemory(base::MemoryPool::Share share) override;
+  std::shared_ptr<const Caller> opener() const override { return caller(); }
   void Look(int64_t now_ns) override;
   void OnClosed() override;
 

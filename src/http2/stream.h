@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 
 namespace cairn::http2 {
 
+class Caller;
 class Connection;
 
 // Names in lower case.
@@ -41,6 +43,8 @@ class Stream {
   virtual void OnDismissed(const absl::Status& why) = 0;
   // The memory that was asked for.
   virtual void OnMemory(base::MemoryPool::Share /*share*/) {}
+  // Who has opened the stream; null if the stream does not know.
+  virtual std::shared_ptr<const Caller> opener() const { return nullptr; }
   // From time to time.
   virtual void Look(int64_t /*now_ns*/) {}
   // The stream is over, answered or not. The connection does not know it any more; it deletes

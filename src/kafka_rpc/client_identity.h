@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/quota/shared_pools.h"
 #include "operations/guard.h"
 #include "port/user_places.h"
 #include "security/access.h"
@@ -23,6 +24,7 @@ struct Guards {
   // certificate.
   std::shared_ptr<security::Logins> logins = nullptr;
   port::AdmitUser admit_user = nullptr;
+  const cluster::SharedPools* pools = nullptr;  // null: clients have no shares of their own
 };
 
 // Of one connection, which ends when its certificate counts no more. Thread-safe.
@@ -62,6 +64,7 @@ class ClientIdentity final : public operations::Guard {
   const std::string& subject() const { return caller_.subject; }
   const std::string& address() const { return caller_.address; }
   const security::Principals& principals() const { return caller_.principals; }
+  const base::PoolUser& pool_user() const { return pool_user_; }
 
  private:
   ClientIdentity(Guards guards, security::Caller caller)
@@ -69,6 +72,9 @@ class ClientIdentity final : public operations::Guard {
 
   const Guards guards_;
   const security::Caller caller_;
+  const base::PoolUser pool_user_ =
+      guards_.pools == nullptr ? base::PoolUser()
+                               : guards_.pools->UserOf(caller_.subject, caller_.principals);
 };
 
 }  // namespace cairn::kafka_rpc

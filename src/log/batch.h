@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/pool_user.h"
 #include "base/trace_context.h"
 
 namespace cairn::log {
@@ -82,6 +83,8 @@ struct Batch {
   // Whose work it is, when that is traced: sampled, or nothing. Never stored.
   base::TraceContext trace = {};
   BatchTransaction transaction = {};
+  // Whose share of the node's memory for writes it uses. Never stored.
+  base::PoolUser sender = {};
 };
 
 }  // namespace cairn::log

@@ -44,8 +44,9 @@ class ClientReadGate::Wait {
 ClientReadGate::ClientReadGate(Dependencies dependencies, const ServerCall& call)
     : dependencies_(dependencies) {
   if (const auto caller = call.caller()) {
-    user_ = caller->Subject().value_or("");  // without a subject, the call is rejected
     principals_ = caller->principals();
+    // Without a subject, the call is rejected.
+    user_ = dependencies_.pools.UserOf(caller->Subject().value_or(""), principals_);
   }
   if (call.admission_wait_ns() > 0) {
     deadline_ns_ = dependencies_.clock.MonotonicNs() + call.admission_wait_ns();
@@ -64,9 +65,9 @@ std::optional<size_t> ClientReadGate::Admit(size_t max_bytes) {
     max_bytes = std::min(max_bytes, allowance.max_bytes);
   }
   if (max_bytes == 0) return 0;
-  if (share.empty()) share = dependencies_.memory.TakeSome(max_bytes);
+  if (share.empty()) share = dependencies_.memory.TakeSome(max_bytes, user_);
   // The first batch may exceed its reservation. No read begins until that is made up for.
-  if (share.empty() || dependencies_.memory.overdrawn()) {
+  if (share.empty() || dependencies_.memory.overdrawn(user_)) {
     wanted_bytes_ = std::min(max_bytes, kAwaitedReadBytes);
     return std::nullopt;
   }
@@ -97,10 +98,12 @@ broker::RecordWait ClientReadGate::AwaitAdmission(absl::AnyInvocable<void(absl::
   };
   // Memory is returned on any thread, which may hold the lock of another stream.
   base::MemoryPool::Share share = dependencies_.memory.Take(
-      wanted_bytes_, [wait, grant, &timers](base::MemoryPool::Share later) {
+      wanted_bytes_,
+      [wait, grant, &timers](base::MemoryPool::Share later) {
         if (wait->has_ended()) return;
         timers.Post([grant, granted = std::move(later)]() mutable { grant(std::move(granted)); });
-      });
+      },
+      user_);
   if (!share.empty()) {
     grant(std::move(share));
   } else if (deadline_ns != INT64_MAX) {
@@ -122,7 +125,7 @@ std::shared_ptr<void> ClientReadGate::Settle(size_t sent_bytes, size_t held_byte
     return nullptr;
   }
   if (reserved_.empty()) {
-    reserved_ = dependencies_.memory.Overdraw(held_bytes);
+    reserved_ = dependencies_.memory.Overdraw(held_bytes, user_);
   } else {
     reserved_.Resize(held_bytes);
   }

@@ -13,6 +13,7 @@
 #include "base/memory_pool.h"
 #include "broker/partition.h"
 #include "cluster/quota/client_quotas.h"
+#include "cluster/quota/shared_pools.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "rpc/server_call.h"
@@ -24,6 +25,7 @@ class ClientReadGate final : public broker::ReadGate {
   // The referents outlive the gate and its waits.
   struct Dependencies {
     cluster::ClientQuotas& quotas;
+    const cluster::SharedPools& pools;
     base::MemoryPool& memory;
     const env::Clock& clock;
     env::Executor& timers;
@@ -42,10 +44,10 @@ class ClientReadGate final : public broker::ReadGate {
  private:
   class Wait;
 
-  cluster::QuotaClient client() const { return {.user = user_, .principals = principals_}; }
+  cluster::QuotaClient client() const { return {.user = user_.name, .principals = principals_}; }
 
   const Dependencies dependencies_;
-  std::string user_;
+  base::PoolUser user_;
   security::Principals principals_;
   int64_t deadline_ns_ = INT64_MAX;
   int64_t paused_until_ns_ = 0;

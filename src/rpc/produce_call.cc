@@ -58,6 +58,7 @@ class ProduceCall final : public CallEvents {
       report_.SetRecords(input->batch.record_count);
       input->batch.trace = report_.span().context;
     }
+    input->batch.sender = report_.pool_user();
     partition_->Produce(std::move(input->batch), input->expected_offset,
                         [this](absl::StatusOr<broker::ProduceResult> result) {
                           if (!result.ok()) return End(result.status());

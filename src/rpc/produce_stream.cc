@@ -118,6 +118,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
       }
     }
     if (accepted && input.ok()) {
+      input->batch.sender = sender_;
       partition_->Produce(std::move(input->batch), input->expected_offset,
                           [self = shared_from_this(), partition = partition_,
                            sequence](absl::StatusOr<broker::ProduceResult> result) {
@@ -280,6 +281,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
   const ServiceContext& context_;
   CallReport report_;
+  const base::PoolUser sender_ = report_.pool_user();
 
   // Owned by the one pending read.
   ProduceRequest request_;

@@ -42,6 +42,7 @@ struct ServiceContext {
 
   ClientReadGate GateFor(const ServerCall& call) const {
     return ClientReadGate({.quotas = node.tenants().client_quotas(),
+                           .pools = node.tenants().pools(),
                            .memory = node.response_memory(),
                            .clock = clock,
                            .timers = timers},
@@ -84,6 +85,14 @@ class CallReport final : public operations::Guard {
     return guard_.May(operation, name);
   }
   bool uses_acls() const override { return context_.security.uses_acls(); }
+
+  base::PoolUser pool_user() const {
+    const auto caller = call_.caller();
+    if (caller == nullptr) return {};
+    // Without a subject, the call is rejected.
+    return context_.node.tenants().pools().UserOf(caller->Subject().value_or(""),
+                                                  caller->principals());
+  }
 
   // For the changes that the caller asks for.
   operations::Context ForChange() const {

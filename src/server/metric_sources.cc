@@ -61,6 +61,10 @@ void AddQuotaMetrics(telemetry::Samples& samples, cluster::Tenants& tenants) {
     samples.Add(Metric::kQuotaUsed, static_cast<double>(usage.used) / usage.limit,
                 {ToString(usage.key), prefix});
   }
+  for (const auto& [pool, usage] : tenants.pools().Usage()) {
+    samples.Add(Metric::kPoolUsed, usage.used_ratio, {pool});
+    samples.Add(Metric::kPoolShareUsed, usage.share_ratio, {pool});
+  }
 }
 
 void AddTransactionMetrics(telemetry::Samples& samples,

@@ -34,6 +34,7 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config, const MemoryBudg
   node.timeouts = {.election_ms = config.election_timeout_ms, .heartbeat_ms = config.heartbeat_ms};
   node.compaction = {.memory_bytes = memory.compaction,
                      .bytes_per_second = uint64_t{config.compaction_rate_mib} << 20};
+  node.super_users = security::SuperUsers(config.super_users);
   node.response_bytes = memory.responses;
   node.forwarded_bytes = memory.forwarded_reads;
   broker::BrokerOptions& options = node.broker;

@@ -131,6 +131,7 @@ void Server::Impl::Reload(const ServerConfig& config) {
   logger_.SetLevels(config.log_level);
   port_->SetLimits(LimitsOf(config));
   max_connections_ = LimitsOf(config).total;
+  connections_->SetLimit(max_connections_);
 }
 
 void Server::Impl::WaitWhenAlone() {

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/memory_pool.h"
+#include "base/shared_pool.h"
 #include "base/strings.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/node/node.h"
@@ -108,7 +109,9 @@ class Server::Impl {
   void StartPort(std::unique_ptr<env::Listener> listener,
                  std::unique_ptr<env::Listener> gateway_listener);
   port::ConnectionLimits LimitsOf(const ServerConfig& config) const;
-  // Applies the connection quotas, and keeps a few connections free for super users.
+  void ListPools();
+  // Applies the shares and the quotas of connections, and keeps a few connections free for super
+  // users.
   port::AdmitUser AdmitUser();
   // Hears of clients and nodes whose certificate is refused.
   std::function<void(const std::string& peer, const absl::Status& why)> TlsRefused();
@@ -138,6 +141,9 @@ class Server::Impl {
   const std::string node_name_;
   std::atomic<bool> serving_{false};
   std::atomic<size_t> max_connections_{LimitsOf(config_).total};
+  const std::shared_ptr<base::SharedPool> connections_ =
+      base::SharedPool::New("connections", max_connections_);
+  std::vector<std::shared_ptr<void>> listed_pools_;
   std::once_flag stopped_;
 
   // In the order of dependence: later members use earlier members.

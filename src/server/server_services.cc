@@ -15,6 +15,25 @@
 #include "server/stop_endpoint.h"
 
 namespace cairn::server {
+namespace {
+
+bool IsProbe(const http::Request& request) {
+  return request.path == "/livez" || request.path == "/readyz" || request.path == "/metrics" ||
+         request.path == "/may-stop";
+}
+
+}  // namespace
+
+void Server::Impl::ListPools() {
+  cluster::SharedPools& pools = node_->tenants().pools();
+  listed_pools_ = {pools.Add("connections", connections_),
+                   pools.Add("http_connections", http_->connections()),
+                   pools.Add("http_bodies", http_->bodies()),
+                   pools.Add("kafka_requests", kafka_requests_),
+                   pools.Add("http2_requests", http2_requests_),
+                   pools.Add("writes", node_->host().write_shares()),
+                   pools.Add("responses", node_->response_memory().shared_from_this())};
+}
 
 std::function<void(const std::string& peer, const absl::Status& why)> Server::Impl::TlsRefused() {
   return [this](const std::string& peer, const absl::Status& why) {
@@ -30,13 +49,18 @@ port::AdmitUser Server::Impl::AdmitUser() {
     constexpr size_t kMaxReserved = 8;
     const std::string user = subject.empty() ? security::kAnonymous : subject;
     if (super_users.Contains(user, principals)) return nullptr;
+    // The port also counts other nodes, and clients that have not authenticated.
     const size_t limit = max_connections_;
     if (config_.acl_rules &&
         port_->counters().connections > limit - std::min(kMaxReserved, limit / 10)) {
       return absl::ResourceExhaustedError(base::StrCat(
           "no connection is free for user ", user, ": the last ones are reserved for super users"));
     }
-    return node_->tenants().client_quotas().Connect(user, principals);
+    CAIRN_ASSIGN_OR_RETURN(auto counted,
+                           node_->tenants().client_quotas().Connect(user, principals));
+    CAIRN_ASSIGN_OR_RETURN(auto lease, connections_->Take({.name = subject}));
+    return std::make_shared<std::pair<std::shared_ptr<void>, base::SharedPool::Lease>>(
+        std::move(counted), std::move(lease));
   };
 }
 
@@ -77,6 +101,14 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
       .throttle = services_->throttle(),
       .admit_user = AdmitUser(),
       .responses = &node_->response_memory()};
+  if (config_.names_clients()) {
+    application.pool_user = [this](const http2::Caller* caller, const std::string& address) {
+      const std::string subject = caller == nullptr ? "" : caller->Subject().value_or("");
+      // The body of a plain HTTP request arrives before its login is checked.
+      if (subject.empty()) return base::PoolUser{"at " + address.substr(0, address.rfind(':'))};
+      return node_->tenants().pools().UserOf(subject, caller->principals());
+    };
+  }
   if (logins_ != nullptr) {
     application.log_in = [this](std::string_view authorization, const std::string& address,
                                 std::function<void(std::shared_ptr<const rpc::Caller>)> done) {
@@ -115,7 +147,8 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
   options.guards = {.access = security_->access(),
                     .tls = IsTls() ? security_->tls() : nullptr,
                     .logins = Logins(),
-                    .admit_user = AdmitUser()};
+                    .admit_user = AdmitUser(),
+                    .pools = &node_->tenants().pools()};
   options.auto_create = !config_.no_kafka_auto_create;
   options.on_tls_refused = TlsRefused();
   options.on_http = [this](std::unique_ptr<env::Connection> socket, env::EventLoop& loop,
@@ -182,12 +215,18 @@ void Server::Impl::StartHttp() {
             request, [respond = std::make_shared<http::RouteTable::Respond>(std::move(respond))](
                          http::Response response) { (*respond)(std::move(response)); });
       });
+  const auto pool_user = [this](const http::Request& request) -> std::optional<base::PoolUser> {
+    if (IsProbe(request) || (request.subject.empty() && config_.names_clients()))
+      return std::nullopt;
+    return node_->tenants().pools().UserOf(request.subject, request.principals);
+  };
   http_ = std::make_unique<http::HttpServer>(
       network_, std::move(routes), http::HttpLimits{},
       [this](std::string_view peer, std::string_view why) { refusals_.Tell(peer, why); },
       logins_ == nullptr ? nullptr : logins_->ForHttp(),
       http::HttpServer::Users{.challenge = config_.passwords ? "" : "Bearer realm=\"cairn\"",
-                              .admit = AdmitUser()});
+                              .admit = AdmitUser(),
+                              .pool_user = pool_user});
 }
 
 MetricSources Server::Impl::Sources() {
@@ -238,6 +277,7 @@ void Server::Impl::StartPort(std::unique_ptr<env::Listener> listener,
          {"advertised", env::FormatHostPort(gateway_address_->host, gateway_address_->port)}});
     port_->AddGateway(std::move(gateway_listener), *kafka_gateway_);
   }
+  ListPools();
   AddMetricSources(registry_, Sources());  // before the first request
   registry_.AddAnswer(std::string(monitoring::kHistoryQuestion),
                       [this](std::span<const std::string> /*names*/, cluster::InquiryDone done) {

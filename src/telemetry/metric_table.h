@@ -106,6 +106,8 @@ enum class Metric : uint8_t {
   kQuotaThrottled,
   kQuotaRejections,
   kQuotaUsed,
+  kPoolUsed,
+  kPoolShareUsed,
   kSecurityReloads,
   kSecurityReloadFailures,
   kAuditWritten,

@@ -178,10 +178,12 @@ Step Decide(const Transaction* state, const Request& request, int64_t new_produc
     if (request.operation == Operation::kFence) return RefuseWith(ErrorCode::kUnknownTransaction);
     if (request.operation != Operation::kInit)
       return RefuseWith(ErrorCode::kInvalidProducerMapping);
-    return StoreAndAnswer({.id = request.id,
-                           .producer = {new_producer_id, 0},
-                           .timeout_ms = request.timeout_ms,
-                           .changed_ms = now_ms});
+    Transaction first{.id = request.id,
+                      .producer = {new_producer_id, 0},
+                      .timeout_ms = request.timeout_ms,
+                      .changed_ms = now_ms};
+    if (request.user && !request.user->name.empty()) first.owner.emplace(request.user->name);
+    return StoreAndAnswer(std::move(first));
   }
   const Transition transition(*state, request, new_producer_id, now_ms);
   switch (request.operation) {

@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <iterator>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "base/pool_user.h"
 #include "cluster/peers/peer_call.h"
 #include "kafka/error_code.h"
 #include "transactions/connection_order.h"
@@ -20,6 +22,10 @@ using kafka::ErrorCode;
 inline constexpr size_t kMaxIdBytes = 32'767;
 inline constexpr size_t kMaxTransactionPartitions = 10'000;
 inline constexpr size_t kMaxTransactionGroups = 100;
+
+inline constexpr std::string_view kNoRoomForId =
+    "the user has reached its share of the transactional ids; reuse ids, or lower "
+    "transactional_id_retention_ms";
 
 enum class Operation : int8_t {
   kInit = 1,    // a new instance of the producer, or a new epoch of a running one
@@ -45,6 +51,7 @@ struct Request {
   std::vector<GroupId> partitions = {};
   std::vector<std::string> groups = {};
   Origin origin = {};
+  kafka::Tagged<base::PoolUser> user = {};  // of kInit
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -57,14 +64,15 @@ struct Request {
     v("partitions", self.partitions);
     v("groups", self.groups);
     v("origin", self.origin);
+    v("user", self.user, kafka::FieldRule().Tag(0));
   }
 };
 
 // Errors, besides those of coordinators (14 to 16): kProducerFenced; kInvalidProducerMapping for an
 // unknown id or producer; kTransactionAbortable for what is not in the transaction;
 // kConcurrentTransactions while the last one is ending; kInvalidTransactionState;
-// kInvalidTransactionTimeout; kInvalidRequest; kNetworkException if the client has to retry on a
-// new connection.
+// kInvalidTransactionTimeout; kInvalidRequest; kPolicyViolation for kNoRoomForId; kNetworkException
+// if the client has to retry on a new connection.
 struct Answer {
   ErrorCode error = ErrorCode::kNone;
   ProducerEpoch producer = {};         // from now on

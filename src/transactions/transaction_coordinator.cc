@@ -14,8 +14,8 @@ constexpr int64_t kExpireEveryNs = 600 * kSecondNs;
 constexpr int64_t kWaitNs = kSecondNs;
 constexpr int64_t kInitWaitNs = 5 * kSecondNs;
 constexpr base::Backoff kMarkerBackoffNs(kSecondNs / 10, 2 * kSecondNs);
-// The topic's retention relies on this limit (groups/groups_topic.h).
-constexpr size_t kMaxTableBytes = 32 << 20;
+// A transaction up to this size finds room when larger ones wait: about 500 partitions.
+constexpr size_t kSmallTransactionBytes = 4 << 10;
 constexpr size_t kMaxQueuedRequests = 1'000;
 
 template <typename Item>
@@ -54,6 +54,8 @@ void TransactionCoordinator::Start() {
 void TransactionCoordinator::BecomeReady() {
   ready_ = true;
   ready_ns_ = now_ns();
+  listed_pools_ = {dependencies_.pools.Add("transactional_ids", table_.id_pool()),
+                   dependencies_.pools.Add("open_transactions", table_.open_pool())};
   for (const auto& [id, state] : table_.entries()) {
     if (state.phase == Phase::kIdle) continue;
     Slot& slot = SlotOf(id);
@@ -80,6 +82,7 @@ void TransactionCoordinator::WhenReady(Task task) {
 void TransactionCoordinator::End() {
   if (ended()) return;
   scope_.Stop();
+  listed_pools_.clear();
   log_.End();
   for (auto& [id, slot] : slots_) {
     SetUnfinished(slot, false);
@@ -152,9 +155,12 @@ void TransactionCoordinator::Begin(Slot& slot) {
                                request.producer);
     return Finish(slot, {.answer = {.error = ErrorCode::kNetworkException}});
   }
-  const bool grows = state == nullptr || request.operation == Operation::kAdd;
-  if (step.record && grows && table_.size_bytes() + log_.queued_bytes() > kMaxTableBytes) {
-    return Finish(slot, {.answer = {.error = ErrorCode::kCoordinatorNotAvailable}});
+  auto room = TakeRoom(state, request, step);
+  if (!room.ok()) {
+    // Open transactions end, so the client of a known id retries.
+    const ErrorCode error =
+        state == nullptr ? ErrorCode::kPolicyViolation : ErrorCode::kConcurrentTransactions;
+    return Finish(slot, {.answer = {.error = error}});
   }
   // A deposed coordinator may hand out an old number: partitions reject it. Every other answer has
   // to come from the leader.
@@ -166,7 +172,9 @@ void TransactionCoordinator::Begin(Slot& slot) {
   std::vector<std::string> records;
   if (step.record) records.push_back(EncodeRecord(*step.record));
   // If the log ends first, End answers the request.
-  auto then = [this, id, &slot, step = std::move(step)](bool done) {
+  auto then = [this, id, &slot, step = std::move(step),
+               lease = *std::move(room)](bool done) mutable {
+    lease.reset();
     if (!done || ended()) return;
     slot.busy = false;
     Finish(slot, step);
@@ -174,6 +182,22 @@ void TransactionCoordinator::Begin(Slot& slot) {
   };
   if (records.empty()) return log_.Confirm(std::move(then));
   log_.Write(std::move(records), std::move(then));
+}
+
+absl::StatusOr<base::SharedPool::Lease> TransactionCoordinator::TakeRoom(const Transaction* state,
+                                                                         const Request& request,
+                                                                         const Step& step) const {
+  if (!step.record) return nullptr;
+  if (state == nullptr) {
+    return table_.id_pool()->Take(request.user.value_or(base::PoolUser()),
+                                  IdBytesOf(std::get<Transaction>(*step.record)));
+  }
+  if (request.operation != Operation::kAdd) return nullptr;
+  const size_t added = OpenBytesOf(request.partitions, request.groups);
+  const bool is_small =
+      added + OpenBytesOf(state->partitions, state->groups) <= kSmallTransactionBytes;
+  return table_.open_pool()->Take({.name = state->owner.value_or("")}, added,
+                                  is_small ? base::Claim::kRunning : base::Claim::kNew);
 }
 
 // The coordinator's own requests may be overtaken in the queue.

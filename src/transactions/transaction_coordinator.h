@@ -21,6 +21,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/backoff.h"
 #include "broker/state_log.h"
+#include "cluster/quota/shared_pools.h"
 #include "env/scope.h"
 #include "transactions/state_machine.h"
 #include "transactions/transaction_table.h"
@@ -70,6 +71,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
     env::Clock& clock;
     CoordinatorPeers& peers;
     TransactionCounters& counters;
+    cluster::SharedPools& pools;
     std::function<void(const absl::Status& why)> on_failure;
   };
   using Task = absl::AnyInvocable<void(TransactionCoordinator* coordinator, ErrorCode error)>;
@@ -130,6 +132,9 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
   void Finish(Slot& slot, const Step& step);
   bool IsDue(const Slot& slot, const Transaction* state, Operation operation) const;
   bool HasTimedOut(const Slot& slot, const Transaction& state) const;
+  // Holds the room for a record until it is applied. Errors: as base::SharedPool::Take.
+  absl::StatusOr<base::SharedPool::Lease> TakeRoom(const Transaction* state, const Request& request,
+                                                   const Step& step) const;
   // False for a late copy of a request.
   bool AdmitConnection(Slot& slot, const Request& request) const;
   // Starts the timeout or the markers that the stored state needs.
@@ -151,6 +156,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
   int64_t tickets_ = 0;
   TransactionTable table_;
   broker::StateLog log_;
+  std::vector<std::shared_ptr<void>> listed_pools_;
   std::map<std::string, Slot> slots_;
   std::set<std::string> watched_;  // the ids that Tick looks at
   env::Scope scope_{dependencies_.executor};

@@ -24,6 +24,11 @@ std::string EncodeRecord(const StateRecord& record) {
       record);
 }
 
+// Tagged fields have no equality operator.
+bool operator==(const Transaction& a, const Transaction& b) {
+  return EncodeRecord(a) == EncodeRecord(b);
+}
+
 absl::StatusOr<StateRecord> DecodeRecord(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("empty transaction record");
   const auto kind = static_cast<uint8_t>(bytes.front());

@@ -47,6 +47,7 @@ struct Transaction {
   // Both are sorted, and empty while it is idle. A Raft group's id is never reused.
   std::vector<GroupId> partitions = {};
   std::vector<std::string> groups = {};
+  kafka::Tagged<std::string> owner = {};  // the user that created the id, unless it was anonymous
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -62,8 +63,9 @@ struct Transaction {
     v("changed_ms", self.changed_ms);
     v("partitions", self.partitions);
     v("groups", self.groups);
+    v("owner", self.owner, kafka::FieldRule().Tag(0));
   }
-  friend bool operator==(const Transaction&, const Transaction&) = default;
+  friend bool operator==(const Transaction& a, const Transaction& b);
 };
 
 // More partitions and groups of an open transaction.

@@ -68,6 +68,7 @@ cluster::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService
                                              .clock = node.clock(),
                                              .peers = *this,
                                              .counters = counters_,
+                                             .pools = node.tenants().pools(),
                                              .on_failure = std::move(on_failure)},
         options_, std::move(log), NewCoordinator{node.id().value(), term.value()});
   };

@@ -9,14 +9,6 @@
 namespace cairn::transactions {
 namespace {
 
-size_t RecordBytesOf(const Transaction& transaction) {
-  constexpr size_t kFixedBytes = 80;
-  size_t bytes =
-      kFixedBytes + transaction.id.size() + sizeof(GroupId) * transaction.partitions.size();
-  for (const std::string& group : transaction.groups) bytes += group.size() + 1;
-  return bytes;
-}
-
 template <typename Item>
 void UniteSorted(std::vector<Item>& items, const std::vector<Item>& more) {
   std::vector<Item> all;
@@ -25,6 +17,29 @@ void UniteSorted(std::vector<Item>& items, const std::vector<Item>& more) {
 }
 
 }  // namespace
+
+size_t IdBytesOf(const Transaction& transaction) {
+  constexpr size_t kFixedBytes = 80;
+  return kFixedBytes + transaction.id.size() + (transaction.owner ? transaction.owner->size() : 0);
+}
+
+size_t OpenBytesOf(const std::vector<GroupId>& partitions, const std::vector<std::string>& groups) {
+  size_t bytes = sizeof(GroupId) * partitions.size();
+  for (const std::string& group : groups) bytes += group.size() + 1;
+  return bytes;
+}
+
+void TransactionTable::Count(const Transaction& transaction) {
+  const size_t open_bytes = OpenBytesOf(transaction.partitions, transaction.groups);
+  id_pool_->Exchange(transaction.owner.value_or(""), 0, IdBytesOf(transaction));
+  open_pool_->Exchange(transaction.owner.value_or(""), 0, open_bytes);
+}
+
+void TransactionTable::Discount(const Transaction& transaction) {
+  const size_t open_bytes = OpenBytesOf(transaction.partitions, transaction.groups);
+  id_pool_->Exchange(transaction.owner.value_or(""), IdBytesOf(transaction), 0);
+  open_pool_->Exchange(transaction.owner.value_or(""), open_bytes, 0);
+}
 
 absl::Status TransactionTable::Apply(std::string_view record) {
   CAIRN_ASSIGN_OR_RETURN(StateRecord decoded, DecodeRecord(record));
@@ -44,14 +59,15 @@ absl::Status TransactionTable::Apply(std::string_view record) {
     Put(std::move(grown));
   } else if (const auto* const expiry = std::get_if<Expiry>(&decoded)) {
     const auto gone = entries_.extract(expiry->id);
-    if (!gone.empty()) size_bytes_ -= RecordBytesOf(gone.mapped());
+    if (!gone.empty()) Discount(gone.mapped());
   }
   return absl::OkStatus();
 }
 
 void TransactionTable::Put(Transaction transaction) {
   const auto [entry, is_new] = entries_.try_emplace(transaction.id);
-  size_bytes_ += RecordBytesOf(transaction) - (is_new ? 0 : RecordBytesOf(entry->second));
+  if (!is_new) Discount(entry->second);
+  Count(transaction);
   entry->second = std::move(transaction);
 }
 

@@ -19,6 +19,7 @@
 #include "consensus/peer/copy_limits.h"
 #include "consensus/peer/peer_transport.h"
 #include "env/key_value_store.h"
+#include "security/super_users.h"
 #include "telemetry/tracer.h"
 
 namespace cairn::cluster {
@@ -48,6 +49,7 @@ struct NodeOptions {
   // How long a node listens for an existing cluster before it founds one. 0: no cluster can know
   // this address.
   int64_t found_after_ms = 0;
+  security::SuperUsers super_users = {};  // may use the reserves of the shared pools
 };
 
 // Why a node cannot go on.

@@ -11,7 +11,6 @@
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kFullCoordinatorMs = 60'000;  // how long a rejection is reported
 constexpr size_t kMaxQuotasNamed = 3;
 
 }  // namespace
@@ -51,11 +50,6 @@ void Tenants::SetGroupMeasurer(std::weak_ptr<const std::function<void()>> measur
   measure_groups_ = std::move(measure);
 }
 
-void Tenants::NoteFullCoordinator() {
-  const base::MutexLock lock(mutex_);
-  coordinator_full_until_ms_ = core_.NowMs() + kFullCoordinatorMs;
-}
-
 void Tenants::Follow(const Metadata& metadata) {
   // A snapshot may lack later denials, so it does not decide.
   if (core_.dependencies.on_acls && core_.controller->informed()) {
@@ -74,6 +68,7 @@ void Tenants::Look() {
   // The node may become informed without a change of the metadata.
   const auto view = core_.metadata();
   Follow(view->metadata);
+  full_pools_ = pools_.Look();
   if (storage_quotas_.limits_topics() || storage_quotas_.limits_groups()) MeasureUsage();
 }
 
@@ -108,11 +103,7 @@ std::string Tenants::Trouble() const {
       lines.push_back(base::StrCat(reached.message(), "; see `cairn quota list`"));
     }
   }
-  const base::MutexLock lock(mutex_);
-  if (core_.NowMs() < coordinator_full_until_ms_) {
-    lines.emplace_back(
-        "a group coordinator is full, and rejects new groups and offsets; delete unused groups");
-  }
+  lines.insert(lines.end(), full_pools_.begin(), full_pools_.end());
   return base::JoinItems(lines, "\n");
 }
 

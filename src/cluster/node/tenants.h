@@ -15,6 +15,7 @@
 #include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
 #include "cluster/quota/client_quotas.h"
+#include "cluster/quota/shared_pools.h"
 #include "cluster/quota/storage_quotas.h"
 
 namespace cairn::cluster {
@@ -25,6 +26,7 @@ class Tenants {
 
   ClientQuotas& client_quotas() { return client_quotas_; }
   StorageQuotas& storage_quotas() { return storage_quotas_; }
+  SharedPools& pools() { return pools_; }
   QuotaCounters& counters() { return core_.quota_counters; }
 
   // Removes and adds all these rules, or changes nothing. Errors: as Commands::Run;
@@ -41,8 +43,6 @@ class Tenants {
   // While it lives and groups have quotas, `measure` is called every second. It must not block, and
   // should lead to StorageQuotas::MeasureGroups for each coordinator on this node.
   void SetGroupMeasurer(std::weak_ptr<const std::function<void()>> measure);
-  // A coordinator has rejected a group because it is full.
-  void NoteFullCoordinator();
 
   // ---- on the controller's loop ----
   void Follow(const Metadata& metadata);
@@ -58,10 +58,11 @@ class Tenants {
   Commands& commands_;
   ClientQuotas client_quotas_{core_.clock, core_.quota_counters};
   StorageQuotas storage_quotas_{core_.quota_counters};
-  QuotaTable quotas_;  // as last followed; belongs to the loop
+  SharedPools pools_{core_.options.super_users};
+  std::vector<std::string> full_pools_;  // at the last look; belongs to the loop
+  QuotaTable quotas_;                    // as last followed; belongs to the loop
   mutable base::Mutex mutex_;
   std::weak_ptr<const std::function<void()>> measure_groups_ CAIRN_GUARDED_BY(mutex_);
-  int64_t coordinator_full_until_ms_ CAIRN_GUARDED_BY(mutex_) = INT64_MIN;
 };
 
 }  // namespace cairn::cluster

@@ -10,6 +10,11 @@ namespace {
 
 constexpr auto kGroupCoordinators = static_cast<uint64_t>(broker::kGroupsTopic.partitions);
 
+// Work that continues at a quota may double the usage, and may always add this much.
+constexpr double kLeastHeadroomBytes = 1 << 20;
+
+double WithHeadroom(double bytes) { return bytes + std::max(bytes, kLeastHeadroomBytes); }
+
 // The entries whose keys are prefixes of `name`.
 template <typename Prefixes>
 auto PrefixesOf(Prefixes& prefixes, std::string_view name) {
@@ -55,12 +60,14 @@ absl::Status StorageQuotas::AdmitAppend(std::string_view topic, uint64_t bytes) 
   return absl::OkStatus();
 }
 
-absl::Status StorageQuotas::AdmitGroup(std::string_view group, const GroupMeter& meter) {
+absl::Status StorageQuotas::AdmitGroup(std::string_view group, const GroupMeter& meter,
+                                       base::Claim claim) {
   if (!limits_groups()) return absl::OkStatus();
   const base::MutexLock lock(mutex_);
   for (const auto* entry : PrefixesOf(groups_, group)) {
-    if (static_cast<double>(meter(entry->first) * kGroupCoordinators) < entry->second.limit)
-      continue;
+    const double part = entry->second.limit / kGroupCoordinators;
+    const double limit = claim == base::Claim::kNew ? part : WithHeadroom(part);
+    if (static_cast<double>(meter(entry->first)) < limit) continue;
     counters_.AddRejection(QuotaKey::kGroupBytes);
     return QuotaExceeded({.groups = entry->first}, QuotaKey::kGroupBytes, entry->second.limit);
   }

@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "base/mutex.h"
+#include "base/pool_shares.h"
 #include "base/types.h"
 #include "cluster/plan/quota.h"
 #include "cluster/quota/quota_counters.h"
@@ -42,9 +43,10 @@ class StorageQuotas {
 
   // Counts a batch, unless a prefix of the topic has reached its quota. Errors: QuotaExceeded.
   absl::Status AdmitAppend(std::string_view topic, uint64_t bytes);
-  // Whether a coordinator may store another group. Each allows its share of a quota. Errors:
-  // QuotaExceeded.
-  absl::Status AdmitGroup(std::string_view group, const GroupMeter& meter);
+  // Whether a coordinator may store another group, or more of a running one. Each allows its share
+  // of a quota, and running groups some more. Errors: QuotaExceeded.
+  absl::Status AdmitGroup(std::string_view group, const GroupMeter& meter,
+                          base::Claim claim = base::Claim::kNew);
 
   // Notes the groups of one of this node's coordinators, for the next report.
   void MeasureGroups(const GroupMeter& meter);

@@ -152,7 +152,8 @@ bool Connection::TakeMemory(size_t frame_bytes) {
   if (waits_for_memory_) return false;
   if (share_.size_bytes() > 0) return true;
   share_ = context_.budget->Take(
-      frame_bytes, [self = shared_from_this()](base::MemoryPool::Share share) mutable {
+      frame_bytes,
+      [self = shared_from_this()](base::MemoryPool::Share share) mutable {
         env::Executor& loop = self->context_.loop;
         loop.Post([self = std::move(self), share = std::move(share)]() mutable {
           if (self->socket_ == nullptr) return;
@@ -161,7 +162,8 @@ bool Connection::TakeMemory(size_t frame_bytes) {
           self->frame_began_ns_ = self->now_ns();
           self->Advance();
         });
-      });
+      },
+      client_->pool_user());
   frame_began_ns_ = now_ns();
   waits_for_memory_ = share_.size_bytes() == 0;
   return !waits_for_memory_;
@@ -369,13 +371,13 @@ void Connection::Look(int64_t now) {
     if (now - write_began_ns_ > AllowedNs(writing_bytes_)) {
       Refuse("the client does not read");
     } else if (now - write_began_ns_ > ContendedAllowedNs(writing_bytes_) &&
-               context_.services.node.response_memory().short_of_bytes()) {
+               context_.services.node.response_memory().short_of_bytes(client_->pool_user())) {
       Refuse("the client is not reading while others wait for memory");
     }
   } else if (share_.size_bytes() > 0) {
     // Whoever waits for the memory of a frame that does not come would wait for ever.
     if (now - frame_began_ns_ > AllowedNs(share_.size_bytes()) &&
-        context_.budget->short_of_bytes()) {
+        context_.budget->short_of_bytes(client_->pool_user())) {
       Refuse("timed out reading a request while other requests wait for its memory");
     } else if (now - read_ns_ > kIdleNs) {
       Refuse("timed out reading a request");

@@ -149,7 +149,8 @@ void Handle(const Services& services, const CallPtr& call,
   const std::string& address = call->client().address();
   ConsumerBeat beat{.who = {.member = std::string(request.member),
                             .instance = std::string(request.instance.value_or("")),
-                            .generation = request.member_epoch},
+                            .generation = request.member_epoch,
+                            .user = call->client().pool_user()},
                     .client_id = std::string(call->header().client_id.value_or("")),
                     .client_host = "/" + address.substr(0, address.rfind(':')),
                     .match = [&node = services.node, call](const std::string& regex) {

@@ -150,7 +150,8 @@ void Handle(const Services& services, const CallPtr& call, const kafka::JoinGrou
   const int16_t version = call->header().version;
   const std::string& address = call->client().address();
   groups::JoinRequest join{.who = {.member = std::string(request.member),
-                                   .instance = std::string(request.instance.value_or(""))},
+                                   .instance = std::string(request.instance.value_or("")),
+                                   .user = call->client().pool_user()},
                            .client_id = std::string(call->header().client_id.value_or("")),
                            .client_host = "/" + address.substr(0, address.rfind(':')),
                            .protocol_type = std::string(request.protocol_type),

@@ -273,7 +273,8 @@ void Handle(const Services& services, const CallPtr& call, const OffsetCommitReq
   };
   groups::MemberRef who{.member = std::string(request.member),
                         .instance = std::string(request.instance.value_or("")),
-                        .generation = request.generation};
+                        .generation = request.generation,
+                        .user = call->client().pool_user()};
   const std::string group(request.group);
   services.groups.With(
       group, [answer, group, version = call->header().version, who = std::move(who),
@@ -309,7 +310,8 @@ void Handle(const Services& services, const CallPtr& call,
        .origin = adds ? transactions::Origin() : call->origin()},
       {.member = std::string(request.member),
        .instance = std::string(request.instance.value_or("")),
-       .generation = request.generation},
+       .generation = request.generation,
+       .user = call->client().pool_user()},
       std::move(offsets), std::move(answer));
 }
 

@@ -47,7 +47,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         deadline_ns_(services_.clock.MonotonicNs() +
                      int64_t{std::clamp(request.max_wait_ms, 0, kMaxFetchWaitMs)} * 1'000'000),
         rack_reads_(services_, request.rack_id, isolation_),
-        reader_(services_.node, isolation_) {}
+        reader_(services_.node, isolation_, user()) {}
 
   void Start() {
     call_->OnDrain([self = shared_from_this()] {
@@ -222,7 +222,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     const size_t max_bytes = std::min(max_bytes_, allowance.max_bytes);
     base::MemoryPool::Share reserved = session_.TakeMemory();
     // Small batches take more memory than they take on the wire.
-    if (reserved.empty()) reserved = memory().TakeSome(2 * max_bytes + kAwaitedFetchBytes);
+    if (reserved.empty()) reserved = memory().TakeSome(2 * max_bytes + kAwaitedFetchBytes, user());
     reader_.BeginPass(max_bytes, std::move(reserved), is_paused);
     next_due_ = 0;
     if (ReadDue(broker::ReadSource::kMemory)) return Decide();
@@ -263,7 +263,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       }
     }
     std::erase_if(due_, [this](size_t one) { return parts_[one].state != FetchPart::State::kDue; });
-    if (reader_.lacks_memory()) session_.AwaitMemory(memory(), kAwaitedFetchBytes);
+    if (reader_.lacks_memory()) session_.AwaitMemory(memory(), kAwaitedFetchBytes, user());
     if (is_satisfied) return Finish();
     if (timer_ == 0) WaitForDeadline();
     if (session_.has_news()) {
@@ -279,7 +279,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
 
   bool IsSatisfied() const {
     if (hurry_ || reader_.failed() || reader_.bytes() >= min_bytes_) return true;
-    if (reader_.bytes() > 0 && (reader_.has_backlog() || memory().short_of_bytes())) return true;
+    if (reader_.bytes() > 0 && (reader_.has_backlog() || memory().short_of_bytes(user())))
+      return true;
     return services_.clock.MonotonicNs() >= deadline_ns_;
   }
 
@@ -406,6 +407,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (pause_ns > 0) call_->Throttle(pause_ns, services_.clock.MonotonicNs());
   }
   cluster::ClientQuotas& quotas() const { return services_.node.tenants().client_quotas(); }
+  const base::PoolUser& user() const { return call_->client().pool_user(); }
   base::MemoryPool& memory() const { return services_.node.response_memory(); }
 
   const Services& services_;

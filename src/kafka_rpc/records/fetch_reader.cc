@@ -62,7 +62,7 @@ void FetchReader::BeginPass(size_t max_bytes, base::MemoryPool::Share reserved, 
 
 void FetchReader::EndPass() {
   if (memory_bytes_ != memory_.size_bytes())
-    memory_ = node_.response_memory().Overdraw(memory_bytes_);
+    memory_ = node_.response_memory().Overdraw(memory_bytes_, user_);
   reserved_.Release();
 }
 
@@ -95,7 +95,7 @@ bool FetchReader::Read(FetchPart& part, broker::ReadSource source) {
   }
   // A first batch may have exceeded its reservation. No such read begins until that is made up for.
   const bool has_memory =
-      !reserved_.empty() && (bytes_ > 0 || !node_.response_memory().overdrawn());
+      !reserved_.empty() && (bytes_ > 0 || !node_.response_memory().overdrawn(user_));
   // The first batch comes whatever its size, or a small limit would stop a consumer forever.
   const bool takes_any = bytes_ == 0 && has_memory;
   if (!has_memory) source = broker::ReadSource::kMemory;

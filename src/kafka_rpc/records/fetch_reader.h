@@ -43,8 +43,8 @@ struct FetchPart {
 class FetchReader {
  public:
   // `node` outlives it.
-  FetchReader(cluster::Node& node, broker::Isolation isolation)
-      : node_(node), isolation_(isolation) {}
+  FetchReader(cluster::Node& node, broker::Isolation isolation, base::PoolUser user)
+      : node_(node), isolation_(isolation), user_(std::move(user)) {}
 
   // Begins a pass over the parts. The response may grow to `max_bytes`, and by `reserved`.
   // Without a reservation it takes only a few records from memory. With `is_paused` it takes none.
@@ -79,6 +79,7 @@ class FetchReader {
 
   cluster::Node& node_;
   const broker::Isolation isolation_;
+  const base::PoolUser user_;
   size_t bytes_ = 0;
   size_t memory_bytes_ = 0;
   base::MemoryPool::Share memory_;  // for memory_bytes_, after each pass

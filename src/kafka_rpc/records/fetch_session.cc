@@ -193,7 +193,7 @@ void FetchSession::OnReady(uint64_t wait_number, bool failed) {
   Wake();
 }
 
-void FetchSession::AwaitMemory(base::MemoryPool& pool, size_t bytes) {
+void FetchSession::AwaitMemory(base::MemoryPool& pool, size_t bytes, const base::PoolUser& user) {
   if (!memory_.empty() || std::exchange(awaits_memory_, true)) return;
   auto granted = [weak = weak_from_this(), &loop = loop_](base::MemoryPool::Share share) {
     if (weak.expired()) return;
@@ -201,7 +201,7 @@ void FetchSession::AwaitMemory(base::MemoryPool& pool, size_t bytes) {
       if (const auto self = weak.lock()) self->OnMemory(std::move(memory));
     });
   };
-  if (auto share = pool.Take(bytes, granted); !share.empty()) granted(std::move(share));
+  if (auto share = pool.Take(bytes, granted, user); !share.empty()) granted(std::move(share));
 }
 
 void FetchSession::OnMemory(base::MemoryPool::Share share) {

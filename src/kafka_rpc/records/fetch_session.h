@@ -112,7 +112,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
 
   // Queues the connection for `bytes` of the pool, unless it is queued. It keeps its place over
   // requests, so that a short fetch.max.wait.ms does not starve it.
-  void AwaitMemory(base::MemoryPool& pool, size_t bytes);
+  void AwaitMemory(base::MemoryPool& pool, size_t bytes, const base::PoolUser& user);
   // Empty if none was granted.
   base::MemoryPool::Share TakeMemory() { return std::exchange(memory_, {}); }
 

@@ -166,7 +166,7 @@ TEST_F(FetchSessionTest, ASessionCannotGrowBeyondTheLimit) {
 TEST_F(FetchSessionTest, GrantedMemoryWaitsASecondForTheNextRequest) {
   const auto pool = base::MemoryPool::New(100);
   base::MemoryPool::Share others = pool->TakeSome(100);
-  for (int request = 0; request < 3; ++request) session_->AwaitMemory(*pool, 10);
+  for (int request = 0; request < 3; ++request) session_->AwaitMemory(*pool, 10, {});
   EXPECT_EQ(pool->waiting(), 1u);
   others.Release();
   RunTasks();

@@ -201,6 +201,7 @@ class Production : public std::enable_shared_from_this<Production> {
     if (!target.leads.leads_here) call_->refused().BeginPassing(target.group);
     const bool is_first = batch.producer_id != log::kNoProducerId && batch.base_sequence == 0;
     if (is_first) call_->refused().BeginFirstBatch(target.group);
+    batch.sender = call_->client().pool_user();
     target.partition->Produce(std::move(batch), std::nullopt,
                               [self = shared_from_this(), place, target,
                                is_first](absl::StatusOr<broker::ProduceResult> result) {

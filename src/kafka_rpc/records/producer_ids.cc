@@ -21,7 +21,8 @@ void InitTransactional(const Services& services, const CallPtr& call,
   transactions::Request init{.operation = transactions::Operation::kInit,
                              .id = std::string(*request.transaction),
                              .producer = {request.producer_id, request.producer_epoch},
-                             .timeout_ms = request.transaction_ms};
+                             .timeout_ms = request.transaction_ms,
+                             .user = call->client().pool_user()};
   // A late copy would fence the running producer. With a producer id, the epoch tells one.
   if (request.producer_id < 0) init.origin = call->origin();
   AskCoordinator(
@@ -33,6 +34,9 @@ void InitTransactional(const Services& services, const CallPtr& call,
           call->NoteRefused(
               id, {answer.error, base::StrCat("transaction.timeout.ms must be 1 to ", longest_ms,
                                               "; see --transaction-max-timeout-ms")});
+        }
+        if (answer.error == ErrorCode::kPolicyViolation) {
+          call->NoteRefused(id, {answer.error, std::string(transactions::kNoRoomForId)});
         }
         call->Answer(InitProducerIdResponse{.error = Code(answer.error),
                                             .producer_id = answer.producer.id,

@@ -132,7 +132,8 @@ absl::StatusOr<groups::MemberOptions> ReadMemberOptions(const ServiceContext& co
                                 .topics = {open.topics().begin(), open.topics().end()},
                                 .instance = open.instance(),
                                 .client_id = open.client_id().empty() ? "cairn" : open.client_id(),
-                                .member = open.member()};
+                                .member = open.member(),
+                                .user = report.pool_user()};
   CAIRN_ASSIGN_OR_RETURN(options.session_ms, ReadMs("session_ms", open.session_ms(),
                                                     groups::kMinSessionMs, options.session_ms));
   CAIRN_ASSIGN_OR_RETURN(options.rebalance_ms,

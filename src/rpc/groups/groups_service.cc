@@ -62,8 +62,8 @@ void GroupsService::CommitOffsets(UnaryCall* call, const v1::CommitOffsetsReques
     call->End(offsets.status());
     return;
   }
-  StoreOffsets(context_.groups, base::UnescapeName(request->group()), *std::move(offsets),
-               EndWithStatus(call));
+  StoreOffsets(context_.groups, call->report().pool_user(), base::UnescapeName(request->group()),
+               *std::move(offsets), EndWithStatus(call));
 }
 
 void GroupsService::FetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
@@ -113,7 +113,7 @@ void GroupsService::ResetOffsets(UnaryCall* call, const v1::ResetOffsetsRequest*
                  {.name = request->topic(), .dry_run = request->dry_run()})) {
     return;
   }
-  StartResetOffsets(context_, *request, *response, EndWithStatus(call));
+  StartResetOffsets(context_, call->report().pool_user(), *request, *response, EndWithStatus(call));
 }
 
 void GroupsService::DeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* request,

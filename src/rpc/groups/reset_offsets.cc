@@ -44,17 +44,19 @@ int64_t TargetOf(const ResetOffsetsRequest& request, const FoundOffset& found) {
 
 }  // namespace
 
-void StoreOffsets(groups::GroupClient& groups, const std::string& group,
+void StoreOffsets(groups::GroupClient& groups, const base::PoolUser& user, const std::string& group,
                   std::vector<groups::CommittedOffset> offsets, GroupsDone done) {
   groups::Ask<groups::CommitCall>(
-      groups, {.group = group, .offsets = std::move(offsets)}, groups::kCallNs,
+      groups, {.group = group, .who = {.user = user}, .offsets = std::move(offsets)},
+      groups::kCallNs,
       [group, done = std::move(done)](const absl::StatusOr<groups::Outcome>& answer) mutable {
         done(answer.ok() ? InUse(answer->error, group) : answer.status());
       });
 }
 
-void StartResetOffsets(const ServiceContext& context, const ResetOffsetsRequest& request,
-                       v1::ResetOffsetsResponse& response, GroupsDone done) {
+void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user,
+                       const ResetOffsetsRequest& request, v1::ResetOffsetsResponse& response,
+                       GroupsDone done) {
   if (request.to_case() == ResetOffsetsRequest::TO_NOT_SET) {
     return done(absl::InvalidArgumentError(
         "specify the new position: `earliest`, `latest`, `offset`, `timestamp_ms` or `last`"));
@@ -68,7 +70,7 @@ void StartResetOffsets(const ServiceContext& context, const ResetOffsetsRequest&
   const bool by_time = request.to_case() == ResetOffsetsRequest::kTimestampMs;
   context.groups.FindOffsets(
       *places, by_time ? request.timestamp_ms() : -1,
-      [&context, &request, &response, places = *places,
+      [&context, &request, &response, user, places = *places,
        done = std::move(done)](const absl::StatusOr<std::vector<FoundOffset>>& found) mutable {
         if (!found.ok()) return done(found.status());
         for (size_t i = 0; i < places.size(); ++i) {
@@ -89,7 +91,7 @@ void StartResetOffsets(const ServiceContext& context, const ResetOffsetsRequest&
         }
         // Without offsets only whether the group would take some is asked.
         if (request.dry_run()) offsets.clear();
-        StoreOffsets(context.groups, base::UnescapeName(request.group()), std::move(offsets),
+        StoreOffsets(context.groups, user, base::UnescapeName(request.group()), std::move(offsets),
                      std::move(done));
       });
 }

@@ -17,11 +17,12 @@ namespace cairn::rpc {
 using GroupsDone = absl::AnyInvocable<void(absl::Status)>;
 
 // Errors: FAILED_PRECONDITION with GROUP_IN_USE; those of the coordinator.
-void StoreOffsets(groups::GroupClient& groups, const std::string& group,
+void StoreOffsets(groups::GroupClient& groups, const base::PoolUser& user, const std::string& group,
                   std::vector<groups::CommittedOffset> offsets, GroupsDone done);
 
 // Errors: also NOT_FOUND for a topic or a partition; INVALID_ARGUMENT without a place.
-void StartResetOffsets(const ServiceContext& context, const v1::ResetOffsetsRequest& request,
-                       v1::ResetOffsetsResponse& response, GroupsDone done);
+void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user,
+                       const v1::ResetOffsetsRequest& request, v1::ResetOffsetsResponse& response,
+                       GroupsDone done);
 
 }  // namespace cairn::rpc

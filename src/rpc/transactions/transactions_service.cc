@@ -60,6 +60,9 @@ absl::Status TransactionStatus(kafka::ErrorCode error, const std::string& id) {
     case ErrorCode::kInvalidTransactionTimeout:
       return absl::InvalidArgumentError(
           "timeout_ms is negative or above the node's transaction_max_timeout_ms");
+    case ErrorCode::kPolicyViolation:
+      return base::MakeError(StatusCode::kResourceExhausted,
+                             std::string(transactions::kNoRoomForId), base::reason::kQuotaExceeded);
     case ErrorCode::kInvalidRequest:
       return absl::InvalidArgumentError(base::StrCat(
           "a transactional id has 1 to ", transactions::kMaxIdBytes,
@@ -168,6 +171,7 @@ void AppendInTransaction(std::vector<TransactionAppend> appends, const transacti
     append.batch.producer_id = added.producer.id;
     append.batch.producer_epoch = added.producer.epoch;
     append.batch.transaction = {log::TransactionRole::kRecords, added.number};
+    append.batch.sender = call->report().pool_user();
     append.partition->Produce(
         std::move(append.batch), std::nullopt,
         all.Part([response, i = index++, kept = append.partition](
@@ -207,7 +211,8 @@ void TransactionsService::InitProducer(UnaryCall* call, const v1::InitProducerRe
   transactions_.Ask({.operation = Operation::kInit,
                      .id = base::UnescapeName(request->id()),
                      .timeout_ms = request->timeout_ms() != 0 ? request->timeout_ms()
-                                                              : kDefaultTransactionTimeoutMs},
+                                                              : kDefaultTransactionTimeoutMs,
+                     .user = call->report().pool_user()},
                     AnswerWithProducer(call, request->id(), response));
 }
 
@@ -236,14 +241,14 @@ void TransactionsService::WriteOffsets(UnaryCall* call, const v1::WriteOffsetsRe
   if (!call->May(operations::kUseGroup, {.name = add.groups.front()})) return;
   auto offsets = ReadGroupOffsets(context_, call->report(), request->offsets());
   if (!offsets.ok()) return call->End(offsets.status());
-  transactions_.CommitOffsets(
-      std::move(add),
-      {.member = request->member(),
-       .instance = request->instance(),
-       .generation = request->has_generation() ? request->generation() : -1},
-      *std::move(offsets), [call, request](kafka::ErrorCode error) {
-        call->End(TransactionStatus(error, request->id()));
-      });
+  transactions_.CommitOffsets(std::move(add),
+                              {.member = request->member(),
+                               .instance = request->instance(),
+                               .generation = request->has_generation() ? request->generation() : -1,
+                               .user = call->report().pool_user()},
+                              *std::move(offsets), [call, request](kafka::ErrorCode error) {
+                                call->End(TransactionStatus(error, request->id()));
+                              });
 }
 
 void TransactionsService::EndTransaction(UnaryCall* call, const v1::EndTransactionRequest* request,
