@@ -210,6 +210,7 @@ absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<
     return NameRecordsWithoutKey(std::move(valid), batch, limits);
   }
   batch.max_timestamp_ms = facts.max_timestamp_ms;
+  batch.deletes_keys = limits.needs_keys && !facts.has_values;
   if (!rules.append_time && now_ms) {
     CAIRN_RETURN_IF_ERROR(CheckRecordTimes(rules, batch, facts, *now_ms));
   }

@@ -90,7 +90,7 @@ class ReplicaHost {
     std::function<void(GroupId group, const absl::Status& why)> on_closed;
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
     // Asked on a shard's loop before a leader appends a batch to a topic that is not internal.
-    std::function<absl::Status(std::string_view topic, uint64_t bytes)> admit_append = {};
+    std::function<absl::Status(std::string_view topic, const log::Batch& batch)> admit_append = {};
   };
 
   ReplicaHost(Dependencies dependencies, const BrokerOptions& options,

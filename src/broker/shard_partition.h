@@ -48,8 +48,8 @@ class ShardPartition final : public Partition,
     std::function<void(NodeId leader)> on_leader = {};
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
     Offset deleted_before = {};           // see DeleteBefore
-    // May reject a new batch of this size, on the loop. May be empty.
-    std::function<absl::Status(uint64_t bytes)> admit_append = {};
+    // May reject a new batch, on the loop. May be empty.
+    std::function<absl::Status(const log::Batch& batch)> admit_append = {};
     // Divides max_inflight_bytes among named senders. May be null.
     base::SharedPool* write_shares = nullptr;
   };

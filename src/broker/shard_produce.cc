@@ -176,7 +176,7 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   }
   // A retry of a stored batch has its answer by now, and no quota may keep a transaction open.
   if (dependencies_.admit_append && !batch.transaction.is_marker()) {
-    CAIRN_RETURN_IF_ERROR(dependencies_.admit_append(batch.records.size()));
+    CAIRN_RETURN_IF_ERROR(dependencies_.admit_append(batch));
   }
   if (needs_append_time) {
     // The clock is read here, so that timestamps have the order of the offsets.

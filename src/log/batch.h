@@ -85,6 +85,8 @@ struct Batch {
   BatchTransaction transaction = {};
   // Whose share of the node's memory for writes it uses. Never stored.
   base::PoolUser sender = {};
+  // It has only tombstones, for a compacted topic. Never stored.
+  bool deletes_keys = false;
 };
 
 }  // namespace cairn::log

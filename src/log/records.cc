@@ -181,6 +181,7 @@ absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch
     facts.min_timestamp_ms = std::min(facts.min_timestamp_ms, timestamp);
   }
   facts.has_timestamp_deltas |= record.timestamp_delta != 0;
+  facts.has_values |= record.value.has_value();
   const uint64_t size = (record.key ? record.key->size() : 0) +
                         (record.value ? record.value->size() : 0) + record.headers.size();
   if (size > limits.max_record_bytes) {

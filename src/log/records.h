@@ -116,6 +116,7 @@ struct BatchFacts {
   int64_t min_timestamp_ms = std::numeric_limits<int64_t>::max();
   int64_t max_timestamp_ms = std::numeric_limits<int64_t>::min();
   bool has_timestamp_deltas = false;
+  bool has_values = false;          // a record is not a tombstone
   bool has_padded_varints = false;  // longer than five bytes, which the Java client rejects
   bool has_portable_frames = true;  // see portable_frames.h
   std::string plain;                // the records section, if the batch is compressed

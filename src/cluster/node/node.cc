@@ -95,8 +95,11 @@ absl::Status Node::Start() {
                               const absl::Status& why) { OnGroupClosed(group, why); },
           .tracer = core_.dependencies.tracer,
           .admit_append =
-              [this](std::string_view topic, uint64_t bytes) {
-                return tenants_.storage_quotas().AdmitAppend(topic, bytes);
+              [this](std::string_view topic, const log::Batch& batch) {
+                using Append = StorageQuotas::Append;
+                return tenants_.storage_quotas().AdmitAppend(
+                    topic, batch.records.size(),
+                    batch.deletes_keys ? Append::kTombstones : Append::kRecords);
               }},
       core_.options.broker, core_.options.timeouts);
   core_.disk_watch = std::make_shared<DiskWatch>(DiskWatch::Dependencies{

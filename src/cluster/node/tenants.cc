@@ -73,15 +73,19 @@ void Tenants::Look() {
 }
 
 void Tenants::MeasureUsage() {
-  const auto replicas = core_.host->All();
-  std::vector<std::pair<std::string_view, uint64_t>> logs;
-  for (const auto& hosted : replicas) {
-    if (hosted->replica != nullptr && hosted->replica->is_leader() &&
-        !broker::IsInternal(hosted->spec.topic)) {
-      logs.emplace_back(hosted->spec.topic.name, hosted->replica->log()->size_bytes());
+  std::vector<UsageReport::Partition> led;
+  for (const auto& hosted : core_.host->All()) {
+    if (hosted->replica != nullptr && hosted->replica->is_leader()) {
+      led.push_back({hosted->spec.group, hosted->replica->published_term(),
+                     hosted->replica->log()->size_bytes()});
     }
   }
-  const UsageReport report = storage_quotas_.Measure(logs, core_.NowMs());
+  const auto topic_of = [view = core_.metadata()](GroupId group) -> std::string_view {
+    const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
+    if (topic == nullptr || broker::IsInternalName(topic->name)) return "";
+    return topic->name;
+  };
+  const UsageReport report = storage_quotas_.Measure(led, topic_of, core_.NowMs());
   for (const NodeId node : core_.OtherMembers())
     core_.peers.Notify<calls::QuotaUsage>(node, report);
   std::shared_ptr<const std::function<void()>> measure_groups;

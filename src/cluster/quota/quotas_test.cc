@@ -25,6 +25,12 @@ class QuotasTest : public testing::Test {
     return static_cast<double>(clients_.AllowRead(client).max_bytes);
   }
 
+  // The groups 1 and 2 are partitions of bulk-a.
+  UsageReport Measure(const std::vector<UsageReport::Partition>& led, int64_t now_ms = 0) {
+    return storage_.Measure(
+        led, [](GroupId group) { return group <= GroupId(2) ? "bulk-a" : "shop"; }, now_ms);
+  }
+
   env::SimClock clock_;
   QuotaCounters counters_;
   QuotaTable table_;
@@ -112,12 +118,13 @@ TEST_F(QuotasTest, StoredBytesAreTheReportsAndTheAppendsSince) {
   Set({.topics = "bulk-"}, QuotaKey::kStoredBytes, 100);
   Set({.topics = "bulk-a"}, QuotaKey::kStoredBytes, 1'000);
   storage_.TakeReport(NodeId(2), {.topics = {{"bulk-", 50}}}, 0);
-  const std::vector<std::pair<std::string_view, uint64_t>> logs = {{"bulk-a", 30}, {"shop", 900}};
-  EXPECT_EQ(storage_.Measure(logs, 0).topics.size(), 2U);
+  const std::vector<UsageReport::Partition> logs = {{GroupId(1), Term(1), 30},
+                                                    {GroupId(3), Term(1), 900}};
+  EXPECT_EQ(Measure(logs, 0).topics.size(), 2U);
   EXPECT_TRUE(storage_.AdmitAppend("bulk-b", 20).ok());
   EXPECT_FALSE(storage_.AdmitAppend("bulk-a", 1).ok());
   EXPECT_TRUE(storage_.AdmitAppend("bulk", 1'000).ok());
-  storage_.Measure(logs, StorageQuotas::kFreshMs + 1);
+  Measure(logs, StorageQuotas::kFreshMs + 1);
   EXPECT_TRUE(storage_.AdmitAppend("bulk-a", 1).ok()) << "the silent node's report is dropped";
 }
 
@@ -129,7 +136,7 @@ TEST_F(QuotasTest, EachCoordinatorAllowsItsShareOfTheGroupBytes) {
   EXPECT_TRUE(storage_.AdmitGroup("shop-1", holding(100)).ok());
   storage_.MeasureGroups(holding(50));
   storage_.MeasureGroups(holding(10));
-  storage_.Measure({}, 0);
+  Measure({});
   EXPECT_EQ(storage_.usage().at(0).used, 800U);
 }
 
@@ -147,6 +154,39 @@ TEST_F(QuotasTest, ReadersInDebtGetNothingAndThoseThatWaitedComeFirst) {
   clock_.Advance(10 * kOneSecondNs);
   EXPECT_EQ(clients_.ChargeRead({"bulk"}, 200, kRefuse).pause_ns, kOneSecondNs)
       << "it is alone again";
+}
+
+TEST_F(QuotasTest, APartitionCountsOnceWhileItsLeaderChanges) {
+  Set({.topics = "bulk-"}, QuotaKey::kStoredBytes, 100);
+  const UsageReport of_old_leader{.topics = {{"bulk-", 70}},
+                                  .partitions = std::vector<UsageReport::Partition>{
+                                      {GroupId(1), Term(1), 60}, {GroupId(2), Term(1), 10}}};
+  storage_.TakeReport(NodeId(2), of_old_leader, 0);
+  Measure({{GroupId(1), Term(2), 61}});
+  EXPECT_EQ(storage_.usage().at(0).used, 71U);
+  storage_.TakeReport(NodeId(2), of_old_leader, 0);
+  Measure({});
+  EXPECT_EQ(storage_.usage().at(0).used, 71U) << "neither a late report nor a handover changes it";
+}
+
+TEST_F(QuotasTest, TombstonesPassAReachedQuotaUntilTheyDoubleTheUsage) {
+  constexpr auto kTombstones = StorageQuotas::Append::kTombstones;
+  Set({.topics = "bulk-"}, QuotaKey::kStoredBytes, 100);
+  Measure({{GroupId(1), Term(1), 5'000'000}});
+  EXPECT_FALSE(storage_.AdmitAppend("bulk-a", 1).ok());
+  EXPECT_TRUE(storage_.AdmitAppend("bulk-a", 4'999'999, kTombstones).ok());
+  EXPECT_TRUE(storage_.AdmitAppend("bulk-a", 1, kTombstones).ok());
+  EXPECT_FALSE(storage_.AdmitAppend("bulk-a", 1, kTombstones).ok());
+}
+
+TEST_F(QuotasTest, RunningGroupsGrowToTwiceTheirQuota) {
+  Set({.groups = "bulk-"}, QuotaKey::kGroupBytes, 32e6);
+  const auto grows = [this](uint64_t bytes) {
+    const auto meter = [bytes](std::string_view) { return bytes; };
+    return storage_.AdmitGroup("bulk-1", meter, base::Claim::kRunning).ok();
+  };
+  EXPECT_TRUE(grows(3'999'999));
+  EXPECT_FALSE(grows(4'000'000));
 }
 
 }  // namespace

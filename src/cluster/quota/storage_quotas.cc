@@ -47,12 +47,21 @@ void StorageQuotas::SetTable(const QuotaTable& table) {
   limits_groups_ = !groups_.empty();
 }
 
-absl::Status StorageQuotas::AdmitAppend(std::string_view topic, uint64_t bytes) {
+absl::Status StorageQuotas::AdmitAppend(std::string_view topic, uint64_t bytes, Append append) {
   if (!limits_topics()) return absl::OkStatus();
   const base::MutexLock lock(mutex_);
   const auto matching = PrefixesOf(topics_, topic);
-  for (const auto* entry : matching) {
-    if (static_cast<double>(entry->second.used) < entry->second.limit) continue;
+  for (auto* entry : matching) {
+    Prefix& prefix = entry->second;
+    const auto used = static_cast<double>(prefix.used);
+    if (used < prefix.limit) {
+      prefix.used_when_full = 0;
+      continue;
+    }
+    if (prefix.used_when_full == 0) prefix.used_when_full = prefix.used;
+    if (append == Append::kTombstones &&
+        used < WithHeadroom(static_cast<double>(prefix.used_when_full)))
+      continue;
     counters_.AddRejection(QuotaKey::kStoredBytes);
     return QuotaExceeded({.topics = entry->first}, QuotaKey::kStoredBytes, entry->second.limit);
   }
@@ -79,23 +88,46 @@ void StorageQuotas::MeasureGroups(const GroupMeter& meter) {
   for (auto& [name, prefix] : groups_) prefix.own = std::max(prefix.own, meter(name));
 }
 
-UsageReport StorageQuotas::Measure(std::span<const std::pair<std::string_view, uint64_t>> logs,
-                                   int64_t now_ms) {
+// A deposed leader may still report the partition.
+void StorageQuotas::Note(const UsageReport::Partition& partition, int64_t now_ms) {
+  Measured& known = partitions_[partition.group];
+  if (partition.term >= known.partition.term) known = {partition, now_ms};
+}
+
+UsageReport StorageQuotas::Measure(std::span<const UsageReport::Partition> led,
+                                   const TopicOfGroup& topic_of, int64_t now_ms) {
   const base::MutexLock lock(mutex_);
-  for (const auto& [topic, bytes] : logs) {
-    for (auto* entry : PrefixesOf(topics_, topic)) entry->second.own += bytes;
-  }
   UsageReport own;
+  auto& reported = own.partitions.emplace();
+  for (const UsageReport::Partition& partition : led) {
+    const std::string_view topic = topic_of(partition.group);
+    const auto matching = PrefixesOf(topics_, topic);
+    if (topic.empty() || matching.empty()) continue;
+    for (auto* entry : matching) entry->second.own += partition.bytes;
+    reported.push_back(partition);
+    Note(partition, now_ms);
+  }
   for (auto& [name, prefix] : topics_) {
-    prefix.used = std::exchange(prefix.own, 0);
-    if (prefix.used > 0) own.topics.push_back({name, prefix.used});
+    prefix.used = 0;
+    if (prefix.own > 0) own.topics.push_back({name, std::exchange(prefix.own, 0)});
   }
   for (auto& [name, prefix] : groups_) {
     prefix.used = std::exchange(prefix.own, 0);
     if (prefix.used > 0) own.groups.push_back({name, prefix.used});
   }
-  std::erase_if(reports_,
-                [now_ms](const auto& one) { return now_ms - one.second.at_ms > kFreshMs; });
+  AddReports(topic_of, now_ms);
+  return own;
+}
+
+void StorageQuotas::AddReports(const TopicOfGroup& topic_of, int64_t now_ms) {
+  const auto is_stale = [now_ms](const auto& one) { return now_ms - one.second.at_ms > kFreshMs; };
+  std::erase_if(reports_, is_stale);
+  std::erase_if(partitions_, is_stale);
+  for (const auto& [group, measured] : partitions_) {
+    const std::string_view topic = topic_of(group);
+    if (topic.empty()) continue;
+    for (auto* entry : PrefixesOf(topics_, topic)) entry->second.used += measured.partition.bytes;
+  }
   for (const auto& [node, report] : reports_) {
     for (const UsageReport::Usage& usage : report.usage.topics) {
       const auto entry = topics_.find(usage.prefix);
@@ -106,11 +138,14 @@ UsageReport StorageQuotas::Measure(std::span<const std::pair<std::string_view, u
       if (entry != groups_.end()) entry->second.used = std::max(entry->second.used, usage.bytes);
     }
   }
-  return own;
 }
 
 void StorageQuotas::TakeReport(NodeId from, UsageReport report, int64_t now_ms) {
   const base::MutexLock lock(mutex_);
+  if (report.partitions) {
+    for (const UsageReport::Partition& partition : *report.partitions) Note(partition, now_ms);
+    report = {.groups = std::move(report.groups)};
+  }
   reports_[from] = {.usage = std::move(report), .at_ms = now_ms};
 }
 

@@ -3,7 +3,7 @@
 //
 // Every second, each node tells the others what it holds. A leader admits a batch by the sum of the
 // reports and of its own appends since. So a prefix exceeds its quota by about a second of its
-// writes to other nodes. Thread-safe.
+// writes to other nodes. A partition counts once, as its newest leader reports it. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -41,8 +41,11 @@ class StorageQuotas {
   bool limits_topics() const { return limits_topics_.load(std::memory_order_relaxed); }
   bool limits_groups() const { return limits_groups_.load(std::memory_order_relaxed); }
 
-  // Counts a batch, unless a prefix of the topic has reached its quota. Errors: QuotaExceeded.
-  absl::Status AdmitAppend(std::string_view topic, uint64_t bytes);
+  enum class Append : uint8_t { kRecords, kTombstones };
+  // Counts a batch, unless a prefix of the topic has reached its quota. Tombstones may then still
+  // double the usage, because they free space. Errors: QuotaExceeded.
+  absl::Status AdmitAppend(std::string_view topic, uint64_t bytes,
+                           Append append = Append::kRecords);
   // Whether a coordinator may store another group, or more of a running one. Each allows its share
   // of a quota, and running groups some more. Errors: QuotaExceeded.
   absl::Status AdmitGroup(std::string_view group, const GroupMeter& meter,
@@ -50,9 +53,11 @@ class StorageQuotas {
 
   // Notes the groups of one of this node's coordinators, for the next report.
   void MeasureGroups(const GroupMeter& meter);
-  // Starts a new second, and returns this node's report. `logs` has the topic and the size of each
-  // partition that the node leads.
-  UsageReport Measure(std::span<const std::pair<std::string_view, uint64_t>> logs, int64_t now_ms);
+  // The name of a partition's topic; "" if it is deleted or internal.
+  using TopicOfGroup = std::function<std::string_view(GroupId group)>;
+  // Starts a new second, and returns this node's report. `led` has the partitions that it leads.
+  UsageReport Measure(std::span<const UsageReport::Partition> led, const TopicOfGroup& topic_of,
+                      int64_t now_ms);
   void TakeReport(NodeId from, UsageReport report, int64_t now_ms);
 
   // For groups, `used` is the size in the fullest coordinator times the number of coordinators.
@@ -68,7 +73,8 @@ class StorageQuotas {
   struct Prefix {
     double limit = 0;
     uint64_t used = 0;
-    uint64_t own = 0;  // measured on this node for the next report
+    uint64_t own = 0;             // measured on this node for the next report
+    uint64_t used_when_full = 0;  // when the limit was reached; 0 below it
   };
   using Prefixes = std::map<std::string, Prefix, std::less<>>;
   struct Report {
@@ -76,13 +82,23 @@ class StorageQuotas {
     int64_t at_ms = 0;
   };
 
+  struct Measured {
+    UsageReport::Partition partition;
+    int64_t at_ms = 0;
+  };
+
+  void Note(const UsageReport::Partition& partition, int64_t now_ms) CAIRN_REQUIRES(mutex_);
+  // Adds what the nodes have reported to the usage.
+  void AddReports(const TopicOfGroup& topic_of, int64_t now_ms) CAIRN_REQUIRES(mutex_);
+
   QuotaCounters& counters_;
   std::atomic<bool> limits_topics_{false};
   std::atomic<bool> limits_groups_{false};
   mutable base::Mutex mutex_;
   Prefixes topics_ CAIRN_GUARDED_BY(mutex_);
   Prefixes groups_ CAIRN_GUARDED_BY(mutex_);
-  std::map<NodeId, Report> reports_ CAIRN_GUARDED_BY(mutex_);  // of the other nodes
+  std::map<NodeId, Report> reports_ CAIRN_GUARDED_BY(mutex_);        // of the other nodes
+  std::map<GroupId, Measured> partitions_ CAIRN_GUARDED_BY(mutex_);  // of all nodes
 };
 
 }  // namespace cairn::cluster

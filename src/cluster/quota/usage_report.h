@@ -5,6 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "base/types.h"
+#include "kafka/fields.h"
+
 namespace cairn::cluster {
 
 struct UsageReport {
@@ -18,13 +21,28 @@ struct UsageReport {
       v("bytes", self.bytes);
     }
   };
+  struct Partition {
+    GroupId group;
+    Term term;
+    uint64_t bytes = 0;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("group", self.group);
+      v("term", self.term);
+      v("bytes", self.bytes);
+    }
+  };
   std::vector<Usage> topics = {};  // in the partitions that the node leads
   std::vector<Usage> groups = {};  // in the fullest of its coordinators
+  // The partitions that `topics` sums up. Release 0.4 sends and reads only the sums.
+  kafka::Tagged<std::vector<Partition>> partitions = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("topics", self.topics);
     v("groups", self.groups);
+    v("partitions", self.partitions, kafka::FieldRule().Tag(0));
   }
 };
 
