@@ -78,6 +78,13 @@ class SharedMap {
     const size_t at = PlaceIn(*blocks_[block], key);
     return key < (*blocks_[block])[at]->first ? end() : const_iterator(blocks_, block, at);
   }
+  // The first element that is not before the key.
+  template <typename K>
+  const_iterator lower_bound(const K& key) const {
+    const size_t block = BlockOf(key);
+    return block == blocks_.size() ? end()
+                                   : const_iterator(blocks_, block, PlaceIn(*blocks_[block], key));
+  }
   template <typename K>
   bool contains(const K& key) const {
     return find(key) != end();

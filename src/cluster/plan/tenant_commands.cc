@@ -86,10 +86,11 @@ absl::Status Change(QuotaTable& table, const SetQuota& command) {
 
 int64_t PartitionsWithPrefix(const Metadata& metadata, std::string_view prefix) {
   size_t count = 0;
-  for (const auto& [number, topic] : metadata.topics) {
-    if (topic.name.starts_with(prefix) && !broker::IsInternalName(topic.name)) {
-      count += topic.partitions.size();
-    }
+  const auto& names = metadata.topic_names;
+  for (auto next = names.lower_bound(prefix);
+       next != names.end() && next->first.starts_with(prefix); ++next) {
+    if (broker::IsInternalName(next->first)) continue;
+    count += metadata.topics.at(next->second).partitions.size();
   }
   return static_cast<int64_t>(count);
 }

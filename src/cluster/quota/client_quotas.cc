@@ -40,9 +40,17 @@ ClientQuotas::ClientQuotas(const env::Clock& clock, QuotaCounters& counters)
 
 void ClientQuotas::SetTable(const QuotaTable& table) {
   const base::MutexLock lock(mutex_);
+  const auto rates = [](const QuotaLimits* limits) {
+    return limits != nullptr && IsRate(limits->begin()->first) ? 1 : 0;
+  };
+  int64_t added = 0;
+  QuotaTable::ForEachDifference(
+      table_, table, [&](const QuotaEntity&, const QuotaLimits* before, const QuotaLimits* after) {
+        added += rates(after) - rates(before);
+      });
   table_ = table;
-  has_rates_ = std::ranges::any_of(
-      table, [](const auto& quota) { return IsRate(quota.second.begin()->first); });
+  entities_with_rates_ += added;
+  has_rates_ = entities_with_rates_ > 0;
   if (!has_rates()) buckets_.clear();
 }
 

@@ -104,6 +104,7 @@ class ClientQuotas {
   std::atomic<bool> has_rates_{false};
   mutable base::Mutex mutex_;
   QuotaTable table_ CAIRN_GUARDED_BY(mutex_);
+  int64_t entities_with_rates_ CAIRN_GUARDED_BY(mutex_) = 0;
   std::map<BucketName, Bucket> buckets_ CAIRN_GUARDED_BY(mutex_);
   int64_t next_sweep_ns_ CAIRN_GUARDED_BY(mutex_) = 0;
   const std::shared_ptr<Connections> connections_;  // shared with the open connections

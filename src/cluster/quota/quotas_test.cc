@@ -15,7 +15,7 @@ class QuotasTest : public testing::Test {
   static constexpr int64_t kOneSecondNs = 1'000'000'000;
   static constexpr QuotaKey kRate = QuotaKey::kConsumerByteRate;
 
-  void Set(const QuotaEntity& entity, QuotaKey key, double limit) {
+  void Set(const QuotaEntity& entity, QuotaKey key, std::optional<double> limit) {
     ASSERT_EQ(Change(table_, {entity, {{key, limit}}}), absl::OkStatus());
     clients_.SetTable(table_);
     storage_.SetTable(table_);
@@ -187,6 +187,18 @@ TEST_F(QuotasTest, RunningGroupsGrowToTwiceTheirQuota) {
   };
   EXPECT_TRUE(grows(3'999'999));
   EXPECT_FALSE(grows(4'000'000));
+}
+
+TEST_F(QuotasTest, RemovedQuotasStopApplyingWhileOthersStay) {
+  Set({.user = "a"}, kRate, 1);
+  Set({.user = "b"}, kRate, 1);
+  Set({.topics = "a"}, QuotaKey::kPartitions, 1);
+  Set({.topics = "a"}, QuotaKey::kStoredBytes, 1);
+  Set({.user = "a"}, kRate, std::nullopt);
+  EXPECT_TRUE(clients_.has_rates() && storage_.limits_topics());
+  Set({.user = "b"}, kRate, std::nullopt);
+  Set({.topics = "a"}, QuotaKey::kStoredBytes, std::nullopt);
+  EXPECT_FALSE(clients_.has_rates() || storage_.limits_topics());
 }
 
 }  // namespace

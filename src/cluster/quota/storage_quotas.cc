@@ -32,15 +32,21 @@ auto PrefixesOf(Prefixes& prefixes, std::string_view name) {
 
 void StorageQuotas::SetTable(const QuotaTable& table) {
   const base::MutexLock lock(mutex_);
-  Prefixes old_topics = std::exchange(topics_, {});
-  Prefixes old_groups = std::exchange(groups_, {});
-  for (const auto& [entity, limits] : table) {
-    if (entity.topics && limits.contains(QuotaKey::kStoredBytes)) {
-      (topics_[*entity.topics] = old_topics[*entity.topics]).limit =
-          limits.at(QuotaKey::kStoredBytes);
-    } else if (entity.groups) {
-      (groups_[*entity.groups] = old_groups[*entity.groups]).limit =
-          limits.at(QuotaKey::kGroupBytes);
+  std::vector<QuotaEntity> changed;
+  QuotaTable::ForEachDifference(table_, table,
+                                [&changed](const QuotaEntity& entity, const auto&... /*limits*/) {
+                                  changed.push_back(entity);
+                                });
+  table_ = table;
+  for (const QuotaEntity& entity : changed) {
+    const std::optional<std::string>& name = entity.topics ? entity.topics : entity.groups;
+    if (!name) continue;
+    Prefixes& prefixes = entity.topics ? topics_ : groups_;
+    const QuotaKey key = entity.topics ? QuotaKey::kStoredBytes : QuotaKey::kGroupBytes;
+    if (const auto limit = FindLimit(table, entity, key)) {
+      prefixes[*name].limit = *limit;
+    } else {
+      prefixes.erase(*name);
     }
   }
   limits_topics_ = !topics_.empty();

@@ -95,6 +95,7 @@ class StorageQuotas {
   std::atomic<bool> limits_topics_{false};
   std::atomic<bool> limits_groups_{false};
   mutable base::Mutex mutex_;
+  QuotaTable table_ CAIRN_GUARDED_BY(mutex_);
   Prefixes topics_ CAIRN_GUARDED_BY(mutex_);
   Prefixes groups_ CAIRN_GUARDED_BY(mutex_);
   std::map<NodeId, Report> reports_ CAIRN_GUARDED_BY(mutex_);        // of the other nodes

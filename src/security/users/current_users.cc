@@ -34,13 +34,18 @@ bool CurrentUsers::Follow(const UserTable& table) {
   const base::MutexLock lock(mutex_);
   complete_.store(true, std::memory_order_release);
   if (table.changes == table_.changes) return false;
-  const UserTable before = std::exchange(table_, table);
   // Logins stay valid when a user's password is set to what it was.
-  for (const auto& [name, user] : table.users) {
-    const auto old = before.users.find(name);
-    if (old == before.users.end() || old->second.changed == user.changed) continue;
-    if (HaveSamePasswords(old->second, user)) table_.users.Set(name, old->second);
+  std::vector<std::pair<std::string, const User*>> changed;
+  const auto note = [&changed](const std::string& name, const User* before, const User* after) {
+    if (before != nullptr && after != nullptr && HaveSamePasswords(*before, *after)) return;
+    changed.emplace_back(name, after);
+  };
+  decltype(table.users)::ForEachDifference(table_.users, table.users, note);
+  for (const auto& [name, user] : changed) {
+    users_.erase(name);
+    if (user != nullptr) users_.emplace(name, *user);
   }
+  table_ = table;
   version_.fetch_add(1, std::memory_order_release);
   return true;
 }
@@ -69,8 +74,8 @@ bool CurrentUsers::SetAdminPassword(const std::optional<std::string>& password) 
 
 const User* CurrentUsers::FindHere(std::string_view name) const {
   if (admin_ && name == kAdminUser) return &*admin_;
-  const auto found = table_.users.find(name);
-  return found == table_.users.end() ? nullptr : &found->second;
+  const auto found = users_.find(name);
+  return found == users_.end() ? nullptr : &found->second;
 }
 
 std::optional<User> CurrentUsers::Find(std::string_view name) const {

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -69,7 +70,9 @@ class CurrentUsers {
   env::Random& random_;
   OpenConnections open_;
   mutable base::Mutex mutex_;
-  UserTable table_ CAIRN_GUARDED_BY(mutex_);
+  UserTable table_ CAIRN_GUARDED_BY(mutex_);  // as last followed
+  // Its users, each as of the last change that gave it another password.
+  std::map<std::string, User, std::less<>> users_ CAIRN_GUARDED_BY(mutex_);
   std::optional<std::string> admin_password_hash_ CAIRN_GUARDED_BY(mutex_);  // by decoy_key_
   std::optional<User> admin_ CAIRN_GUARDED_BY(mutex_);
   uint64_t admin_changes_ CAIRN_GUARDED_BY(mutex_) = 0;
