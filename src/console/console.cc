@@ -37,6 +37,7 @@ http::Response AnswerLogin(const std::optional<SingleSignOn>& sign_on) {
   if (!sign_on) return JsonAnswer("{}\n");
   const nlohmann::json json = {{"client_id", sign_on->client_id},
                                {"scope", sign_on->scope},
+                               {"audience", sign_on->audience},
                                {"authorization_endpoint", sign_on->authorization_endpoint},
                                {"token_endpoint", sign_on->token_endpoint},
                                {"passwords", sign_on->has_passwords},

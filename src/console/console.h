@@ -34,6 +34,7 @@ namespace cairn::console {
 struct SingleSignOn {
   std::string client_id;
   std::string scope;
+  std::string audience;                // "": the login names none
   std::string authorization_endpoint;  // "" while the provider has not been reached
   std::string token_endpoint;
   std::string token_origin;    // the page may connect to it

@@ -19,11 +19,12 @@ namespace {
 
 struct IssuerKey {
   std::string_view name;
-  std::string Issuer::*member;
+  std::string Issuer::*member;  // null: the value is not one text
 };
-constexpr std::array<IssuerKey, 11> kIssuerKeys = {
+constexpr std::array<IssuerKey, 14> kIssuerKeys = {
     {{"issuer", &Issuer::issuer},
-     {"audience", &Issuer::audience},
+     {"audience", nullptr},
+     {"require_groups", nullptr},
      {"subject_claim", &Issuer::subject_claim},
      {"groups_claim", &Issuer::groups_claim},
      {"prefix", &Issuer::prefix},
@@ -32,6 +33,8 @@ constexpr std::array<IssuerKey, 11> kIssuerKeys = {
      {"ca_file", &Issuer::ca_file},
      {"token_file", &Issuer::token_file},
      {"console_client_id", &Issuer::console_client_id},
+     {"console_audience", &Issuer::console_audience},
+     {"console_subject_claim", &Issuer::console_subject_claim},
      {"console_scope", &Issuer::console_scope}}};
 
 absl::Status ErrorAt(std::string_view file, const YAML::Mark& mark, std::string_view why) {
@@ -59,18 +62,35 @@ absl::StatusOr<Issuer> ReadIssuer(const YAML::Node& node, std::string_view file)
     const auto* const key = std::ranges::find(kIssuerKeys, name, &IssuerKey::name);
     if (key == kIssuerKeys.end()) return UnknownIssuerKey(file, entry.first);
     if (!seen.insert(name).second) return ErrorAt(file, entry.first.Mark(), name + " is set twice");
+    if (name == "audience" && entry.second.IsSequence()) {
+      for (const YAML::Node& one : entry.second) issuer.audiences.push_back(one.Scalar());
+      continue;
+    }
     if (!entry.second.IsScalar()) {
       return ErrorAt(file, entry.first.Mark(), name + " requires a single value");
     }
-    issuer.*key->member = entry.second.Scalar();
+    if (key->member != nullptr) {
+      issuer.*key->member = entry.second.Scalar();
+    } else if (name == "audience") {
+      issuer.audiences = {entry.second.Scalar()};
+    } else if (!YAML::convert<bool>::decode(entry.second, issuer.require_groups)) {
+      return ErrorAt(file, entry.first.Mark(), name + " must be true or false");
+    }
+  }
+  if (!seen.contains("console_audience") && !issuer.audiences.empty()) {
+    issuer.console_audience = issuer.audiences.front();
   }
   return issuer;
 }
 
 // Returns "" if `issuer` is complete and can follow `earlier`.
 std::string FaultOf(const Issuer& issuer, const std::vector<Issuer>& earlier) {
-  if (issuer.issuer.empty() || issuer.audience.empty() || issuer.subject_claim.empty()) {
+  if (issuer.issuer.empty() || issuer.audiences.empty() ||
+      std::ranges::count(issuer.audiences, "") > 0 || issuer.subject_claim.empty()) {
     return "issuer, audience and subject_claim must not be empty";
+  }
+  if (issuer.require_groups && issuer.groups_claim.empty()) {
+    return "require_groups requires groups_claim";
   }
   if (!issuer.jwks_url.empty() && !issuer.jwks_file.empty()) {
     return "jwks_url and jwks_file are mutually exclusive";
@@ -100,10 +120,12 @@ std::string FaultOf(const Issuer& issuer, const std::vector<Issuer>& earlier) {
 }
 
 absl::StatusOr<std::vector<Issuer>> ReadIssuers(const YAML::Node& root, std::string_view file) {
-  const YAML::Node list = root.IsMap() && root.size() == 1 ? root["issuers"] : YAML::Node();
-  if (!list.IsDefined() || !list.IsSequence() || list.size() == 0 || list.size() > kMaxIssuers) {
+  // An empty list is valid, so that the last issuer can be removed.
+  const bool has_list = root.IsMap() && root.size() == 1 && root["issuers"].IsDefined();
+  const YAML::Node list = has_list ? root["issuers"] : YAML::Node();
+  if (!has_list || (!list.IsSequence() && !list.IsNull()) || list.size() > kMaxIssuers) {
     return ErrorAt(file, root.Mark(),
-                   base::StrCat("expected only \"issuers:\", with a list of 1 to ", kMaxIssuers));
+                   base::StrCat("expected only \"issuers:\", with a list of up to ", kMaxIssuers));
   }
   std::vector<Issuer> issuers;
   for (const YAML::Node& node : list) {

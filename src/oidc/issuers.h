@@ -16,7 +16,7 @@ inline constexpr size_t kMaxIssuersFileBytes = 64 << 10;
 // docs/ops/sso.md describes the keys.
 struct Issuer {
   std::string issuer;
-  std::string audience;
+  std::vector<std::string> audiences;
   std::string subject_claim = "sub";
   std::string groups_claim = {};
   std::string prefix = {};
@@ -26,6 +26,9 @@ struct Issuer {
   std::string token_file = {};
   std::string console_client_id = {};
   std::string console_scope = "openid";
+  std::string console_audience = {};
+  std::string console_subject_claim = {};
+  bool require_groups = false;
 
   friend bool operator==(const Issuer&, const Issuer&) = default;
 };

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
+#include "base/items.h"
 #include "base/json.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
@@ -24,6 +25,8 @@ using security::IdentityError;
 
 constexpr std::array<std::string_view, 9> kAlgorithms = {
     "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"};
+// The claims in which providers name the client that has asked for the token.
+constexpr std::array<const char*, 4> kClientClaims = {"azp", "client_id", "cid", "appid"};
 constexpr size_t kMaxSubjectBytes = 255;
 constexpr size_t kLeastRsaBits = 2048;  // RFC 7518, section 3.3
 constexpr double kMaxSeconds = 1e12;    // keeps milliseconds within 64 bits
@@ -33,16 +36,15 @@ Json DecodePart(absl::string_view part) {
   return absl::WebSafeBase64Unescape(part, &bytes) ? base::ParseJson(bytes) : Json();
 }
 
-// A claim by its full name, which may contain dots, or else by a path such as realm_access.roles.
-const Json* FindClaim(const Json& claims, const std::string& name) {
-  if (const auto whole = claims.find(name); whole != claims.end()) return &*whole;
-  const Json* at = &claims;
-  for (const absl::string_view step : absl::StrSplit(name, '.')) {
-    const auto next = at->find(std::string(step));
-    if (next == at->end()) return nullptr;
-    at = &*next;
+// A claim by a path such as realm_access.roles. Each name in the path may itself contain dots.
+const Json* FindClaim(const Json& claims, const std::string& path) {
+  if (const auto whole = claims.find(path); whole != claims.end()) return &*whole;
+  for (size_t dot = path.find('.'); dot != std::string::npos; dot = path.find('.', dot + 1)) {
+    const auto outer = claims.find(path.substr(0, dot));
+    if (outer == claims.end()) continue;
+    if (const Json* const inner = FindClaim(*outer, path.substr(dot + 1))) return inner;
   }
-  return at;
+  return nullptr;
 }
 
 // The strings of a claim that is a string or an array.
@@ -53,6 +55,56 @@ std::vector<std::string> TextsOf(const Json* claim) {
     if (one.is_string()) texts.push_back(one.get<std::string>());
   }
   return texts;
+}
+
+bool IsForAudience(const Json& claims, const Issuer& trusted) {
+  // An access token of Amazon Cognito names only its application.
+  const bool by_client = !claims.contains("aud") && TextAt(claims, "token_use") == "access";
+  const std::vector<std::string> named =
+      TextsOf(FindClaim(claims, by_client ? "client_id" : "aud"));
+  return std::ranges::find_first_of(named, trusted.audiences) != named.end();
+}
+
+// All people share the console's client, so a claim that names the client cannot name them.
+std::string SubjectClaimOf(const Json& claims, const Issuer& trusted) {
+  if (trusted.console_client_id.empty()) return trusted.subject_claim;
+  const auto names_console = [&](const std::string& claim) {
+    return TextsOf(FindClaim(claims, claim)) == std::vector{trusted.console_client_id};
+  };
+  const bool is_shared = names_console(trusted.subject_claim);
+  if (trusted.console_subject_claim.empty()) return is_shared ? "sub" : trusted.subject_claim;
+  const bool of_console = is_shared || std::ranges::any_of(kClientClaims, names_console);
+  return of_console ? trusted.console_subject_claim : trusted.subject_claim;
+}
+
+// A deny rule may name a group, so groups that cannot be read must not count as none.
+absl::StatusOr<std::vector<std::string>> GroupsOf(const Json& claims, const Issuer& trusted,
+                                                  const std::string& user) {
+  const std::string& name = trusted.groups_claim;
+  // OpenID Connect Core, section 5.6.2; and the short form of Microsoft Entra ID.
+  const bool left_out =
+      FindClaim(claims, "_claim_names." + name) != nullptr ||
+      FindClaim(claims, "_claim_names." + name.substr(0, name.find('.'))) != nullptr ||
+      (name == "groups" && claims.value("hasgroups", Json(false)) != Json(false));
+  if (left_out) {
+    return IdentityError(base::StrCat("the provider left the claim ", name,
+                                      " out of the token; have it send fewer groups"),
+                         user);
+  }
+  const Json* const claim = FindClaim(claims, name);
+  std::vector<std::string> groups = TextsOf(claim);
+  if (claim != nullptr && groups.size() != claim->size()) {
+    return IdentityError(
+        base::StrCat("the token's claim ", name, " is not a string or a list of strings"), user);
+  }
+  if (groups.empty() && trusted.require_groups) {
+    return IdentityError(base::StrCat("the token has no groups in its claim ", name), user);
+  }
+  if (groups.size() > kMaxTokenGroups) {
+    return IdentityError(base::StrCat("the token has more than ", kMaxTokenGroups, " groups"),
+                         user);
+  }
+  return groups;
 }
 
 // A NumericDate in milliseconds, at least 1; 0 if the claim is no number.
@@ -95,16 +147,18 @@ absl::StatusOr<Jwt> Jwt::Parse(std::string text) {
 int64_t Jwt::expires_ms() const { return TimeOf(claims, "exp"); }
 
 absl::StatusOr<security::Login> Jwt::LoginFor(const Issuer& trusted, int64_t now_ms) const {
-  const Json* const subject = FindClaim(claims, trusted.subject_claim);
+  const std::string subject_claim = SubjectClaimOf(claims, trusted);
+  const Json* const subject = FindClaim(claims, subject_claim);
   const std::string name =
       subject != nullptr && subject->is_string() ? subject->get<std::string>() : "";
   if (name.empty() || name.size() > kMaxSubjectBytes || !base::IsPlainLine(name)) {
     return IdentityError(
-        base::StrCat("the token has no valid user name in its claim ", trusted.subject_claim));
+        base::StrCat("the token has no valid user name in its claim ", subject_claim));
   }
   security::Login login{.user = trusted.prefix + name, .expires_ms = expires_ms()};
-  if (std::ranges::count(TextsOf(FindClaim(claims, "aud")), trusted.audience) == 0) {
-    return IdentityError(base::StrCat("the token is not for the audience ", trusted.audience),
+  if (!IsForAudience(claims, trusted)) {
+    return IdentityError(base::StrCat("the token is not for the audience ",
+                                      base::JoinItems(trusted.audiences, " or ")),
                          login.user);
   }
   if (login.expires_ms == 0) return IdentityError("the token has no expiry time", login.user);
@@ -113,11 +167,7 @@ absl::StatusOr<security::Login> Jwt::LoginFor(const Issuer& trusted, int64_t now
     return IdentityError("the token is not valid yet; check the clocks", login.user);
   }
   if (trusted.groups_claim.empty()) return login;
-  const std::vector<std::string> groups = TextsOf(FindClaim(claims, trusted.groups_claim));
-  if (groups.size() > kMaxTokenGroups) {
-    return IdentityError(base::StrCat("the token has more than ", kMaxTokenGroups, " groups"),
-                         login.user);
-  }
+  CAIRN_ASSIGN_OR_RETURN(const auto groups, GroupsOf(claims, trusted, login.user));
   std::vector<security::Principal> principals;
   principals.reserve(groups.size());
   for (const std::string& group : groups) {
@@ -129,7 +179,9 @@ absl::StatusOr<security::Login> Jwt::LoginFor(const Issuer& trusted, int64_t now
 
 struct KeySet::Key {
   std::string id;
-  std::string algorithm;  // "": any that suits the key
+  std::string algorithm;   // "": any that suits the key
+  std::string parameters;  // as JSON
+  mutable std::atomic<bool> withdrawn{false};
   std::unique_ptr<cjose_jwk_t, decltype(&cjose_jwk_release)> jwk{nullptr, cjose_jwk_release};
 
   bool IsNamedBy(const Jwt& token) const { return token.key_id.empty() || token.key_id == id; }
@@ -156,6 +208,7 @@ absl::StatusOr<KeySet> KeySet::Parse(std::string_view json) {
     if (!complete) continue;
     const std::string text = base::DumpJson(parameters);
     auto key = std::make_shared<Key>();
+    key->parameters = text;
     key->id = TextAt(one, "kid");
     key->algorithm = TextAt(one, "alg");
     cjose_err error{};
@@ -166,7 +219,29 @@ absl::StatusOr<KeySet> KeySet::Parse(std::string_view json) {
     }
   }
   ERR_clear_error();
-  if (!parsed.keys_.empty()) return parsed;
+  return parsed;
+}
+
+void KeySet::Replace(const KeySet& old) {
+  for (const auto& known : old.keys_) {
+    const auto same = std::ranges::find_if(keys_, [&](const auto& key) {
+      return key->id == known->id && key->algorithm == known->algorithm &&
+             key->parameters == known->parameters && std::ranges::count(old.keys_, key) == 0;
+    });
+    if (same == keys_.end()) {
+      known->withdrawn = true;
+    } else {
+      *same = known;
+    }
+  }
+}
+
+void KeySet::WithdrawAll() const {
+  for (const auto& key : keys_) key->withdrawn = true;
+}
+
+absl::Status KeySet::CheckUsable() const {
+  if (!keys_.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(base::StrCat(
       "the key set has no EC signing key, and no RSA one of ", kLeastRsaBits, " bits"));
 }
@@ -175,8 +250,8 @@ bool KeySet::HasKeyFor(const Jwt& token) const {
   return std::ranges::any_of(keys_, [&](const auto& key) { return key->IsNamedBy(token); });
 }
 
-bool KeySet::Verifies(const Jwt& token) const {
-  const bool verified = std::ranges::any_of(keys_, [&](const auto& key) {
+std::shared_ptr<const std::atomic<bool>> KeySet::Verify(const Jwt& token) const {
+  const auto signer = std::ranges::find_if(keys_, [&](const auto& key) {
     if (!key->IsNamedBy(token) || (!key->algorithm.empty() && key->algorithm != token.algorithm)) {
       return false;
     }
@@ -186,7 +261,8 @@ bool KeySet::Verifies(const Jwt& token) const {
     return jws != nullptr && cjose_jws_verify(jws.get(), key->jwk.get(), &error);
   });
   ERR_clear_error();  // TLS connections of this thread read the same queue
-  return verified;
+  if (signer == keys_.end()) return nullptr;
+  return {*signer, &(*signer)->withdrawn};
 }
 
 }  // namespace cairn::oidc

@@ -1,8 +1,9 @@
 // Signed JSON Web Tokens (RFC 7519) and key sets (RFC 7517). cjose verifies the signatures.
 //
-// Immutable values; any thread.
+// Values; thread-compatible.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -42,13 +43,19 @@ struct Jwt {
 
 class KeySet {
  public:
-  // Keeps the RSA and EC keys that are meant for signatures. Errors: INVALID_ARGUMENT, also when
-  // there is no such key.
+  // Keeps the RSA and EC keys that are meant for signatures. Errors: INVALID_ARGUMENT.
   static absl::StatusOr<KeySet> Parse(std::string_view json);
 
   // True if there is a key with the token's key id; without an id, any key counts.
   bool HasKeyFor(const Jwt& token) const;
-  bool Verifies(const Jwt& token) const;
+  // Null unless a key verifies the signature. The flag is set when that key is withdrawn.
+  std::shared_ptr<const std::atomic<bool>> Verify(const Jwt& token) const;
+  // Errors: INVALID_ARGUMENT if the set has no key.
+  absl::Status CheckUsable() const;
+
+  // Takes over the keys that `old` has, too, and withdraws its other keys.
+  void Replace(const KeySet& old);
+  void WithdrawAll() const;
 
  private:
   struct Key;

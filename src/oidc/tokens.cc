@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/text_file.h"
 #include "oidc/jwt.h"
 #include "security/identity_error.h"
 #include "security/users/password.h"
@@ -37,6 +38,7 @@ struct Tokens::Source {
   // These belong to the executor.
   env::Executor::TimerId timer = 0;
   absl::Status reported;
+  absl::Status reported_of_file;
 };
 
 Tokens::Tokens(Dependencies dependencies, std::string data_dir, security::SuperUsers super_users)
@@ -56,7 +58,10 @@ void Tokens::SetIssuers(const std::vector<Issuer>& issuers) {
     const SourcePtr source = sources_[issuer.issuer] = std::make_shared<Source>(issuer);
     if (started_) dependencies_.executor->Post([this, source] { LoadKept(source); });
   }
-  for (const auto& [name, source] : old) source->retired = true;
+  for (const auto& [name, source] : old) {
+    source->retired = true;
+    if (source->keys != nullptr) source->keys->WithdrawAll();
+  }
   verified_.clear();
 }
 
@@ -65,6 +70,14 @@ void Tokens::Start() {
   started_ = true;
   for (const auto& entry : sources_) {
     dependencies_.executor->Post([this, source = entry.second] { LoadKept(source); });
+  }
+}
+
+void Tokens::RefreshKeys() {
+  const base::MutexLock lock(mutex_);
+  if (!started_) return;
+  for (const auto& entry : sources_) {
+    dependencies_.executor->Post([this, source = entry.second] { Refresh(source); });
   }
 }
 
@@ -142,9 +155,11 @@ absl::StatusOr<security::Login> Tokens::Judge(const SourcePtr& source, const Jwt
   if (!keys->HasKeyFor(token)) {
     return security::IdentityError("the token is signed with a key that its issuer does not list");
   }
-  if (!keys->Verifies(token)) return security::IdentityError("the token's signature is invalid");
+  auto withdrawn = keys->Verify(token);
+  if (withdrawn == nullptr) return security::IdentityError("the token's signature is invalid");
   CAIRN_ASSIGN_OR_RETURN(security::Login login,
                          token.LoginFor(source->issuer, dependencies_.clock->WallMs()));
+  login.withdrawn = std::move(withdrawn);
   std::string hash = HashOf(token.text);
   const base::MutexLock lock(mutex_);
   CAIRN_RETURN_IF_ERROR(CheckNames(source->issuer, login));
@@ -155,7 +170,7 @@ absl::StatusOr<security::Login> Tokens::Judge(const SourcePtr& source, const Jwt
 
 absl::Status Tokens::CheckNames(const Issuer& issuer, const security::Login& login) const {
   if (!issuer.prefix.empty()) return absl::OkStatus();
-  if (super_users_.Contains(login.user)) {
+  if (super_users_.Contains(login.user, login.principals)) {
     return security::IdentityError("an issuer without a prefix cannot name a super user",
                                    login.user);
   }
@@ -198,6 +213,7 @@ void Tokens::LoadKept(const SourcePtr& source) {
   if (!loaded.ok() && !absl::IsNotFound(loaded)) {
     dependencies_.on_failure(source->issuer.issuer, loaded);
   }
+  if (!source->issuer.jwks_file.empty()) WatchKeyFile(source);
   // Behind the other issuers' files: a provider that is down takes seconds to time out.
   dependencies_.executor->Post([this, source] { Refresh(source); });
 }
@@ -205,10 +221,43 @@ void Tokens::LoadKept(const SourcePtr& source) {
 absl::Status Tokens::Use(Source& source, const Published& published) {
   CAIRN_ASSIGN_OR_RETURN(KeySet keys, KeySet::Parse(published.keys));
   const base::MutexLock lock(mutex_);
+  if (source.keys != nullptr) keys.Replace(*source.keys);
   source.keys = std::make_shared<const KeySet>(std::move(keys));
   source.published = published;
   verified_.clear();
   return absl::OkStatus();
+}
+
+// A set without keys takes effect, too: its only key may have leaked.
+absl::Status Tokens::Update(Source& source, const Published& published) {
+  if (source.keys == nullptr || published != source.published) {
+    CAIRN_RETURN_IF_ERROR(Use(source, published));
+    const nlohmann::json kept = {{"keys", published.keys},
+                                 {"authorization_endpoint", published.authorization_endpoint},
+                                 {"token_endpoint", published.token_endpoint}};
+    CAIRN_RETURN_IF_ERROR(env::ReplaceChecksummedFile(*dependencies_.fs, KeptPath(source.issuer),
+                                                      base::DumpJson(kept) + "\n"));
+  }
+  return source.keys->CheckUsable();
+}
+
+// Apart from Refresh, which fails while the provider of the console's login is down.
+void Tokens::WatchKeyFile(const SourcePtr& source) {
+  {
+    const base::MutexLock lock(mutex_);
+    if (source->retired) return;
+  }
+  auto text = env::ReadTextFile(*dependencies_.fs, source->issuer.jwks_file, kMaxKeySetBytes);
+  absl::Status status = text.status();
+  if (text.ok()) {
+    Published published = source->published;
+    published.keys = *std::move(text);
+    status = Update(*source, published);
+  }
+  if (std::exchange(source->reported_of_file, status) != status && !status.ok()) {
+    dependencies_.on_failure(source->issuer.issuer, status);
+  }
+  dependencies_.executor->PostAfter(kReadKeyFileNs, [this, source] { WatchKeyFile(source); });
 }
 
 void Tokens::Refresh(const SourcePtr& source) {
@@ -221,17 +270,7 @@ void Tokens::Refresh(const SourcePtr& source) {
   }
   const absl::StatusOr<Published> fetched =
       retired ? absl::CancelledError("") : dependencies_.fetch(source->issuer);
-  absl::Status status = fetched.status();
-  if (fetched.ok() && (source->keys == nullptr || *fetched != source->published)) {
-    status = Use(*source, *fetched);
-    const nlohmann::json kept = {{"keys", fetched->keys},
-                                 {"authorization_endpoint", fetched->authorization_endpoint},
-                                 {"token_endpoint", fetched->token_endpoint}};
-    if (status.ok()) {
-      status = env::ReplaceChecksummedFile(*dependencies_.fs, KeptPath(source->issuer),
-                                           base::DumpJson(kept) + "\n");
-    }
-  }
+  const absl::Status status = fetched.ok() ? Update(*source, *fetched) : fetched.status();
   std::vector<std::pair<Jwt, Done>> waiting;
   {
     const base::MutexLock lock(mutex_);

@@ -32,6 +32,8 @@ struct Jwt;
 inline constexpr int64_t kRefreshKeysNs = 3'600'000'000'000;
 // The least time between two fetches from one issuer.
 inline constexpr int64_t kRefetchKeysNs = 10'000'000'000;
+// How often a jwks_file is read.
+inline constexpr int64_t kReadKeyFileNs = 2'000'000'000;
 // Logins that wait for an issuer's keys. Further ones get UNAVAILABLE.
 inline constexpr size_t kMaxTokensAwaitingKeys = 1'000;
 // Verified tokens that are remembered. The cache is emptied at this limit.
@@ -50,10 +52,13 @@ class Tokens final : public security::TokenVerifier {
 
   Tokens(Dependencies dependencies, std::string data_dir, security::SuperUsers super_users);
 
-  // Replaces the issuers. An issuer whose settings are unchanged keeps its keys.
+  // Replaces the issuers. An issuer whose settings are unchanged keeps its keys. The logins of all
+  // others are withdrawn.
   void SetIssuers(const std::vector<Issuer>& issuers);
   // Starts to load keys. The data directory must exist.
   void Start();
+  // Fetches the keys of all issuers now.
+  void RefreshKeys();
   // Afterwards no key is fetched, and only the executor's own tasks post to it.
   void Stop();
 
@@ -81,6 +86,9 @@ class Tokens final : public security::TokenVerifier {
   void LoadKept(const SourcePtr& source);
   void Refresh(const SourcePtr& source);
   absl::Status Use(Source& source, const Published& published);
+  // As Use, and stores the keys. Does nothing if they are unchanged.
+  absl::Status Update(Source& source, const Published& published);
+  void WatchKeyFile(const SourcePtr& source);
   std::string KeptPath(const Issuer& issuer) const;
 
   const Dependencies dependencies_;

@@ -78,7 +78,7 @@ class TokensTest : public testing::Test {
                   return published_;
                 },
             .on_failure = [this](const std::string&, const absl::Status&) { ++failures_; }},
-        "/data", security::SuperUsers({"admin"}));
+        "/data", security::SuperUsers({"admin", "Group:ops"}));
     tokens_->SetIssuers(issuers_);
     tokens_->Start();
   }
@@ -102,10 +102,21 @@ class TokensTest : public testing::Test {
     return absl::IsUnauthenticated(status) ? std::string(status.message()) : status.ToString();
   }
 
+  // Adds `settings` to an issuer that is the only one.
+  void Configure(const std::string& settings) {
+    tokens_->SetIssuers(
+        ParseIssuers("issuers: [{issuer: 'https://a', audience: [cairn, app], " + settings + "}]",
+                     "f")
+            .value());
+  }
+  security::Login LogIn(const json& changes = json::object()) {
+    return Verify(key_.Sign(Claims(changes))).value();
+  }
+
   const SigningKey key_{"one"};
   std::vector<Issuer> issuers_ = {
-      {.issuer = "https://a", .audience = "cairn", .groups_claim = "realm.roles"},
-      {.issuer = "https://b", .audience = "cairn", .prefix = "b:"}};
+      {.issuer = "https://a", .audiences = {"cairn"}, .groups_claim = "realm.roles"},
+      {.issuer = "https://b", .audiences = {"cairn"}, .prefix = "b:"}};
   absl::StatusOr<Published> published_;
   int fetches_ = 0;
   int failures_ = 0;
@@ -137,6 +148,10 @@ TEST_F(TokensTest, RejectsWrongClaims) {
            {{{"iss", "https://c"}}, "not trusted"},
            {{{"sub", "a\nb"}}, "user name"},
            {{{"sub", "admin"}}, "super user"},
+           {{{"realm", {{"roles", "ops"}}}}, "super user"},
+           {{{"realm", {{"roles", {1, 2}}}}}, "list of strings"},
+           {{{"realm", {{"roles", {{"guests", true}}}}}}, "list of strings"},
+           {{{"_claim_names", {{"realm", "src1"}}}}, "left the claim"},
            {{{"sub", "b:shop"}}, "prefix of another issuer"},
            {{{"realm", {{"roles", "b:ops"}}}}, "prefix of another issuer"},
            {{{"realm", {{"roles", std::vector<std::string>(201, "x")}}}}, "200 groups"},
@@ -206,6 +221,69 @@ TEST_F(TokensTest, StartsWithTheKeptKeysWhileTheProviderIsDown) {
   Publish(key_);
   executor_->RunFor(kRefetchKeysNs);
   EXPECT_TRUE(Verify(key_.Sign(Claims())).ok());
+}
+
+TEST_F(TokensTest, ACognitoAccessTokenNamesItsAudienceAsTheClient) {
+  Configure("");
+  const json cognito = {{"aud", nullptr}, {"client_id", "app"}, {"token_use", "access"}};
+  EXPECT_EQ(LogIn(cognito).user, "shop");
+  for (const char* claim : {"aud", "client_id", "token_use"}) {
+    json other = cognito;
+    other[claim] = "other";
+    EXPECT_THAT(Rejection(key_.Sign(Claims(other))), HasSubstr("audience cairn or app"));
+  }
+}
+
+TEST_F(TokensTest, PeopleAtTheConsoleHaveTheirOwnNames) {
+  const json person = {{"azp", "console"}, {"sub", "17"}, {"email", "ann@a"}};
+  Configure("subject_claim: azp, console_client_id: console");
+  EXPECT_EQ(LogIn(person).user, "17");
+  Configure("subject_claim: azp, console_client_id: console, console_subject_claim: email");
+  EXPECT_EQ(LogIn(person).user, "ann@a");
+  EXPECT_EQ(LogIn({{"azp", "billing"}, {"email", "ann@a"}}).user, "billing");
+}
+
+TEST_F(TokensTest, FindsGroupsBelowNamesWithDots) {
+  Configure("groups_claim: kubernetes.io.namespace");
+  EXPECT_THAT(*LogIn({{"kubernetes.io", {{"namespace", "x"}}}}).principals,
+              testing::ElementsAre("Group:x"));
+  Configure("groups_claim: access.a.example.roles");
+  EXPECT_THAT(*LogIn({{"access", {{"a", 1}, {"a.example", {{"roles", "y"}}}}}}).principals,
+              testing::ElementsAre("Group:y"));
+}
+
+TEST_F(TokensTest, RejectsATokenWhoseGroupsAreMissing) {
+  Configure("groups_claim: groups");
+  EXPECT_EQ(LogIn().user, "shop") << "providers omit an empty list";
+  EXPECT_THAT(Rejection(key_.Sign(Claims({{"hasgroups", true}}))), HasSubstr("left the claim"));
+  Configure("groups_claim: groups, require_groups: true");
+  EXPECT_THAT(Rejection(key_.Sign(Claims())), HasSubstr("no groups"));
+}
+
+TEST_F(TokensTest, ALoginEndsWithItsIssuer) {
+  const security::Login own = LogIn();
+  const security::Login partner = LogIn({{"iss", "https://b"}});
+  tokens_->SetIssuers({issuers_[0]});
+  EXPECT_TRUE(absl::IsUnauthenticated(CheckNotExpired(partner, clock_.WallMs())));
+  EXPECT_FALSE(own.is_withdrawn());
+  tokens_->SetIssuers(ParseIssuers("issuers:\n", "f").value());
+  EXPECT_TRUE(own.is_withdrawn());
+}
+
+TEST_F(TokensTest, ALoginEndsWithItsKeyInTheFileAndOutlastsOtherKeys) {
+  const auto write = [this](const std::vector<json>& keys) {
+    ASSERT_TRUE(env::ReplaceFile(fs_, "/data/keys", base::DumpJson(json{{"keys", keys}})).ok());
+    executor_->RunFor(kReadKeyFileNs + 1);
+  };
+  published_ = absl::UnavailableError("down");
+  Configure("jwks_file: /data/keys");
+  write({SigningKey("two").Public(), key_.Public()});
+  const security::Login login = LogIn();
+  write({key_.Public(), SigningKey("three").Public()});
+  EXPECT_FALSE(login.is_withdrawn());
+  write({});
+  EXPECT_TRUE(login.is_withdrawn());
+  EXPECT_THAT(Rejection(key_.Sign(Claims())), HasSubstr("does not list"));
 }
 
 TEST(IssuersTest, NamesTheLineOfAMistake) {

@@ -127,6 +127,7 @@ void Server::Impl::Stop() {
 
 void Server::Impl::Reload(const ServerConfig& config) {
   security_->Reload();
+  if (tokens_ != nullptr) tokens_->RefreshKeys();
   if (audit_ != nullptr) audit_->Reopen();
   logger_.SetLevels(config.log_level);
   port_->SetLimits(LimitsOf(config));

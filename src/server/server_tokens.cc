@@ -36,6 +36,7 @@ std::optional<console::SingleSignOn> ServerTokens::SingleSignOn() const {
   return console::SingleSignOn{
       .client_id = login->issuer.console_client_id,
       .scope = login->issuer.console_scope,
+      .audience = login->issuer.console_audience,
       .authorization_endpoint = login->authorization_endpoint,
       .token_endpoint = login->token_endpoint,
       .token_origin = oidc::SecureOriginOf(login->token_endpoint).value_or(""),

@@ -26,6 +26,7 @@ class ServerTokens {
 
   // The data directory must exist.
   void Start() { tokens_.Start(); }
+  void RefreshKeys() { tokens_.RefreshKeys(); }
   // Ends the thread. Call it when no client can log in any more.
   void Stop();
 

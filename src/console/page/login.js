@@ -4,7 +4,7 @@ import { byId, el } from "./dom.js";
 const kStorageKey = "cairn-login";
 const kRenewAt = 0.8; // of a token's lifetime
 
-/** @type {{client_id?: string, scope?: string, authorization_endpoint?: string, token_endpoint?: string, passwords?: boolean, identified?: boolean}} */
+/** @type {{client_id?: string, scope?: string, audience?: string, authorization_endpoint?: string, token_endpoint?: string, passwords?: boolean, identified?: boolean}} */
 let provider = {};
 /** @type {string | undefined} */
 let token;
@@ -35,6 +35,8 @@ async function goToProvider() {
   const parameters = { response_type: "code", client_id: provider.client_id, scope: provider.scope, redirect_uri: redirectUri(), state,
     code_challenge: challenge, code_challenge_method: "S256" };
   for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
+  // Without it, Auth0 issues an opaque token. Providers ignore parameters that they do not know (RFC 6749, section 3.1).
+  if (provider.audience) url.searchParams.set("audience", provider.audience);
   location.assign(url);
   await new Promise(() => {});
 }

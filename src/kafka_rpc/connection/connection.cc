@@ -207,7 +207,7 @@ bool Connection::AdmitsRequest() {
         "the client sent a request before it authenticated; it needs a user name and "
         "password (SASL), or a certificate");
   } else if (token_ && !services.guards.logins->Check(*token_).ok()) {
-    Refuse("the client's token has expired, and it has not authenticated again");
+    Refuse("the client's token has expired or was withdrawn, and it has not authenticated again");
   } else if (AwaitsAcls(services)) {
     // Clients take an authorization error as final, but they reconnect.
     Refuse("the node has not loaded the cluster's ACLs yet");
@@ -359,6 +359,9 @@ void Connection::ForEachUnanswered(Do what) {
 void Connection::Look(int64_t now) {
   ForEachUnanswered([now](Call& call) { call.Look(now); });
   if (socket_ == nullptr) return;
+  if (token_ && token_->is_withdrawn()) {
+    return Refuse("the signing key or issuer of the client's token was removed or changed");
+  }
   fetch_session_->Look();
   if (polls_node_) return;
   if (first_ && end_ == 0) {

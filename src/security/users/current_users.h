@@ -30,6 +30,10 @@ struct Login {
   uint64_t changed = 0;    // User::changed
   int64_t expires_ms = 0;  // of the token; 0: the proof was a password
   Principals principals = nullptr;
+  // Set when the token's key or issuer is no longer trusted. Shared with that key.
+  std::shared_ptr<const std::atomic<bool>> withdrawn = nullptr;
+
+  bool is_withdrawn() const { return withdrawn != nullptr && *withdrawn; }
 
   friend bool operator==(const Login&, const Login&) = default;
 };

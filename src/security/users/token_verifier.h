@@ -17,8 +17,14 @@ inline constexpr size_t kMaxTokenBytes = 12 << 10;
 // A token is accepted this long before and after its time, because clocks differ.
 inline constexpr int64_t kTokenClockSkewMs = 30'000;
 
-// Errors: UNAUTHENTICATED with TOKEN_EXPIRED. A login by password never expires.
+// Errors: UNAUTHENTICATED with TOKEN_EXPIRED. A login by password never expires. A token expires
+// early with its key or its issuer, so that its client fetches a new one.
 inline absl::Status CheckNotExpired(const Login& login, int64_t now_ms) {
+  if (login.is_withdrawn()) {
+    return base::MakeError(absl::StatusCode::kUnauthenticated,
+                           "the token's signing key or issuer was removed or changed",
+                           base::reason::kTokenExpired, {{"subject", login.user}});
+  }
   if (login.expires_ms == 0 || now_ms < login.expires_ms + kTokenClockSkewMs) {
     return absl::OkStatus();
   }
