@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/directory_store.h"
+#include "s3/aws_endpoints.h"
 #include "s3/bucket_url.h"
 #include "s3/credential_chain.h"
 #include "s3/s3_store.h"
@@ -56,24 +57,32 @@ absl::Status CheckEndpoint(const std::string& endpoint, bool insecure) {
 absl::Status ConfigureAccess(const StoreSettings& settings, const StoreDependencies& dependencies,
                              s3::S3Options& options) {
   const s3::AwsEnvironment environment(dependencies.variables, *dependencies.fs);
-  // The default profile belongs to other keys, so it must not redirect explicit ones.
-  const bool has_keys =
-      !settings.credentials_file.empty() || !environment.Variable("AWS_ACCESS_KEY_ID").empty();
   s3::Profile profile;
-  if (!has_keys) {
+  if (settings.credentials_file.empty()) {
     CAIRN_ASSIGN_OR_RETURN(profile, environment.ReadProfile());
   }
-  options.endpoint = settings.endpoint.empty()
-                         ? environment.Endpoint("AWS_ENDPOINT_URL_S3", profile)
-                         : settings.endpoint;
-  CAIRN_RETURN_IF_ERROR(CheckEndpoint(options.endpoint, settings.insecure));
   const std::string region =
       settings.region.empty() ? environment.Region(profile) : settings.region;
   if (!region.empty()) options.region = region;
+  if (options.ca_file.empty()) options.ca_file = environment.CaBundle(profile);
+  options.endpoint = settings.endpoint;
+  if (options.endpoint.empty()) {
+    // AWS tools use this endpoint and earlier releases did not, so an archive may be at either.
+    if (!profile.is_named && !environment.Variable("AWS_ACCESS_KEY_ID").empty() &&
+        environment.Endpoint("s3", profile) != environment.Endpoint("s3", {})) {
+      return absl::InvalidArgumentError(
+          "the keys come from AWS_ACCESS_KEY_ID, but the default AWS profile changes the "
+          "endpoint_url; set AWS_PROFILE=default to use the profile, or "
+          "AWS_CONFIG_FILE=/nonexistent to ignore it");
+    }
+    CAIRN_ASSIGN_OR_RETURN(options.endpoint,
+                           s3::S3Endpoint(environment, profile, options.region, options.bucket));
+  }
+  CAIRN_RETURN_IF_ERROR(CheckEndpoint(options.endpoint, settings.insecure));
   if (settings.credentials_file.empty()) {
     CAIRN_ASSIGN_OR_RETURN(options.credentials, s3::FindCredentials(environment, profile,
                                                                     {.region = options.region,
-                                                                     .ca_file = settings.ca_file,
+                                                                     .ca_file = options.ca_file,
                                                                      .insecure = settings.insecure},
                                                                     *dependencies.clock));
     return absl::OkStatus();

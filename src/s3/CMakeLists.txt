@@ -1,10 +1,10 @@
 # The client of S3.
 cairn_layer(s3
   COLD answers.cc aws_environment.cc bucket_url.cc credential_cache.cc credential_chain.cc credential_process.cc credentials.cc
-       digest.cc http_transfer.cc refusal.cc role_credentials.cc s3_store.cc signature.cc
+       digest.cc http_transfer.cc aws_endpoints.cc profile_file.cc refusal.cc role_credentials.cc s3_store.cc signature.cc
   DEPENDS cairn::env cairn::base cairn::json absl::time cairn::env_http OpenSSL::Crypto)
 cairn_test(s3
-  SOURCES answers_test.cc bucket_url_test.cc credential_chain_test.cc credentials_test.cc refusal_test.cc s3_store_test.cc signature_test.cc
+  SOURCES answers_test.cc aws_endpoints_test.cc bucket_url_test.cc credential_chain_test.cc credentials_test.cc refusal_test.cc s3_store_test.cc signature_test.cc
   DEPENDS cairn::env_testing cairn::env_sim)
 
 # Against real servers. One process starts one for all of its tests.

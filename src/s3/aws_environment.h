@@ -28,16 +28,23 @@ class AwsEnvironment {
   std::string Setting(const char* variable, const Profile& profile, std::string_view key) const;
   absl::StatusOr<std::string> ReadFile(const std::string& path) const;
 
-  // The profile that AWS_PROFILE names, or the default one. The credentials file overrides the
-  // config file. Errors: INVALID_ARGUMENT for a malformed file or a named profile that is missing.
+  // The profile that AWS_PROFILE names, or the default one. Errors: INVALID_ARGUMENT for a
+  // malformed file, a missing profile or services section, or settings on which AWS tools disagree.
   absl::StatusOr<Profile> ReadProfile() const;
 
   // "" if none is set.
   std::string Region(const Profile& profile) const;
-  // `service_variable` is AWS_ENDPOINT_URL_S3, for example. "" stands for Amazon's endpoint.
-  std::string Endpoint(const char* service_variable, const Profile& profile) const;
+  // The configured endpoint of "s3" or "sts"; "" if there is none.
+  std::string Endpoint(std::string_view service, const Profile& profile) const;
+  // "": the system's certificate authorities.
+  std::string CaBundle(const Profile& profile) const {
+    return Setting("AWS_CA_BUNDLE", profile, "ca_bundle");
+  }
 
  private:
+  // The file that the variable names, or else the one in ~/.aws. A missing file has no sections.
+  absl::StatusOr<ProfileFile> ReadSections(const char* variable, const char* name) const;
+
   Variables variables_;
   env::FileSystem* fs_;
 };

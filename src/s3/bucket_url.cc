@@ -15,13 +15,13 @@ namespace {
 constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kDomains = {
     {{"cn-", "amazonaws.com.cn"}, {"eusc-", "amazonaws.eu"}}};
 
+}  // namespace
+
 std::string_view DomainOf(std::string_view region) {
   const auto* const found = std::ranges::find_if(
       kDomains, [&](const auto& domain) { return region.starts_with(domain.first); });
   return found == kDomains.end() ? "amazonaws.com" : found->second;
 }
-
-}  // namespace
 
 std::string BucketUrl(std::string_view endpoint, std::string_view region, std::string_view bucket) {
   if (endpoint.empty()) {

@@ -13,6 +13,9 @@ inline constexpr std::string_view kBucketPlace = "{bucket}";
 // or "https://{bucket}.HOST[:PORT]"; "": Amazon's, by the region.
 std::string BucketUrl(std::string_view endpoint, std::string_view region, std::string_view bucket);
 
+// The domain of Amazon's endpoints in a region, such as "amazonaws.com".
+std::string_view DomainOf(std::string_view region);
+
 // The parts of a URL that are signed: "HOST[:PORT]" without the scheme's own port, the path, and
 // what follows "?". Views into `url`.
 struct UrlParts {

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "s3/aws_endpoints.h"
 #include "s3/bucket_url.h"
 #include "s3/credential_cache.h"
 #include "s3/credential_process.h"
@@ -29,7 +30,7 @@ absl::StatusOr<CredentialSource> FromWebIdentity(const AwsEnvironment& environme
                                                  const ChainOptions& options,
                                                  const std::string& token_file, env::Clock& clock) {
   WebIdentity identity{
-      .endpoint = environment.Endpoint("AWS_ENDPOINT_URL_STS", profile),
+      .endpoint = environment.Endpoint("sts", profile),
       .ca_file = options.ca_file,
       .role_arn = environment.Setting("AWS_ROLE_ARN", profile, "role_arn"),
       .session_name = environment.Setting("AWS_ROLE_SESSION_NAME", profile, "role_session_name"),
@@ -39,9 +40,8 @@ absl::StatusOr<CredentialSource> FromWebIdentity(const AwsEnvironment& environme
   }
   if (identity.session_name.empty()) identity.session_name = "cairn";
   if (identity.endpoint.empty()) {
-    identity.ca_file.clear();
-    identity.endpoint = base::StrCat("https://sts.", options.region, ".amazonaws.com",
-                                     options.region.starts_with("cn-") ? ".cn/" : "/");
+    identity.ca_file = environment.CaBundle(profile);
+    identity.endpoint = AmazonStsEndpoint(environment, profile, options.region);
   }
   if (!options.insecure && !IsProtected(identity.endpoint)) {
     return absl::InvalidArgumentError(
@@ -103,6 +103,44 @@ std::string InstanceEndpoint(const AwsEnvironment& environment, const Profile& p
   return absl::EqualsIgnoreCase(mode, "IPv6") ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
 }
 
+// Falling through to a later source would act as a different identity.
+absl::Status RejectSettings(const Profile& profile, std::initializer_list<const char*> keys) {
+  for (const char* const key : keys) {
+    if (profile.Get(key).empty()) continue;
+    return absl::InvalidArgumentError(base::StrCat(
+        "the AWS profile uses ", key,
+        ", which cairn does not support; use a profile with 'credential_process = aws configure "
+        "export-credentials --profile NAME --format process'"));
+  }
+  return absl::OkStatus();
+}
+
+// Empty if the profile has no credentials.
+absl::StatusOr<CredentialSource> FromProfile(const AwsEnvironment& environment,
+                                             const Profile& profile, env::Clock& clock) {
+  CAIRN_RETURN_IF_ERROR(RejectSettings(
+      profile, {"role_arn", "sso_session", "sso_start_url", "sso_account_id", "sso_role_name"}));
+  if (!profile.has_keys_in_credentials()) {
+    CAIRN_RETURN_IF_ERROR(RejectSettings(profile, {"login_session"}));
+    if (const std::string command = profile.Get("credential_process"); !command.empty()) {
+      return Cached(
+          "the profile's credential_process",
+          [command](Stop stop) -> Fetched {
+            CAIRN_ASSIGN_OR_RETURN(const std::string json, RunCredentialProcess(command, stop));
+            return ParseCredentialsJson(json);
+          },
+          clock);
+    }
+  }
+  if (profile.Get("aws_access_key_id").empty()) return CredentialSource();
+  CAIRN_RETURN_IF_ERROR(profile.Keys().status());
+  // Read for each request, so that keys can be rotated.
+  return [environment](Stop /*stop*/) -> absl::StatusOr<Credentials> {
+    CAIRN_ASSIGN_OR_RETURN(const Profile current, environment.ReadProfile());
+    return current.Keys();
+  };
+}
+
 }  // namespace
 
 absl::StatusOr<CredentialSource> FindCredentials(const AwsEnvironment& environment,
@@ -111,40 +149,31 @@ absl::StatusOr<CredentialSource> FindCredentials(const AwsEnvironment& environme
   Credentials keys{.access_key = environment.Variable("AWS_ACCESS_KEY_ID"),
                    .secret_key = environment.Variable("AWS_SECRET_ACCESS_KEY"),
                    .session_token = environment.Variable("AWS_SESSION_TOKEN")};
+  if (std::string older = environment.Variable("AWS_SECURITY_TOKEN"); !older.empty()) {
+    keys.session_token = std::move(older);
+  }
   if (keys.access_key.empty() != keys.secret_key.empty()) {
     return absl::InvalidArgumentError(
         "set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
   }
   if (!keys.access_key.empty()) return [keys](Stop /*stop*/) { return keys; };
 
+  // A role in the profile comes before the web identity that EKS gives to the pod.
+  if (!profile.Get("role_arn").empty() && profile.Get("web_identity_token_file").empty()) {
+    CAIRN_RETURN_IF_ERROR(RejectSettings(profile, {"source_profile", "credential_source"}));
+    if (environment.Setting("AWS_ROLE_ARN", profile, "role_arn") != profile.Get("role_arn")) {
+      return RejectSettings(profile, {"role_arn"});
+    }
+  }
   const std::string token_file =
       environment.Setting("AWS_WEB_IDENTITY_TOKEN_FILE", profile, "web_identity_token_file");
   if (!token_file.empty()) return FromWebIdentity(environment, profile, options, token_file, clock);
 
-  // Falling through to a later source would act as a different identity.
-  for (const char* const key : {"role_arn", "sso_session", "sso_start_url"}) {
-    if (profile.Get(key).empty()) continue;
-    return absl::InvalidArgumentError(base::StrCat(
-        "the AWS profile uses ", key,
-        ", which cairn does not support; use a profile with 'credential_process = aws configure "
-        "export-credentials --profile NAME --format process'"));
-  }
-  if (!profile.Get("aws_access_key_id").empty()) {
-    CAIRN_RETURN_IF_ERROR(profile.Keys().status());
-    // Read for each request, so that keys can be rotated.
-    return [environment](Stop /*stop*/) -> absl::StatusOr<Credentials> {
-      CAIRN_ASSIGN_OR_RETURN(const Profile current, environment.ReadProfile());
-      return current.Keys();
-    };
-  }
-  if (const std::string command = profile.Get("credential_process"); !command.empty()) {
-    return Cached(
-        "the profile's credential_process",
-        [command](Stop stop) -> Fetched {
-          CAIRN_ASSIGN_OR_RETURN(const std::string json, RunCredentialProcess(command, stop));
-          return ParseCredentialsJson(json);
-        },
-        clock);
+  CAIRN_ASSIGN_OR_RETURN(CredentialSource of_profile, FromProfile(environment, profile, clock));
+  if (of_profile) return of_profile;
+  if (!environment.Variable("AWS_CREDENTIAL_FILE").empty()) {
+    return absl::InvalidArgumentError(
+        "cairn does not support AWS_CREDENTIAL_FILE; use AWS_SHARED_CREDENTIALS_FILE");
   }
 
   const std::string relative = environment.Variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");

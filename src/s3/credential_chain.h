@@ -16,9 +16,10 @@ struct ChainOptions {
   bool insecure = false;  // permits http:// for STS on another host
 };
 
-// Chooses the first source that is configured: environment keys, web identity, the profile's keys
-// or process, the container endpoint, the instance role. Sends no request. `clock` outlives the
-// result. Errors: INVALID_ARGUMENT when there is no source, or its settings are incomplete.
+// Chooses the first source that is configured: environment keys, web identity, keys in the
+// credentials file, the profile's process, keys in the config file, the container endpoint, the
+// instance role. Sends no request. `clock` outlives the result. Errors: INVALID_ARGUMENT when there
+// is no source, or its settings are incomplete.
 absl::StatusOr<CredentialSource> FindCredentials(const AwsEnvironment& environment,
                                                  const Profile& profile,
                                                  const ChainOptions& options, env::Clock& clock);

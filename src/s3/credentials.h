@@ -3,11 +3,11 @@
 
 #include <atomic>
 #include <functional>
-#include <map>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "s3/profile_file.h"
 
 namespace cairn::s3 {
 
@@ -20,20 +20,20 @@ struct Credentials {
 // Called for each request, on any thread. May block until `stop` is set.
 using CredentialSource = std::function<absl::StatusOr<Credentials>(const std::atomic<bool>& stop)>;
 
-// The settings of one profile in AWS config and credentials files. Errors are INVALID_ARGUMENT and
-// name the line or what is missing, never a secret.
-class Profile {
- public:
-  // Adds the section "[name]" or "[profile name]" of `file`, which errors call `file_name`.
-  absl::Status Add(std::string_view file, std::string_view name, std::string_view file_name);
-  bool exists() const { return exists_; }
-  // "" if the setting is missing.
-  std::string Get(std::string_view key) const;
-  absl::StatusOr<Credentials> Keys() const;
+// The sections of one profile in the AWS config and credentials files.
+struct Profile {
+  ProfileSection config = {};
+  ProfileSection credentials = {};
+  ProfileSection services = {};  // that its setting `services` names
+  bool is_named = false;         // by a variable
 
- private:
-  bool exists_ = false;
-  std::map<std::string, std::string, std::less<>> settings_;
+  // The credentials file overrides the config file. "" if the setting is missing.
+  std::string Get(std::string_view key) const;
+  bool has_keys_in_credentials() const {
+    return !SettingOf(credentials, "aws_access_key_id").empty();
+  }
+  // All from one file. Errors: INVALID_ARGUMENT that names what is missing.
+  absl::StatusOr<Credentials> Keys() const;
 };
 
 // The keys of a profile in a credentials file.
