@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/new_password.h"
+#include "apps/number_flag.h"
 #include "apps/report.h"
 #include "apps/token_source.h"
 #include "apps/usage.h"
@@ -109,7 +110,8 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags, const char* user_flag
       ->envname("CAIRN_TOKEN_COMMAND")
       ->type_name("COMMAND")
       ->excludes(token_file);
-  command.add_option("--timeout", flags.timeout_s, "Request timeout")
+  AcceptUnits(command.add_option("--timeout", flags.timeout_s, "Request timeout"),
+              base::unit::kSeconds, {.fraction = true})
       ->type_name("SECONDS")
       ->check(CLI::Range(0.001, 86'400.0))
       ->capture_default_str();

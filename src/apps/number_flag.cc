@@ -1,46 +1,29 @@
 #include "apps/number_flag.h"
 
 #include <charconv>
-#include <span>
+#include <iostream>
 
-#include "absl/strings/match.h"
+#include "absl/strings/str_format.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
-namespace {
 
-struct NamedUnit {
-  std::string_view name;
-  int64_t size;
-};
-constexpr NamedUnit kTimes[] = {
-    {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-constexpr NamedUnit kSizes[] = {
-    {"kB", 1000},     {"MB", 1'000'000}, {"GB", 1'000'000'000}, {"TB", 1'000'000'000'000},
-    {"KiB", 1 << 10}, {"MiB", 1 << 20},  {"GiB", 1 << 30},      {"TiB", int64_t{1} << 40}};
-
-}  // namespace
-
-std::string TakeUnit(std::string& text, Unit unit) {
-  const std::string_view trimmed = base::Trim(text);
-  int64_t count = 0;
-  const char* const end = trimmed.data() + trimmed.size();
-  const auto read = std::from_chars(trimmed.data(), end, count);
-  if (read.ec != std::errc()) return "";
-  const std::string_view name = base::Trim(std::string_view(read.ptr, end));
-  for (const NamedUnit& known :
-       unit == Unit::kBytes ? std::span<const NamedUnit>(kSizes) : std::span(kTimes)) {
-    int64_t size = 0;
-    // Times are case-sensitive, because "1M" may mean a month.
-    const bool matches = unit == Unit::kBytes ? absl::EqualsIgnoreCase(base::AbslView(known.name),
-                                                                       base::AbslView(name))
-                                              : known.name == name;
-    if (matches && !__builtin_mul_overflow(count, known.size, &size)) {
-      text = std::to_string(size);
-      break;
-    }
-  }
-  return "";
+CLI::Option* AcceptUnits(CLI::Option* option, const base::QuantityUnit& unit,
+                         base::ReleasedForms released, Fractions fractions) {
+  const auto read = [name = option->get_name(), unit, released,
+                     fractions](std::string& text) -> std::string {
+    if (text.empty()) return "";  // the option decides what that means
+    const auto quantity = base::ParseQuantity(text, unit, released);
+    if (!quantity.ok()) return std::string(quantity.status().message());
+    const absl::Status whole = CheckWhole(text, *quantity, unit);
+    if (!whole.ok() && fractions == Fractions::kRejected) return std::string(whole.message());
+    if (!quantity->warning.empty())
+      std::cerr << "warning: " << name << ": " << quantity->warning << '\n';
+    text = whole.ok() ? absl::StrFormat("%.0f", quantity->value)
+                      : absl::StrFormat("%.18g", quantity->value);
+    return "";
+  };
+  return option->transform(CLI::Validator(read, ""));
 }
 
 std::string ReadAsDecimal(std::string& text, int64_t least, uint64_t most) {

@@ -1,4 +1,4 @@
-// Whole numbers on the command line.
+// Numbers, sizes, rates and durations on the command line.
 //
 // CLI11 reads them as C does: "010" is 8, and what is beyond 64 bits becomes the largest number.
 // People write leading zeros so that names sort, as `seq -w` does, and mean ten.
@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/quantity.h"
+
 namespace cairn::apps {
 
 // Takes the spaces around `text` and its leading zeros away, so that CLI11 reads it in tens. "0x1f"
@@ -19,12 +21,10 @@ namespace cairn::apps {
 // [least, most].
 std::string ReadAsDecimal(std::string& text, int64_t least, uint64_t most);
 
-// What a flag in milliseconds or bytes may also be given in: 90s, 15m, 12h, 7d; 500MB, 10GiB.
-enum class Unit { kMilliseconds, kBytes };
-
-// Replaces a whole number with a unit by the number alone. Leaves everything else as it is, also
-// what would be too large: the option itself refuses that. Returns "".
-std::string TakeUnit(std::string& text, Unit unit);
+// Lets an option take a unit (base/quantity.h), and prints the warning about an ambiguous value.
+enum class Fractions : uint8_t { kRejected, kAllowed };
+CLI::Option* AcceptUnits(CLI::Option* option, const base::QuantityUnit& unit,
+                         base::ReleasedForms released, Fractions fractions = Fractions::kAllowed);
 
 // What an option holds: the number itself, or that of an optional or of a list.
 template <typename Value>
@@ -47,14 +47,14 @@ CLI::Option* AddNumber(CLI::App& command, const std::string& name, Number& value
   return command.add_option(name, value, help)->transform(CLI::Validator(read, ""));
 }
 
-// The same for a number of milliseconds or bytes.
+// The same for a size, a rate or a duration.
 template <typename Number>
-CLI::Option* AddNumber(CLI::App& command, const std::string& name, Number& value, Unit unit,
-                       const std::string& help) {
-  const auto take = [unit](std::string& text) { return TakeUnit(text, unit); };
-  return AddNumber(command, name, value, help)  // the transformation that is added last runs first
-      ->transform(CLI::Validator(take, ""))
-      ->type_name(unit == Unit::kBytes ? "BYTES" : "MS");
+CLI::Option* AddNumber(CLI::App& command, const std::string& name, Number& value,
+                       const base::QuantityUnit& unit, const std::string& help,
+                       base::ReleasedForms released = {}) {
+  // The transformation that is added last runs first.
+  return AcceptUnits(AddNumber(command, name, value, help), unit, released, Fractions::kRejected)
+      ->type_name(unit.kind == base::QuantityUnit::Kind::kDuration ? "MS" : "BYTES");
 }
 
 }  // namespace cairn::apps

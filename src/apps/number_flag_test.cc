@@ -60,33 +60,6 @@ TEST(NumberFlagTest, WhatIsNoNumberIsNamed) {
   }
 }
 
-TEST(NumberFlagTest, TimesAndSizesMayHaveUnits) {
-  const auto read = [](std::string text, Unit unit) {
-    TakeUnit(text, unit);
-    return text;
-  };
-  EXPECT_EQ(read("7d", Unit::kMilliseconds), "604800000");
-  EXPECT_EQ(read("15m", Unit::kMilliseconds), "900000");
-  EXPECT_EQ(read("250ms", Unit::kMilliseconds), "250");
-  EXPECT_EQ(read("10GB", Unit::kBytes), "10000000000");
-  EXPECT_EQ(read("64KiB", Unit::kBytes), "65536");
-  // The option itself judges values without a unit, with an unknown unit, or too large.
-  for (const char* same : {"-1", "1000", "7", "7x", "7 days", "d", "", "9223372036854775807d"}) {
-    EXPECT_EQ(read(same, Unit::kMilliseconds), same);
-  }
-  EXPECT_EQ(read("7d", Unit::kBytes), "7d");
-}
-
-TEST(NumberFlagTest, SizesIgnoreLetterCaseAndASpaceBeforeTheUnit) {
-  for (std::string text : {"128kb", "128KB", "128 kB", "125kib", "125 KiB"}) {
-    TakeUnit(text, Unit::kBytes);
-    EXPECT_EQ(text, "128000");
-  }
-  std::string month = "1M";
-  TakeUnit(month, Unit::kMilliseconds);
-  EXPECT_EQ(month, "1M");
-}
-
 // Whether the option takes `text`; a number that is only out of its range counts as taken.
 bool Takes(CLI::Option& option, const std::string& text) {
   option.clear();
@@ -96,7 +69,7 @@ bool Takes(CLI::Option& option, const std::string& text) {
   } catch (const CLI::ConversionError&) {
     return false;
   } catch (const CLI::ValidationError& error) {
-    return std::string(error.what()).find("whole number") == std::string::npos;
+    return std::string(error.what()).find("is not a") == std::string::npos;
   }
   return true;
 }
@@ -120,6 +93,22 @@ TEST(NumberFlagTest, EveryNumberOfTheCommandLineIsReadInTens) {
   ForEachNumber(*app, [&](CLI::Option& option, const std::string& name) {
     ++seen;
     EXPECT_TRUE(Takes(option, "08")) << name << " takes octal numbers";
+  });
+  EXPECT_GT(seen, 25);
+}
+
+TEST(NumberFlagTest, EverySizeAndDurationOfTheCommandLineTakesAUnit) {
+  Chosen chosen;
+  const auto app = MakeApp(chosen);
+  int seen = 0;
+  ForEachNumber(*app, [&](CLI::Option& option, const std::string& name) {
+    const std::string type = option.get_type_name().substr(0, option.get_type_name().find(':'));
+    const bool is_size = type == "BYTES" || name.ends_with("-mib");
+    if (!is_size && type != "MS" && type != "S" && type != "SECONDS" && type != "HOURS" &&
+        type != "DAYS")
+      return;
+    ++seen;
+    EXPECT_TRUE(Takes(option, is_size ? "1.5Gi" : "1d")) << name;
   });
   EXPECT_GT(seen, 25);
 }

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "absl/strings/match.h"
+#include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/host_port.h"
@@ -21,6 +22,15 @@ std::string VariableName(std::string_view key) {
   std::transform(name.begin(), name.end(), name.begin(),
                  [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
   return name;
+}
+
+// The name of a key ends with its unit.
+std::optional<base::QuantityUnit> UnitOfKey(std::string_view key) {
+  if (key.ends_with("_ms")) return base::unit::kMilliseconds;
+  if (key.ends_with("_bytes")) return base::unit::kBytes;
+  if (key.ends_with("_rate_mib")) return base::unit::kMibPerSecond;
+  if (key.ends_with("_mib")) return base::unit::kMib;
+  return std::nullopt;
 }
 
 std::string FlagName(std::string_view key) {
@@ -174,6 +184,10 @@ absl::Status SetConfigValue(ServerConfig& config, std::string_view name, std::st
 }
 
 absl::Status ConfigKey::Set(ServerConfig& config, std::string_view text) const {
+  if (const auto unit = UnitOfKey(name)) {
+    CAIRN_ASSIGN_OR_RETURN(const int64_t number, base::ParseWholeQuantity(text, *unit));
+    return set(config, base::StrCat(number));
+  }
   if (!is_path() || (text != "~" && !text.starts_with("~/"))) return set(config, text);
   const char* home = std::getenv("HOME");
   if (home == nullptr || *home == '\0') {

@@ -126,8 +126,8 @@ struct ConfigKey {
 
   bool is_switch() const { return value_name.empty(); }
   bool is_path() const { return value_name == "DIR" || value_name == "FILE"; }
-  // As `set`, and replaces a leading "~/" of a path by the home directory. A shell replaces it only
-  // in some places, and never in a file or a variable.
+  // As `set`, but accepts units, and replaces a leading "~/" of a path by the home directory. A
+  // shell replaces it only in some places, and never in a file or a variable.
   absl::Status Set(ServerConfig& config, std::string_view text) const;
 };
 

@@ -319,5 +319,20 @@ TEST(ServerConfigTest, NeverShowsAKey) {
   EXPECT_THAT(FindConfigKey("encrypt")->show(config), testing::Not(HasSubstr(key)));
 }
 
+TEST(ServerConfigTest, SizesRatesAndDurationsMayHaveUnits) {
+  ServerConfig config;
+  ASSERT_EQ(ApplyConfigText(config,
+                            "default_retention_ms: 7d\ndefault_retention_bytes: "
+                            "1.5TB\ncompaction_rate_mib: 1GiB/s\ncompaction_memory_mib: 2Gi\n",
+                            "f"),
+            absl::OkStatus());
+  EXPECT_EQ(config.default_settings.retention_ms, 604'800'000);
+  EXPECT_EQ(config.default_settings.retention_bytes, 1'500'000'000'000);
+  EXPECT_EQ(config.compaction_rate_mib, 1024U);
+  EXPECT_EQ(config.compaction_memory_mib, 2048U);
+  EXPECT_THAT(ApplyConfigText(config, "heartbeat_ms: 1.000", "f").ToString(),
+              testing::HasSubstr("f:1: heartbeat_ms: \"1.000\" is ambiguous"));
+}
+
 }  // namespace
 }  // namespace cairn::server

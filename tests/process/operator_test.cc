@@ -143,10 +143,10 @@ TEST_F(OperatorTest, TopAsJsonGoesOnUntilItIsInterrupted) {
 
 TEST_F(OperatorTest, WrongUsageIsSaid) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> wrong = {
-      {{"top", "--interval", "soon"}, "not a duration between 100ms and 1h"},
+      {{"top", "--interval", "soon"}, "not a duration, such as"},
       {{"top", "--interval", "1ms"}, "not a duration between 100ms and 1h"},
       {{"top", "--interval", "2h"}, "not a duration between 100ms and 1h"},
-      {{"top", "--interval", "nan"}, "not a duration between 100ms and 1h"},
+      {{"top", "--interval", "nan"}, "not a duration, such as"},
       {{"top", "--sort", "color"}, "--sort"},
       {{"top", "extra"}, "unexpected argument 'extra'"},
       {{"debug"}, "Subcommands:"},

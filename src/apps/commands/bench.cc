@@ -238,11 +238,13 @@ void AddBenchFlags(CLI::App& command, BenchFlags& flags) {
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
   command.add_flag("--keep", flags.keep, "Keep the temporary topic");
-  AddNumber(command, "--record-bytes", flags.record_bytes, "Size of each record's value")
+  AddNumber(command, "--record-bytes", flags.record_bytes, base::unit::kBytes,
+            "Size of each record's value")
       ->type_name("BYTES")
       ->check(CLI::Range(size_t{0}, size_t{32} << 20))
       ->capture_default_str();
-  command.add_option("--seconds", flags.seconds, "Duration of the measurement")
+  AcceptUnits(command.add_option("--seconds", flags.seconds, "Duration of the measurement"),
+              base::unit::kSeconds, {.fraction = true})
       ->type_name("S")
       ->check(CLI::Range(0.1, 86'400.0))
       ->capture_default_str();
@@ -305,11 +307,11 @@ void AddBenchCommand(CLI::App& app, Chosen& chosen) {
             "in kafka mode, otherwise 64)")
       ->type_name("N")
       ->check(CLI::Range(1, 1024));
-  AddNumber(*produce, "--batch-bytes", produce_flags->batch_bytes,
+  AddNumber(*produce, "--batch-bytes", produce_flags->batch_bytes, base::unit::kBytes,
             "Batch size in library and kafka modes")
       ->type_name("BYTES")
       ->capture_default_str();
-  AddNumber(*produce, "--linger-ms", produce_flags->linger_ms,
+  AddNumber(*produce, "--linger-ms", produce_flags->linger_ms, base::unit::kMilliseconds,
             "Linger time in library and kafka modes")
       ->type_name("MS")
       ->capture_default_str();

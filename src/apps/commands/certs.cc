@@ -58,7 +58,7 @@ CLI::App* AddSubcommand(CLI::App& parent, Chosen& chosen, const char* name, cons
       ->type_name("DIR")
       ->capture_default_str();
   constexpr int64_t kCentury = 36'500;
-  AddNumber(*command, "--days", flags->days, "Validity period in days")
+  AddNumber(*command, "--days", flags->days, base::unit::kDays, "Validity period in days")
       ->type_name("DAYS")
       ->check(CLI::Range(int64_t{1}, kCentury))
       ->capture_default_str();

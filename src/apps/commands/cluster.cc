@@ -351,10 +351,10 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   auto [set, set_flags] = AddAdminSubcommand<ClusterFlags>(
       *cluster, chosen, "set", "Change cluster-wide settings without a restart, and show them",
       SetSettings);
-  AddNumber(*set, "--grace-ms", set_flags->settings.grace_ms, Unit::kMilliseconds,
+  AddNumber(*set, "--grace-ms", set_flags->settings.grace_ms, base::unit::kMilliseconds,
             "How long a node may be unreachable before its replicas are rebuilt on other nodes "
             "(initially 5m)");
-  AddNumber(*set, "--copy-rate-mib", set_flags->settings.copy_rate_mib,
+  AddNumber(*set, "--copy-rate-mib", set_flags->settings.copy_rate_mib, base::unit::kMibPerSecond,
             "MiB per second that each node may spend on filling new replicas (initially 100)")
       ->type_name("N");
   AddNumber(*set, "--disk-high-percent", set_flags->settings.disk_high_percent,

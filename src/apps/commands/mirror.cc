@@ -361,8 +361,8 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
       "topics by default",
       RunMirror);
   CLI::Option* const once = AddCopyFlags(*run, *run_flags);
-  AddNumber(*run, "--rate", run_flags->rate, Unit::kBytes,
-            "Limit the bytes per second that are read from the source");
+  AddNumber(*run, "--rate", run_flags->rate, base::unit::kBytesPerSecond,
+            "Limit the bytes per second that are read from the source", {.whole_with_unit = true});
   run->add_flag("--keep-all", run_flags->keep_all,
                 "Disable retention, and keep records that the source deletes");
   // A service with --adopt would undo a promotion when it restarts.
@@ -399,7 +399,7 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
                           "Make mirror topics writable, once they are complete", PromoteMirror);
   promote->add_flag("--force", promote_flags->promote.force,
                     "Do not ask the source; records that are not copied yet are left behind");
-  AddNumber(*promote, "--quiet-ms", promote_flags->promote.quiet_ms, Unit::kMilliseconds,
+  AddNumber(*promote, "--quiet-ms", promote_flags->promote.quiet_ms, base::unit::kMilliseconds,
             "How long the source must have received no records")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();

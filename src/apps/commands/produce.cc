@@ -232,7 +232,7 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
   CLI::Option* separator =
       AddKeySeparator(*command, flags->source.key_separator,
                       "Split each line into key and value at this separator; use \\t for a tab");
-  CLI::Option* raw = AddNumber(*command, "--raw", flags->source.raw_bytes,
+  CLI::Option* raw = AddNumber(*command, "--raw", flags->source.raw_bytes, base::unit::kBytes,
                                "Split the input into records of this many bytes instead of lines")
                          ->type_name("BYTES")
                          ->check(CLI::Range(size_t{1}, kMaxLineBytes));
@@ -275,12 +275,13 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
       ->type_name("CODEC")
       ->check(CLI::IsMember({"none", "lz4", "zstd"}))
       ->capture_default_str();
-  AddNumber(*command, "--linger-ms", flags->linger_ms,
+  AddNumber(*command, "--linger-ms", flags->linger_ms, base::unit::kMilliseconds,
             "Time to wait for more records before sending a batch")
       ->type_name("MS")
       ->check(CLI::Range(0, 60'000))
       ->capture_default_str();
-  AddNumber(*command, "--batch-bytes", flags->batch_bytes, "Send a batch when it reaches this size")
+  AddNumber(*command, "--batch-bytes", flags->batch_bytes, base::unit::kBytes,
+            "Send a batch when it reaches this size")
       ->type_name("BYTES")
       ->capture_default_str();
   command->add_flag("--no-idempotence", flags->no_idempotence,

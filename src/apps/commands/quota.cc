@@ -185,14 +185,12 @@ void AddQuotaCommand(CLI::App& app, Chosen& chosen) {
     const std::string_view key = cluster::kQuotaKeyNames[i];
     CLI::Option* const limit =
         set.first->add_option(option.flag, set.second->limits[i], option.help)->type_name("N");
+    base::QuantityUnit unit = base::unit::kNumber;
     if (CountsBytes(key)) {
-      limit->type_name("BYTES")->transform(CLI::Validator(
-          [](std::string& text) {
-            if (text.ends_with("/s")) text.resize(text.size() - 2);
-            return TakeUnit(text, Unit::kBytes);
-          },
-          ""));
+      limit->type_name("BYTES");
+      unit = key.ends_with("_rate") ? base::unit::kBytesPerSecond : base::unit::kBytes;
     }
+    AcceptUnits(limit, unit, {.whole_with_unit = true, .per_second = true, .fraction = true});
     remove.first->add_flag(option.flag, remove.second->removed[i], base::StrCat("Remove ", key));
   }
   AddAdminSubcommand<QuotaFlags>(*quota, chosen, "list", "List the quotas and their usage",

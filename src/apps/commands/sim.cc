@@ -60,7 +60,9 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
             "Number of nodes. By default, the seed chooses it")
       ->type_name("N")
       ->check(CLI::Range(1, 15));
-  command->add_option("--hours", flags->hours, "Simulated hours of fault injection per seed")
+  AcceptUnits(
+      command->add_option("--hours", flags->hours, "Simulated hours of fault injection per seed"),
+      base::unit::kHours, {.fraction = true})
       ->type_name("HOURS")
       ->check(CLI::Range(0.0, 1000.0))
       ->capture_default_str();

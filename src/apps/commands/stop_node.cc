@@ -144,7 +144,7 @@ void AddMayStopCommand(CLI::App& cluster, Chosen& chosen) {
                                         "during a rolling upgrade. Fails if it cannot",
                                         MayStop);
   command->add_option("NODE", flags->node, "Node ID or name")->required();
-  AddNumber(*command, "--lease", flags->lease_ms, Unit::kMilliseconds,
+  AddNumber(*command, "--lease", flags->lease_ms, base::unit::kMilliseconds,
             "Also reserve the stop: the node counts as stopped for other nodes until it has "
             "restarted, or for this long at most; 0 ends a lease");
 }

@@ -28,6 +28,7 @@
 #include "base/check.h"
 #include "base/json.h"
 #include "base/mutex.h"
+#include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
@@ -283,12 +284,13 @@ absl::Status Print(const TopFlags& flags, absl::Duration interval, SortKey sort,
 }
 
 absl::StatusOr<absl::Duration> ParseInterval(const std::string& text) {
-  absl::Duration interval;
-  double seconds = 0;
-  const bool plain = absl::SimpleAtod(text, &seconds) && std::isfinite(seconds);
-  if (plain) interval = absl::Seconds(seconds);
-  if ((!plain && !absl::ParseDuration(text, &interval)) || interval < kMinInterval ||
-      interval > kMaxInterval) {
+  const auto seconds = base::ParseQuantity(text, base::unit::kSeconds,
+                                           {.fraction = true, .fraction_with_unit = true});
+  if (!seconds.ok())
+    return absl::InvalidArgumentError(base::StrCat("--interval ", seconds.status().message()));
+  if (!seconds->warning.empty()) std::cerr << "warning: --interval: " << seconds->warning << '\n';
+  const absl::Duration interval = absl::Seconds(static_cast<double>(seconds->value));
+  if (interval < kMinInterval || interval > kMaxInterval) {
     return absl::InvalidArgumentError(base::StrCat(
         "--interval '", text, "' is not a duration between 100ms and 1h, such as 2s, 500ms or 2"));
   }

@@ -52,17 +52,24 @@ void TakeConfig(const CLI::App& command, std::string_view argument, TopicSetting
       throw CLI::ValidationError("--config", base::StrCat(name, " is also set by ", flag));
     }
   }
-  if (!settings.kafka_configs.emplace(name, argument.substr(equals + 1)).second) {
+  std::string value(argument.substr(equals + 1));
+  if (name.ends_with(".ms") || name.ends_with(".bytes")) {
+    // The Kafka protocol has no units. The node rejects any other value that is not a number.
+    const auto number = base::ParseWholeQuantity(
+        value, name.ends_with(".ms") ? base::unit::kMilliseconds : base::unit::kBytes);
+    if (number.ok()) value = base::StrCat(*number);
+  }
+  if (!settings.kafka_configs.emplace(name, value).second) {
     throw CLI::ValidationError("--config", base::StrCat(name, " is given twice"));
   }
 }
 
 void AddSettings(CLI::App& command, TopicSettings& settings) {
   const auto time = [&](const char* name, std::optional<int64_t>& value, const char* what) {
-    AddNumber(command, name, value, Unit::kMilliseconds, what);
+    AddNumber(command, name, value, base::unit::kMilliseconds, what);
   };
   const auto size = [&](const char* name, std::optional<int64_t>& value, const char* what) {
-    AddNumber(command, name, value, Unit::kBytes, what);
+    AddNumber(command, name, value, base::unit::kBytes, what, {.whole_with_unit = true});
   };
   size("--retention-bytes", settings.retention_bytes,
        "Delete the oldest records when a partition exceeds this size; -1 for no limit");

@@ -111,7 +111,7 @@ void AddTransactionCommand(CLI::App& app, Chosen& chosen) {
   auto [list, list_flags] =
       add("list", "List transactional ids and their states", ListTransactions);
   list->add_flag("--open", list_flags->open, "List only open transactions");
-  AddNumber(*list, "--longer-than", list_flags->longer_than_ms, Unit::kMilliseconds,
+  AddNumber(*list, "--longer-than", list_flags->longer_than_ms, base::unit::kMilliseconds,
             "List only transactions that have been open for this long, such as 10m")
       ->check(CLI::NonNegativeNumber);
 

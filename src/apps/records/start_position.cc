@@ -4,6 +4,8 @@
 #include <charconv>
 #include <optional>
 
+#include "absl/strings/ascii.h"
+#include "base/quantity.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
@@ -15,15 +17,15 @@ bool ParseInteger(std::string_view text, int64_t& value) {
 }
 
 // "90s", "1h30m", "7d". Milliseconds are none: "42ms" is a time.
-std::optional<absl::Duration> ParseAge(std::string_view text) {
-  if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;
-  int64_t count = 0;
-  const std::string_view number = text.substr(0, text.size() - 1);
-  if (text.back() == 'd' && ParseInteger(number, count)) return absl::Hours(24) * count;
-  if (text.back() == 'w' && ParseInteger(number, count)) return absl::Hours(24 * 7) * count;
-  absl::Duration age;
-  if (!absl::ParseDuration(base::AbslView(text), &age) || text == "0") return std::nullopt;
-  return age;
+std::optional<base::Quantity> ParseAgeMs(std::string_view text) {
+  // A number alone is an offset.
+  if (text.empty() || !absl::ascii_isdigit(static_cast<unsigned char>(text.front())) ||
+      base::ParseQuantity(text, base::unit::kNumber).ok()) {
+    return std::nullopt;
+  }
+  const auto age =
+      base::ParseQuantity(text, base::unit::kMilliseconds, {.fraction_with_unit = true});
+  return age.ok() ? std::optional(*age) : std::nullopt;
 }
 
 // A time or a date without a zone.
@@ -60,10 +62,11 @@ absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_vi
       ParseInteger(text.substr(0, text.size() - 2), number)) {
     return StartPosition{.at = StartAt::Timestamp(number)};
   }
-  if (const auto age = ParseAge(text)) {
+  if (const auto age = ParseAgeMs(text)) {
+    const absl::Time then = now - absl::Milliseconds(static_cast<double>(age->value));
     // What is older than the epoch has no time that a record could have.
-    return StartPosition{
-        .at = StartAt::Timestamp(std::max(int64_t{0}, absl::ToUnixMillis(now - *age)))};
+    return StartPosition{.at = StartAt::Timestamp(std::max(int64_t{0}, absl::ToUnixMillis(then))),
+                         .note = age->warning};
   }
   absl::Time time;
   if (absl::ParseTime(absl::RFC3339_full, base::AbslView(text), &time, nullptr)) {

@@ -1,0 +1,213 @@
+#include "base/quantity.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstdlib>
+#include <numeric>
+
+#include "absl/strings/ascii.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+
+namespace cairn::base {
+namespace {
+
+constexpr std::string_view kNumberCharacters = "0123456789.";
+
+struct DurationSuffix {
+  std::string_view symbol;
+  std::string_view abbreviation;
+  std::string_view word;
+  int64_t ns;
+};
+constexpr std::array<DurationSuffix, 8> kDurationSuffixes = {
+    {{"ns", "nsec", "nanosecond", 1},
+     {"us", "usec", "microsecond", 1'000},
+     {"ms", "msec", "millisecond", unit::kMilliseconds.size},
+     {"s", "sec", "second", unit::kSeconds.size},
+     {"m", "min", "minute", 60 * unit::kSeconds.size},
+     {"h", "hr", "hour", unit::kHours.size},
+     {"d", "day", "day", unit::kDays.size},
+     {"w", "wk", "week", 7 * unit::kDays.size}}};
+
+// Reads one text.
+class QuantityReader {
+ public:
+  QuantityReader(std::string_view text, const QuantityUnit& unit)
+      : text_(Trim(text)), rest_(text_), unit_(unit) {}
+
+  absl::StatusOr<Quantity> Read(ReleasedForms released) {
+    if (text_.find(',') != std::string_view::npos) {
+      return Ambiguous("a comma may separate thousands or decimals; write 1500 or 1.5");
+    }
+    per_second_ = counts_bytes() && (rest_.ends_with("/s") || rest_.ends_with("/S"));
+    if (per_second_) rest_ = Trim(rest_.substr(0, rest_.size() - 2));
+    if (per_second_ && unit_.kind == Kind::kSize)
+      ambiguity_ = "this is a size, not a rate; remove /s";
+    const bool negative = rest_.starts_with('-');
+    if (negative || rest_.starts_with('+')) rest_.remove_prefix(1);
+    CAIRN_ASSIGN_OR_RETURN(const long double amount, TakeAmount());
+    if (!std::isfinite(amount)) return Malformed();
+
+    Quantity quantity{.value = negative && amount > 0 ? -amount : amount};
+    if (ambiguity_.empty()) return quantity;
+    if (!IsOneOf(released)) return Ambiguous(ambiguity_);
+    const bool is_large = amount >= 1000 && amount < static_cast<long double>(INT64_MAX);
+    const std::string shown = is_large ? StrCat(static_cast<int64_t>(quantity.value))
+                                       : StrCat(static_cast<double>(quantity.value));
+    quantity.warning = StrCat(Ambiguous(ambiguity_).message(), ". It is read as ", shown,
+                              unit_.kind == Kind::kNumber ? "" : StrCat(" ", unit_.name));
+    return quantity;
+  }
+
+ private:
+  using Kind = QuantityUnit::Kind;
+
+  bool counts_bytes() const { return unit_.kind == Kind::kSize || unit_.kind == Kind::kRate; }
+
+  bool IsOneOf(ReleasedForms forms) const {
+    if (per_second_ && !forms.per_second) return false;
+    if (has_fraction_) return has_suffix_ ? forms.fraction_with_unit : forms.fraction;
+    return !has_suffix_ || forms.whole_with_unit;
+  }
+
+  absl::Status Ambiguous(std::string_view why) const {
+    return absl::InvalidArgumentError(StrCat("\"", Printable(text_), "\" is ambiguous: ", why));
+  }
+  absl::Status Malformed() const {
+    constexpr std::array<std::string_view, 4> kExpected = {
+        "number, such as 10", "size, such as 4096, 20kB, 1.5TB or 500GiB",
+        "rate, such as 10MB/s, 1.5GiB/s or 100Mbit/s", "duration, such as 250ms, 90s, 1h30m or 7d"};
+    return absl::InvalidArgumentError(
+        StrCat("\"", Printable(text_), "\" is not a ", kExpected[static_cast<size_t>(unit_.kind)]));
+  }
+
+  std::string_view TakeUntil(size_t end) {
+    const std::string_view taken = rest_.substr(0, end);
+    rest_.remove_prefix(taken.size());
+    return Trim(taken);
+  }
+
+  void NoteFraction(std::string_view number) {
+    const size_t dot = number.find('.');
+    if (dot == std::string_view::npos) return;
+    has_fraction_ = true;
+    if (dot >= 1 && dot <= 3 && number[0] != '0' && number.size() == dot + 4 &&
+        number.find_first_not_of(kNumberCharacters) == std::string_view::npos) {
+      ambiguity_ =
+          "the dot may separate thousands or decimals; omit it, or write more or fewer decimals";
+    }
+  }
+
+  absl::StatusOr<long double> TakeAmount() {
+    if (rest_.find_first_of(kNumberCharacters) != 0) return Malformed();
+    // A number alone may also have an exponent, or be hexadecimal.
+    const std::string whole(rest_);
+    char* end = nullptr;
+    const long double plain = std::strtold(whole.c_str(), &end);
+    if (end == whole.c_str() + whole.size()) {
+      NoteFraction(whole);
+      return plain;
+    }
+    if (unit_.kind == Kind::kNumber) return Malformed();
+    has_suffix_ = true;
+    long double sum = 0;
+    while (!rest_.empty()) {
+      CAIRN_ASSIGN_OR_RETURN(const long double term, TakeTerm());
+      if (counts_bytes() && !rest_.empty()) return Malformed();
+      sum += term;
+    }
+    // 1.1GiB is no whole number of bytes.
+    return counts_bytes() && unit_.size == 1 && sum >= 1000 ? std::round(sum) : sum;
+  }
+
+  // A number and its unit. The division comes last, so that 1.1s is exactly 1100 ms.
+  absl::StatusOr<long double> TakeTerm() {
+    const std::string_view number = TakeUntil(rest_.find_first_not_of(kNumberCharacters));
+    const std::string_view suffix = TakeUntil(rest_.find_first_of(kNumberCharacters));
+    if (number == "." || suffix.empty() || std::ranges::count(number, '.') > 1) return Malformed();
+    NoteFraction(number);
+    long double digits = 0;
+    long double divisor = 1;
+    for (size_t i = 0, dot = number.find('.'); i < number.size(); ++i) {
+      if (i != dot) digits = digits * 10 + (number[i] - '0');
+      if (i > dot) divisor *= 10;
+    }
+    CAIRN_ASSIGN_OR_RETURN(const int64_t size,
+                           counts_bytes() ? BytesOf(suffix) : NanosecondsOf(suffix));
+    const int64_t common = std::gcd(size, unit_.size);
+    const int64_t numerator = size / common;
+    const int64_t denominator = unit_.size / common;
+    return digits * static_cast<long double>(numerator) /
+           (divisor * static_cast<long double>(denominator));
+  }
+
+  absl::StatusOr<int64_t> NanosecondsOf(std::string_view suffix) const {
+    if (suffix == "M") return Ambiguous("M may mean minutes or months; write m or d");
+    const std::string name = absl::AsciiStrToLower(AbslView(suffix));
+    const std::string singular = name.substr(0, name.size() - (name.ends_with('s') ? 1 : 0));
+    for (const DurationSuffix& known : kDurationSuffixes) {
+      if (name == known.symbol || singular == known.abbreviation || singular == known.word)
+        return known.ns;
+    }
+    return Malformed();
+  }
+
+  absl::StatusOr<int64_t> BytesOf(std::string_view suffix) {
+    constexpr std::string_view kBitsOrBytes =
+        "b may mean bits or bytes; write B for bytes, as in MB, or Mbit for a rate in bits";
+    if (suffix == "m" || suffix == "g" || suffix == "t" || suffix == "p") {
+      return Ambiguous(
+          "tools differ on a single lower-case letter; write a unit such as MB or MiB");
+    }
+    const std::string name = absl::AsciiStrToLower(AbslView(suffix));
+    if (suffix == "b" && unit_.kind == Kind::kRate) return Ambiguous(kBitsOrBytes);
+    if (name == "b" || name == "byte" || name == "bytes") return 1;
+    const size_t power = std::string_view("kmgtp").find(name[0]);
+    if (power == std::string_view::npos) return Malformed();
+    const bool binary = name.size() > 1 && name[1] == 'i';
+    int64_t bytes = 1;
+    for (size_t i = 0; i <= power; ++i) bytes *= binary ? 1024 : 1000;
+    const std::string ending = name.substr(binary ? 2 : 1);
+    if (ending == "bit" && unit_.kind == Kind::kRate) return bytes / 8;
+    if (!ending.empty() && ending != "b") return Malformed();
+    // A size in lower case throughout, such as 20kb, does not use the case to mean bits.
+    if (suffix.ends_with('b') && (unit_.kind == Kind::kRate || suffix != name))
+      ambiguity_ = kBitsOrBytes;
+    return bytes;
+  }
+
+  const std::string_view text_;
+  std::string_view rest_;
+  const QuantityUnit unit_;
+  std::string_view ambiguity_;
+  bool per_second_ = false;
+  bool has_fraction_ = false;
+  bool has_suffix_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<Quantity> ParseQuantity(std::string_view text, const QuantityUnit& unit,
+                                       ReleasedForms released) {
+  return QuantityReader(text, unit).Read(released);
+}
+
+absl::Status CheckWhole(std::string_view text, const Quantity& quantity, const QuantityUnit& unit) {
+  if (quantity.value == std::floor(quantity.value)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      StrCat("\"", Printable(text), "\" is not a whole number of ", unit.name));
+}
+
+absl::StatusOr<int64_t> ParseWholeQuantity(std::string_view text, const QuantityUnit& unit) {
+  CAIRN_ASSIGN_OR_RETURN(const Quantity quantity, ParseQuantity(text, unit));
+  CAIRN_RETURN_IF_ERROR(CheckWhole(text, quantity, unit));
+  if (std::fabs(quantity.value) > static_cast<long double>(INT64_MAX)) {
+    return absl::InvalidArgumentError(StrCat("\"", Printable(text), "\" is too large"));
+  }
+  return static_cast<int64_t>(quantity.value);
+}
+
+}  // namespace cairn::base

@@ -1,0 +1,58 @@
+// The parser for sizes, rates and durations in flags and files. Pure.
+// docs/command-line.md lists the forms.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+
+namespace cairn::base {
+
+// The unit of the result, and of a number that has none.
+struct QuantityUnit {
+  enum class Kind : uint8_t { kNumber, kSize, kRate, kDuration };
+  Kind kind;
+  int64_t size;  // in bytes or nanoseconds
+  std::string_view name;
+};
+
+namespace unit {
+inline constexpr QuantityUnit kNumber{QuantityUnit::Kind::kNumber, 1, "items"};
+inline constexpr QuantityUnit kBytes{QuantityUnit::Kind::kSize, 1, "bytes"};
+inline constexpr QuantityUnit kMib{QuantityUnit::Kind::kSize, 1 << 20, "MiB"};
+inline constexpr QuantityUnit kBytesPerSecond{QuantityUnit::Kind::kRate, 1, "bytes per second"};
+inline constexpr QuantityUnit kMibPerSecond{QuantityUnit::Kind::kRate, 1 << 20, "MiB per second"};
+inline constexpr QuantityUnit kMilliseconds{QuantityUnit::Kind::kDuration, 1'000'000,
+                                            "milliseconds"};
+inline constexpr QuantityUnit kSeconds{QuantityUnit::Kind::kDuration, 1'000'000'000, "seconds"};
+inline constexpr QuantityUnit kHours{QuantityUnit::Kind::kDuration, 3'600 * kSeconds.size, "hours"};
+inline constexpr QuantityUnit kDays{QuantityUnit::Kind::kDuration, 24 * kHours.size, "days"};
+}  // namespace unit
+
+// The forms that a release accepted for a setting. An ambiguous value in such a form keeps its
+// meaning, with a warning. A new setting has none.
+struct ReleasedForms {
+  bool whole_with_unit = false;     // 100Mb
+  bool per_second = false;          // 100Mb/s
+  bool fraction = false;            // 1.000
+  bool fraction_with_unit = false;  // 1.000s
+};
+
+struct Quantity {
+  long double value = 0;     // exact for every 64-bit integer
+  std::string warning = {};  // "": the text is not ambiguous
+};
+
+// Errors: INVALID_ARGUMENT that quotes the text and names the cause.
+absl::StatusOr<Quantity> ParseQuantity(std::string_view text, const QuantityUnit& unit,
+                                       ReleasedForms released = {});
+
+// As ParseQuantity, for a new setting that is a whole number within 64 bits.
+absl::StatusOr<int64_t> ParseWholeQuantity(std::string_view text, const QuantityUnit& unit);
+
+// Errors: INVALID_ARGUMENT if the value of `text` has a fraction.
+absl::Status CheckWhole(std::string_view text, const Quantity& quantity, const QuantityUnit& unit);
+
+}  // namespace cairn::base
