@@ -284,3 +284,11 @@ groups:
         annotations:
           summary: "{{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }} quota"
           runbook: docs/ops/runbook.md#cairnquotaalmostreached
+
+      - alert: CairnPoolAlmostFull
+        expr: cairn_pool_share_used_ratio >= 0.7 or cairn_pool_used_ratio >= 0.7
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The pool {{ $labels.pool }} of {{ $labels.instance }}, or a user's share of it, is {{ $value | humanizePercentage }} full"
+          runbook: docs/ops/runbook.md#cairnpoolalmostfull

@@ -173,3 +173,21 @@ tests:
             exp_annotations:
               summary: bulk-* uses 90% of its stored_bytes quota
               runbook: docs/ops/runbook.md#cairnquotaalmostreached
+
+  # A user nears its share while the pool has room.
+  - interval: 1m
+    input_series:
+      - series: 'cairn_pool_share_used_ratio{instance="a", pool="transactional_ids"}'
+        values: '0.6x15 0.75x15'
+      - series: 'cairn_pool_used_ratio{instance="a", pool="transactional_ids"}'
+        values: '0.42x15 0.53x15'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: CairnPoolAlmostFull
+      - eval_time: 30m
+        alertname: CairnPoolAlmostFull
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, pool: transactional_ids }
+            exp_annotations:
+              summary: The pool transactional_ids of a, or a user's share of it, is 75% full
+              runbook: docs/ops/runbook.md#cairnpoolalmostfull
