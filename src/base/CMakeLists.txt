@@ -6,5 +6,5 @@ set_source_files_properties(uninitialized.cc PROPERTIES COMPILE_OPTIONS -std=c++
 if(NOT CAIRN_CLIENT_ONLY)
   cairn_layer(json EXCEPTIONS SOURCES json.cc DEPENDS nlohmann_json::nlohmann_json)
 endif()
-cairn_test(base SOURCES backoff_test.cc bytes_test.cc check_test.cc crc32c_combine_test.cc crc32c_test.cc error_info_test.cc escaped_name_test.cc gather_test.cc hex_test.cc json_bytes_test.cc malloc_tuning_test.cc nearest_name_test.cc printable_test.cc memory_pool_test.cc quantity_test.cc shared_map_test.cc shown_url_test.cc text_encoding_test.cc trace_context_test.cc
+cairn_test(base SOURCES backoff_test.cc bytes_test.cc check_test.cc crc32c_combine_test.cc crc32c_test.cc error_info_test.cc escaped_name_test.cc gather_test.cc hex_test.cc json_bytes_test.cc malloc_tuning_test.cc nearest_name_test.cc printable_test.cc memory_pool_test.cc quantity_test.cc shared_map_test.cc shown_url_test.cc shared_pool_test.cc text_encoding_test.cc trace_context_test.cc
   json_test.cc uuid_test.cc DEPENDS cairn::json)

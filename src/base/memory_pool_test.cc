@@ -87,5 +87,34 @@ TEST(MemoryPoolTest, ManyWaitersThatHaveLeftDoNotExhaustTheStack) {
   EXPECT_EQ(pool->used_bytes(), 0u);
 }
 
+TEST(MemoryPoolTest, OtherUsersOvertakeAUserThatWaitsAtItsShare) {
+  const auto pool = MemoryPool::New(512);
+  MemoryPool::Share all = pool->Take(1000, nullptr, {"bulk"});
+  MemoryPool::Share later;
+  EXPECT_TRUE(
+      pool->Take(1, [&](MemoryPool::Share share) { later = std::move(share); }, {"bulk"}).empty());
+  const MemoryPool::Share other = pool->Take(50, nullptr, {"shop"});
+  EXPECT_FALSE(other.empty());
+  EXPECT_TRUE(pool->short_of_bytes({"bulk"}));
+  EXPECT_FALSE(pool->short_of_bytes({"shop"}));
+  all.Resize(400);
+  EXPECT_TRUE(pool->overdrawn({"bulk"}));
+  EXPECT_FALSE(pool->overdrawn({"shop"}));
+  all.Release();
+  EXPECT_FALSE(later.empty());
+}
+
+TEST(MemoryPoolTest, ABusyUserDoesNotStarveALargeRequest) {
+  const auto pool = MemoryPool::New(512);
+  std::vector<size_t> granted;
+  const auto note = [&](MemoryPool::Share share) { granted.push_back(share.size_bytes()); };
+  MemoryPool::Share busy = pool->Take(200, nullptr, {"bulk"});
+  EXPECT_TRUE(pool->Take(300, note, {"shop"}).empty());
+  EXPECT_TRUE(pool->Take(10, note, {"bulk"}).empty());
+  EXPECT_FALSE(pool->Take(10, nullptr, {"other"}).empty());
+  busy.Release();
+  EXPECT_THAT(granted, ElementsAre(300u, 10u));
+}
+
 }  // namespace
 }  // namespace cairn::base

@@ -73,5 +73,21 @@ TEST_F(GroupTableTest, ADeletedOffsetDoesNotReturnWithItsTransaction) {
   EXPECT_EQ(OffsetOf(table_, "a", 1), 5) << "the record of an earlier release keeps its meaning";
 }
 
+TEST_F(GroupTableTest, AGroupCountsForItsOwnerAlsoAfterARewrite) {
+  GroupTable table;
+  ASSERT_TRUE(table.Apply(Encode(GroupRecord{.id = "g"})).ok());
+  ASSERT_TRUE(table.Apply(Encode(OffsetsRecord{.group = "g", .owner = std::string("bulk")})).ok());
+  GroupTable copy;
+  std::string after;
+  for (const std::string& record : table.RecordsBehind(after, SIZE_MAX)) {
+    ASSERT_TRUE(copy.Apply(record).ok());
+  }
+  EXPECT_EQ(copy.pool()->Usage().top_user, "bulk");
+  EXPECT_EQ(copy.pool()->Usage().used_ratio,
+            static_cast<double>(table.size_bytes()) / kMaxStateBytes);
+  ASSERT_TRUE(copy.Apply(Encode(GoneRecord{.group = "g"})).ok());
+  EXPECT_EQ(copy.pool()->Usage().used_ratio, 0);
+}
+
 }  // namespace
 }  // namespace cairn::groups

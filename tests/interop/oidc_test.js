@@ -183,6 +183,50 @@ test("the console logs in at the provider, and shows rules and quotas", async ()
   assert.deepEqual(page.faults.filter((fault) => /^script|Content Security/.test(fault) && !fault.includes(provider.issuer)), []);
 });
 
+test("the console names its audience at the login", async () => {
+  const page = await openPage(`http://${node.rpc}/livez`);
+  const login = page.waitForRequest((request) => request.url().includes("code_challenge"));
+  await page.goto(`http://${node.rpc}/`, { waitUntil: "commit" });
+  assert.equal(new URL((await login).url()).searchParams.get("audience"), kAudience);
+});
+
+test("the manual's recipes accept tokens in their providers' forms, until the issuer is removed", async (t) => {
+  const forms = {
+    "Amazon Cognito": { aud: undefined, token_use: "access", client_id: "CONSOLE_CLIENT_ID", "cognito:groups": ["readers"] },
+    "Auth0": { aud: ["API_IDENTIFIER", "https://TENANT.auth0.com/userinfo"], sub: "app@clients", permissions: ["readers"] },
+    "Microsoft Entra ID": { aud: "APPLICATION_ID", oid: "17", roles: ["readers"], _claim_names: { groups: "src1" } },
+    "Okta": { aud: "api://default", sub: "ann@example.com", groups: ["Everyone", "readers"] },
+    "Kubernetes": { "aud": ["cairn"], "sub": "system:serviceaccount:readers:app", "kubernetes.io": { namespace: "readers" } },
+  };
+  const manual = readFileSync(`${process.env.API}/../docs/ops/sso.md`, "utf8");
+  const own = readFileSync(kFlags[1], "utf8");
+  // With the keys in a file, the node contacts none of these issuers.
+  writeFileSync(scratchPath("keys.json"), JSON.stringify({ keys: provider.keys }));
+  let text = own;
+  const tokens = [];
+  for (const [name, claims] of Object.entries(forms)) {
+    const recipe = manual.split(`### ${name}\n`)[1].match(/issuers:\n([^`]*)/)[1];
+    const prefix = `p${tokens.length}-`;
+    text += `${recipe.replace("sso-", prefix)}    jwks_file: ${scratchPath("keys.json")}\n`;
+    await cairn("admin", "acl", "allow", `Group:${prefix}readers`, "read", "--topics", "orders");
+    tokens.push(await reissued("shop", { ...claims, iss: recipe.match(/issuer: (.*)/)[1] }));
+  }
+  writeFileSync(kFlags[1], text);
+  for (const token of tokens) {
+    await until(`a token of ${partsOf(token)[1].iss} has its group`, async () => /"orders"/.test(await (await listTopics(token)).text()));
+  }
+
+  const log = grpcClient("log/v1/log.proto", "log.v1.Log");
+  const admin = kafkaWith(() => tokens[0]).admin({ retry: { retries: 0 } });
+  t.after(() => Promise.all([log.close(), admin.disconnect()]));
+  await admin.connect();
+  assert.deepEqual(await admin.listTopics(), ["orders"]);
+  const stream = log.ConsumeStream({ topic: "orders", offset: 0 }, bearer(tokens[0]));
+  const error = await new Promise((resolve) => stream.once("data", () => writeFileSync(kFlags[1], own)).on("error", resolve));
+  assert.match(error.details, /issuer was removed/);
+  await assert.rejects(admin.listTopics());
+});
+
 test("a rotated key is fetched, and kept for a start without the provider", async () => {
   provider.rotateKeys();
   const token = await provider.token("shop");

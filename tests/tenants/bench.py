@@ -1,4 +1,4 @@
-"""bench.py CAIRN CLIENTS [PART...] — the figures of ACL rules and quotas. Parts: rates, neighbour, rules."""
+"""bench.py CAIRN CLIENTS [PART...] — the figures of ACL rules and quotas. Parts: rates, neighbour, rules, growth."""
 import os
 import re
 import shlex
@@ -10,6 +10,7 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from harness import ROOT, Cairn, Lab, wait_until
+from kafka_client import KafkaClient
 from teams import Teams, password_of
 
 SOURCES = ROOT / "tests/kafka/clients"
@@ -110,9 +111,29 @@ def rules(lab, _):
           f"(slowest {max(delays) * 1000:.0f} ms), and InitProducerId takes {statistics.median(round_trips):.1f} ms")
 
 
+def growth(lab, _):
+    """The CPU time of a node while teams are added one by one, each with a user, a rate and an amount."""
+    teams = Teams(lab, "growth")
+    admin = KafkaClient(teams.admin.ports[0], "admin")
+
+    def cpu_seconds():
+        fields = Path(f"/proc/{teams.admin.nodes[0].popen.pid}/stat").read_text().split()
+        return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+    began, spent = cpu_seconds(), {}
+    for i in range(1, 4501):
+        assert admin.set_user(f"team{i}") == 0
+        for entity, key in (({"user": f"team{i}"}, "producer_byte_rate"), ({"topics": f"team{i}-"}, "stored_bytes")):
+            status, body = teams.http("admin", "cairn.v1.Admin/SetQuota", {"entity": entity, "limits": {key: 1e9}})
+            assert status == 200, body
+        if i in (500, 4500):
+            spent[i] = cpu_seconds() - began
+    print(f"growth: 500 teams cost {spent[500]:.2f} s of CPU, and 4,500 cost {spent[4500]:.2f} s: {spent[4500] / spent[500]:.1f} times as much")
+    teams.admin.nodes[0].stop()
+
+
 def main(cairn, installed, *chosen):
     with tempfile.TemporaryDirectory() as scratch, Lab(cairn, scratch) as lab:
-        for part in (rates, neighbour, rules):
+        for part in (rates, neighbour, rules, growth):
             if not chosen or part.__name__ in chosen:
                 part(lab, Path(installed).resolve())
 

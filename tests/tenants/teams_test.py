@@ -148,6 +148,15 @@ class QuotaTest(unittest.TestCase):
         teams.bulk.run("topic", "create", "bulk-full-again")
         wait_until(lambda: teams.bulk.attempt("produce", "bulk-full-again", stdin="one\n").returncode == 0, "writes resume")
 
+    def test_a_team_at_its_quota_can_delete_keys(self):
+        self.set("--topics", "bulk-keyed*", stored_bytes="1.5kB")
+        teams.bulk.run("topic", "create", "bulk-keyed", "--cleanup-policy", "compact", "--config", "delete.retention.ms=1d")
+        def write(lines):
+            return teams.kcat("bulk", "-P", "-t", "bulk-keyed", "-K", ":", "-Z", stdin=lines)
+        wait_until(lambda: "Policy violation" in write("a:" + KILOBYTE).stderr, "the quota is reached")
+        self.assertEqual(write("a:\n").returncode, 0)
+        self.assertIn("Policy violation", write("a:\nb:one\n").stderr)
+
     def test_a_transaction_at_the_quota_can_still_end(self):
         self.set("--topics", "bulk-open*", stored_bytes="20kB")
         teams.bulk.run("topic", "create", "bulk-open")
