@@ -190,6 +190,14 @@ class QuantityReader {
 
 }  // namespace
 
+std::optional<QuantityUnit> UnitOfSetting(std::string_view name) {
+  const std::string_view last = name.substr(name.find_last_of("._") + 1);
+  if (last == "ms") return unit::kMilliseconds;
+  if (last == "bytes") return unit::kBytes;
+  if (last == "mib") return name.ends_with("rate_mib") ? unit::kMibPerSecond : unit::kMib;
+  return std::nullopt;
+}
+
 absl::StatusOr<Quantity> ParseQuantity(std::string_view text, const QuantityUnit& unit,
                                        ReleasedForms released) {
   return QuantityReader(text, unit).Read(released);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,9 @@ inline constexpr QuantityUnit kSeconds{QuantityUnit::Kind::kDuration, 1'000'000'
 inline constexpr QuantityUnit kHours{QuantityUnit::Kind::kDuration, 3'600 * kSeconds.size, "hours"};
 inline constexpr QuantityUnit kDays{QuantityUnit::Kind::kDuration, 24 * kHours.size, "days"};
 }  // namespace unit
+
+// The unit with which the name of a setting ends, as in grace_ms or retention.bytes.
+std::optional<QuantityUnit> UnitOfSetting(std::string_view name);
 
 // The forms that a release accepted for a setting. An ambiguous value in such a form keeps its
 // meaning, with a warning. A new setting has none.

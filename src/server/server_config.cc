@@ -24,15 +24,6 @@ std::string VariableName(std::string_view key) {
   return name;
 }
 
-// The name of a key ends with its unit.
-std::optional<base::QuantityUnit> UnitOfKey(std::string_view key) {
-  if (key.ends_with("_ms")) return base::unit::kMilliseconds;
-  if (key.ends_with("_bytes")) return base::unit::kBytes;
-  if (key.ends_with("_rate_mib")) return base::unit::kMibPerSecond;
-  if (key.ends_with("_mib")) return base::unit::kMib;
-  return std::nullopt;
-}
-
 std::string FlagName(std::string_view key) {
   std::string name = base::StrCat("--", key);
   std::replace(name.begin(), name.end(), '_', '-');
@@ -184,7 +175,7 @@ absl::Status SetConfigValue(ServerConfig& config, std::string_view name, std::st
 }
 
 absl::Status ConfigKey::Set(ServerConfig& config, std::string_view text) const {
-  if (const auto unit = UnitOfKey(name)) {
+  if (const auto unit = base::UnitOfSetting(name)) {
     CAIRN_ASSIGN_OR_RETURN(const int64_t number, base::ParseWholeQuantity(text, *unit));
     return set(config, base::StrCat(number));
   }

@@ -7,7 +7,6 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "absl/strings/numbers.h"
 #include "apps/admin_command.h"
 #include "apps/balance_text.h"
 #include "apps/cluster_json.h"
@@ -154,12 +153,15 @@ absl::Status Transfer(Admin& admin, const ClusterFlags& flags) {
 void TakeClusterSetting(std::string_view argument, ClusterSettingsChange& change) {
   const size_t equals = argument.find('=');
   const std::string name(base::Trim(argument.substr(0, equals)));
-  int64_t value = 0;
-  if (equals == std::string_view::npos ||
-      !absl::SimpleAtoi(base::AbslView(argument.substr(equals + 1)), &value)) {
+  if (equals == std::string_view::npos) {
     throw CLI::ValidationError("--config", base::StrCat("'", argument, "' is not NAME=NUMBER"));
   }
-  if (!change.by_name.emplace(name, value).second) {
+  const auto value = base::ParseWholeQuantity(
+      argument.substr(equals + 1), base::UnitOfSetting(name).value_or(base::unit::kNumber));
+  if (!value.ok()) {
+    throw CLI::ValidationError("--config", base::StrCat(name, ": ", value.status().message()));
+  }
+  if (!change.by_name.emplace(name, *value).second) {
     throw CLI::ValidationError("--config", base::StrCat(name, " is given twice"));
   }
 }

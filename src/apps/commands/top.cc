@@ -17,7 +17,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/time/time.h"
 #include "apps/cluster_view.h"
 #include "apps/command.h"

@@ -53,10 +53,9 @@ void TakeConfig(const CLI::App& command, std::string_view argument, TopicSetting
     }
   }
   std::string value(argument.substr(equals + 1));
-  if (name.ends_with(".ms") || name.ends_with(".bytes")) {
+  if (const auto unit = base::UnitOfSetting(name)) {
     // The Kafka protocol has no units. The node rejects any other value that is not a number.
-    const auto number = base::ParseWholeQuantity(
-        value, name.ends_with(".ms") ? base::unit::kMilliseconds : base::unit::kBytes);
+    const auto number = base::ParseWholeQuantity(value, *unit);
     if (number.ok()) value = base::StrCat(*number);
   }
   if (!settings.kafka_configs.emplace(name, value).second) {
