@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "base/escaped_name.h"
 #include "base/items.h"
+#include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
@@ -17,6 +18,11 @@
 
 namespace cairn::state {
 namespace {
+
+base::QuantityUnit UnitOfQuota(cluster::QuotaKey key) {
+  if (ToString(key).ends_with("_byte_rate")) return base::unit::kBytesPerSecond;
+  return base::UnitOfSetting(ToString(key)).value_or(base::unit::kNumber);
+}
 
 // Keeps the first error, and continues with empty values.
 class DocumentReader {
@@ -147,6 +153,11 @@ class DocumentReader {
     const auto [config, is_new] =
         configs.emplace(absl::AsciiStrToLower(node.key), base::Trim(base::JoinItems(values, ",")));
     if (!is_new) Reject(node, node.key + " appears twice");
+    if (const auto unit = base::UnitOfSetting(config->first)) {
+      const auto number = base::ParseWholeQuantity(config->second, *unit);
+      if (number.ok()) config->second = base::StrCat(*number);
+      if (validates_) Check(node, number.status());
+    }
     return *config;
   }
 
@@ -226,7 +237,9 @@ class DocumentReader {
       const YamlNode* const limit = fields[cluster::kQuotaKeyNames[i]];
       if (limit == nullptr) continue;
       const auto key = static_cast<cluster::QuotaKey>(i);
-      if (!absl::SimpleAtod(limit->text, &limits[key])) Expected(*limit, "a number without a unit");
+      const auto quantity = base::ParseQuantity(Text(*limit), UnitOfQuota(key));
+      if (!quantity.ok()) return Check(*limit, quantity.status());
+      limits[key] = static_cast<double>(quantity->value);
       Check(*limit, Validate(cluster::SetQuota{.entity = entity, .limits = {{key, limits[key]}}}));
     }
     if (limits.empty()) Reject(node, "the quota has no limit");

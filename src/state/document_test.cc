@@ -79,6 +79,22 @@ ACLs:
   EXPECT_FALSE(read->state.users);
 }
 
+TEST(DocumentTest, AcceptsUnitsAndWritesUnambiguousNumbers) {
+  const auto read = ReadDocument(R"(
+topics:
+  a: {configs: {retention.ms: 7d, retention.bytes: -1, segment.bytes: 64MiB}}
+quotas:
+  - {user: a, producer_byte_rate: 10MB/s, request_percentage: 1.1250}
+)",
+                                 ConfigCheck::kValidate);
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_EQ(read->state.topics->at("a").configs, (Configs{{"retention.bytes", "-1"},
+                                                          {"retention.ms", "604800000"},
+                                                          {"segment.bytes", "67108864"}}));
+  EXPECT_THAT(WriteDocument(*read),
+              testing::HasSubstr("producer_byte_rate: 10000000, request_percentage: 1.1250}"));
+}
+
 TEST(DocumentTest, NamesTheLineAndTheCauseOfAnError) {
   const std::pair<const char*, const char*> cases[] = {
       {"# nothing\n", "line 1: the document is empty"},
@@ -89,7 +105,8 @@ TEST(DocumentTest, NamesTheLineAndTheCauseOfAnError) {
       {"topics:\u00a0{}\n", "line 1: replace the no-break space"},
       {"topics:\n  - a\n", "line 1: topics must be a mapping"},
       {"topics:\n  a: {partitions: 1.5}\n", "line 2: partitions must be a whole number"},
-      {"topics:\n  a:\n    configs:\n      retention.ms: 7d\n", "line 4: retention.ms must be"},
+      {"topics:\n  a:\n    configs:\n      retention.ms: 1M\n", "line 4: \"1M\" is ambiguous"},
+      {"quotas:\n- {user: a, connections: 1.000}\n", "line 2: \"1.000\" is ambiguous"},
       {"topics:\n  __groups: {}\n", "line 2: __groups is an internal topic"},
       {"topics: {}\nacls:\n", "line 2: acls has no value"},
       {"topics: {}\n---\nacls: []\n", "line 3: the file must contain a single"},

@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/json.h"
 #include "base/printable.h"
+#include "base/quantity.h"
 #include "base/strings.h"
 #include "state/document.h"
 
@@ -128,7 +129,10 @@ class DocumentWriter {
     if (entity.topics) fields.push_back("topic_prefix: " + Scalar(*entity.topics));
     if (entity.groups) fields.push_back("group_prefix: " + Scalar(*entity.groups));
     for (const auto& [key, limit] : limits) {
-      fields.push_back(base::StrCat(ToString(key), ": ", LimitText(limit)));
+      std::string text = LimitText(limit);
+      // Three decimals, as in 1.125, are ambiguous for the reader.
+      if (!base::ParseQuantity(text, base::unit::kNumber).ok()) text += '0';
+      fields.push_back(base::StrCat(ToString(key), ": ", text));
     }
     Line(1, "- {" + absl::StrJoin(fields, ", ") + "}");
   }

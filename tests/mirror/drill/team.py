@@ -4,8 +4,20 @@ import signal
 from collections import Counter
 
 from clients import CHANGELOG, GROUP, INPUT, OUTPUT, QUICK, TIMEOUT_S, read_all
-from confluent_kafka import ConsumerGroupTopicPartitions, KafkaException, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
+from confluent_kafka import (
+    ConsumerGroupTopicPartitions,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
+from confluent_kafka.admin import (
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewPartitions,
+    NewTopic,
+)
 from harness import wait_until
 
 KEYS = ("ada", "bob", "eve")
