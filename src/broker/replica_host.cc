@@ -31,9 +31,6 @@ bool TryHandOver(consensus::RaftReplica& replica) {
   return !begun.ok() && !absl::IsAborted(begun);
 }
 
-// Neighbouring partitions of a topic, and neighbouring topics, go to different executors.
-uint64_t Mixed(GroupId group) { return group.value() + (group.value() >> 16); }
-
 // Waits until each executor has run the tasks that were posted before.
 void PassThrough(const std::vector<env::Executor*>& executors) {
   WaitGroup running(executors.size());
@@ -55,7 +52,8 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
       index_cache_(std::make_shared<log::IndexCache>(options_.index_cache_bytes)),
       replication_memory_(base::MemoryPool::New(options_.replication_bytes)),
       store_(*dependencies_.fs, *dependencies_.clock, *dependencies_.stable,
-             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal, index_cache_),
+             env::JoinPath(options_.data_dir, "topics"), dependencies_.journal, index_cache_,
+             counters_.raft.changes),
       heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
                   dependencies_.random->Next()) {
   for (const ShardExecutors& e : dependencies_.shards) {
@@ -98,7 +96,7 @@ void ReplicaHost::StartJournal() {
 }
 
 ReplicaHost::Shard& ReplicaHost::ShardOf(GroupId group) const {
-  return *shards_[Mixed(group) % shards_.size()];
+  return *shards_[consensus::SpreadOf(group) % shards_.size()];
 }
 
 const ShardExecutors& ReplicaHost::executors(GroupId group) const {
@@ -106,7 +104,7 @@ const ShardExecutors& ReplicaHost::executors(GroupId group) const {
 }
 
 env::Executor& ReplicaHost::opener(GroupId group) const {
-  return *openers_[Mixed(group) % openers_.size()];
+  return *openers_[consensus::SpreadOf(group) % openers_.size()];
 }
 
 consensus::GroupCommit& ReplicaHost::group_commit(GroupId group) {
@@ -199,10 +197,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
 void ReplicaHost::Open(const ReplicaSpec& spec, NodeId self) {
   if (stopping_ || Find(spec.group) != nullptr) return;
   std::shared_ptr<HostedReplica> hosted = OpenNow(spec, self);
-  {
-    base::MutexLock lock(mutex_);
-    replicas_[spec.group] = hosted;
-  }
+  replicas_.Set(spec.group, hosted);
   if (hosted->replica != nullptr) {
     hosted->loop->Post([hosted] { hosted->replica->Start(); });
   }
@@ -210,16 +205,11 @@ void ReplicaHost::Open(const ReplicaSpec& spec, NodeId self) {
 
 void ReplicaHost::Close(GroupId group, const absl::Status& reason,
                         absl::AnyInvocable<void()> done) {
-  std::shared_ptr<HostedReplica> hosted;
-  {
-    base::MutexLock lock(mutex_);
-    const auto it = replicas_.find(group);
-    if (it != replicas_.end()) {
-      hosted = std::move(it->second);
-      replicas_.erase(it);
-      while (!closing_.empty() && closing_.front().expired()) closing_.pop_front();
-      closing_.emplace_back(hosted);
-    }
+  const std::shared_ptr<const HostedReplica> hosted = replicas_.Set(group, nullptr);
+  if (hosted != nullptr) {
+    const base::MutexLock lock(mutex_);
+    while (!closing_.empty() && closing_.front().expired()) closing_.pop_front();
+    closing_.emplace_back(hosted);
   }
   env::Executor& on = opener(group);
   if (hosted == nullptr || hosted->partition == nullptr) return on.Post(std::move(done));
@@ -236,45 +226,33 @@ void ReplicaHost::ChangeSettings(GroupId group, const TopicSettings& settings,
   hosted->partition->DeleteBefore(deleted_before);
 }
 
-std::shared_ptr<const HostedReplica> ReplicaHost::Find(GroupId group) const {
-  base::MutexLock lock(mutex_);
-  const auto it = replicas_.find(group);
-  return it == replicas_.end() ? nullptr : it->second;
-}
-
-std::vector<std::shared_ptr<const HostedReplica>> ReplicaHost::All() const {
-  base::MutexLock lock(mutex_);
-  std::vector<std::shared_ptr<const HostedReplica>> all;
-  all.reserve(replicas_.size());
-  for (const auto& [group, hosted] : replicas_) all.push_back(hosted);
-  std::sort(all.begin(), all.end(),
-            [](const auto& a, const auto& b) { return a->spec.group < b->spec.group; });
-  return all;
-}
-
-void ReplicaHost::Deliver(NodeId from, GroupId group, consensus::Message message) {
-  const auto hosted = Find(group);
-  if (hosted == nullptr || hosted->replica == nullptr) return;
-  ShardOf(group).deliveries.push_back({hosted->replica, from, std::move(message)});
-}
-
-void ReplicaHost::Deliver(NodeId from, consensus::NodeHeartbeat heartbeat) {
-  for (auto& shard : shards_) shard->deliveries.push_back({nullptr, from, heartbeat});
-}
-
-void ReplicaHost::DeliverGathered() {
-  for (auto& shard : shards_) {
-    if (shard->deliveries.empty()) continue;
-    shard->executors.loop->Relay([heartbeats = shard->heartbeats,
-                                  deliveries = std::exchange(shard->deliveries, {})]() mutable {
-      for (Delivery& one : deliveries) {
-        if (one.replica != nullptr) {
-          one.replica->Receive(one.from, std::move(one.message));
-        } else {
-          heartbeats->Receive(one.from, std::get<consensus::NodeHeartbeat>(one.message));
-        }
-      }
-    });
+void ReplicaHost::Deliver(std::vector<consensus::ReceivedMessage> messages) {
+  struct Delivery {
+    std::shared_ptr<consensus::RaftReplica> replica;  // null for a NodeHeartbeat
+    NodeId from;
+    consensus::Message message;
+  };
+  std::vector<std::vector<Delivery>> by_shard(shards_.size());
+  for (auto& [from, group, message] : messages) {
+    if (std::holds_alternative<consensus::NodeHeartbeat>(message)) {
+      for (auto& deliveries : by_shard) deliveries.push_back({nullptr, from, message});
+    } else if (const auto hosted = Find(group); hosted != nullptr && hosted->replica != nullptr) {
+      by_shard[consensus::SpreadOf(group) % shards_.size()].push_back(
+          {hosted->replica, from, std::move(message)});
+    }
+  }
+  for (size_t i = 0; i < shards_.size(); ++i) {
+    if (by_shard[i].empty()) continue;
+    shards_[i]->executors.loop->Relay(
+        [heartbeats = shards_[i]->heartbeats, deliveries = std::move(by_shard[i])]() mutable {
+          for (Delivery& one : deliveries) {
+            if (one.replica != nullptr) {
+              one.replica->Receive(one.from, std::move(one.message));
+            } else {
+              heartbeats->Receive(one.from, std::get<consensus::NodeHeartbeat>(one.message));
+            }
+          }
+        });
   }
 }
 
@@ -288,8 +266,8 @@ BrokerStats ReplicaHost::stats() const {
   BrokerStats stats;
   stats.disk_full = disk_full();
   for (const auto& shard : shards_) stats.commit_groups += shard->group_commit.groups();
-  for (const auto& hosted : All()) {
-    ++stats.partitions;
+  stats.partitions = All().size();
+  for (const auto& hosted : Troubled()) {
     if (!hosted->status.ok()) ++stats.failed_partitions;
   }
   return stats;
@@ -297,7 +275,7 @@ BrokerStats ReplicaHost::stats() const {
 
 std::vector<ReplicaReport> ReplicaHost::Statuses() const {
   std::vector<ReplicaReport> reports;
-  for (auto& hosted : All()) reports.push_back({.hosted = std::move(hosted), .status = {}});
+  for (const auto& hosted : All()) reports.push_back({.hosted = hosted, .status = {}});
   env::ByExecutor<ReplicaReport*> by_loop;
   for (ReplicaReport& report : reports) {
     if (report.hosted->replica != nullptr) by_loop[report.hosted->loop].push_back(&report);
@@ -366,7 +344,8 @@ void ReplicaHost::HandOver() {
 }
 
 void ReplicaHost::DropWaiting() {
-  auto replicas = All();
+  const ReplicaList open = All();
+  ReplicaList::Elements replicas(open.begin(), open.end());
   {
     const base::MutexLock lock(mutex_);
     for (const auto& closing : closing_) {

@@ -3,7 +3,7 @@
 // The cluster above says which replicas there are to be; the host opens, closes and removes them,
 // brings them the messages of their groups, and applies retention.
 //
-// Threads: the table of replicas is behind a mutex; everything about a replica is in its shard.
+// Threads: the table of replicas is thread-safe; everything about a replica is in its shard.
 // Opening, closing and removing logs takes long and blocks: each group has an executor for it,
 // which it shares with some others, so that the shards' disks go on meanwhile.
 #pragma once
@@ -14,7 +14,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "base/backoff.h"
 #include "base/memory_pool.h"
@@ -23,6 +22,7 @@
 #include "broker/broker.h"
 #include "broker/node_counters.h"
 #include "broker/replica_store.h"
+#include "broker/replica_table.h"
 #include "broker/shard_partition.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/group_commit.h"
@@ -117,22 +117,23 @@ class ReplicaHost {
   // records were deleted.
   void ChangeSettings(GroupId group, const TopicSettings& settings, Offset deleted_before);
 
-  std::shared_ptr<const HostedReplica> Find(GroupId group) const;
-  // In the order of the groups.
-  std::vector<std::shared_ptr<const HostedReplica>> All() const;
+  // As those of ReplicaTable.
+  std::shared_ptr<const HostedReplica> Find(GroupId group) const { return replicas_.Find(group); }
+  ReplicaList All() const { return replicas_.All(); }
+  ReplicaList::Elements Troubled() const { return replicas_.Troubled(); }
+  uint64_t table_version() const { return replicas_.version(); }
 
-  // A message of a peer for one of the groups. Unknown groups: dropped, the peer repeats. It
-  // reaches the group with DeliverGathered: the shards wake up once for many. Both on one thread.
-  void Deliver(NodeId from, GroupId group, consensus::Message message);
-  void DeliverGathered();
-  // Likewise; it reaches every shard.
-  void Deliver(NodeId from, consensus::NodeHeartbeat heartbeat);
+  // Messages of peers; each shard wakes up once for all of them. Those of unknown groups are
+  // dropped, and the peer repeats them. A NodeHeartbeat reaches every shard.
+  void Deliver(std::vector<consensus::ReceivedMessage> messages);
   consensus::NodeHeartbeats& heartbeats() { return heartbeats_; }
 
   // The shard that runs (or would run) the group.
   const ShardExecutors& executors(GroupId group) const;
   // For the group of the controller, which lives beside the partitions.
   consensus::GroupCommit& group_commit(GroupId group);
+  consensus::ShardHeartbeats* heartbeats(GroupId group) const { return ShardOf(group).heartbeats; }
+  const std::vector<ShardExecutors>& shards() const { return dependencies_.shards; }
   const std::shared_ptr<log::TailCache>& tail_cache() const { return tail_cache_; }
   const log::IndexCache& index_cache() const { return *index_cache_; }
   const base::MemoryPool& replication_memory() const { return *replication_memory_; }
@@ -169,11 +170,6 @@ class ReplicaHost {
   void Drain();
 
  private:
-  struct Delivery {
-    std::shared_ptr<consensus::RaftReplica> replica;  // null for a NodeHeartbeat
-    NodeId from;
-    consensus::Message message;
-  };
   struct Shard {
     Shard(const Dependencies& d, ShardExecutors e, consensus::RaftCounters& counters,
           log::LogSyncer::Options syncing)
@@ -182,7 +178,6 @@ class ReplicaHost {
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
     consensus::ShardHeartbeats* heartbeats = nullptr;
-    std::vector<Delivery> deliveries;            // where messages are delivered
     env::Executor::TimerId retention_timer = 0;  // on the loop
   };
 
@@ -211,9 +206,10 @@ class ReplicaHost {
   base::Backoff journal_pauses_ms_{1'000, 60'000};
   std::atomic<int64_t> journal_retry_ns_{INT64_MAX};
 
+  ReplicaTable replicas_{*counters_.raft.changes};
   mutable base::Mutex mutex_;
-  absl::flat_hash_map<GroupId, std::shared_ptr<HostedReplica>> replicas_ CAIRN_GUARDED_BY(mutex_);
-  std::deque<std::weak_ptr<HostedReplica>> closing_ CAIRN_GUARDED_BY(mutex_);  // for DropWaiting
+  std::deque<std::weak_ptr<const HostedReplica>> closing_
+      CAIRN_GUARDED_BY(mutex_);  // for DropWaiting
 };
 
 }  // namespace cairn::broker

@@ -125,6 +125,7 @@ log::LogOptions ReplicaStore::LogOptionsFor(const ReplicaSpec& spec, std::string
   options.segment_ms = RollAfterMs(spec.topic.settings);
   options.tail_cache = std::move(tail_cache);
   options.index_cache = index_cache_;
+  options.damage_counter = damage_counter_;
   options.journal = journal_;
   options.group = spec.group;
   return options;

@@ -56,13 +56,15 @@ class ReplicaStore {
  public:
   ReplicaStore(env::FileSystem& fs, env::Clock& clock, consensus::StableStore& stable,
                std::string directory, log::Journal* journal = nullptr,
-               std::shared_ptr<log::IndexCache> index_cache = nullptr)
+               std::shared_ptr<log::IndexCache> index_cache = nullptr,
+               std::shared_ptr<std::atomic<uint64_t>> damage_counter = nullptr)
       : fs_(fs),
         clock_(clock),
         stable_(stable),
         directory_(std::move(directory)),
         journal_(journal),
-        index_cache_(std::move(index_cache)) {}
+        index_cache_(std::move(index_cache)),
+        damage_counter_(std::move(damage_counter)) {}
 
   // Finishes what interrupted creations and removals left, makes sure that what is here survives a
   // power cut, replays the journal, and lists the groups whose replicas or rows are here. Before
@@ -108,8 +110,9 @@ class ReplicaStore {
   env::Clock& clock_;
   consensus::StableStore& stable_;
   const std::string directory_;
-  log::Journal* const journal_;                         // null: there is none
-  const std::shared_ptr<log::IndexCache> index_cache_;  // shared with the logs
+  log::Journal* const journal_;                                  // null: there is none
+  const std::shared_ptr<log::IndexCache> index_cache_;           // shared with the logs
+  const std::shared_ptr<std::atomic<uint64_t>> damage_counter_;  // likewise
   mutable base::Mutex mutex_;
   // Their creation failed, so a power cut may take away what is there of them.
   std::set<GroupId> unmade_ CAIRN_GUARDED_BY(mutex_);

@@ -18,7 +18,7 @@ cairn_layer(cluster
        plan/disk_space.cc plan/partition_totals.cc plan/reconcile_quorums.cc plan/recovery_commands.cc plan/voter_notes.cc
        node/first_copies.cc upkeep/group_keeper.cc
        plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
-       upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/shortages.cc upkeep/supervisor.cc
+       upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_groups.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
 cairn_test(cluster
   SOURCES archive/archive_report_test.cc archive/archive_status_test.cc archive/topic_list_writer_test.cc replicas/compaction_marks_test.cc replicas/compaction_state_test.cc replicas/entries_codec_test.cc

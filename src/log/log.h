@@ -48,6 +48,8 @@ struct LogOptions {
   // nullptr: no cache. Shared because a reader may keep a log longer than the node keeps its cache.
   std::shared_ptr<TailCache> tail_cache;
   std::shared_ptr<IndexCache> index_cache;  // likewise
+  std::shared_ptr<std::atomic<uint64_t>>
+      damage_counter;          // rises when a read finds damage; may be null
   Journal* journal = nullptr;  // outlives the writer; null: the log is always synced directly
   GroupId group = {};          // names the log in the journal
 };

@@ -24,6 +24,7 @@ void Log::NoteDamage(const Segment& segment, const Damage& damage) const {
   });
   damages_.insert(behind, damage);
   damaged_.store(true, std::memory_order_release);
+  if (options().damage_counter != nullptr) ++*options().damage_counter;
 }
 
 void Log::ForgetOldDamages() {

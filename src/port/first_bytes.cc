@@ -48,6 +48,7 @@ Protocol DetectProtocol(std::string_view first_bytes) {
   static constexpr Opening kOpenings[] = {
       {"PRI ", Protocol::kGrpc}, {"\x01", Protocol::kPeer}, {"\x16", Protocol::kTls}};
   if (first_bytes.starts_with('\0')) return DetectKafka(first_bytes);
+  if (!first_bytes.empty() && (first_bytes[0] & 0xF0) == 0xA0) return Protocol::kPeer;
   for (const Opening& opening : kOpenings) {
     if (first_bytes.starts_with(opening.bytes)) return opening.protocol;
   }

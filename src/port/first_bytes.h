@@ -10,7 +10,7 @@ enum class Protocol {
   kGrpc,       // "PRI ", the start of the HTTP/2 preface (RFC 9113 section 3.4)
   kHttp,       // four capital letters or three and a space: a method (RFC 9110, section 9.1)
   kKafka,      // 0x00: the length of a request, which says its API and version next
-  kPeer,       // 0x01: another node's Raft connection
+  kPeer,       // 0x01, or 0xA0 to 0xAF for a lane: another node's Raft connection
   kTls,        // 0x16: a TLS handshake record; its ClientHello says more (client_hello.h)
   kUnknown,    // anything else
 };

@@ -55,6 +55,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"QuotaUsage", cluster::calls::QuotaUsage::kMethod},
     {"ListEnds", cluster::calls::ListEnds::kMethod},
     {"AcceptEnds", cluster::calls::AcceptEnds::kMethod},
+    {"ReportChanges", cluster::calls::ReportChanges::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.
@@ -66,7 +67,7 @@ class NewNodeTest : public SecureFixture, public consensus::PeerTransport::Handl
         .server = {}, .peer = Issue(NodeRequest("node-2")), .nodes = {}};
     tls_.emplace(
         security::TlsIdentity::Make(files, security::ReadTlsIdentity(*fs_, files).value()).value());
-    dialer_.emplace(loop_, loop_, *tls_, security::NodeRule());
+    dialer_.emplace(loop_, loop_, *tls_, security::NodeRule(), consensus::kPeerFirstByte);
     transport_.emplace(
         consensus::PeerTransport::Dependencies{.loop = &loop_,
                                                .clock = &env::SystemClock(),

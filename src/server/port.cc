@@ -17,7 +17,12 @@ Port::Port(env::EventLoop& loop, std::unique_ptr<env::Listener> listener,
       acceptor_(loop, guards_.on_tls_refused),
       refusals_(loop),
       multiplexer_(loop, std::move(listener), Handlers(),
-                   {.tls = options_.clients_tls, .limits = options_.limits}) {}
+                   {.tls = options_.clients_tls, .limits = options_.limits}) {
+  for (env::EventLoop* const lane : options_.lanes) {
+    lane_acceptors_.push_back(
+        std::make_unique<security::TlsAcceptor>(*lane, guards_.on_tls_refused));
+  }
+}
 
 void Port::AddGateway(std::unique_ptr<env::Listener> listener, kafka_rpc::KafkaServer& server) {
   port::PortMultiplexer::Handlers handlers;
@@ -42,6 +47,7 @@ void Port::Stop() {
   multiplexer_.Stop();
   if (gateway_) gateway_->Stop();
   acceptor_.Stop();
+  for (const auto& acceptor : lane_acceptors_) acceptor->Stop();
   refusals_.Stop();
 }
 
@@ -59,7 +65,7 @@ port::PortMultiplexer::Handlers Port::Handlers() {
     };
   }
   handlers.peer = [this](Connection connection, std::string first_bytes) {
-    AcceptPeer(std::move(connection), std::move(first_bytes));
+    RoutePeer(std::move(connection), std::move(first_bytes));
   };
   handlers.refused = [this](port::Protocol protocol, Connection connection, std::string first_bytes,
                             port::Refusal refusal) {
@@ -87,20 +93,37 @@ void Port::ServeHttp(Connection connection, std::string first_bytes) {
                    });
 }
 
-void Port::AcceptPeer(Connection connection, std::string first_bytes) {
+void Port::RoutePeer(Connection connection, std::string first_bytes) {
+  const std::optional<size_t> lane = consensus::LaneOfFirstByte(first_bytes[0]);
+  if (!lane) return AcceptPeer(acceptor_, std::move(connection), std::move(first_bytes));
+  const std::string peer = connection->peer_address();
+  const std::optional<int> descriptor = connection->ReleaseDescriptor();
+  if (!descriptor) return NoteRejected(peer, "the connection has no socket to hand over");
+  const size_t index = *lane % options_.lanes.size();
+  options_.lanes[index]->Post(
+      [this, index, peer, socket = *descriptor, bytes = std::move(first_bytes)] {
+        auto adopted = options_.lanes[index]->Adopt(socket, peer);
+        if (!adopted.ok()) return NoteRejected(peer, base::StdView(adopted.status().message()));
+        AcceptPeer(*lane_acceptors_[index], *std::move(adopted), bytes);
+      });
+}
+
+void Port::AcceptPeer(security::TlsAcceptor& acceptor, Connection connection,
+                      std::string first_bytes) {
   if (!options_.peers_tls) {
     return protocols_.peers.Accept(std::move(connection), std::move(first_bytes));
   }
+  const char first_byte = first_bytes[0];
   first_bytes.erase(0, 1);
   const auto identity = guards_.tls->Get();
-  acceptor_.Accept(std::move(connection), std::move(first_bytes), identity->accept_peer,
-                   [this, identity](std::unique_ptr<security::TlsConnection> secured) {
-                     guards_.tls->Watch(*secured, security::PeerKind::kCallingNode, identity);
-                     CheckPeer(std::move(secured));
-                   });
+  acceptor.Accept(std::move(connection), std::move(first_bytes), identity->accept_peer,
+                  [this, identity, first_byte](std::unique_ptr<security::TlsConnection> secured) {
+                    guards_.tls->Watch(*secured, security::PeerKind::kCallingNode, identity);
+                    CheckPeer(std::move(secured), first_byte);
+                  });
 }
 
-void Port::CheckPeer(std::unique_ptr<security::TlsConnection> secured) {
+void Port::CheckPeer(std::unique_ptr<security::TlsConnection> secured, char first_byte) {
   const absl::Status node = CheckNodeCertificate(*secured->peer(), {.names = options_.peer_names});
   if (!node.ok()) {
     guards_.logger.Log(
@@ -110,7 +133,7 @@ void Port::CheckPeer(std::unique_ptr<security::TlsConnection> secured) {
     guards_.on_stranger(secured->peer_address(), node);
     return;
   }
-  protocols_.peers.Accept(std::move(secured), std::string(1, consensus::kPeerFirstByte));
+  protocols_.peers.Accept(std::move(secured), std::string(1, first_byte));
 }
 
 void Port::Refuse(port::Protocol protocol, Connection connection, std::string first_bytes,

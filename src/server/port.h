@@ -50,6 +50,7 @@ class Port {
     bool peers_tls = false;
     std::vector<std::string> peer_names;  // the names of nodes' certificates; empty: see NodeRule
     port::ConnectionLimits limits = {};
+    std::vector<env::EventLoop*> lanes;  // the loops of the lanes to peers; at least one
   };
 
   // `loop` is the loop of `listener`. The loop and the referents outlive the port.
@@ -79,10 +80,12 @@ class Port {
   port::PortMultiplexer::Handlers Handlers();
   void NoteRejected(std::string_view peer, std::string_view why) const;
   void ServeHttp(Connection connection, std::string first_bytes);
-  void AcceptPeer(Connection connection, std::string first_bytes);
+  // Takes the connection to the loop of its lane, if it begins one.
+  void RoutePeer(Connection connection, std::string first_bytes);
+  void AcceptPeer(security::TlsAcceptor& acceptor, Connection connection, std::string first_bytes);
   // Checks whether the certificate of the handshake belongs to a node. The authorities sign those
   // of clients, too.
-  void CheckPeer(std::unique_ptr<security::TlsConnection> secured);
+  void CheckPeer(std::unique_ptr<security::TlsConnection> secured, char first_byte);
   void Refuse(port::Protocol protocol, Connection connection, std::string first_bytes,
               port::Refusal refusal);
 
@@ -91,6 +94,7 @@ class Port {
   const Guards guards_;
   const Options options_;
   security::TlsAcceptor acceptor_;
+  std::vector<std::unique_ptr<security::TlsAcceptor>> lane_acceptors_;
   rpc::Refusals refusals_;
   port::PortMultiplexer multiplexer_;
   std::optional<port::PortMultiplexer> gateway_;

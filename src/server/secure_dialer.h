@@ -15,8 +15,8 @@ class SecureDialer final : public consensus::PeerDialer {
  public:
   // All of it outlives the dialler; `executor` is that of the network.
   SecureDialer(env::Network& network, env::Executor& executor, const security::CurrentTls& tls,
-               security::NodeRule nodes)
-      : plain_(network), executor_(executor), tls_(tls), nodes_(std::move(nodes)) {}
+               security::NodeRule nodes, char first_byte)
+      : plain_(network, first_byte), executor_(executor), tls_(tls), nodes_(std::move(nodes)) {}
 
   void Dial(const std::string& address, env::Network::ConnectCallback done) override;
 

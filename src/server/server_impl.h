@@ -71,10 +71,14 @@ class Server::Impl {
     explicit Shard(size_t number)
         : loop(base::StrCat("cairn-shard-", number), env::EventLoop::Lends::kAlways),
           disk(base::StrCat("cairn-disk-", number), env::EventLoop::Lends::kAfterLastTask) {}
+    // These outlive the loop, on which a dial may complete at any time.
+    std::shared_ptr<SecurityFiles> security;
+    std::unique_ptr<consensus::PeerDialer> dialer;
     env::EventLoop loop;
     env::EventLoop disk;
   };
 
+  std::unique_ptr<consensus::PeerDialer> NewDialer(env::EventLoop& loop, char first_byte) const;
   bool IsTls() const { return !config_.server_tls.certificate.empty(); }
   bool IsPeerTls() const { return !config_.peer_tls.certificate.empty(); }
   // Null without passwords and tokens.

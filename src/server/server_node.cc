@@ -82,13 +82,15 @@ absl::Status Server::Impl::OpenSecurity() {
     logins_ = std::make_unique<ServerLogins>(security_, logger_, config_.passwords,
                                              tokens_ == nullptr ? nullptr : tokens_->verifier());
   }
-  dialer_ = std::make_unique<consensus::PlainDialer>(network_);
-  if (IsPeerTls()) {
-    dialer_ = std::make_unique<SecureDialer>(network_, network_, *security_->tls(),
-                                             security::NodeRule{.names = config_.peer_names});
-  }
-  dialer_ = std::make_unique<AnnouncingDialer>(std::move(dialer_));
+  dialer_ = std::make_unique<AnnouncingDialer>(NewDialer(network_, consensus::kPeerFirstByte));
   return absl::OkStatus();
+}
+
+std::unique_ptr<consensus::PeerDialer> Server::Impl::NewDialer(env::EventLoop& loop,
+                                                               char first_byte) const {
+  if (!IsPeerTls()) return std::make_unique<consensus::PlainDialer>(loop, first_byte);
+  return std::make_unique<SecureDialer>(
+      loop, loop, *security_->tls(), security::NodeRule{.names = config_.peer_names}, first_byte);
 }
 
 absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> membership) {
@@ -124,6 +126,12 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   dependencies.prober = &prober_;
   dependencies.network = &network_;
   dependencies.dialer = dialer_.get();
+  for (size_t i = 0; i < std::min(count, consensus::kMaxLanes); ++i) {
+    Shard& shard = *shards_[i];
+    shard.security = security_;
+    shard.dialer = NewDialer(shard.loop, consensus::FirstByteOfLane(i));
+    dependencies.lanes.push_back({.loop = &shard.loop, .dialer = shard.dialer.get()});
+  }
   dependencies.open_store = env::OpenLmdbStore;
   dependencies.events = [this](cluster::EventLevel level, const std::string& event,
                                const cluster::EventFields& fields) {

@@ -255,6 +255,9 @@ void Server::Impl::StartPort(std::unique_ptr<env::Listener> listener,
   Port::Options options;
   options.clients_tls = IsTls();
   options.peers_tls = IsPeerTls();
+  for (const auto& shard : shards_) {
+    if (shard->dialer != nullptr) options.lanes.push_back(&shard->loop);
+  }
   options.peer_names = config_.peer_names;
   options.limits = LimitsOf(config_);
   port_ = std::make_unique<Port>(

@@ -75,6 +75,8 @@ Machine::Running::Running(World& world, Machine& machine, uint64_t seed)
       io(world.fabric),
       network(world.network.AddHost(machine.host(), io)),
       dialer(std::make_unique<consensus::PlainDialer>(*network)),
+      lane_dialers{consensus::PlainDialer(*network, consensus::FirstByteOfLane(0)),
+                   consensus::PlainDialer(*network, consensus::FirstByteOfLane(1))},
       groups_loop(world.fabric),
       http_loop(world.fabric),
       archive_loop(world.fabric) {}
@@ -161,6 +163,8 @@ void Machine::Boot() {
   dependencies.prober = &boot_->prober;
   dependencies.network = &boot_->io;
   dependencies.dialer = boot_->dialer.get();
+  // The sockets of a simulated machine share one executor.
+  for (auto& dialer : boot_->lane_dialers) dependencies.lanes.push_back({&boot_->io, &dialer});
   dependencies.tracer = world_.tracer;
   dependencies.open_store = [this](const std::string&) {
     return absl::StatusOr<std::unique_ptr<env::KeyValueStore>>(std::make_unique<BootStore>(*this));
@@ -322,7 +326,8 @@ void Machine::AcceptNext() {
             return boot_->http->Serve(std::move(*connection), *first);
           if (first->front() == kKafkaByte)
             return boot_->kafka->Serve(std::move(*connection), *first, opened_ns);
-          if (first->front() == kPeerByte) node().Accept(std::move(*connection), *first);
+          if (first->front() == kPeerByte || consensus::LaneOfFirstByte(first->front()))
+            node().Accept(std::move(*connection), *first);
         });
     AcceptNext();
   });

@@ -224,6 +224,7 @@ class Machine {
     MachineExecutor io;
     std::unique_ptr<env::Network> network;
     std::unique_ptr<consensus::PeerDialer> dialer;
+    std::array<consensus::PlainDialer, 2> lane_dialers;
     MachineExecutor groups_loop;
     security::Access access;
     std::unique_ptr<cluster::Node> node;

@@ -30,12 +30,13 @@ NodeHealth HealthCheck::Health() const {
   if (view->metadata.next_topic == TopicNumber(1)) {
     health.replicas = absl::UnavailableError("the topic \"default\" is being created");
   }
-  for (const auto& [number, topic] : view->metadata.topics) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      const auto& replicas = topic.partitions[i].replicas;
-      if (std::find(replicas.begin(), replicas.end(), core_.id()) == replicas.end()) continue;
-      CheckReplica(view->metadata, topic.group(i), /*alone=*/replicas.size() == 1, health);
-    }
+  std::vector<GroupId> suspects = Unopened(*view);
+  for (const auto& hosted : core_.host->Troubled()) suspects.push_back(hosted->spec.group);
+  std::ranges::sort(suspects);
+  for (const GroupId group : suspects) {
+    const PartitionInfo* const partition = view->metadata.FindPartition(group);
+    if (partition == nullptr || std::ranges::count(partition->replicas, core_.id()) == 0) continue;
+    CheckReplica(view->metadata, group, /*alone=*/partition->replicas.size() == 1, health);
   }
   // A lone node is its own controller. It takes commands once its term has begun.
   const auto& nodes = view->metadata.nodes;
@@ -79,6 +80,7 @@ bool HealthCheck::ReachesLeaders(const Metadata& metadata) const {
   };
   bool replicated = false;
   for (const auto& [number, topic] : metadata.topics) {
+    if (metadata.nodes.size() == 1) break;
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const auto& replicas = topic.partitions[i].replicas;
       if (replicas.size() < 2) continue;
@@ -93,16 +95,34 @@ bool HealthCheck::ReachesLeaders(const Metadata& metadata) const {
   return controller.value() != 0 && answers(controller);
 }
 
-bool HealthCheck::IsNew(const Metadata& metadata, GroupId group,
-                        const broker::HostedReplica* hosted) const {
+bool HealthCheck::IsNew(GroupId group, const broker::HostedReplica* hosted) const {
   if (!started_well_) return false;  // the whole node is still starting
   const int64_t now_ms = core_.NowMs();
   if (hosted != nullptr) return now_ms - hosted->opened_ms < kNewReplicaMs;
   const base::MutexLock lock(opening_mutex_);
-  std::erase_if(opening_since_ms_, [&](const auto& one) {
-    return core_.host->Find(one.first) != nullptr || metadata.FindPartition(one.first) == nullptr;
-  });
-  return now_ms - opening_since_ms_.emplace(group, now_ms).first->second < kNewReplicaMs;
+  const auto since = opening_since_ms_.find(group);
+  return since == opening_since_ms_.end() || now_ms - since->second < kNewReplicaMs;
+}
+
+std::vector<GroupId> HealthCheck::Unopened(const MetadataView& view) const {
+  const base::MutexLock lock(opening_mutex_);
+  if (const std::pair now(view.applied, core_.host->table_version());
+      std::exchange(opening_at_, now) != now) {
+    const auto before = std::exchange(opening_since_ms_, {});
+    for (const auto& [number, topic] : view.metadata.topics) {
+      for (size_t i = 0; i < topic.partitions.size(); ++i) {
+        const GroupId group = topic.group(i);
+        if (std::ranges::count(topic.partitions[i].replicas, core_.id()) == 0 ||
+            core_.host->Find(group) != nullptr)
+          continue;
+        opening_since_ms_[group] = before.contains(group) ? before.at(group) : core_.NowMs();
+      }
+    }
+  }
+  std::vector<GroupId> groups;
+  groups.reserve(opening_since_ms_.size());
+  for (const auto& [group, since_ms] : opening_since_ms_) groups.push_back(group);
+  return groups;
 }
 
 // Each status names the first partition at fault.
@@ -110,7 +130,7 @@ void HealthCheck::CheckReplica(const Metadata& metadata, GroupId group, bool alo
                                NodeHealth& health) const {
   const auto hosted = core_.host->Find(group);
   const auto fail = [&](absl::Status& status, std::string_view why) {
-    if (status.ok() && !IsNew(metadata, group, hosted.get())) {
+    if (status.ok() && !IsNew(group, hosted.get())) {
       status = absl::UnavailableError(base::StrCat(metadata.GroupText(group), why));
     }
   };
@@ -124,15 +144,14 @@ void HealthCheck::CheckReplica(const Metadata& metadata, GroupId group, bool alo
 absl::Status HealthCheck::CheckLogs() const {
   size_t damaged = 0;
   std::string first;
-  const auto all = core_.host->All();
-  for (const auto& hosted : all) {
+  for (const auto& hosted : core_.host->Troubled()) {
     if (hosted->status.ok() && !hosted->damaged()) continue;
     if (damaged++ == 0) {
       first = base::StrCat(hosted->spec.topic.name, "/", hosted->spec.partition.value());
     }
   }
   if (damaged == 0) return absl::OkStatus();
-  return absl::DataLossError(base::StrCat(damaged, " of ", all.size(),
+  return absl::DataLossError(base::StrCat(damaged, " of ", core_.host->All().size(),
                                           " partitions here are damaged or closed: ", first,
                                           damaged > 1 ? " and others" : ""));
 }

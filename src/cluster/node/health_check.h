@@ -39,13 +39,17 @@ class HealthCheck {
   absl::Status CheckLogs() const;
   void CheckReplica(const Metadata& metadata, GroupId group, bool alone, NodeHealth& health) const;
   bool ReachesLeaders(const Metadata& metadata) const;
-  bool IsNew(const Metadata& metadata, GroupId group, const broker::HostedReplica* hosted) const;
+  // The replicas that the metadata wants here, and that the host does not have yet.
+  std::vector<GroupId> Unopened(const MetadataView& view) const;
+  bool IsNew(GroupId group, const broker::HostedReplica* hosted) const;
 
   const NodeCore& core_;
   mutable std::atomic<bool> started_well_{false};  // all replicas were open and had a leader once
   mutable std::atomic<bool> has_first_copies_{false};
   mutable base::Mutex opening_mutex_;
   mutable std::map<GroupId, int64_t> opening_since_ms_ CAIRN_GUARDED_BY(opening_mutex_);
+  // The versions of the metadata and of the host's table that it describes.
+  mutable std::pair<Offset, uint64_t> opening_at_ CAIRN_GUARDED_BY(opening_mutex_);
 };
 
 }  // namespace cairn::cluster

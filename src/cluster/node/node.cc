@@ -190,7 +190,8 @@ void Node::StartTransport(consensus::PeerIdentity identity) {
                                              .clock = core_.dependencies.clock,
                                              .random = core_.dependencies.random,
                                              .dialer = core_.dependencies.dialer,
-                                             .handler = &peer_handler_},
+                                             .handler = &peer_handler_,
+                                             .lanes = core_.dependencies.lanes},
       consensus::PeerTransport::Options{.identity = std::move(identity)});
   core_.peers.SetTransport(*core_.transport);
 }
@@ -258,11 +259,13 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
           .archive = nullptr,
           .counters = &core_.host->counters().raft,
           .on_closed = [this](GroupId group,
-                              const absl::Status& why) { OnGroupClosed(group, why); }},
+                              const absl::Status& why) { OnGroupClosed(group, why); },
+          .heartbeats = core_.host->heartbeats(kControllerGroup)},
       consensus::RaftReplica::Options{.group = kControllerGroup,
                                       .self = core_.id(),
                                       .timeouts = core_.options.timeouts,
-                                      .keep_free_bytes = 0},
+                                      .keep_free_bytes = 0,
+                                      .quiesces = false},
       std::move(log), std::move(state), *core_.controller);
   core_.controller->SetReplica(replica);
   core_.supervisor = std::make_shared<Supervisor>(Supervisor::Dependencies{

@@ -68,8 +68,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
     // dropped after the node has ended
     return ended || transport->Send(to, group, message, urgency);
   }
-  void NotifyWritable(NodeId to, absl::AnyInvocable<void()> ready) override {
-    transport->NotifyWritable(to, std::move(ready));
+  void NotifyWritable(NodeId to, GroupId group, absl::AnyInvocable<void()> ready) override {
+    transport->NotifyWritable(to, std::move(ready), group);
   }
 
   // The controller's loop.

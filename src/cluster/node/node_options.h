@@ -99,6 +99,8 @@ struct NodeDependencies {
   std::function<void(Inquiry, InquiryDone done)> answer_inquiry = {};
   // Adds the handlers of the layers above the node. Called once.
   std::function<void(Peers& peers)> add_methods = {};
+  // The connections of the shards to other nodes. Empty only for a node that has no peers.
+  std::vector<consensus::PeerTransport::Lane> lanes = {};
 };
 
 }  // namespace cairn::cluster

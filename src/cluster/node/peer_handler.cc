@@ -41,23 +41,29 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
       base::reason::kNodeRemoved, {{"node_id", base::StrCat(peer.node.value())}});
 }
 
-void PeerHandler::OnMessage(NodeId from, GroupId group, consensus::Message message) {
+void PeerHandler::OnLaneMessages(std::vector<consensus::ReceivedMessage>&& messages) {
   // A removed node or a copy ignores Raft messages. Two such nodes could form a majority of an old
   // configuration.
   if (!core_.member || core_.ended) return;
-  if (const absl::Status sane = consensus::CheckMessage(message); !sane.ok()) {
-    return core_.Event(EventLevel::kError, "impossible message",
-                       {{"from", base::StrCat(from.value())},
-                        {"group", base::StrCat(group.value())},
-                        {"error", std::string(sane.message())}});
+  std::erase_if(messages, [this](consensus::ReceivedMessage& one) { return TakeHere(one); });
+  if (!messages.empty()) core_.host->Deliver(std::move(messages));
+}
+
+bool PeerHandler::TakeHere(consensus::ReceivedMessage& received) {
+  if (const absl::Status sane = consensus::CheckMessage(received.message); !sane.ok()) {
+    core_.Event(EventLevel::kError, "impossible message",
+                {{"from", base::StrCat(received.from.value())},
+                 {"group", base::StrCat(received.group.value())},
+                 {"error", std::string(sane.message())}});
+    return true;
   }
-  if (const auto* heartbeat = std::get_if<consensus::NodeHeartbeat>(&message)) {
-    return core_.host->Deliver(from, *heartbeat);
-  }
-  if (group != kControllerGroup) return core_.host->Deliver(from, group, std::move(message));
-  core_.loop().Post([this, from, message = std::move(message)]() mutable {
-    core_.controller->replica().Receive(from, std::move(message));
+  if (received.group != kControllerGroup ||
+      std::holds_alternative<consensus::NodeHeartbeat>(received.message))
+    return false;
+  core_.loop().Post([this, one = std::move(received)]() mutable {
+    core_.controller->replica().Receive(one.from, std::move(one.message));
   });
+  return true;
 }
 
 void PeerHandler::OnRequest(const consensus::PeerIdentity& from, uint16_t method,
@@ -73,7 +79,7 @@ void PeerHandler::OnPeerUp(const consensus::PeerIdentity& peer) {
 }
 
 void PeerHandler::OnPeerDown(NodeId peer, const absl::Status& why) {
-  core_.host->heartbeats().NoteChange();
+  core_.host->heartbeats().NoteDisconnected(peer);
   core_.Event(EventLevel::kWarn, "peer down",
               {{"node_id", base::StrCat(peer.value())}, {"error", std::string(why.message())}});
 }

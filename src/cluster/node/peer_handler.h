@@ -24,8 +24,12 @@ class PeerHandler final : public consensus::PeerTransport::Handler {
   }
   absl::Status ValidatePeer(const consensus::PeerIdentity& peer,
                             consensus::PeerPurpose purpose) override;
-  void OnMessage(NodeId from, GroupId group, consensus::Message message) override;
-  void OnMessagesEnd() override { core_.host->DeliverGathered(); }
+  void OnMessage(NodeId from, GroupId group, consensus::Message message) override {
+    received_.push_back({from, group, std::move(message)});
+  }
+  void OnMessagesEnd() override { OnLaneMessages(std::exchange(received_, {})); }
+  void OnLaneMessages(std::vector<consensus::ReceivedMessage>&& messages) override;
+  void OnLanesUp(NodeId peer) override { core_.host->heartbeats().NoteChange(peer); }
   void OnRequest(const consensus::PeerIdentity& from, uint16_t method, std::string payload,
                  consensus::PeerResponder responder) override;
   void OnPeerUp(const consensus::PeerIdentity& peer) override;
@@ -34,9 +38,13 @@ class PeerHandler final : public consensus::PeerTransport::Handler {
                   const absl::Status& why) override;
 
  private:
+  // Returns false for a message that is left to the replica host.
+  bool TakeHere(consensus::ReceivedMessage& received);
+
   NodeCore& core_;
   Joining& joining_;
   Standing& standing_;
+  std::vector<consensus::ReceivedMessage> received_;   // in the current read
   std::map<std::string, int64_t> rejections_said_ms_;  // by error
 };
 

@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/upkeep/clock_watch.h"
@@ -20,7 +21,7 @@ constexpr int64_t kReportLossMs = 3'600'000;
 
 std::string PossibleLoss(const NodeCore& core) {
   std::vector<GroupId> groups;
-  for (const auto& hosted : core.host->All()) {
+  for (const auto& hosted : core.host->Troubled()) {
     if (hosted->continues_after_loss && core.NowMs() - hosted->opened_ms < kReportLossMs) {
       groups.push_back(hosted->spec.group);
     }
@@ -40,6 +41,7 @@ std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
 
 // The oldest transaction that has been open for long in a partition that the node leads.
 std::string TransactionTrouble(const NodeCore& core) {
+  if (!UsesTransactions(core.metadata()->metadata)) return "";
   const int64_t now_ms = core.dependencies.clock->WallMs();
   std::optional<broker::OpenTransaction> oldest;
   GroupId group;
@@ -126,7 +128,7 @@ std::string ShortageTeller::Shortage() const {
     return shortage;
   }
   // Damage is left out: the Repairer reports it.
-  for (const auto& hosted : core_.host->All()) {
+  for (const auto& hosted : core_.host->Troubled()) {
     const bool opened = hosted->replica != nullptr;
     if (opened ? !hosted->replica->closed() : absl::IsDataLoss(hosted->status)) continue;
     if (hosted->damaged()) continue;

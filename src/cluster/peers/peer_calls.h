@@ -100,6 +100,8 @@ using ListEnds = PeerCall<32, NoPayload, ReplicaEnds, 5'000>;
 using AcceptEnds = PeerCall<33, ReplicaEnds, NoPayload, 5'000>;
 // Between new nodes that wait to form a cluster.
 using Form = PeerCall<34, FormRequest, FormAnswer, 2'000, PeerCallers::kAnyone>;
+// As Report. After an error, the sender reports all its groups.
+using ReportChanges = PeerCall<43, GroupChanges, NoPayload, 5'000>;
 // Method 15 is declared in groups/group_calls.h, and 40 to 42 in transactions/transaction_calls.h.
 
 }  // namespace cairn::cluster::calls

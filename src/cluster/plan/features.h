@@ -62,6 +62,7 @@ inline constexpr Feature kPins{5, "pinned partitions"};
 inline constexpr Feature kFiveVoters{5, "five voters for the controller and the internal topics"};
 inline constexpr Feature kOnlineRecovery{5, "recovering partitions in a running cluster"};
 inline constexpr Feature kPartitionTotals{5, "totals in the cluster report"};
+inline constexpr Feature kReportChanges{5, "reports of changed groups"};
 inline constexpr Feature kStopLeases{5, "stop leases"};
 inline constexpr Feature kNodeMarks{5, "nodes that stay after a drain"};
 }  // namespace feature

@@ -9,6 +9,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
@@ -26,5 +27,17 @@ using GroupReport = std::map<GroupId, GroupView>;
 std::string Encode(const GroupReport& report);
 // Errors: INVALID_ARGUMENT for bytes that Encode does not write.
 absl::StatusOr<GroupReport> DecodeGroupReport(std::string_view bytes);
+
+// The payload of calls::ReportChanges.
+struct GroupChanges {
+  std::vector<std::string> reports;  // encoded; the groups that may have changed
+  int32_t unchanged = 0;             // so many other groups are as in the sender's last report
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("reports", self.reports);
+    v("unchanged", self.unchanged);
+  }
+};
 
 }  // namespace cairn::cluster

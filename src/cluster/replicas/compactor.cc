@@ -210,10 +210,16 @@ void Compactor::Look(const Metadata& metadata, bool may_clean) {
   looked_ms_ = now_ms;
   std::vector<std::pair<Hosted, const Topic*>> compacted;
   std::map<GroupId, Place> places;
-  for (const auto& hosted : dependencies_.host->All()) {
+  std::vector<std::pair<Hosted, const Topic*>> replicas;
+  for (const auto& [number, topic] : metadata.topics) {
+    if (!broker::MayLackRecords(topic.settings)) continue;
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (Hosted hosted = dependencies_.host->Find(topic.group(i)))
+        replicas.emplace_back(std::move(hosted), &topic);
+    }
+  }
+  for (const auto& [hosted, topic] : replicas) {
     const GroupId group = hosted->spec.group;
-    const Topic* const topic = metadata.FindTopic(TopicOf(group));
-    if (topic == nullptr || !broker::MayLackRecords(topic->settings)) continue;
     const std::shared_ptr<const log::Log> log =
         hosted->replica != nullptr ? hosted->replica->log() : hosted->damaged_log;
     if (log == nullptr) continue;

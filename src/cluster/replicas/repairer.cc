@@ -334,7 +334,7 @@ std::vector<Repairer::Patient> Repairer::Damaged() const {
     patients.push_back(OfClosedLog(kControllerGroup, std::move(log),
                                    [controller] { return controller->damaged_log(); }));
   }
-  for (const auto& hosted : dependencies_.host->All()) {
+  for (const auto& hosted : dependencies_.host->Troubled()) {
     const GroupId group = hosted->spec.group;
     if (hosted->replica != nullptr) {
       if (hosted->replica->log()->damaged()) patients.push_back(OfReplica(group, hosted->replica));
@@ -396,7 +396,7 @@ DamageReport Repairer::Unusable() const {
   const auto controller = dependencies_.controller->shared_replica();
   if (controller != nullptr && controller->awaits_lost_entries())
     report[kControllerGroup] = kAwaits;
-  for (const auto& hosted : dependencies_.host->All()) {
+  for (const auto& hosted : dependencies_.host->Troubled()) {
     if (report.size() == kMaxGroupsPerDamageReport) break;
     if (hosted->replica != nullptr && hosted->replica->awaits_lost_entries()) {
       report[hosted->spec.group] = kAwaits;

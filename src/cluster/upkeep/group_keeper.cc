@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "cluster/plan/group_id.h"
@@ -57,7 +58,28 @@ void TakeStep(consensus::RaftReplica& replica, const std::optional<MembershipSte
   }
 }
 
+// True if time alone cannot bring a step.
+bool IsAtTarget(const GroupView& view, const GroupTarget& target) {
+  const auto is_voter = [&view](NodeId node) { return view.configuration.IsVoter(node); };
+  const auto preferred = view.members.find(target.preferred_leader);
+  return view.may_change && view.members.contains(view.leader) &&
+         !view.members.at(view.leader).disk_trouble &&
+         view.members.size() == target.voters.size() &&
+         std::ranges::all_of(target.voters, is_voter) &&
+         (preferred == view.members.end() || preferred->first == view.leader ||
+          !preferred->second.reachable);
+}
+
 }  // namespace
+
+bool GroupKeeper::JudgesLike(const GroupKeeper& other) const {
+  const auto inputs = [](const GroupKeeper& of) {
+    return std::tie(of.informed, of.knows_preferred_leaders, of.records_voters,
+                    of.reachability->since_ms, of.reachability->damaged,
+                    of.reachability->disk_trouble);
+  };
+  return inputs(*this) == inputs(other);
+}
 
 MemberView Reachability::ViewOf(NodeId node, int64_t now_ms) const {
   MemberView member;
@@ -87,6 +109,7 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
   const GroupView& view = kept.views[group] =
       ViewOfLedGroup(*this, group, status, target, broker::MayLackRecords(topic.settings));
   std::optional<MembershipStep> step = NextStep(view, target).step;
+  bool may_sleep = !step && IsAtTarget(view, target);
   // Once there is a record, the controller relies on it, even if an older node has returned.
   if (view.may_change && (records_voters || !partition.recorded.voters.empty())) {
     const CommittedVoters committed{
@@ -97,10 +120,13 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
         .is_index_of_entry = status.configuration_index >= status.first_index};
     if (std::optional<VoterNoteDue> due = FindVoterNoteDue(partition, committed, step)) {
       kept.notes.push_back(std::move(due->note));
+      may_sleep = false;
       if (due->holds_step) step.reset();
     }
   }
   TakeStep(replica, step);
+  if (!may_sleep || !replica.WatchSleep(std::bind_front(on_wake, group)))
+    kept.awake.push_back(group);
 }
 
 }  // namespace cairn::cluster

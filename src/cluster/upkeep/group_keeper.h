@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -32,6 +33,8 @@ struct Reachability {
 struct KeptGroups {
   GroupReport views;
   std::vector<RecordVoters::Note> notes;  // that the metadata lacks
+  std::vector<GroupId> awake;             // the next round has to visit them again
+  std::vector<GroupId> not_led;
 };
 
 struct GroupKeeper {
@@ -44,6 +47,11 @@ struct GroupKeeper {
   // each time that it gets it.
   bool knows_preferred_leaders = true;
   bool records_voters = false;  // all nodes support that
+  // Called on a group's loop when it wakes, if a round has left it asleep.
+  std::function<void(GroupId)> on_wake = {};
+
+  // True if a sleeping group has the same view and step under both.
+  bool JudgesLike(const GroupKeeper& other) const;
 
   GroupView KeepController(consensus::RaftReplica& replica, const GroupTarget& target) const;
   void KeepPartition(consensus::RaftReplica& replica, const Topic& topic, KeptGroups& kept) const;

@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <utility>
 
 #include "base/error_info.h"
-#include "base/gather.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/bonds.h"
@@ -16,13 +14,10 @@
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/lost_majority.h"
 #include "cluster/plan/next_step.h"
-#include "env/by_executor.h"
 
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kTickMs = 250;
-constexpr int64_t kReportEveryMs = 1'000;
 constexpr int64_t kReconcileEveryMs = 1'000;
 constexpr int64_t kBalanceEveryMs = 5'000;
 // The group of a deleted topic counts as gone when no node has reported it for this long.
@@ -34,8 +29,6 @@ constexpr int64_t kDamageFreshMs = 5'000;
 // How long a report of unreachable nodes holds without a repeat.
 constexpr int64_t kReachFreshMs = 5'000;
 constexpr int64_t kRoomEveryMs = 5'000;
-// A report of lagging replicas has to fit kafka::kMaxElements.
-constexpr size_t kMaxLaggingReplicas = 100'000;
 
 }  // namespace
 
@@ -50,6 +43,10 @@ Supervisor::Supervisor(Dependencies dependencies)
 void Supervisor::Start() {
   Peers& peers = *dependencies_.peers;
   peers.Listen<calls::Report>(scope_, std::bind_front(&Supervisor::TakeReport, this));
+  peers.Serve<calls::ReportChanges>(scope_,
+                                    [this](NodeId from, const GroupChanges& changes, auto respond) {
+                                      respond(TakeChanges(from, changes));
+                                    });
   peers.Listen<calls::Damage>(scope_, std::bind_front(&Supervisor::TakeDamage, this));
   peers.Listen<calls::Room>(scope_, std::bind_front(&Supervisor::TakeRoom, this));
   peers.Listen<calls::Reach>(scope_, std::bind_front(&Supervisor::TakeReach, this));
@@ -110,21 +107,13 @@ void Supervisor::Tick() {
     observed_.since_ms = now_ms;
     observed_.lost = dependencies_.lost;
     looked_ = false;
+    reported_to_ = NodeId();
   }
   was_controller_ = controller;
   observed_.wall_ms = dependencies_.clock->WallMs();
   LookWhoAnswers(view->metadata, now_ms);
   if (controller) {
-    std::erase_if(observed_.groups, [&](const auto& group) {
-      return group.first != kControllerGroup && now_ms - group.second.reported_ms > kForgetMs &&
-             view->metadata.FindPartition(group.first) == nullptr;
-    });
-    const auto is_deleted = [&](const auto& entry) {
-      return view->metadata.FindPartition(entry.first) == nullptr;
-    };
-    std::erase_if(observed_.log_bytes, is_deleted);
-    std::erase_if(observed_.peak_bytes, is_deleted);
-    std::erase_if(observed_.moves, is_deleted);
+    ForgetDeletedGroups(view->metadata, now_ms);
     JudgeSlowDisks(observed_, now_ms);
     KeepController(view->metadata, now_ms);
     LookWhoIsUnwanted(view->metadata, now_ms);
@@ -132,9 +121,6 @@ void Supervisor::Tick() {
   }
   // The controller must know the size of a log before it can move it.
   SendRoom(now_ms);
-  if (!controller) SendReport();
-  // This must follow the report, because it drops the last round's results, and the new results
-  // come later from other loops.
   KeepPartitions(view, now_ms);
   AnnounceLeads(view->metadata, now_ms);
   if (now_ms - tidied_ms_ >= kTidyEveryMs) {
@@ -145,6 +131,26 @@ void Supervisor::Tick() {
   }
   if (!awaits_node_) OnNodesHeard();
   timer_ = scope_.After(kTickMs * 1'000'000, [this] { Tick(); });
+}
+
+int64_t Supervisor::SurveyIntervalMs() const {
+  return std::clamp(static_cast<int64_t>(observed_.groups.size()), kReconcileEveryMs,
+                    kBalanceEveryMs);
+}
+
+void Supervisor::ForgetDeletedGroups(const Metadata& metadata, int64_t now_ms) {
+  if (now_ms - forgotten_ms_ < SurveyIntervalMs()) return;
+  forgotten_ms_ = now_ms;
+  std::erase_if(observed_.groups, [&](const auto& group) {
+    return group.first != kControllerGroup && now_ms - group.second.reported_ms > kForgetMs &&
+           metadata.FindPartition(group.first) == nullptr;
+  });
+  const auto is_deleted = [&](const auto& entry) {
+    return metadata.FindPartition(entry.first) == nullptr;
+  };
+  std::erase_if(observed_.log_bytes, is_deleted);
+  std::erase_if(observed_.peak_bytes, is_deleted);
+  std::erase_if(observed_.moves, is_deleted);
 }
 
 void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
@@ -202,80 +208,11 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   reachability_ = std::move(looked);
 }
 
-void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
-  env::ByExecutor<std::shared_ptr<const broker::HostedReplica>> led;
-  for (const auto& hosted : dependencies_.host->All()) {
-    if (hosted->replica != nullptr && hosted->replica->is_leader()) {
-      led[hosted->loop].push_back(hosted);
-    }
-  }
-  GroupReport gone;
-  views_.swap(gone);
-  const base::Gather<KeptGroups> round([this](KeptGroups kept) {
-    AnnounceLags(kept.views);
-    TakeViews(std::move(kept.views));
-    RecordVotersOf(std::move(kept.notes));
-    OnLooked();
-  });
-  GroupKeeper keeper = Keeper(now_ms);
-  // Until the node is informed, its metadata may be old and ask for members that are gone for good.
-  const auto controller = dependencies_.controller->shared_replica();
-  keeper.informed =
-      controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
-  const NodeId source = controller == nullptr ? NodeId() : controller->leader();
-  keeper.knows_preferred_leaders =
-      source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;
-  keeper.records_voters = Has(view->metadata, feature::kOnlineRecovery);
-  const auto merge = [](KeptGroups& all, KeptGroups found) {
-    all.views.merge(found.views);
-    std::ranges::move(found.notes, std::back_inserter(all.notes));
-  };
-  for (auto& [loop, groups] : led) {
-    loop->Post([keeper, view, groups = std::move(groups),
-                done = scope_.Bind(round.Part(merge))]() mutable {
-      KeptGroups kept;
-      for (const auto& hosted : groups) {
-        const GroupId group = hosted->spec.group;
-        if (view->metadata.FindPartition(group) == nullptr || !hosted->replica->is_leader())
-          continue;
-        keeper.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
-      }
-      done(std::move(kept));
-    });
-  }
-}
-
 GroupKeeper Supervisor::Keeper(int64_t now_ms) const {
   return {.reachability = reachability_,
           .steps = dependencies_.steps,
           .self = dependencies_.self,
           .now_ms = now_ms};
-}
-
-// After a failure, a later round finds the same notes again.
-void Supervisor::RecordVotersOf(std::vector<RecordVoters::Note> notes) {
-  if (notes.empty() || std::exchange(records_voters_, true)) return;
-  if (notes.size() > kMaxPartitionsPerRecovery) notes.resize(kMaxPartitionsPerRecovery);
-  const bool holds_steps =
-      std::ranges::any_of(notes, [](const auto& note) { return note.changing != NodeId(); });
-  dependencies_.peers->CallLeader<calls::RunCommand>(
-      kControllerGroup, RecordVoters{std::move(notes)},
-      scope_.Bind([this, holds_steps](const absl::StatusOr<CommandResponse>& response) {
-        if (!response.ok()) return void(records_voters_ = false);
-        dependencies_.controller->WhenApplied(response->applied, scope_.Bind([this, holds_steps] {
-          // The round that takes the steps sends no notes, so rounds never chase each other.
-          if (holds_steps) TickNow();
-          scope_.After(holds_steps ? kTickMs / 2 * 1'000'000 : 0,
-                       [this] { records_voters_ = false; });
-        }));
-      }));
-}
-
-void Supervisor::TakeViews(GroupReport views) {
-  if (IsController()) {
-    for (const auto& [group, view] : views) observed_.groups[group] = view;
-  }
-  views_.merge(views);
 }
 
 void Supervisor::KeepController(const Metadata& metadata, int64_t now_ms) {
@@ -320,7 +257,7 @@ absl::Status Supervisor::CheckLetGo(NodeId node) {
 void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
   const Metadata& metadata = view.metadata;
   if (metadata.cluster_id.is_nil() || commands_under_way_ > 0 ||
-      now_ms - reconciled_ms_ < kReconcileEveryMs) {
+      now_ms - reconciled_ms_ < (has_news_ ? kReconcileEveryMs : SurveyIntervalMs())) {
     return;
   }
   // A plan that ignores the commands of an earlier term would overwrite them.
@@ -335,6 +272,7 @@ void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
   const std::optional<SetFeatureLevel> level = NextFeatureLevel(metadata);
   if (!level || !feature_level_due_ms_) feature_level_due_ms_ = now_ms + kFeatureLevelDelayMs;
   if (level && now_ms >= *feature_level_due_ms_) plan.commands.emplace_back(*level);
+  has_news_ = !plan.commands.empty();
   for (Command& command : plan.commands) {
     ++commands_under_way_;
     // A failed command is planned again in a later round.
@@ -358,38 +296,6 @@ NodeId Supervisor::LastController() {
     last_controller_ = NodeId();
   }
   return last_controller_;
-}
-
-void Supervisor::SendReport() {
-  const int64_t now_ms = NowMs();
-  const NodeId controller = LastController();
-  if (views_.empty() || controller.value() == 0) return;
-  // A new controller knows nothing yet.
-  if (controller == reported_to_ && now_ms - reported_ms_ < kReportEveryMs) return;
-  reported_to_ = controller;
-  reported_ms_ = now_ms;
-  if (!Supports(dependencies_.controller->view()->metadata, controller, feature::kLagReports)) {
-    for (auto& [group, view] : views_) {
-      for (auto& [node, member] : view.members) member.lag_bytes.reset();
-    }
-  }
-  for (auto next = views_.begin(); next != views_.end();) {
-    GroupReport report;
-    for (; next != views_.end() && report.size() < kMaxGroupsPerReport; ++next) {
-      report.insert(report.end(), *next);
-    }
-    dependencies_.peers->Notify<calls::Report>(controller, std::move(report));
-  }
-}
-
-void Supervisor::TakeReport(NodeId from, GroupReport report) {
-  if (!IsController()) return;
-  const int64_t now_ms = NowMs();
-  for (auto& reported : report) {
-    auto& view = observed_.groups[reported.first] = std::move(reported.second);
-    view.leader = from;
-    view.reported_ms = now_ms;
-  }
 }
 
 void Supervisor::SendRoom(int64_t now_ms) {
@@ -468,6 +374,7 @@ void Supervisor::ForgetDamage(int64_t now_ms) {
 
 void Supervisor::OnLeading(GroupId group, Term term) {
   led_.push_back({group, term});
+  groups_.Visit(group);
   told_room_to_ = NodeId();  // the controller may not know the size of this log
 }
 
@@ -489,27 +396,6 @@ void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
     dependencies_.peers->Notify<calls::Leads>(id, led_);
   }
   led_.clear();
-}
-
-void Supervisor::AnnounceLags(const GroupReport& views) {
-  LagReport report{.replicas = {}, .disk_trouble = disk_trouble_};
-  for (const auto& [group, view] : views) {
-    for (const auto& [node, member] : view.members) {
-      const bool lags = node != view.leader && (member.lags() || !view.configuration.IsVoter(node));
-      if (lags && report.replicas.size() < kMaxLaggingReplicas) {
-        report.replicas.push_back({group, node});
-      }
-    }
-  }
-  const int64_t now_ms = NowMs();
-  if (report == announced_lags_ && now_ms - announced_lags_ms_ < LagTable::kRepeatMs) return;
-  announced_lags_ = std::move(report);
-  announced_lags_ms_ = now_ms;
-  const auto view = dependencies_.controller->view();
-  for (const auto& [node, since_ms] : reachability_->since_ms) {
-    if (!Supports(view->metadata, node, feature::kLagReports)) continue;
-    dependencies_.peers->Notify<calls::Lagging>(node, announced_lags_);
-  }
 }
 
 }  // namespace cairn::cluster

@@ -2,8 +2,8 @@
 // towards the metadata, and reports their state to the controller. On the controller it also
 // changes the metadata as the cluster needs.
 //
-// It checks everything again every kTickMs, so a missed event does no harm. Belongs to the
-// controller's loop; reads each group on the group's own loop.
+// Every kTickMs it visits the groups that are awake or affected by a change (led_groups.h). Belongs
+// to the controller's loop; reads each group on the group's own loop.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +31,7 @@
 #include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/disk_watch.h"
 #include "cluster/upkeep/group_keeper.h"
+#include "cluster/upkeep/led_groups.h"
 #include "cluster/upkeep/shortages.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -99,6 +100,8 @@ class Supervisor {
   const Observed& observed() const { return observed_; }
 
  private:
+  static constexpr int64_t kTickMs = 250;
+
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   bool IsController() const;
   void ForgetDamage(int64_t now_ms);
@@ -110,7 +113,11 @@ class Supervisor {
   GroupKeeper Keeper(int64_t now_ms) const;
   void RecordVotersOf(std::vector<RecordVoters::Note> notes);
   void TickNow();
-  void TakeViews(GroupReport views);
+  void EndRound(KeptGroups kept);
+  absl::Status TakeChanges(NodeId from, const GroupChanges& changes);
+  void ForgetDeletedGroups(const Metadata& metadata, int64_t now_ms);
+  // How often the controller goes through all partitions while nothing changes.
+  int64_t SurveyIntervalMs() const;
   void OnLooked();
   void OnNodesHeard();
   // A report of another node about the groups that it leads.
@@ -124,18 +131,28 @@ class Supervisor {
   void TakeFarewell(NodeId from);
   NodeId LastController();
   void SendReport();
+  void SendWholeReport(NodeId controller, bool with_lag_bytes);
+  // Errors: ABORTED if the leader has to report all its groups.
+  absl::Status TakeReports(NodeId from, std::vector<GroupReport> reports, int32_t unchanged);
   void SendRoom(int64_t now_ms);
   void SendReach(const Metadata& metadata);
   void Reconcile(const MetadataView& view, int64_t now_ms);
   void AnnounceLeads(const Metadata& metadata, int64_t now_ms);
-  void AnnounceLags(const GroupReport& views);
+  void AnnounceLags(bool has_changed);
 
   Dependencies dependencies_;
   env::Scope scope_;
   env::Executor::TimerId timer_ = 0;
   std::shared_ptr<const Reachability> reachability_ = std::make_shared<Reachability>();
-  GroupReport views_;    // of the led groups, from the last round
-  bool looked_ = false;  // as controller
+  LedGroups groups_;
+  bool in_round_ = false;
+  // Those of the last round.
+  std::optional<GroupKeeper> keeper_;
+  std::shared_ptr<const MetadataView> kept_view_;
+  bool is_reporting_ = false;                   // a report is under way
+  std::map<NodeId, int64_t> changes_taken_ms_;  // the reported_ms of each leader's last report
+  bool has_news_ = true;                        // for the reconcile loop
+  bool looked_ = false;                         // as controller
   std::vector<absl::AnyInvocable<void()>> when_looked_;
   std::map<NodeId, int64_t> known_since_ms_;  // when this node first saw each member
   bool awaits_node_ = false;
@@ -145,6 +162,7 @@ class Supervisor {
   NodeId told_room_to_;
   int64_t told_room_ms_ = 0;
   int64_t reconciled_ms_ = 0;
+  int64_t forgotten_ms_ = 0;
   int64_t balanced_ms_ = 0;
   std::optional<int64_t> feature_level_due_ms_;
   int64_t tidied_ms_ = 0;

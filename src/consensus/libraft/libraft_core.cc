@@ -71,8 +71,16 @@ void LibraftCore::SetMaxInflight(uint32_t entries) {
 
 // Lets the election timeout come now.
 void LibraftCore::EndElectionRound() {
-  raft_.election_timer_start =
-      EngineTime() - 2 * static_cast<raft_time>(options_.election_timeout_ms);
+  raft_.election_timer_start = EngineTime() - 2 * static_cast<raft_time>(raft_.election_timeout);
+}
+
+void LibraftCore::SetElectionTimeout(int64_t timeout_ms) {
+  const unsigned before = std::exchange(raft_.election_timeout, static_cast<unsigned>(timeout_ms));
+  if (before == raft_.election_timeout || raft_.state == RAFT_LEADER) return;
+  unsigned& drawn = raft_.state == RAFT_CANDIDATE
+                        ? raft_.candidate_state.randomized_election_timeout
+                        : raft_.follower_state.randomized_election_timeout;
+  drawn = static_cast<unsigned>(uint64_t{drawn} * raft_.election_timeout / before);
 }
 
 void LibraftCore::RestartElectionTimer(int64_t at_ms) {
@@ -436,11 +444,7 @@ bool LibraftCore::IsIdle() const {
     return false;
   }
   if (!leads()) return raft_.state == RAFT_FOLLOWER;
-  const std::span servers(raft_.configuration.servers, raft_.configuration.n);
-  return own_term_committed() && raft_transferee(&raft_) == 0 && lost_since_ms_.empty() &&
-         std::all_of(servers.begin(), servers.end(), [this](const raft_server& server) {
-           return server.id == raft_.id || MatchIndex(FromEngineId(server.id)) == commit_;
-         });
+  return own_term_committed() && raft_transferee(&raft_) == 0 && lost_since_ms_.empty();
 }
 
 std::optional<Index> LibraftCore::MatchIndex(NodeId node) const {

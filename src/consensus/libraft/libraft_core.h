@@ -75,6 +75,7 @@ class LibraftCore final : public RaftCore {
   bool configuration_committed() const override;
   bool own_term_committed() const override;
   bool may_read() const override;
+  void SetElectionTimeout(int64_t timeout_ms) override;
   bool IsIdle() const override;
   std::optional<Index> MatchIndex(NodeId node) const override;
 
@@ -119,6 +120,7 @@ class LibraftCore final : public RaftCore {
   void Take(NodeId from, const Probe& message);
   void Take(NodeId from, const ProbeResult& message);
   void Take(NodeId from, const Quiesce& message) { Take(from, message.AsHeartbeat()); }
+  void Take(NodeId /*from*/, const Wake& /*for the replica*/) {}
   void Take(NodeId /*from*/, const NodeHeartbeat& /*of no group*/) {}
   void TakeAppendPart(NodeId from, const AppendEntries& message, Index prev_index, Term prev_term,
                       std::span<const log::Entry> entries);

@@ -48,6 +48,7 @@ struct Describe {
   void operator()(const Probe& each) { out << each.sequence; }
   void operator()(const ProbeResult& each) { out << each.sequence; }
   void operator()(const Quiesce& each) { out << each.last_index; }
+  void operator()(const Wake& /*each*/) {}
   void operator()(const NodeHeartbeat& each) { out << each.sequence; }
 };
 

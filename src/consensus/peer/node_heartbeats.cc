@@ -1,10 +1,25 @@
 #include "consensus/peer/node_heartbeats.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cairn::consensus {
+namespace {
 
-void ShardHeartbeats::NoteChange() { node_.NoteChange(); }
+// Each punctual heartbeat takes this part of the slack away: half of it in about seven seconds.
+constexpr int64_t kSlackDecay = 64;
+
+}  // namespace
+
+void ShardHeartbeats::NoteChange(NodeId peer) { node_.NoteChange(peer); }
+
+int64_t ShardHeartbeats::ElectionTimeoutMs(NodeId peer) const {
+  int64_t slack_ms = 0;
+  for (const auto& [id, one] : peers_) {
+    if (peer.value() == 0 ? !one.silent : id == peer) slack_ms = std::max(slack_ms, one.slack_ms);
+  }
+  return node_.timeouts_.election_ms + slack_ms;
+}
 
 bool ShardHeartbeats::Hears(NodeId peer) const {
   const auto found = peers_.find(peer);
@@ -26,26 +41,51 @@ void ShardHeartbeats::Notify(const std::function<void(Listener&)>& call) {
 
 void ShardHeartbeats::Receive(NodeId from, const NodeHeartbeat& heartbeat) {
   Peer& peer = peers_[from];
-  // The sender does not know what was lost. A new epoch of this node wakes its leaders.
-  if (heartbeat.sequence != peer.last.sequence + 1) NoteChange();
+  const int64_t now_ms = node_.NowMs();
+  const RaftTimeouts& timeouts = node_.timeouts_;
+  if (heartbeat.sequence != peer.last.sequence + 1) {
+    // The sender does not know what was lost. A new epoch of this node wakes its leaders.
+    NoteChange(from);
+  } else if (const int64_t gap_ms = now_ms - peer.heard_ms; peer.heard_ms != 0) {
+    // A longer gap was an outage.
+    const int64_t needed_ms =
+        gap_ms < timeouts.longest_ms() ? std::min(2 * gap_ms, timeouts.longest_ms()) : 0;
+    peer.slack_ms =
+        std::max(peer.slack_ms * (kSlackDecay - 1) / kSlackDecay, needed_ms - timeouts.election_ms);
+  }
   if (heartbeat.epoch != peer.last.epoch) {
     Notify([from](Listener& listener) { listener.OnPeerChanged(from); });
+  } else if (peer.silent) {
+    Notify([from](Listener& listener) { listener.OnPeerExpectsHeartbeats(from); });
   }
-  peer = {.last = heartbeat, .heard_ms = node_.NowMs(), .silent = false};
+  peer.last = heartbeat;
+  peer.heard_ms = now_ms;
+  peer.silent = false;
+}
+
+void ShardHeartbeats::OnDisconnected(NodeId id) {
+  const auto peer = peers_.find(id);
+  if (peer == peers_.end() || std::exchange(peer->second.slack_ms, 0) == 0) return;
+  if (peer->second.silent) Notify([id](Listener& listener) { listener.OnPeerSilent(id); });
 }
 
 void ShardHeartbeats::Tick() {
   const int64_t now_ms = node_.NowMs();
   const auto [election_ms, interval_ms] = node_.timeouts_;
+  // After a stall of this node, heartbeats may wait to be read. That excuses one tick.
+  was_late_ = !was_late_ && now_ms - tick_due_ms_ > interval_ms;
   for (auto& [id, peer] : peers_) {
     // The last tick before a follower's election timeout can end.
-    if (peer.silent || now_ms - peer.heard_ms <= election_ms - interval_ms) continue;
+    if (was_late_ || peer.silent ||
+        now_ms - peer.heard_ms <= election_ms + peer.slack_ms - interval_ms)
+      continue;
     peer.silent = true;
     Notify([silent = id](Listener& listener) { listener.OnPeerSilent(silent); });
   }
   node_.OnTick(*this);
   // All shards tick at the same instants.
-  scope_.After((interval_ms - now_ms % interval_ms) * 1'000'000, [this] { Tick(); });
+  tick_due_ms_ = now_ms - now_ms % interval_ms + interval_ms;
+  scope_.After((tick_due_ms_ - now_ms) * 1'000'000, [this] { Tick(); });
 }
 
 ShardHeartbeats& NodeHeartbeats::AddShard(env::Executor& loop) {
@@ -57,23 +97,43 @@ void NodeHeartbeats::Start(std::function<std::vector<NodeId>()> peers) {
   for (const auto& shard : shards_) shard->scope_.Post([&one = *shard] { one.Tick(); });
 }
 
+void NodeHeartbeats::NoteChange(NodeId peer) {
+  const base::MutexLock lock(mutex_);
+  changed_.insert(peer);
+}
+
+void NodeHeartbeats::NoteDisconnected(NodeId peer) {
+  NoteChange(peer);
+  for (const auto& shard : shards_)
+    shard->scope_.Post([&one = *shard, peer] { one.OnDisconnected(peer); });
+}
+
 void NodeHeartbeats::OnTick(const ShardHeartbeats& shard) {
-  NodeHeartbeat heartbeat{.epoch = epoch_};
-  bool changed = false;
+  std::vector<NodeId> announced;
   {
-    base::MutexLock lock(mutex_);
+    const base::MutexLock lock(mutex_);
     ticked_.insert(&shard);
     if (ticked_.size() < shards_.size()) return;
     ticked_.clear();
-    heartbeat.sequence = last_.sequence + 1;
-    changed = std::exchange(last_, heartbeat).epoch != heartbeat.epoch;
+    ++sequence_;
+    for (const NodeId peer : peers_()) {
+      const bool has_changed = changed_.contains(peer);
+      const NodeHeartbeat heartbeat{.epoch = epoch_ + changes_[peer] + (has_changed ? 1 : 0),
+                                    .sequence = sequence_};
+      // A refused heartbeat shows as a gap in the sequence, and its epoch waits for the next one.
+      if (!link_.Send(peer, GroupId(0), heartbeat, Urgency::kNow) || !has_changed) continue;
+      changed_.erase(peer);
+      ++changes_[peer];
+      announced.push_back(peer);
+    }
   }
-  // A refused heartbeat shows as a gap in the sequence.
-  for (const NodeId peer : peers_()) (void)link_.Send(peer, GroupId(0), heartbeat, Urgency::kNow);
-  if (!changed) return;
   // Only now: the heartbeat wakes every follower that was quiesced before it.
-  for (const auto& each : shards_) {
-    each->scope_.Post([&one = *each] { one.Notify(&ShardHeartbeats::Listener::OnEpochAnnounced); });
+  for (const NodeId peer : announced) {
+    for (const auto& each : shards_) {
+      each->scope_.Post([&one = *each, peer] {
+        one.Notify([peer](auto& listener) { listener.OnPeerExpectsHeartbeats(peer); });
+      });
+    }
   }
 }
 

@@ -2,12 +2,13 @@
 // groups (docs/adr/0046).
 //
 // A heartbeat says that every shard of its sender runs. While its epoch stays the same, it also
-// says that no replica there has started, stopped or changed its role. After any change, gap or
-// silence, the groups fall back to their own heartbeats. So quiescence delays no failover, and
-// Raft's safety does not depend on it.
+// says that no Wake was lost. After a new epoch or a silence, the groups fall back to their own
+// heartbeats. So quiescence delays no failover, and Raft's safety does not depend on it.
+//
+// Heartbeats that arrive late show that a node is overloaded. The timeouts for it then grow for a
+// while, because elections would add to the load (docs/adr/0059).
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -35,8 +36,8 @@ class ShardHeartbeats {
     // The replica on `peer` may have changed. HeardMs is still that of the heartbeat before.
     virtual void OnPeerChanged(NodeId peer) = 0;
     virtual void OnPeerSilent(NodeId peer) = 0;
-    // This node has announced a new epoch, so the followers on other nodes expect heartbeats.
-    virtual void OnEpochAnnounced() = 0;
+    // The peer has got a new epoch from this node, or is back: its followers expect heartbeats.
+    virtual void OnPeerExpectsHeartbeats(NodeId peer) = 0;
   };
 
   ShardHeartbeats(NodeHeartbeats& node, env::Executor& loop) : node_(node), scope_(loop) {}
@@ -44,16 +45,17 @@ class ShardHeartbeats {
   void Add(GroupId group, std::weak_ptr<Listener> listener) {
     listeners_[group] = std::move(listener);
   }
-  // Call it in order with the groups' messages from that node.
   void Receive(NodeId from, const NodeHeartbeat& heartbeat);
   // As NodeHeartbeats::NoteChange.
-  void NoteChange();
+  void NoteChange(NodeId peer);
   void Stop() { scope_.Stop(); }
 
   // False for a node that is silent, or whose version sends no node heartbeats.
   bool Hears(NodeId peer) const;
   // Of its last heartbeat, on the monotonic clock; 0 before the first.
   int64_t HeardMs(NodeId peer) const;
+  // For a follower of `peer`; with 0, for any other replica.
+  int64_t ElectionTimeoutMs(NodeId peer) const;
 
  private:
   friend class NodeHeartbeats;
@@ -61,13 +63,17 @@ class ShardHeartbeats {
     NodeHeartbeat last;
     int64_t heard_ms = 0;
     bool silent = true;
+    int64_t slack_ms = 0;  // added to the election timeout
   };
 
   void Tick();
+  void OnDisconnected(NodeId id);
   void Notify(const std::function<void(Listener&)>& call);
 
   NodeHeartbeats& node_;
   env::Scope scope_;
+  int64_t tick_due_ms_ = 0;
+  bool was_late_ = false;  // the last tick
   std::map<NodeId, Peer> peers_;
   std::map<GroupId, std::weak_ptr<Listener>> listeners_;
 };
@@ -84,8 +90,10 @@ class NodeHeartbeats {
   // `peers` is called on any shard's loop. The heartbeats end when a shard is stopped.
   void Start(std::function<std::vector<NodeId>()> peers);
 
-  // A replica has changed, or messages may be lost. The next heartbeat has a new epoch.
-  void NoteChange() { epoch_.fetch_add(1); }
+  // Messages to the peer may be lost, or it knows no Wake. Its next heartbeat has a new epoch.
+  void NoteChange(NodeId peer);
+  // The same. A peer whose connection has ended is not merely slow.
+  void NoteDisconnected(NodeId peer);
 
  private:
   friend class ShardHeartbeats;
@@ -99,10 +107,12 @@ class NodeHeartbeats {
   const RaftTimeouts timeouts_;
   std::function<std::vector<NodeId>()> peers_;
   std::vector<std::unique_ptr<ShardHeartbeats>> shards_;
-  std::atomic<uint64_t> epoch_;
+  const uint64_t epoch_;
   base::Mutex mutex_;
   std::set<const ShardHeartbeats*> ticked_ CAIRN_GUARDED_BY(mutex_);
-  NodeHeartbeat last_ CAIRN_GUARDED_BY(mutex_);
+  uint64_t sequence_ CAIRN_GUARDED_BY(mutex_) = 0;
+  std::set<NodeId> changed_ CAIRN_GUARDED_BY(mutex_);            // since the last heartbeat
+  std::map<NodeId, uint64_t> changes_ CAIRN_GUARDED_BY(mutex_);  // added to epoch_
 };
 
 }  // namespace cairn::consensus

@@ -215,6 +215,7 @@ void PutFields(const TimeoutNow& m, Writer& w) { w.Put(m.term).Put(m.last_index)
 void PutFields(const Probe& m, Writer& w) { w.Put(m.term).Put(m.sequence); }
 void PutFields(const ProbeResult& m, Writer& w) { w.Put(m.term).Put(m.sequence); }
 void PutFields(const Quiesce& m, Writer& w) { w.Put(m.term).Put(m.last_index); }
+void PutFields(const Wake&, Writer&) {}
 void PutFields(const NodeHeartbeat& m, Writer& w) { w.Put(m.epoch).Put(m.sequence); }
 
 void TakeFields(Reader& r, RequestVote& m) {
@@ -230,6 +231,7 @@ void TakeFields(Reader& r, TimeoutNow& m) { r.Take(m.term).Take(m.last_index).Ta
 void TakeFields(Reader& r, Probe& m) { r.Take(m.term).Take(m.sequence); }
 void TakeFields(Reader& r, ProbeResult& m) { r.Take(m.term).Take(m.sequence); }
 void TakeFields(Reader& r, Quiesce& m) { r.Take(m.term).Take(m.last_index); }
+void TakeFields(Reader&, Wake&) {}
 void TakeFields(Reader& r, NodeHeartbeat& m) { r.Take(m.epoch).Take(m.sequence); }
 
 FrameType TypeOf(const Message& message) {
@@ -237,7 +239,7 @@ FrameType TypeOf(const Message& message) {
 }
 static_assert(std::is_same_v<std::variant_alternative_t<2, Message>, AppendEntries> &&
                   std::is_same_v<std::variant_alternative_t<9, Message>, NodeHeartbeat> &&
-                  std::variant_size_v<Message> == 10,
+                  std::variant_size_v<Message> == 11,
               "frame types follow the order of the variant");
 
 // Which entries are traced, behind all headers: nothing when none is.
@@ -386,10 +388,11 @@ absl::StatusOr<Message> Decode(const Frame& frame) {
 }  // namespace
 
 bool IsRaftMessage(FrameType type) {
-  return type >= FrameType::kRequestVote && type <= FrameType::kNodeHeartbeat;
+  return type >= FrameType::kRequestVote && type <= FrameType::kWake;
 }
 
 uint16_t PeerVersionOf(const Message& message) {
+  if (TypeOf(message) >= FrameType::kWake) return 4;
   return TypeOf(message) >= FrameType::kQuiesce ? 3 : 2;
 }
 
@@ -494,6 +497,8 @@ absl::StatusOr<Message> DecodeMessage(Frame frame) {
       return Decode<ProbeResult>(frame);
     case FrameType::kQuiesce:
       return Decode<Quiesce>(frame);
+    case FrameType::kWake:
+      return Decode<Wake>(frame);
     case FrameType::kNodeHeartbeat:
       return Decode<NodeHeartbeat>(frame);
     default:

@@ -106,7 +106,8 @@ std::vector<Message> SimpleMessages() {
           Probe{Term(3), 1ull << 60},
           ProbeResult{Term(3), 1ull << 60},
           Quiesce{Term(3), Index(9)},
-          NodeHeartbeat{1ull << 60, 7}};
+          NodeHeartbeat{1ull << 60, 7},
+          Wake{}};
 }
 
 bool Equal(const Message& a, const Message& b) {

@@ -46,6 +46,27 @@ struct PeerContext {
 
   const PeerIdentity& self() const { return options.identity; }
 
+  // Queues and counts a message; `channel` null: there is no connection. Any thread.
+  bool Send(FrameChannel* channel, GroupId group, const Message& message, Urgency urgency) {
+    // A Wake is lost only with its connection. Each one follows a change, so they are few.
+    const auto limit = std::holds_alternative<Wake>(message) ? FrameChannel::Limit::kIgnore
+                                                             : FrameChannel::Limit::kRespect;
+    const auto encode = [&](env::SliceBuffer& to) { return EncodeMessage(group, message, to); };
+    const bool sent = channel != nullptr && channel->Append(encode, limit, urgency);
+    (sent ? messages_sent : messages_refused).fetch_add(1, std::memory_order_relaxed);
+    return sent;
+  }
+
+  // Any thread.
+  void AddTraffic(PeerCounters& to) const {
+    to.messages_sent += messages_sent.load(std::memory_order_relaxed);
+    to.messages_received += messages_received.load(std::memory_order_relaxed);
+    to.messages_refused += messages_refused.load(std::memory_order_relaxed);
+    to.bytes_sent += bytes->bytes_sent.load(std::memory_order_relaxed);
+    to.bytes_received += bytes->bytes_received.load(std::memory_order_relaxed);
+    to.writes += bytes->writes.load(std::memory_order_relaxed);
+  }
+
   // Counts and tells.
   void Reject(PeerRejection kind, const std::string& address, const absl::Status& why) {
     rejections[static_cast<size_t>(kind)].fetch_add(1, std::memory_order_relaxed);

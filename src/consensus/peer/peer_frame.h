@@ -21,6 +21,15 @@ namespace cairn::consensus {
 
 // What the port multiplexer knows a peer by; sent once, in front of the first frame.
 inline constexpr char kPeerFirstByte = 0x01;
+// The first byte of a lane (peer_lane.h) is this one plus its number.
+inline constexpr uint8_t kFirstLaneByte = 0xA0;
+inline constexpr size_t kMaxLanes = 16;
+constexpr char FirstByteOfLane(size_t lane) { return static_cast<char>(kFirstLaneByte + lane); }
+// nullopt: the byte begins no lane.
+constexpr std::optional<size_t> LaneOfFirstByte(char byte) {
+  const size_t lane = static_cast<uint8_t>(static_cast<uint8_t>(byte) - kFirstLaneByte);
+  return lane < kMaxLanes ? std::optional(lane) : std::nullopt;
+}
 
 enum class FrameType : uint8_t {
   // handshake
@@ -39,6 +48,7 @@ enum class FrameType : uint8_t {
   kProbeResult = 23,
   kQuiesce = 24,
   kNodeHeartbeat = 25,
+  kWake = 26,
   kRequest = 32,
   kResponse = 33,
 };

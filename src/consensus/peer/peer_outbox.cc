@@ -393,7 +393,7 @@ void PeerOutbox::WakeAfter(int64_t delay_ms) {
 
 void PeerOutbox::WaitForRoom() {
   if (std::exchange(notice_asked_, true)) return;
-  dependencies_.link->NotifyWritable(options_.to,
+  dependencies_.link->NotifyWritable(options_.to, options_.group,
                                      [weak = weak_from_this(), loop = dependencies_.loop] {
                                        loop->Post([weak] {
                                          const auto self = weak.lock();

@@ -74,6 +74,13 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   bool quiesced() const { return quiesced_; }
   // The follower may have changed. It gets a heartbeat if it was quiesced.
   void Wake();
+  // The follower misses its leader, and gets a heartbeat.
+  void Remind() {
+    if (cursor_) SendHeartbeat(Urgency::kSoon);
+  }
+  bool answered_since_wake() const { return answered_since_wake_; }
+  // The follower's node is silent, and gets no heartbeats for a while.
+  void Park() { AbandonWindow(); }
   // True if the follower cannot use a newer commit index before it has acknowledged more. The
   // caller then announces the commit after the next answer, if notice_deferred() still holds.
   bool DeferCommitNotice();

@@ -65,7 +65,8 @@ class PeerOutboxTest : public testing::Test,
     sent_[group] += append.count == 0 ? base::StrCat("(", prev, ") ") : base::StrCat(prev + 1, " ");
     return true;
   }
-  void NotifyWritable(NodeId /*to*/, absl::AnyInvocable<void()> /*ready*/) override {}
+  void NotifyWritable(NodeId /*to*/, GroupId /*group*/,
+                      absl::AnyInvocable<void()> /*ready*/) override {}
 
   Offset ArchivedEnd(GroupId /*group*/) const override { return archived_end_; }
   // Notes "[1-8]" for a reference to the entries 1 to 8.

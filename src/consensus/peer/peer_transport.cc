@@ -14,96 +14,43 @@
 #include "consensus/peer/copy_watch.h"
 #include "consensus/peer/peer_context.h"
 #include "consensus/peer/peer_incoming.h"
+#include "consensus/peer/peer_lane.h"
 #include "consensus/peer/peer_outgoing.h"
 
 namespace cairn::consensus {
 
-std::string_view ToString(PeerRejection kind) {
-  switch (kind) {
-    case PeerRejection::kBadChecksum:
-      return "bad_checksum";
-    case PeerRejection::kMalformed:
-      return "malformed";
-    case PeerRejection::kOversized:
-      return "oversized";
-    case PeerRejection::kTruncated:
-      return "truncated";
-    case PeerRejection::kUnexpected:
-      return "unexpected";
-    case PeerRejection::kWrongVersion:
-      return "wrong_version";
-    case PeerRejection::kWrongCluster:
-      return "wrong_cluster";
-    case PeerRejection::kWrongTarget:
-      return "wrong_target";
-    case PeerRejection::kNotAllowed:
-      return "not_allowed";
-    case PeerRejection::kHandshakeTimeout:
-      return "handshake_timeout";
-    case PeerRejection::kOverloaded:
-      return "overloaded";
-    case PeerRejection::kRefusedByPeer:
-      return "refused_by_peer";
-  }
-  return "unknown";
-}
-
-void PlainDialer::Dial(const std::string& address, env::Network::ConnectCallback done) {
-  network_.Connect(
-      address,
-      [done = std::move(done)](absl::StatusOr<std::unique_ptr<env::Connection>> connected) mutable {
-        if (!connected.ok()) return done(connected.status());
-        // Shared because both the callback and the Write that it completes need it.
-        auto connection = std::make_shared<std::unique_ptr<env::Connection>>(*std::move(connected));
-        env::Connection& writer = **connection;
-        writer.Write(std::string(1, kPeerFirstByte),
-                     [done = std::move(done), connection](absl::Status status) mutable {
-                       if (!status.ok()) return done(status);
-                       done(std::move(*connection));
-                     });
-      });
-}
-
-PeerResponder::~PeerResponder() {
-  if (answer_) Respond(absl::UnavailableError("the request was dropped"));
-}
-
-void PeerResponder::Respond(absl::StatusOr<std::string> result) {
-  CAIRN_CHECK(answer_, "one answer to one request");
-  std::exchange(answer_, {})(std::move(result));
-}
-
 class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public PeerIncoming::Owner {
  public:
   Impl(Dependencies dependencies, Options options) {
-    context_->deps = dependencies;
+    context_->deps = std::move(dependencies);
     context_->options = std::move(options);
     // Asked by connections, which are closed before this ends.
     context_->original_of = [this](const PeerIdentity& peer) { return OriginalOf(peer); };
     context_->is_copy = [this](const PeerIdentity& peer, const PeerIdentity& original) {
       return copies_.IsCopy(peer, original);
     };
+    for (const Lane& lane : context_->deps.lanes)
+      lanes_.push_back(std::make_shared<PeerLane>(context_, lane));
   }
 
   // ---- any thread ----
 
   bool Send(NodeId to, GroupId group, const Message& message, Urgency urgency) {
+    const bool has_lane = HasLane(group);
+    if (has_lane) {
+      if (const auto sent = LaneOf(group)->Send(to, group, message, urgency)) return *sent;
+    }
     std::shared_ptr<FrameChannel> channel;
     {
       base::MutexLock lock(mutex_);
       if (const auto at = shared_.find(to); at != shared_.end()) {
         channel = at->second.outgoing;
         if (channel && at->second.version < PeerVersionOf(message)) return false;
+        // A group never changes its connection, which would reorder its messages.
+        if (has_lane && at->second.version >= kPeerVersionWithLanes) channel = nullptr;
       }
     }
-    const bool sent = channel && channel->Append(
-                                     [&](env::SliceBuffer& buffer) {
-                                       return EncodeMessage(group, message, buffer);
-                                     },
-                                     FrameChannel::Limit::kRespect, urgency);
-    (sent ? context_->messages_sent : context_->messages_refused)
-        .fetch_add(1, std::memory_order_relaxed);
-    return sent;
+    return context_->Send(channel.get(), group, message, urgency);
   }
 
   std::optional<int64_t> LastHeardMs(NodeId node) const {
@@ -140,12 +87,8 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
 
   PeerCounters counters() const {
     PeerCounters counters;
-    counters.messages_sent = context_->messages_sent.load(std::memory_order_relaxed);
-    counters.messages_received = context_->messages_received.load(std::memory_order_relaxed);
-    counters.messages_refused = context_->messages_refused.load(std::memory_order_relaxed);
-    counters.bytes_sent = context_->bytes->bytes_sent.load(std::memory_order_relaxed);
-    counters.bytes_received = context_->bytes->bytes_received.load(std::memory_order_relaxed);
-    counters.writes = context_->bytes->writes.load(std::memory_order_relaxed);
+    context_->AddTraffic(counters);
+    for (const auto& lane : lanes_) lane->context().AddTraffic(counters);
     counters.dials = context_->dials.load(std::memory_order_relaxed);
     counters.connects = context_->connects.load(std::memory_order_relaxed);
     counters.disconnects = context_->disconnects.load(std::memory_order_relaxed);
@@ -196,6 +139,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     peers_.erase(at);
     // It dials again, and is told why it is refused.
     if (const auto incoming = incoming_by_node_.find(node); incoming != incoming_by_node_.end()) {
+      SetIncoming(node, nullptr);
       incoming->second->Close();
       incoming_.erase(incoming->second->id());
       incoming_by_node_.erase(incoming);
@@ -204,12 +148,20 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     shared_.erase(node);
   }
 
-  void NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback) {
+  void NotifyWritable(NodeId node, GroupId group, absl::AnyInvocable<void()> callback) {
     const auto at = peers_.find(node);
     if (at == peers_.end()) return;
     Peer& peer = at->second;
-    if (peer.up && peer.link->channel()->writable()) return callback();
-    peer.waiters.push_back(std::move(callback));
+    const bool uses_lane =
+        peer.up && HasLane(group) && peer.link->version() >= kPeerVersionWithLanes;
+    if (uses_lane && peer.lanes_up == lanes_.size()) {
+      return LaneOf(group)->loop().Post(
+          [lane = LaneOf(group), node, then = std::move(callback)]() mutable {
+            lane->NotifyWritable(node, std::move(then));
+          });
+    }
+    if (!uses_lane && peer.up && peer.link->channel()->writable()) return callback();
+    peer.waiters.emplace_back(group, std::move(callback));
   }
 
   void Call(NodeId to, uint16_t method, std::shared_ptr<const std::string> payload, uint32_t crc,
@@ -262,6 +214,11 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   }
 
   void Accept(std::unique_ptr<env::Connection> connection, std::string received) {
+    if (const auto lane = received.empty() ? std::nullopt : LaneOfFirstByte(received[0]);
+        lane && !lanes_.empty()) {
+      return lanes_[*lane % lanes_.size()]->Accept(std::move(connection),
+                                                   std::string_view(received).substr(1));
+    }
     if (context_->stopped) return;
     if (incoming_.size() >= context_->options.max_incoming) {
       return context_->Reject(PeerRejection::kOverloaded, connection->peer_address(),
@@ -280,6 +237,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   void UpdateIdentity(PeerIdentity identity) {
     if (context_->stopped || identity == context_->self()) return;
     context_->options.identity = std::move(identity);
+    OnEachLane([self = context_->self()](PeerLane& lane) { lane.SetIdentity(self); });
     for (const auto& [node, incoming] : std::exchange(incoming_by_node_, {})) {
       SetIncoming(node, nullptr);
       incoming->Close();
@@ -303,8 +261,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
       base::MutexLock lock(mutex_);
       shared_.clear();
     }
-    // Behind the callbacks of what was closed.
-    context_->deps.loop->Post(std::move(done));
+    StopLanesFrom(0, std::move(done));
   }
 
   void OnIncomingUp(const std::shared_ptr<PeerIncoming>& incoming) override {
@@ -316,7 +273,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
       incoming_.erase(former->second->id());
     }
     incoming_by_node_[node] = incoming;
-    SetIncoming(node, incoming->channel());
+    SetIncoming(node, incoming.get());
     // It is alive: no need to wait any longer, unless it does not want us.
     if (const auto at = peers_.find(node); at != peers_.end()) {
       Peer& peer = at->second;
@@ -349,7 +306,8 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     bool up = false;
     PeerIdentity identity;  // when up
     int64_t up_since_ns = 0;
-    std::vector<absl::AnyInvocable<void()>> waiters;
+    size_t lanes_up = 0;
+    std::vector<std::pair<GroupId, absl::AnyInvocable<void()>>> waiters;
   };
   // And as senders see it.
   struct Shared {
@@ -433,6 +391,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     peer.up_since_ns = context_->deps.clock->MonotonicNs();
     peer.refused = false;
     SetOutgoing(node, peer.link->channel(), peer.link->version());
+    if (peer.link->version() >= kPeerVersionWithLanes) ConnectLanes(peer);
     context_->deps.handler->OnPeerUp(identity);
     RunWaiters(node);
   }
@@ -468,12 +427,55 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     context_->deps.handler->OnPeerDown(node, why);
   }
 
+  bool HasLane(GroupId group) const { return group.value() != 0 && !lanes_.empty(); }
+  const std::shared_ptr<PeerLane>& LaneOf(GroupId group) const {
+    return lanes_[SpreadOf(group) % lanes_.size()];
+  }
+  void OnEachLane(const std::function<void(PeerLane&)>& task) {
+    for (const auto& lane : lanes_) lane->loop().Post([lane, task] { task(*lane); });
+  }
+
+  void ConnectLanes(Peer& peer) {
+    peer.lanes_up = 0;
+    const auto on_state = [weak = weak_from_this(), node = peer.node,
+                           link = std::weak_ptr(peer.link)](const absl::Status& status) {
+      const auto self = weak.lock();
+      if (self) self->Post([=](Impl& impl) { impl.OnLaneState(node, link.lock(), status); });
+    };
+    OnEachLane([identity = peer.identity, address = peer.addresses[peer.at],
+                on_state](PeerLane& lane) { lane.Connect(identity, address, on_state); });
+  }
+
+  // `link` is the main connection for which the lane was dialled.
+  void OnLaneState(NodeId node, const std::shared_ptr<PeerOutgoing>& link,
+                   const absl::Status& status) {
+    const auto at = peers_.find(node);
+    if (link == nullptr || at == peers_.end() || at->second.link != link) return;
+    if (!status.ok()) {
+      link->Close(absl::UnavailableError(status.message()));
+      return OnDown(node, status, false);
+    }
+    if (++at->second.lanes_up < lanes_.size()) return;
+    context_->deps.handler->OnLanesUp(node);
+    RunWaiters(node);
+  }
+
+  // `done` comes after the callbacks of what was closed.
+  void StopLanesFrom(size_t first, absl::AnyInvocable<void()> done) {
+    if (first == lanes_.size()) return context_->deps.loop->Post(std::move(done));
+    lanes_[first]->loop().Post(
+        [self = shared_from_this(), first, then = std::move(done)]() mutable {
+          self->lanes_[first]->Stop();
+          self->StopLanesFrom(first + 1, std::move(then));
+        });
+  }
+
   void RunWaiters(NodeId node) {
     const auto at = peers_.find(node);
     if (at == peers_.end()) return;
     // One may fill the queue again; the rest then waits on.
     auto waiters = std::exchange(at->second.waiters, {});
-    for (auto& waiter : waiters) NotifyWritable(node, std::move(waiter));
+    for (auto& [group, waiter] : waiters) NotifyWritable(node, group, std::move(waiter));
   }
 
   void FinishDialled(uint64_t id, absl::StatusOr<std::string> result) {
@@ -485,6 +487,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   }
 
   void SetOutgoing(NodeId node, std::shared_ptr<FrameChannel> channel, uint16_t version = 0) {
+    if (!channel) OnEachLane([node](PeerLane& lane) { lane.Disconnect(node); });
     base::MutexLock lock(mutex_);
     const auto at = shared_.find(node);
     if (at == shared_.end()) return;
@@ -499,7 +502,10 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
       at->second.trouble = std::string(base::StdView(why.message()));
     }
   }
-  void SetIncoming(NodeId node, std::shared_ptr<FrameChannel> channel) {
+  void SetIncoming(NodeId node, const PeerIncoming* incoming) {
+    std::shared_ptr<FrameChannel> channel = incoming != nullptr ? incoming->channel() : nullptr;
+    const auto process = incoming != nullptr ? std::optional(incoming->peer()) : std::nullopt;
+    OnEachLane([node, process](PeerLane& lane) { lane.Admit(node, process); });
     base::MutexLock lock(mutex_);
     const auto at = shared_.find(node);
     if (at == shared_.end()) return;
@@ -511,6 +517,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   }
 
   const std::shared_ptr<PeerContext> context_ = std::make_shared<PeerContext>();
+  std::vector<std::shared_ptr<PeerLane>> lanes_;  // constant; shared with their tasks
 
   // The loop's.
   std::map<NodeId, Peer> peers_;
@@ -526,7 +533,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
 };
 
 PeerTransport::PeerTransport(Dependencies dependencies, Options options)
-    : impl_(std::make_shared<Impl>(dependencies, std::move(options))) {}
+    : impl_(std::make_shared<Impl>(std::move(dependencies), std::move(options))) {}
 PeerTransport::~PeerTransport() = default;
 
 void PeerTransport::SetPeer(NodeId node, std::vector<std::string> addresses) {
@@ -541,9 +548,10 @@ void PeerTransport::RemovePeer(NodeId node) {
 bool PeerTransport::Send(NodeId to, GroupId group, const Message& message, Urgency urgency) {
   return impl_->Send(to, group, message, urgency);
 }
-void PeerTransport::NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback) {
-  impl_->Post([node, callback = std::move(callback)](Impl& impl) mutable {
-    impl.NotifyWritable(node, std::move(callback));
+void PeerTransport::NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback,
+                                   GroupId group) {
+  impl_->Post([node, group, callback = std::move(callback)](Impl& impl) mutable {
+    impl.NotifyWritable(node, group, std::move(callback));
   });
 }
 

@@ -1,8 +1,9 @@
 // PeerTransport: the messages of all Raft groups, and calls, between this node and the others.
 //
-// One outgoing connection per peer carries everything this node says to it, in order (FIFO while it
-// stays up); what the peer says comes over the connection that the peer has opened. Small messages
-// that wait for the same peer are written together. docs/formats/peer.md has the bytes.
+// A main connection to each peer carries calls, node heartbeats and group 0, and one lane for each
+// shard the other groups. Each is FIFO while it stays up, and all end together. What the peer says
+// comes over the connections that the peer has opened. Small messages that wait for the same peer
+// are written together. docs/formats/peer.md has the bytes.
 //
 // Sits between the Raft groups of the shards and env::Network; incoming connections come from the
 // port multiplexer. Works on one executor, the loop on which the connections live.
@@ -43,7 +44,7 @@ namespace cairn::consensus {
 class PeerDialer {
  public:
   virtual ~PeerDialer() = default;
-  // `done` gets a connection on which kPeerFirstByte has been sent and frames may follow; never
+  // `done` gets a connection on which the first byte has been sent and frames may follow; never
   // inline. Errors as of env::Network::Connect.
   virtual void Dial(const std::string& address, env::Network::ConnectCallback done) = 0;
 };
@@ -52,11 +53,13 @@ class PeerDialer {
 class PlainDialer final : public PeerDialer {
  public:
   // `network` outlives the dialler.
-  explicit PlainDialer(env::Network& network) : network_(network) {}
+  explicit PlainDialer(env::Network& network, char first_byte = kPeerFirstByte)
+      : network_(network), first_byte_(first_byte) {}
   void Dial(const std::string& address, env::Network::ConnectCallback done) override;
 
  private:
   env::Network& network_;
+  const char first_byte_;
 };
 
 // Why a connection was closed, or not let in. The connection alone suffers.
@@ -160,6 +163,10 @@ class PeerTransport {
     virtual void OnMessage(NodeId from, GroupId group, Message message) = 0;
     // The messages that were read at once have been given: whoever gathers them goes on.
     virtual void OnMessagesEnd() {}
+    // The messages of one read of a lane. Unlike all others, it is called on that lane's loop.
+    virtual void OnLaneMessages(std::vector<ReceivedMessage>&& /*messages*/) {}
+    // All lanes to the peer are up, so it has closed those of earlier connections.
+    virtual void OnLanesUp(NodeId /*peer*/) {}
     virtual void OnRequest(const PeerIdentity& from, uint16_t method, std::string payload,
                            PeerResponder responder) = 0;
     // The outgoing connection is there: Send works. And not any more.
@@ -171,6 +178,11 @@ class PeerTransport {
                             const absl::Status& /*why*/) {}
   };
 
+  // The dialler belongs to the loop, and sends FirstByteOfLane.
+  struct Lane {
+    env::Executor* loop;
+    PeerDialer* dialer;
+  };
   // All of it outlives the transport.
   struct Dependencies {
     env::Executor* loop;
@@ -178,6 +190,7 @@ class PeerTransport {
     env::Random* random;
     PeerDialer* dialer;
     Handler* handler;
+    std::vector<Lane> lanes = {};  // at most kMaxLanes; a node needs one if its peers have any
   };
 
   PeerTransport(Dependencies dependencies, Options options);
@@ -203,7 +216,7 @@ class PeerTransport {
 
   // Calls `callback` once, as soon as the peer's queue is below half of its limit: now, after a
   // write, or after the next connect. Dropped uncalled when the peer is removed or unknown.
-  void NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback);
+  void NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback, GroupId group = GroupId(0));
 
   // Asks a connected peer. `done` gets the answer: the payload, the error the peer answered with,
   // or UNAVAILABLE when there is no connection or it broke meanwhile (the request may have been
@@ -228,7 +241,9 @@ class PeerTransport {
   PeerCounters counters() const;
 
   // Takes over a connection that the multiplexer has accepted, with what was read of it:
-  // kPeerFirstByte, and possibly more. TLS is unwrapped by then.
+  // kPeerFirstByte, and possibly more. TLS is unwrapped by then. If it begins with the first byte
+  // of a lane instead, it belongs to the loop of that number modulo the lanes here, and so does
+  // this call.
   void Accept(std::unique_ptr<env::Connection> connection, std::string received);
 
   // This node has been told who it is. Peer connections are made again with the new identity; calls

@@ -161,6 +161,9 @@ class RaftCore {
   // The leader, or on a leader the followers, were alive at `at_ms` although the group exchanged no
   // message. The timer never moves back.
   virtual void RestartElectionTimer(int64_t at_ms) = 0;
+  // Replaces the timeout for elections, the leader's check of its quorum, and transfers. The
+  // running timer keeps its start.
+  virtual void SetElectionTimeout(int64_t timeout_ms) = 0;
   // Retention removed everything up to `index`, which is committed and durable. A log start that is
   // not ahead of snapshot_index() is ignored, and so is any while a reset is under way.
   virtual void OnCompacted(Index index, int64_t now_ms) = 0;
@@ -224,8 +227,7 @@ class RaftCore {
   virtual bool own_term_committed() const = 0;
   // A leader whose commit index covers all commits: own_term_committed, or see AllowEarlyReads.
   virtual bool may_read() const = 0;
-  // The whole log is durable and committed, and nothing but heartbeats needs a Tick. On a leader,
-  // every member also has the whole log.
+  // The whole log is durable and committed, and nothing but heartbeats needs a Tick.
   virtual bool IsIdle() const = 0;
   // See CoreState::lost_term.
   virtual bool awaits_lost_entries() const = 0;

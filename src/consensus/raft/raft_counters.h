@@ -2,6 +2,8 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
+#include <memory>
 
 #include "telemetry/instruments.h"
 
@@ -20,6 +22,9 @@ struct RaftCounters {
   telemetry::Counter followed_entry_bytes;  // appended as a follower
   telemetry::Counter loaded_entry_bytes;    // read from the archive for a leader's references
   std::atomic<bool> no_space{false};        // a write has found the disk full since the start
+  // Rises after a replica has changed its phase or leader, and after a log has found damage. Shared
+  // with the logs.
+  const std::shared_ptr<std::atomic<uint64_t>> changes = std::make_shared<std::atomic<uint64_t>>(0);
 };
 
 }  // namespace cairn::consensus

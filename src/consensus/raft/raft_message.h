@@ -109,8 +109,14 @@ struct NodeHeartbeat {
   friend bool operator==(const NodeHeartbeat&, const NodeHeartbeat&) = default;
 };
 
+// The sender's replica has stopped or changed its role, or suspects that of the receiver. So the
+// receiver stops relying on the node heartbeats until the replicas have exchanged messages again.
+struct Wake {
+  friend bool operator==(const Wake&, const Wake&) = default;
+};
+
 using Message =
     std::variant<RequestVote, RequestVoteResult, AppendEntries, AppendEntriesResult,
-                 InstallSnapshot, TimeoutNow, Probe, ProbeResult, Quiesce, NodeHeartbeat>;
+                 InstallSnapshot, TimeoutNow, Probe, ProbeResult, Quiesce, NodeHeartbeat, Wake>;
 
 }  // namespace cairn::consensus

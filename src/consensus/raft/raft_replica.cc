@@ -3,7 +3,6 @@
 #include "consensus/raft/raft_replica.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/check.h"
@@ -17,10 +16,6 @@ namespace {
 
 // The pause before the end of the last committed entry is read again.
 constexpr int64_t kPublishPauseNs = 500'000'000;
-// A later timer fires after this long, checks the time, and is set again.
-constexpr int64_t kLongestTimerMs = 60'000;
-// How often a replica reads the clock within a heartbeat interval, at most.
-constexpr int64_t kTimersPerHeartbeat = 4;
 
 }  // namespace
 
@@ -94,6 +89,7 @@ void RaftReplica::StartCore(const CoreState& state) {
   }
   fault_ = absl::OkStatus();
   failure_ = absl::OkStatus();
+  ++*dependencies_.counters->changes;
   if (alone) PublishCommitted();
   Drain();
 }
@@ -216,6 +212,7 @@ void RaftReplica::CheckDamage() {
 void RaftReplica::Receive(NodeId from, Message message) {
   // A replica that steps aside still needs messages to hand over its lead.
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
+  if (std::holds_alternative<Wake>(message)) return StopRelyingOn(from);
   core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
   WakeAsLeader();
   CreditNodeHeartbeats();
@@ -227,6 +224,11 @@ void RaftReplica::Receive(NodeId from, Message message) {
     return;
   }
   if (from == quiesced_by_ && !std::holds_alternative<Probe>(message)) quiesced_by_ = NodeId();
+  // A follower that was left out of the quiescence may be back on a node that sends no heartbeats.
+  if (const auto outbox = outboxes_.find(from);
+      std::holds_alternative<RequestVote>(message) && outbox != outboxes_.end()) {
+    outbox->second->Remind();
+  }
   // Only heartbeats of the known leader count. A new leader waits for the first answers.
   const bool is_heartbeat = append != nullptr && append->entries.empty() &&
                             append->term == core_->term() && from == core_->leader();
@@ -253,6 +255,11 @@ void RaftReplica::Receive(NodeId from, Message message) {
   }
   Drain();
   answer_urgency_ = Urgency::kNow;
+  if (leader_commit && Runs() && leader_term == core_->term() && from == core_->leader() &&
+      HearsNodeOf(from)) {
+    trusted_leader_ = from;
+    leader_message_ms_ = NowMs();
+  }
   if (sets_goal && Runs()) PublishCommitted();  // this replica may be there already
   if (!held_.ok()) OnMessageWhileHeld(leader_commit);
 }
@@ -441,7 +448,10 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
   // A non-follower in a new term started an election; a pre-vote begins none.
   if (change.state != RaftState::kFollower && change.term > old_term) {
     dependencies_.counters->elections.Add();
+    ++failed_elections_;
   }
+  if (change.leader.value() != 0) failed_elections_ = 0;
+  ++*dependencies_.counters->changes;
   if (old != change.leader && change.leader.value() != 0) {
     dependencies_.counters->leader_changes.Add();
   }
@@ -552,48 +562,6 @@ void RaftReplica::FinishRead(const ReadReady& ready) {
   auto done = std::move(it->second.done);
   reads_.erase(it);
   done(NotLeader());
-}
-
-// ---- time ----
-
-int64_t RaftReplica::TimerGridMs() const {
-  return std::max<int64_t>(options_.timeouts.heartbeat_ms / kTimersPerHeartbeat, 1);
-}
-
-// The timers of all groups of a node fire at the same few instants, and those of its leaders at one
-// instant per heartbeat interval, so that they share wake-ups and writes. The instants differ from
-// node to node, so that elections do not collide.
-int64_t RaftReplica::RoundUpDeadline(int64_t due_ms) const {
-  const bool leads = core_->state() == RaftState::kLeader;
-  const int64_t grid = leads ? options_.timeouts.heartbeat_ms : TimerGridMs();
-  if (due_ms > std::numeric_limits<int64_t>::max() - grid) return due_ms;
-  const int64_t phase = options_.self.value() * 7 % grid;
-  return (due_ms - phase + grid - 1) / grid * grid + phase;
-}
-
-void RaftReplica::ArmTimer() {
-  WakeAsLeader();
-  // The core of a woken leader takes its heartbeats for overdue.
-  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), woken_ms_ + 1));
-  if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
-  dependencies_.loop->Cancel(timer_);
-  timer_ms_ = due;
-  // A replica that must not stand for election has an infinite deadline.
-  const int64_t delay_ms = std::clamp<int64_t>(due - NowMs(), 1, kLongestTimerMs);
-  timer_ = dependencies_.loop->PostAfter(delay_ms * 1'000'000, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->OnTimer();
-  });
-}
-
-void RaftReplica::OnTimer() {
-  timer_ = 0;
-  timer_ms_ = INT64_MAX;
-  if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
-  if (HearsNodeOf(quiesced_by_) || QuiesceAsLeader()) return;
-  CreditNodeHeartbeats();
-  core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
-  core_->Tick(NowMs());
-  Drain();
 }
 
 }  // namespace cairn::consensus

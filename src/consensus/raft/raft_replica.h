@@ -116,6 +116,7 @@ class RaftReplica final : public Replica,
     RaftTimeouts timeouts;
     uint64_t max_inflight_bytes = 32 << 20;         // on their way to one follower
     uint64_t keep_free_bytes = kReservedFreeBytes;  // as LogWork
+    bool quiesces = true;
   };
 
   // Takes over an open log and the state that LoadCoreState found. `owner` must live until Stop is
@@ -154,6 +155,9 @@ class RaftReplica final : public Replica,
   // Tells a leader which nodes have full or failing disks. It rejects writes while these keep it
   // from committing. Call it several times a second.
   void NoteFullDisks(const std::set<NodeId>& full);
+  // If this is a leader whose Status cannot change before its next event, it returns true, and
+  // calls `on_wake` once at that event. `on_wake` must not call the replica.
+  bool WatchSleep(std::function<void()> on_wake);
   // Entries up to this index are committed, and final on this disk.
   Index committed_here() const { return std::min(commit_index_, persisted_); }
   ReplicaStatus Status() const;
@@ -177,6 +181,7 @@ class RaftReplica final : public Replica,
   bool knows_end() const { return end_heard_.load(std::memory_order_acquire); }
   // As RaftCore::awaits_lost_entries.
   bool awaits_lost_entries() const { return awaits_lost_entries_.load(std::memory_order_acquire); }
+  NodeId self() const { return options_.self; }
   GroupId group() const { return options_.group; }
 
   // ---- GroupCommit::Source ----
@@ -199,7 +204,7 @@ class RaftReplica final : public Replica,
   // ---- ShardHeartbeats::Listener ----
   void OnPeerChanged(NodeId peer) override;
   void OnPeerSilent(NodeId peer) override;
-  void OnEpochAnnounced() override;
+  void OnPeerExpectsHeartbeats(NodeId peer) override;
 
  private:
   struct EntryEnd {
@@ -232,10 +237,6 @@ class RaftReplica final : public Replica,
   void OnCoreClosed(const CoreClosed& closed);
   void FinishRead(const ReadReady& ready);
   void ScheduleDisk();
-  int64_t TimerGridMs() const;
-  int64_t RoundUpDeadline(int64_t due_ms) const;
-  void ArmTimer();
-  void OnTimer();
   void AdvanceCommit(Index index);
   void PublishCommitted();
   void PublishLater();
@@ -254,6 +255,9 @@ class RaftReplica final : public Replica,
   // ---- raft_replica_quiescence.cc ----
   // The phase, the role or the members have changed, which quiesced peers must learn.
   void NoteChange();
+  void NoteReliance(NodeId peer);
+  void SendWake(NodeId peer);
+  void StopRelyingOn(NodeId peer);
   bool HearsNodeOf(NodeId peer) const;
   // Quiesces the follower with the same message, if nothing else is pending.
   void AnnounceCommitTo(NodeId node, PeerOutbox& outbox);
@@ -262,8 +266,17 @@ class RaftReplica final : public Replica,
   void WakeAsLeader();
   void WakeOutbox(NodeId node);
   void ReceiveQuiesce(NodeId from, const Quiesce& quiesce);
-  // Tells the core of a quiesced follower when the leader's node was last heard.
+
+  // ---- raft_replica_timer.cc ----
+  int64_t TimerGridMs() const;
+  int64_t RoundUpDeadline(int64_t due_ms) const;
+  void ArmTimer();
+  void OnTimer();
+  int64_t ElectionTimeoutMs() const;
+  // Tells the core of a follower when the leader's node was last heard.
   void CreditNodeHeartbeats();
+  // Tells the core of a leader when the nodes of a majority were last heard.
+  void CreditFollowers();
 
   // ---- raft_replica_space.cc ----
   // OK unless full disks keep this leader from committing.
@@ -316,6 +329,13 @@ class RaftReplica final : public Replica,
   bool leads_quiesced_ = false;
   int64_t woken_ms_ = 0;
   NodeId quiesced_by_;  // the leader, on a quiesced follower
+  // The leader whose node heartbeats count as its own, and the time of its last message.
+  NodeId trusted_leader_;
+  int64_t leader_message_ms_ = 0;
+  std::vector<NodeId> relying_;  // the peers that need a Wake at the next change
+  std::function<void()> on_wake_;
+  int failed_elections_ = 0;  // in a row, including the current one
+  bool timer_was_late_ = false;
 
   // The next offset after the core's log and the batches of the current proposal.
   Offset next_offset_;

@@ -9,8 +9,26 @@
 namespace cairn::consensus {
 
 void RaftReplica::NoteChange() {
-  quiesced_by_ = NodeId();
-  if (dependencies_.heartbeats != nullptr) dependencies_.heartbeats->NoteChange();
+  quiesced_by_ = trusted_leader_ = NodeId();
+  if (on_wake_) std::exchange(on_wake_, nullptr)();
+  for (const NodeId peer : std::exchange(relying_, {})) {
+    if (!outboxes_.contains(peer)) SendWake(peer);
+  }
+  for (const auto& [node, outbox] : outboxes_) {
+    SendWake(node);
+    if (Runs()) outbox->Wake();
+  }
+}
+
+void RaftReplica::NoteReliance(NodeId peer) {
+  if (std::ranges::find(relying_, peer) == relying_.end()) relying_.push_back(peer);
+}
+
+void RaftReplica::SendWake(NodeId peer) {
+  if (dependencies_.heartbeats == nullptr) return;
+  if (!dependencies_.peers->Send(peer, options_.group, Wake(), Urgency::kSoon)) {
+    dependencies_.heartbeats->NoteChange(peer);
+  }
 }
 
 bool RaftReplica::HearsNodeOf(NodeId peer) const {
@@ -21,28 +39,55 @@ bool RaftReplica::HearsNodeOf(NodeId peer) const {
 
 void RaftReplica::AnnounceCommitTo(NodeId node, PeerOutbox& outbox) {
   const Index last = core_->last_index();
-  if (Runs() && HearsNodeOf(node) && core_->own_term_committed() && core_->commit_index() == last) {
+  if (options_.quiesces && Runs() && HearsNodeOf(node) && core_->own_term_committed() &&
+      core_->commit_index() == last) {
     if (outbox.MayQuiesceAt(last)) return outbox.Quiesce(Urgency::kNow);
     if (outbox.DeferCommitNotice()) return;
   }
   outbox.AnnounceCommit();
 }
 
+// A follower on a silent node is left out once it has left the in-sync list. Its node's next
+// heartbeat wakes the group.
 bool RaftReplica::QuiesceAsLeader() {
-  const auto may_quiesce = [this](const auto& outbox) {
-    return HearsNodeOf(outbox.first) && outbox.second->MayQuiesceAt(core_->last_index());
+  const auto is_at_rest = [this](const auto& outbox) {
+    return HearsNodeOf(outbox.first) ? outbox.second->MayQuiesceAt(core_->last_index())
+                                     : outbox.second->SilentMs() >= kInSyncMs;
   };
-  if (!Runs() || outboxes_.empty() || !outputs_.empty() || !core_->IsIdle() ||
-      !std::ranges::all_of(outboxes_, may_quiesce)) {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr || !Runs() || outboxes_.empty() ||
+      !outputs_.empty() || !core_->IsIdle() || !std::ranges::all_of(outboxes_, is_at_rest)) {
     return false;
   }
-  for (const auto& [node, outbox] : outboxes_) outbox->Quiesce(Urgency::kSoon);
-  leads_quiesced_ =
-      std::ranges::all_of(outboxes_, [](const auto& outbox) { return outbox.second->quiesced(); });
+  const Configuration configuration = core_->configuration();
+  const auto live = std::ranges::count_if(outboxes_, [&](const auto& outbox) {
+    return configuration.IsVoter(outbox.first) && HearsNodeOf(outbox.first);
+  });
+  if (outboxes_.size() + 1 != configuration.members().size() ||
+      static_cast<size_t>(live) < configuration.voter_count() / 2) {
+    return false;
+  }
+  leads_quiesced_ = true;
+  for (const auto& [node, outbox] : outboxes_) {
+    if (HearsNodeOf(node)) {
+      outbox->Quiesce(Urgency::kSoon);
+      leads_quiesced_ = leads_quiesced_ && outbox->quiesced();
+    } else {
+      outbox->Park();
+    }
+  }
   return leads_quiesced_;
 }
 
+bool RaftReplica::WatchSleep(std::function<void()> on_wake) {
+  if (!Runs() || !serves() || lacks_quorum_space_) return false;
+  if (!leads_quiesced_ && (!core_->IsIdle() || core_->configuration().members().size() > 1))
+    return false;
+  on_wake_ = std::move(on_wake);
+  return true;
+}
+
 void RaftReplica::WakeAsLeader() {
+  if (on_wake_) std::exchange(on_wake_, nullptr)();
   if (!std::exchange(leads_quiesced_, false)) return;
   woken_ms_ = NowMs();
   // The followers owed no answers, so they get a whole election timeout for the next ones.
@@ -67,32 +112,35 @@ void RaftReplica::ReceiveQuiesce(NodeId from, const Quiesce& quiesce) {
   answer_urgency_ = accepted ? std::nullopt : std::optional(Urgency::kSoon);
   Drain();
   answer_urgency_ = Urgency::kNow;
-  quiesced_by_ = accepted && Runs() ? from : NodeId();
+  quiesced_by_ = trusted_leader_ = accepted && Runs() ? from : NodeId();
+  leader_message_ms_ = NowMs();
 }
 
-void RaftReplica::CreditNodeHeartbeats() {
-  if (quiesced_by_.value() != 0)
-    core_->RestartElectionTimer(dependencies_.heartbeats->HeardMs(quiesced_by_));
+void RaftReplica::StopRelyingOn(NodeId peer) {
+  OnPeerSilent(peer);
+  if (trusted_leader_ == peer) quiesced_by_ = trusted_leader_ = NodeId();
 }
 
 // ---- ShardHeartbeats::Listener ----
 
+// The heartbeat may be older than a Quiesce on another connection. A peer that
+// knows no Wake has only one connection.
 void RaftReplica::OnPeerChanged(NodeId peer) {
-  OnPeerSilent(peer);
-  if (quiesced_by_ == peer) quiesced_by_ = NodeId();
+  if (quiesced_by_ == peer)
+    (void)dependencies_.peers->Send(peer, options_.group, Wake(), Urgency::kSoon);
+  StopRelyingOn(peer);
 }
 
 // A follower stays quiesced, in case the heartbeats resume before its timer ends.
 void RaftReplica::OnPeerSilent(NodeId peer) {
   if (!Runs()) return;
-  if (quiesced_by_ != peer) return WakeOutbox(peer);
+  if (trusted_leader_ != peer) return WakeOutbox(peer);
   CreditNodeHeartbeats();
   ArmTimer();
 }
 
-void RaftReplica::OnEpochAnnounced() {
-  if (!Runs()) return;
-  for (const auto& [node, outbox] : outboxes_) WakeOutbox(node);
+void RaftReplica::OnPeerExpectsHeartbeats(NodeId peer) {
+  if (Runs()) WakeOutbox(peer);
 }
 
 }  // namespace cairn::consensus

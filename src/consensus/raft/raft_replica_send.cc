@@ -22,8 +22,9 @@ void RaftReplica::Send(SendMessage send) {
   auto* snapshot = std::get_if<InstallSnapshot>(&send.message);
   if (append == nullptr && snapshot == nullptr) {
     // The answers to heartbeats of many groups go together. The sender repeats what is lost.
-    const auto urgency =
-        std::holds_alternative<AppendEntriesResult>(send.message) ? answer_urgency_ : Urgency::kNow;
+    const bool acknowledges = std::holds_alternative<AppendEntriesResult>(send.message);
+    if (acknowledges) NoteReliance(send.to);
+    const auto urgency = acknowledges ? answer_urgency_ : Urgency::kNow;
     if (urgency) (void)dependencies_.peers->Send(send.to, options_.group, send.message, *urgency);
     return;
   }

@@ -11,6 +11,9 @@ struct RaftTimeouts {
   int64_t election_ms = 600;
   // Between two signs of life of a leader; at most a third of election_ms (docs/adr/0016).
   int64_t heartbeat_ms = 150;
+
+  // On starved CPUs and behind queued data, a replica waits up to this long (docs/adr/0059).
+  int64_t longest_ms() const { return 8 * election_ms; }
 };
 
 }  // namespace cairn::consensus

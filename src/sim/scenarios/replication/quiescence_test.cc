@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <string>
 
 #include "sim/sim_cluster_testing.h"
 
@@ -36,7 +37,11 @@ class QuiescenceTest : public SimClusterTest {
   }
   uint64_t Messages() {
     uint64_t sum = 0;
-    for (size_t i = 0; i < 3; ++i) sum += cluster_.machine(i).node().peer_counters().messages_sent;
+    for (size_t i = 0; i < 3; ++i) {
+      if (!cluster_.machine(i).up()) continue;
+      const consensus::PeerCounters counters = cluster_.machine(i).node().peer_counters();
+      sum += counters.messages_sent + counters.messages_refused;
+    }
     return sum;
   }
   uint64_t MessagesInThreeSeconds() {
@@ -64,6 +69,12 @@ class QuiescenceTest : public SimClusterTest {
     world_.fabric.RunFor(kFailoverNs);
     for (const GroupId group : groups_) EXPECT_NE(LeaderOf(group, machine), 3u) << group.value();
   }
+  void Write(GroupId group) {
+    log::BatchBuilder builder;
+    builder.Add(std::to_string(world_.now_ms()), "v", world_.clock.WallMs());
+    On(LeaderOf(group), group)->partition->Produce(builder.Take(), std::nullopt, [](const auto&) {
+    });
+  }
   // The node continues, and tells nobody.
   void StopReplica(size_t machine) {
     const auto hosted = On(machine, groups_[0]);
@@ -79,10 +90,7 @@ class QuiescenceTest : public SimClusterTest {
 TEST_F(QuiescenceTest, AWriteCostsThreeMessagesForEachFollowerAndIsReadableThere) {
   const uint64_t before = Messages();
   for (const GroupId group : groups_) {
-    log::BatchBuilder builder;
-    builder.Add("k", "v", world_.clock.WallMs());
-    On(LeaderOf(group), group)->partition->Produce(builder.Take(), std::nullopt, [](const auto&) {
-    });
+    Write(group);
     world_.fabric.RunFor(30 * kMs);
     for (size_t i = 0; i < 3; ++i) EXPECT_EQ(On(i, group)->partition->high_watermark(), Offset(1));
     world_.fabric.RunFor(70 * kMs);
@@ -153,6 +161,62 @@ TEST_F(QuiescenceTest, APauseShorterThanTheElectionTimeoutCausesNoElection) {
     world_.fabric.RunFor(2'010 * kMs);
   }
   EXPECT_EQ(LeaderChanges(follower_), before);
+}
+
+TEST_F(QuiescenceTest, GroupsSleepWithALiveMajorityAndWakeForTheReturningNode) {
+  cluster_.machine(follower_).Crash(true);
+  ExpectFailoverFrom(follower_);
+  Write(groups_[0]);
+  world_.fabric.RunFor(10 * kSecond);
+  EXPECT_LT(MessagesInThreeSeconds(), without_topic_ + kPartitions);
+  cluster_.machine(follower_).Boot();
+  EXPECT_TRUE(RunUntil([&] {
+    const auto hosted = On(follower_, groups_[0]);
+    return hosted != nullptr && hosted->partition->high_watermark() == Offset(1);
+  }));
+  ExpectQuiescence();
+}
+
+TEST_F(QuiescenceTest, ASleepingLeaderStepsDownWhenItsLastFollowerFails) {
+  cluster_.machine(follower_).Crash(true);
+  world_.fabric.RunFor(10 * kSecond);
+  cluster_.machine(3 - leader_ - follower_).Crash(true);
+  world_.fabric.RunFor(kFailoverNs + 500 * kMs);
+  for (const GroupId group : groups_) EXPECT_FALSE(On(leader_, group)->replica->is_leader());
+}
+
+TEST_F(QuiescenceTest, AChangeWakesOnlyItsOwnGroup) {
+  const auto hosted = On(leader_, groups_[0]);
+  const NodeId to = cluster_.machine(follower_).node().id();
+  const uint64_t before = LeaderChanges(follower_);
+  hosted->loop->Post([hosted, to] { EXPECT_TRUE(hosted->replica->Transfer(to).ok()); });
+  // Waking all groups would take six messages each.
+  EXPECT_LT(MessagesInThreeSeconds(), without_topic_ + 3 * kPartitions);
+  EXPECT_GT(LeaderChanges(follower_), before);
+}
+
+TEST_F(QuiescenceTest, ALeaderThatStopsWhileItsLinksAreDownIsReplaced) {
+  for (size_t i = 0; i < 3; ++i) {
+    if (i != leader_)
+      world_.network.ResetConnections(cluster_.machine(i).host(), cluster_.machine(leader_).host());
+  }
+  StopReplica(leader_);
+  world_.fabric.RunFor(kFailoverNs + 300 * kMs);
+  EXPECT_NE(LeaderOf(groups_[0], leader_), 3u);
+}
+
+TEST_F(QuiescenceTest, ANodeThatStallsAgainAndAgainCausesNoElectionsAndIsStillReplacedAtOnce) {
+  const uint64_t before = LeaderChanges(follower_);
+  for (const int64_t stall_ms : {400, 550, 800, 1200, 1500, 1500, 1500}) {
+    cluster_.machine(leader_).Pause();
+    world_.fabric.RunFor(stall_ms * kMs);
+    cluster_.machine(leader_).Resume();
+    Write(groups_[0]);
+    world_.fabric.RunFor(400 * kMs);
+  }
+  EXPECT_EQ(LeaderChanges(follower_), before);
+  cluster_.machine(leader_).Crash(false);
+  ExpectFailoverFrom(leader_);
 }
 
 }  // namespace

@@ -1,0 +1,213 @@
+// Supervisor: its rounds over the partitions that this node leads, and their reports.
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/gather.h"
+#include "base/status_macros.h"
+#include "cluster/peers/peer_calls.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/group_id.h"
+#include "cluster/upkeep/supervisor.h"
+#include "env/by_executor.h"
+
+namespace cairn::cluster {
+namespace {
+
+constexpr int64_t kReportEveryMs = 1'000;
+
+void MergeKept(KeptGroups& all, KeptGroups found) {
+  all.views.merge(found.views);
+  std::ranges::move(found.notes, std::back_inserter(all.notes));
+  std::ranges::copy(found.awake, std::back_inserter(all.awake));
+  std::ranges::copy(found.not_led, std::back_inserter(all.not_led));
+}
+
+}  // namespace
+
+void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
+  // More rounds would only add to the work of a shard that is behind.
+  if (std::exchange(in_round_, true)) return;
+  GroupKeeper keeper = Keeper(now_ms);
+  // Until the node is informed, its metadata may be old and ask for members that are gone for good.
+  const auto controller = dependencies_.controller->shared_replica();
+  keeper.informed =
+      controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
+  const NodeId source = controller == nullptr ? NodeId() : controller->leader();
+  keeper.knows_preferred_leaders =
+      source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;
+  keeper.records_voters = Has(view->metadata, feature::kOnlineRecovery);
+  keeper.on_wake = [this, &loop = scope_.executor(), stopped = scope_.stop_flag()](GroupId group) {
+    loop.Post([this, stopped, group] {
+      if (!*stopped) groups_.Visit(group);
+    });
+  };
+  if (!keeper_ || !keeper.JudgesLike(*keeper_)) {
+    groups_.VisitAll();
+    has_news_ = true;
+  }
+  keeper_ = keeper;
+  if (const auto before = std::exchange(kept_view_, view); before != nullptr && before != view) {
+    groups_.VisitChangedTopics(before->metadata, view->metadata);
+    has_news_ = true;
+  }
+  // Every shard takes part, so that no report vouches for a shard that hangs.
+  broker::ReplicaHost* const host = dependencies_.host;
+  env::ByExecutor<GroupId> due;
+  for (const broker::ShardExecutors& shard : host->shards()) due[shard.loop].clear();
+  for (const GroupId group : groups_.TakeDue()) due[host->executors(group).loop].push_back(group);
+  const base::Gather<KeptGroups> round([this](KeptGroups kept) { EndRound(std::move(kept)); });
+  for (auto& [loop, groups] : due) {
+    loop->Post([keeper, view, host, visited = std::move(groups),
+                done = scope_.Bind(round.Part(&MergeKept))]() mutable {
+      KeptGroups kept;
+      for (const GroupId group : visited) {
+        const auto hosted = host->Find(group);
+        if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
+            view->metadata.FindPartition(group) == nullptr) {
+          kept.not_led.push_back(group);
+        } else {
+          keeper.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
+        }
+      }
+      done(std::move(kept));
+    });
+  }
+}
+
+void Supervisor::EndRound(KeptGroups kept) {
+  if (scope_.stopped()) return;
+  in_round_ = false;
+  const bool has_visited = !kept.views.empty();
+  AnnounceLags(groups_.Update(kept));
+  // The controller's own groups are known there at once, as long as that is cheap.
+  if (has_visited && IsController() && SurveyIntervalMs() <= kReportEveryMs) reported_ms_ = 0;
+  SendReport();
+  RecordVotersOf(std::move(kept.notes));
+  OnLooked();
+}
+
+// After a failure, a later round finds the same notes again.
+void Supervisor::RecordVotersOf(std::vector<RecordVoters::Note> notes) {
+  if (notes.empty() || std::exchange(records_voters_, true)) return;
+  if (notes.size() > kMaxPartitionsPerRecovery) notes.resize(kMaxPartitionsPerRecovery);
+  const bool holds_steps =
+      std::ranges::any_of(notes, [](const auto& note) { return note.changing != NodeId(); });
+  dependencies_.peers->CallLeader<calls::RunCommand>(
+      kControllerGroup, RecordVoters{std::move(notes)},
+      scope_.Bind([this, holds_steps](const absl::StatusOr<CommandResponse>& response) {
+        if (!response.ok()) return void(records_voters_ = false);
+        dependencies_.controller->WhenApplied(response->applied, scope_.Bind([this, holds_steps] {
+          // The round that takes the steps sends no notes, so rounds never chase each other.
+          if (holds_steps) TickNow();
+          scope_.After(holds_steps ? kTickMs / 2 * 1'000'000 : 0,
+                       [this] { records_voters_ = false; });
+        }));
+      }));
+}
+
+void Supervisor::SendReport() {
+  const int64_t now_ms = NowMs();
+  const NodeId controller = LastController();
+  if (groups_.views().empty() || controller.value() == 0) return;
+  if (std::exchange(reported_to_, controller) != controller) {
+    groups_.ReportAll();  // a new controller knows nothing yet
+  } else if (is_reporting_ || now_ms - reported_ms_ < kReportEveryMs) {
+    return;
+  }
+  reported_ms_ = now_ms;
+  const auto view = dependencies_.controller->view();
+  if (controller != dependencies_.self &&
+      !Supports(view->metadata, controller, feature::kReportChanges)) {
+    return SendWholeReport(controller, Supports(view->metadata, controller, feature::kLagReports));
+  }
+  GroupChanges changes{.unchanged = static_cast<int32_t>(groups_.views().size())};
+  std::vector<GroupReport> reports = groups_.TakeUnreported();
+  for (const GroupReport& report : reports)
+    changes.unchanged -= static_cast<int32_t>(report.size());
+  const auto done = [this](const absl::Status& status) {
+    is_reporting_ = false;
+    if (!status.ok()) groups_.ReportAll();
+    if (absl::IsAborted(status)) reported_ms_ = 0;
+  };
+  if (controller == dependencies_.self)
+    return done(TakeReports(controller, std::move(reports), changes.unchanged));
+  for (const GroupReport& report : reports) changes.reports.push_back(Encode(report));
+  is_reporting_ = true;
+  dependencies_.peers->Call<calls::ReportChanges>(controller, std::move(changes),
+                                                  scope_.Bind(done));
+}
+
+// For a controller before 0.5.
+void Supervisor::SendWholeReport(NodeId controller, bool with_lag_bytes) {
+  groups_.ReportAll();
+  for (GroupReport& report : groups_.TakeUnreported()) {
+    for (auto& [group, view] : report) {
+      for (auto& [node, member] : view.members) {
+        if (!with_lag_bytes) member.lag_bytes.reset();
+      }
+    }
+    dependencies_.peers->Notify<calls::Report>(controller, std::move(report));
+  }
+}
+
+void Supervisor::TakeReport(NodeId from, GroupReport report) {
+  std::vector<GroupReport> reports;
+  reports.push_back(std::move(report));
+  TakeReports(from, std::move(reports), 0).IgnoreError();  // the sender repeats all of it
+}
+
+absl::Status Supervisor::TakeChanges(NodeId from, const GroupChanges& changes) {
+  std::vector<GroupReport> reports;
+  for (const std::string& bytes : changes.reports) {
+    CAIRN_ASSIGN_OR_RETURN(reports.emplace_back(), DecodeGroupReport(bytes));
+  }
+  return TakeReports(from, std::move(reports), changes.unchanged);
+}
+
+// All groups of a leader's last report have the same time, which tells them from those that it led
+// before.
+absl::Status Supervisor::TakeReports(NodeId from, std::vector<GroupReport> reports,
+                                     int32_t unchanged) {
+  if (!IsController()) return absl::UnavailableError("this node is not the controller");
+  const int64_t last_ms = changes_taken_ms_[from];
+  const int64_t now_ms = changes_taken_ms_[from] = std::max(NowMs(), last_ms + 1);
+  for (GroupReport& report : reports) {
+    for (auto& [group, reported] : report) {
+      GroupView& view = observed_.groups[group];
+      has_news_ = has_news_ || view.leader != from || view.may_change != reported.may_change ||
+                  view.configuration != reported.configuration;
+      view = std::move(reported);
+      view.leader = from;
+      view.reported_ms = now_ms;
+    }
+  }
+  if (unchanged == 0) return absl::OkStatus();
+  std::vector<GroupView*> others;
+  for (auto& [group, view] : observed_.groups) {
+    if (view.leader == from && view.reported_ms == last_ms && group != kControllerGroup)
+      others.push_back(&view);
+  }
+  // A former leader's late report has replaced one, or this controller is new.
+  if (std::cmp_not_equal(others.size(), unchanged)) return absl::AbortedError("report all groups");
+  for (GroupView* const view : others) view->reported_ms = now_ms;
+  return absl::OkStatus();
+}
+
+void Supervisor::AnnounceLags(bool has_changed) {
+  const int64_t now_ms = NowMs();
+  if (!has_changed && announced_lags_.disk_trouble == disk_trouble_ &&
+      now_ms - announced_lags_ms_ < LagTable::kRepeatMs) {
+    return;
+  }
+  if (has_changed) announced_lags_.replicas = groups_.Lagging();
+  announced_lags_.disk_trouble = disk_trouble_;
+  announced_lags_ms_ = now_ms;
+  const auto view = dependencies_.controller->view();
+  for (const auto& [node, since_ms] : reachability_->since_ms) {
+    if (!Supports(view->metadata, node, feature::kLagReports)) continue;
+    dependencies_.peers->Notify<calls::Lagging>(node, announced_lags_);
+  }
+}
+
+}  // namespace cairn::cluster

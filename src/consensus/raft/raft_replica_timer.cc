@@ -1,0 +1,117 @@
+// RaftReplica: its timer, and how long it waits for its peers. Overload must cause no elections,
+// because they would add to it (docs/adr/0059).
+#include <algorithm>
+#include <functional>
+#include <limits>
+#include <utility>
+#include <vector>
+
+#include "consensus/peer/peer_outbox.h"
+#include "consensus/raft/raft_replica.h"
+
+namespace cairn::consensus {
+namespace {
+
+// A later timer fires after this long, checks the time, and is set again.
+constexpr int64_t kLongestTimerMs = 60'000;
+// How often a replica reads the clock within a heartbeat interval, at most.
+constexpr int64_t kTimersPerHeartbeat = 4;
+// Up to so many elections in a row have the usual timeout, because a split vote is no overload.
+constexpr int kElectionsWithoutBackoff = 2;
+constexpr int kMaxElectionDoublings = 3;
+
+}  // namespace
+
+int64_t RaftReplica::TimerGridMs() const {
+  return std::max<int64_t>(options_.timeouts.heartbeat_ms / kTimersPerHeartbeat, 1);
+}
+
+// The timers of all groups of a node fire at the same few instants, and those of its leaders at one
+// instant per heartbeat interval, so that they share wake-ups and writes. The instants differ from
+// node to node, so that elections do not collide.
+int64_t RaftReplica::RoundUpDeadline(int64_t due_ms) const {
+  const bool leads = core_->state() == RaftState::kLeader;
+  const int64_t grid = leads ? options_.timeouts.heartbeat_ms : TimerGridMs();
+  if (due_ms > std::numeric_limits<int64_t>::max() - grid) return due_ms;
+  const int64_t phase = int64_t{options_.self.value()} * 7 % grid;
+  return (due_ms - phase + grid - 1) / grid * grid + phase;
+}
+
+int64_t RaftReplica::ElectionTimeoutMs() const {
+  const RaftTimeouts& timeouts = options_.timeouts;
+  const NodeId leader = core_->state() == RaftState::kFollower ? core_->leader() : NodeId();
+  const int64_t usual_ms = dependencies_.heartbeats == nullptr
+                               ? timeouts.election_ms
+                               : dependencies_.heartbeats->ElectionTimeoutMs(leader);
+  const int doublings =
+      std::clamp(failed_elections_ - kElectionsWithoutBackoff, 0, kMaxElectionDoublings);
+  return std::min(usual_ms << doublings, timeouts.longest_ms());
+}
+
+// The group's own messages may wait behind data, but not forever.
+void RaftReplica::CreditNodeHeartbeats() {
+  if (trusted_leader_.value() == 0) return;
+  const int64_t heard_ms = dependencies_.heartbeats->HeardMs(trusted_leader_);
+  const int64_t limit_ms = leader_message_ms_ + options_.timeouts.longest_ms();
+  core_->RestartElectionTimer(quiesced_by_ == trusted_leader_ ? heard_ms
+                                                              : std::min(heard_ms, limit_ms));
+}
+
+void RaftReplica::CreditFollowers() {
+  const auto is_late = [this](const auto& outbox) {
+    return outbox.second->SilentMs() > options_.timeouts.heartbeat_ms;
+  };
+  if (!Runs() || core_->state() != RaftState::kLeader || std::ranges::none_of(outboxes_, is_late))
+    return;
+  const Configuration configuration = core_->configuration();
+  std::vector<int64_t> heard_ms;
+  for (const auto& [node, outbox] : outboxes_) {
+    if (configuration.IsVoter(node) && HearsNodeOf(node) && outbox->answered_since_wake() &&
+        outbox->SilentMs() < options_.timeouts.longest_ms()) {
+      heard_ms.push_back(dependencies_.heartbeats->HeardMs(node));
+    }
+  }
+  const size_t needed = configuration.voter_count() / 2;
+  if (needed == 0 || heard_ms.size() < needed) return;
+  std::ranges::sort(heard_ms, std::greater());
+  core_->RestartElectionTimer(heard_ms[needed - 1]);
+}
+
+void RaftReplica::ArmTimer() {
+  WakeAsLeader();
+  core_->SetElectionTimeout(ElectionTimeoutMs());
+  // The core of a woken leader takes its heartbeats for overdue.
+  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), woken_ms_ + 1));
+  if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
+  dependencies_.loop->Cancel(timer_);
+  timer_ms_ = due;
+  // A replica that must not stand for election has an infinite deadline.
+  const int64_t delay_ms = std::clamp<int64_t>(due - NowMs(), 1, kLongestTimerMs);
+  timer_ = dependencies_.loop->PostAfter(delay_ms * 1'000'000, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->OnTimer();
+  });
+}
+
+void RaftReplica::OnTimer() {
+  timer_ = 0;
+  // After a stall of this node, messages may wait to be read. That excuses one timeout.
+  const int64_t late_ms = NowMs() - std::exchange(timer_ms_, INT64_MAX);
+  timer_was_late_ = !timer_was_late_ && late_ms > options_.timeouts.heartbeat_ms;
+  if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
+  if (HearsNodeOf(quiesced_by_) || QuiesceAsLeader()) return;
+  CreditNodeHeartbeats();
+  CreditFollowers();
+  const int64_t timeout_ms = ElectionTimeoutMs();
+  core_->SetElectionTimeout(timeout_ms);
+  if (core_->leader().value() != 0 && timer_was_late_) {
+    core_->RestartElectionTimer(NowMs() - timeout_ms + options_.timeouts.heartbeat_ms);
+  }
+  // No peer can answer a vote that is not stored yet.
+  if (stable_write_ && core_->state() == RaftState::kCandidate)
+    core_->RestartElectionTimer(NowMs());
+  core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
+  core_->Tick(NowMs());
+  Drain();
+}
+
+}  // namespace cairn::consensus
