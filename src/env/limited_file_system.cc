@@ -1,10 +1,10 @@
 #include "env/limited_file_system.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "base/check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
@@ -24,7 +24,10 @@ class LimitedFileSystem::SharedFile final : public File {
   SharedFile(LimitedFileSystem& owner, OpenMode mode)
       : owner_(owner),
         mode_(mode == OpenMode::kReadOnly ? OpenMode::kReadOnly : OpenMode::kReadWrite) {}
-  ~SharedFile() override { owner_.Remove(*this); }
+  ~SharedFile() override {
+    owner_.Remove(*this);
+    const base::MutexLock lock(mutex_);  // another thread may be closing it
+  }
   SharedFile(const SharedFile&) = delete;
   SharedFile& operator=(const SharedFile&) = delete;
 
@@ -63,8 +66,12 @@ class LimitedFileSystem::SharedFile final : public File {
     return Use(false);
   }
   void NoteSynced() {
-    base::MutexLock lock(mutex_);
-    unsynced_ = false;
+    {
+      base::MutexLock lock(mutex_);
+      unsynced_ = false;
+      if (!std::exchange(set_aside_, false)) return;
+    }
+    owner_.NoteSynced(*this);
   }
 
   // The open file; it is not closed while somebody holds it.
@@ -85,17 +92,25 @@ class LimitedFileSystem::SharedFile final : public File {
     used_ = true;
   }
 
-  // `round` is how often nobody could be closed: at first whoever was used lately and whoever would
-  // have to be synced is spared, then only the latter, then neither.
-  bool TryClose(size_t round) {
+  enum class Closing : uint8_t { kClosed, kSpared, kUnsynced };
+  // Spares a file that is in use, and with `spares_recent` one that was used since the last call.
+  Closing CloseIfSynced(bool spares_recent) {
+    base::MutexLock lock(mutex_);
+    if (nameless || file_.use_count() > 1) return Closing::kSpared;
+    if (std::exchange(used_, false) && spares_recent) return Closing::kSpared;
+    set_aside_ = unsynced_;
+    if (unsynced_) return Closing::kUnsynced;
+    file_.reset();
+    return Closing::kClosed;
+  }
+  // Returns false if it is in use. Its users wait from `before_sync` on, so none of their syncs can
+  // miss an error that this one takes.
+  bool SyncAndClose(absl::FunctionRef<void()> before_sync) {
     base::MutexLock lock(mutex_);
     if (nameless || file_.use_count() > 1) return false;
-    if (round == 0 && std::exchange(used_, false)) return false;
-    if (unsynced_) {
-      if (round < 2) return false;
-      lost_.Update(file_->Sync());
-      unsynced_ = false;
-    }
+    before_sync();
+    if (std::exchange(unsynced_, false)) lost_.Update(file_->Sync());
+    set_aside_ = false;
     file_.reset();
     return true;
   }
@@ -104,8 +119,9 @@ class LimitedFileSystem::SharedFile final : public File {
 
   // Guarded by the owner's mutex.
   Names::iterator name;
-  std::optional<std::list<SharedFile*>::iterator> place;  // in open_
-  bool nameless = false;                                  // removed: it cannot be opened again
+  std::list<SharedFile*>* list = nullptr;  // null: it is closed
+  std::list<SharedFile*>::iterator place;
+  bool nameless = false;  // removed: it cannot be opened again
 
  private:
   LimitedFileSystem& owner_;
@@ -114,7 +130,8 @@ class LimitedFileSystem::SharedFile final : public File {
   std::shared_ptr<File> file_ CAIRN_GUARDED_BY(mutex_);  // shared with the calls that use it
   mutable bool used_ CAIRN_GUARDED_BY(mutex_) = true;    // since it was last looked at
   mutable bool unsynced_ CAIRN_GUARDED_BY(mutex_) = false;
-  absl::Status lost_ CAIRN_GUARDED_BY(mutex_);  // how the sync before a closing failed
+  bool set_aside_ CAIRN_GUARDED_BY(mutex_) = false;  // the owner has found it unsynced
+  absl::Status lost_ CAIRN_GUARDED_BY(mutex_);       // how the sync before a closing failed
 };
 
 LimitedFileSystem::LimitedFileSystem(FileSystem& base, size_t max_open)
@@ -126,63 +143,98 @@ LimitedFileSystem::~LimitedFileSystem() { CAIRN_CHECK(names_.empty(), "a file ou
 
 size_t LimitedFileSystem::open_count() const {
   base::MutexLock lock(mutex_);
-  return open_.size();
+  return open_.size() + unsynced_.size();
 }
 
 absl::StatusOr<std::unique_ptr<File>> LimitedFileSystem::Open(const std::string& path,
                                                               OpenMode mode) {
   base::MutexLock lock(mutex_);
+  MakeRoom();
   CAIRN_ASSIGN_OR_RETURN(auto opened, OpenBase(path, mode));
   auto file = std::make_unique<SharedFile>(*this, mode);
   file->Take(std::move(opened));
   file->name = names_.emplace(path, file.get());
-  file->place = open_.insert(open_.end(), file.get());
+  Place(*file, &open_);
   return file;
 }
 
 void LimitedFileSystem::Remove(SharedFile& file) {
   base::MutexLock lock(mutex_);
   names_.erase(file.name);
-  if (file.place) open_.erase(*file.place);
+  Place(file, nullptr);
 }
 
-// Opens it, with room made before.
+void LimitedFileSystem::Place(SharedFile& file, std::list<SharedFile*>* list) {
+  if (file.list != nullptr) file.list->erase(file.place);
+  file.list = list;
+  if (list != nullptr) file.place = list->insert(list->end(), &file);
+}
+
+void LimitedFileSystem::NoteSynced(SharedFile& file) {
+  base::MutexLock lock(mutex_);
+  if (file.list == &unsynced_) Place(file, &open_);
+}
+
+void LimitedFileSystem::MakeRoom() {
+  while (open_.size() + unsynced_.size() >= max_open_ &&
+         (CloseSynced() || CloseUnsynced(WhileSyncing::kReleaseMutex))) {
+  }
+}
+
 absl::StatusOr<std::unique_ptr<File>> LimitedFileSystem::OpenBase(const std::string& path,
                                                                   OpenMode mode) {
-  while (open_.size() >= max_open_ && CloseOne()) {
-  }
   while (true) {
     auto opened = base_.Open(path, mode);
     // Others of the process may need more descriptors than was thought.
-    if (opened.ok() || !OutOfDescriptors(opened.status()) || !CloseOne()) return opened;
+    if (opened.ok() || !OutOfDescriptors(opened.status())) return opened;
+    if (!CloseSynced() && !CloseUnsynced(WhileSyncing::kHoldMutex)) return opened;
   }
 }
 
 absl::Status LimitedFileSystem::GiveDescriptor(SharedFile& file) {
   CAIRN_ASSIGN_OR_RETURN(auto opened, OpenBase(file.name->first, file.mode()));
   file.Take(std::move(opened));
-  file.place = open_.insert(open_.end(), &file);
+  Place(file, &open_);
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::shared_ptr<File>> LimitedFileSystem::Reopen(SharedFile& file, bool writes) {
   base::MutexLock lock(mutex_);
+  MakeRoom();
   if (auto opened = file.UseIfOpen(writes)) return opened;  // another thread was faster
   CAIRN_RETURN_IF_ERROR(GiveDescriptor(file));
   return file.UseIfOpen(writes);
 }
 
-bool LimitedFileSystem::CloseOne() {
-  constexpr size_t kRounds = 3;
-  const size_t count = open_.size();
-  for (size_t looked_at = 0; looked_at < kRounds * count; ++looked_at) {
-    SharedFile* const file = open_.front();
-    if (file->TryClose(looked_at / count)) {
-      open_.pop_front();
-      file->place.reset();
+bool LimitedFileSystem::CloseSynced() {
+  for (const bool spares_recent : {true, false}) {
+    for (size_t left = open_.size(); left > 0; --left) {
+      SharedFile& file = *open_.front();
+      const SharedFile::Closing result = file.CloseIfSynced(spares_recent);
+      if (result == SharedFile::Closing::kClosed) {
+        Place(file, nullptr);
+        return true;
+      }
+      Place(file, result == SharedFile::Closing::kUnsynced ? &unsynced_ : &open_);
+    }
+  }
+  return false;
+}
+
+// The analysis cannot follow a mutex that is released while a later one is held.
+bool LimitedFileSystem::CloseUnsynced(WhileSyncing how)
+    CAIRN_THREAD_ANNOTATION(no_thread_safety_analysis) {
+  for (size_t left = unsynced_.size(); left > 0; --left) {
+    SharedFile& file = *unsynced_.front();
+    Place(file, nullptr);
+    const auto release = [&]() CAIRN_THREAD_ANNOTATION(no_thread_safety_analysis) {
+      if (how == WhileSyncing::kReleaseMutex) mutex_.unlock();
+    };
+    if (file.SyncAndClose(release)) {
+      if (how == WhileSyncing::kReleaseMutex) mutex_.lock();
       return true;
     }
-    open_.splice(open_.end(), open_, open_.begin());
+    Place(file, &unsynced_);
   }
   return false;
 }
@@ -219,7 +271,7 @@ void LimitedFileSystem::SyncAll(std::span<File* const> files, std::span<absl::St
 absl::Status LimitedFileSystem::KeepOpen(const std::string& path) {
   for (auto [name, end] = names_.equal_range(path); name != end; ++name) {
     SharedFile& file = *name->second;
-    if (!file.place) CAIRN_RETURN_IF_ERROR(GiveDescriptor(file));
+    if (file.list == nullptr) CAIRN_RETURN_IF_ERROR(GiveDescriptor(file));
     file.nameless = true;
   }
   return absl::OkStatus();

@@ -61,7 +61,13 @@ class LimitedFileSystem final : public FileSystem {
   absl::StatusOr<std::unique_ptr<File>> OpenBase(const std::string& path, OpenMode mode)
       CAIRN_REQUIRES(mutex_);
   absl::Status GiveDescriptor(SharedFile& file) CAIRN_REQUIRES(mutex_);
-  bool CloseOne() CAIRN_REQUIRES(mutex_);
+  // Closes files until one more may be opened. It releases the mutex while it syncs one.
+  void MakeRoom() CAIRN_REQUIRES(mutex_);
+  bool CloseSynced() CAIRN_REQUIRES(mutex_);
+  enum class WhileSyncing : uint8_t { kHoldMutex, kReleaseMutex };
+  bool CloseUnsynced(WhileSyncing how) CAIRN_REQUIRES(mutex_);
+  void Place(SharedFile& file, std::list<SharedFile*>* list) CAIRN_REQUIRES(mutex_);
+  void NoteSynced(SharedFile& file);
   absl::Status KeepOpen(const std::string& path) CAIRN_REQUIRES(mutex_);
   void MoveName(Names::iterator name, std::string path) CAIRN_REQUIRES(mutex_);
   void Remove(SharedFile& file);
@@ -71,6 +77,8 @@ class LimitedFileSystem final : public FileSystem {
   mutable base::Mutex mutex_;  // taken before that of a file
   Names names_ CAIRN_GUARDED_BY(mutex_);
   std::list<SharedFile*> open_ CAIRN_GUARDED_BY(mutex_);  // the first is looked at next
+  // Open files that were found unsynced. They wait here, so that no search passes them again.
+  std::list<SharedFile*> unsynced_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::env

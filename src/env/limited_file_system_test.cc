@@ -5,6 +5,7 @@
 #include <array>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/strings.h"
@@ -97,6 +98,17 @@ TEST_F(LimitedFileSystemTest, ASyncThatFailedBehindTheBackOfTheUserIsTold) {
   disk_.SetFaultInjector(nullptr);
   EXPECT_FALSE(file->Sync().ok());
   EXPECT_FALSE(file->Sync().ok());  // nothing that was written since makes up for it
+}
+
+TEST_F(LimitedFileSystemTest, OtherThreadsContinueWhileAFileIsSyncedToBeClosed) {
+  int syncs = 0;
+  disk_.SetMutationHook([&](const SimCall& call) {
+    if (call.op != SimOp::kSync) return;
+    ++syncs;
+    std::thread([this] { EXPECT_LT(fs_.open_count(), kMaxOpen); }).join();
+  });
+  UseOthers();
+  EXPECT_GT(syncs, 0);
 }
 
 TEST_F(LimitedFileSystemTest, ARemovedFileStaysReadableForItsUser) {
