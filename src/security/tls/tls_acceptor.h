@@ -1,4 +1,4 @@
-// TlsAcceptor: the server's side of TLS handshakes, so many at a time.
+// TlsAcceptor: the server's side of TLS handshakes, so many at a time. The others wait in order.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,10 @@ namespace cairn::security {
 inline constexpr int64_t kTlsHandshakeTimeoutNs = 5'000'000'000;
 // Handshakes under way; each costs about 50 KiB of OpenSSL's.
 inline constexpr size_t kMaxTlsHandshakes = 512;
+// Connections that wait for their handshake; each holds its ClientHello, of at most 16 KiB.
+inline constexpr size_t kMaxWaitingTlsHandshakes = 4096;
+// Kafka clients have given up after this long.
+inline constexpr int64_t kTlsQueueTimeoutNs = 30'000'000'000;
 
 // The executor's, but for Stop.
 class TlsAcceptor {
@@ -37,13 +41,7 @@ class TlsAcceptor {
   void Stop();
 
  private:
-  struct State {
-    Refused refused;
-    size_t under_way = 0;
-    bool stopped = false;
-  };
-  env::Executor& executor_;
-  const size_t max_handshakes_;
+  struct State;
   const std::shared_ptr<State> state_;  // shared with handshakes under way
 };
 

@@ -11,6 +11,7 @@
 #include "env/sim/sim_executor.h"
 #include "env/sim/sim_network.h"
 #include "env/sim/sim_random.h"
+#include "security/tls/tls_acceptor.h"
 #include "security/tls/tls_identity.h"
 #include "security/tls/tls_testing.h"
 
@@ -108,6 +109,30 @@ TEST_F(TlsConnectionTest, BothSidesKnowEachOther) {
   EXPECT_EQ(client().peer()->common_name, "node-1");
   EXPECT_EQ(server().protocol(), "h2");
   EXPECT_EQ(client().protocol(), "h2");
+}
+
+TEST_F(TlsConnectionTest, HandshakesBeyondTheLimitWaitForTheirTurnOrTheirTimeout) {
+  const auto context = Server(lab_.IssueNode("node-1"));
+  size_t overloaded = 0;
+  size_t served = 0;
+  const auto refused = [&](const std::string&, const absl::Status& why) {
+    overloaded += absl::IsResourceExhausted(why) ? 1 : 0;
+  };
+  TlsAcceptor acceptor(executor_, refused, 1);
+  // Only the second client speaks. Each of the others holds the one place until it times out.
+  std::vector<std::unique_ptr<env::Connection>> clients;
+  for (int i = 0; i < 12; ++i) {
+    clients.push_back(ConnectRaw());
+    acceptor.Accept(std::move(raw_server_), "", context, [&](auto) { ++served; });
+    if (i != 1) continue;
+    TlsConnection::Connect(std::move(clients[1]), "b", Client(lab_.IssueClient("alice")), executor_,
+                           kTlsQueueTimeoutNs,
+                           [this](Opened opened) { client_ = std::move(opened); });
+  }
+  EXPECT_EQ(served, 1U);
+  EXPECT_EQ(overloaded, 0U);
+  executor_.RunFor(2 * kTlsQueueTimeoutNs);
+  EXPECT_GT(overloaded, 0U);
 }
 
 TEST_F(TlsConnectionTest, CarriesWhatIsWrittenBothWaysAtOnce) {
