@@ -1,6 +1,7 @@
 #include "log/journal_ring.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -16,6 +17,9 @@ constexpr uint64_t kFramesPerRing = 16;
 constexpr uint64_t kMaxRingGrowthBytes = 1 << 20;
 // Larger writes get large pages in the kernel's cache, which slow the later syncs of small frames.
 constexpr size_t kRingFillerBytes = 32 << 10;
+// A store is synced after 1 MiB anyway, and a pass takes a third of the ring. More space would save
+// hardly a sync, and each new byte of the file is written twice.
+constexpr uint64_t kRingBytesPerLog = 4 << 20;
 
 uint64_t WholeBlocks(uint64_t bytes) { return bytes / kJournalBlockBytes * kJournalBlockBytes; }
 
@@ -38,7 +42,14 @@ void JournalRing::UpdateCapacity() {
   // If the free space is unknown, the writes are tried.
   const uint64_t free = fs_.FreeBytes(path_).value_or(UINT64_MAX);
   const uint64_t share = (free - std::min(free, limits_.keep_free_bytes)) / limits_.free_divisor;
-  capacity_ = std::max(header_.length, WholeBlocks(std::min(limits_.max_bytes, share)));
+  capacity_ = std::max(header_.length,
+                       WholeBlocks(std::min({limits_.max_bytes, share, logs_ * kRingBytesPerLog})));
+}
+
+void JournalRing::NoteLogs(size_t logs) {
+  if (logs <= logs_) return;
+  logs_ = std::bit_ceil(logs);
+  UpdateCapacity();
 }
 
 bool JournalRing::Fits(size_t rows, uint64_t bytes) const {

@@ -45,6 +45,8 @@ class JournalRing {
   absl::Status Append(std::vector<JournalRow> rows, std::string bytes, uint64_t oldest_needed);
   env::File& file() { return *file_; }
   void NoteSynced();
+  // So many logs wait for a checkpoint. The capacity follows their peak, within the limits.
+  void NoteLogs(size_t logs);
 
   uint64_t next_number() const { return last_.number + 1; }
   uint64_t written_bytes() const { return written_; }  // of all frames so far
@@ -66,6 +68,7 @@ class JournalRing {
   uint64_t growths_ = 0;
   const Limits limits_;
   std::unique_ptr<env::File> file_;
+  uint64_t logs_ = 1;
   uint64_t capacity_ = kJournalHeaderBytes;
   uint64_t head_ = kJournalHeaderBytes;  // after the last frame
   uint64_t written_ = 0;

@@ -41,6 +41,7 @@ LogSyncer::Round LogSyncer::Sync(Logs logs) {
   if (ring_ == nullptr) RenewRing();
   const int64_t now_ms = NowMs();
   for (const auto& log : logs) Track(log, now_ms);
+  if (ring_ != nullptr) ring_->NoteLogs(queue_.size());
 
   Round round{.results = std::vector<absl::Status>(logs.size())};
   std::vector<size_t> direct(logs.size());
