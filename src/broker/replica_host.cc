@@ -20,6 +20,8 @@ namespace {
 constexpr env::Polling kHandOverPolling{.interval_ns = 5'000'000, .timeout_ns = 1'000'000'000};
 // Replicas that a loop is asked about in one task: some tens of microseconds.
 constexpr size_t kStatusesAtOnce = 32;
+// Each shard has its own tail cache and lock, unless that would be too small for a busy partition.
+constexpr uint64_t kMinTailCacheBytes = 16 << 20;
 // The journal takes at most an eighth of the free space.
 constexpr uint64_t kJournalFreeDivisor = 8;
 
@@ -48,7 +50,6 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
                    : dependencies_.openers),
       options_(options),
       timeouts_(timeouts),
-      tail_cache_(std::make_shared<log::TailCache>(options_.tail_cache_bytes)),
       index_cache_(std::make_shared<log::IndexCache>(options_.index_cache_bytes)),
       replication_memory_(base::MemoryPool::New(options_.replication_bytes)),
       store_(*dependencies_.fs, *dependencies_.clock, *dependencies_.stable,
@@ -56,6 +57,10 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
              counters_.raft.changes),
       heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
                   dependencies_.random->Next()) {
+  tail_caches_.resize(std::clamp<size_t>(options_.tail_cache_bytes / kMinTailCacheBytes, 1,
+                                         dependencies_.shards.size()));
+  for (auto& cache : tail_caches_)
+    cache = std::make_shared<log::TailCache>(options_.tail_cache_bytes / tail_caches_.size());
   for (const ShardExecutors& e : dependencies_.shards) {
     shards_.push_back(std::make_unique<Shard>(
         dependencies_, e, counters_.raft,
@@ -118,7 +123,8 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   hosted->loop = shard.executors.loop;
   hosted->opened_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   log::RecoveryReport report;
-  auto opened = store_.Open(spec, tail_cache_, report);
+  const size_t cache = consensus::SpreadOf(spec.group) % shards_.size() % tail_caches_.size();
+  auto opened = store_.Open(spec, tail_caches_[cache], report);
   if (opened.ok() && opened->state.ok() && opened->state->lost_term != Term()) {
     hosted->continues_after_loss = !opened->state->AwaitsLostEntries(self);
     report.notes.push_back(base::StrCat("acknowledged records from offset ",
@@ -254,6 +260,12 @@ void ReplicaHost::Deliver(std::vector<consensus::ReceivedMessage> messages) {
           }
         });
   }
+}
+
+uint64_t ReplicaHost::tail_cache_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& cache : tail_caches_) bytes += cache->used_bytes();
+  return bytes;
 }
 
 bool ReplicaHost::disk_full() const {

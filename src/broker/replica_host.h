@@ -134,7 +134,7 @@ class ReplicaHost {
   consensus::GroupCommit& group_commit(GroupId group);
   consensus::ShardHeartbeats* heartbeats(GroupId group) const { return ShardOf(group).heartbeats; }
   const std::vector<ShardExecutors>& shards() const { return dependencies_.shards; }
-  const std::shared_ptr<log::TailCache>& tail_cache() const { return tail_cache_; }
+  uint64_t tail_cache_bytes() const;  // in use
   const log::IndexCache& index_cache() const { return *index_cache_; }
   const base::MemoryPool& replication_memory() const { return *replication_memory_; }
   const std::shared_ptr<base::SharedPool>& write_shares() const { return write_shares_; }
@@ -190,8 +190,8 @@ class ReplicaHost {
   const std::vector<env::Executor*> openers_;  // never empty
   const BrokerOptions options_;
   const consensus::RaftTimeouts timeouts_;
-  const std::shared_ptr<log::TailCache>
-      tail_cache_;  // shared with the logs, which readers may keep
+  // Shared with the logs, which readers may keep.
+  std::vector<std::shared_ptr<log::TailCache>> tail_caches_;
   const std::shared_ptr<log::IndexCache> index_cache_;          // likewise
   const std::shared_ptr<base::MemoryPool> replication_memory_;  // shared with its shares
   const std::shared_ptr<base::SharedPool> write_shares_ =

@@ -43,7 +43,8 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
     return cluster::SettingsOfGroup(node.metadata()->metadata.group_settings, group);
   };
   auto create = [from, options, topics = NodeTopics(from.node)](
-                    std::shared_ptr<broker::Partition> log, Term term, auto on_failure) {
+                    std::shared_ptr<broker::Partition> log, Term term,
+                    cluster::CoordinatorExecutors on, auto on_failure) {
     const auto may_mix = [&node = from.node] {
       const auto view = node.metadata();
       return Has(view->metadata, cluster::feature::kMixedGroups);
@@ -58,8 +59,8 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
       return tenants.storage_quotas().AdmitGroup(group, MeterOf(table), claim).ok();
     };
     return std::make_shared<Coordinator>(
-        Coordinator::Dependencies{.executor = from.executor,
-                                  .reader = from.reader,
+        Coordinator::Dependencies{.executor = *on.loop,
+                                  .reader = *on.reader,
                                   .clock = from.clock,
                                   .random = from.random,
                                   .topics = topics,
@@ -76,7 +77,8 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
                       .executor = from.executor,
                       .explain = Unanswered},
           .create = std::move(create),
-          .on_failure = from.on_failure};
+          .on_failure = from.on_failure,
+          .shards = cluster::ShardsOr(from.shards, {&from.executor, &from.reader})};
 }
 
 }  // namespace

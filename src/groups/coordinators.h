@@ -25,6 +25,8 @@ class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
     env::Random& random;
     // A partition of the topic of groups that cannot be used.
     std::function<void(int32_t partition, const absl::Status& why)> on_failure;
+    // The coordinators are spread over these. Empty: all use `executor` and `reader`.
+    std::vector<cluster::CoordinatorExecutors> shards = {};
   };
 
   Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options);

@@ -1,7 +1,7 @@
 // TailCache: the entries written last, in memory, for the readers at the tail (and a cluster's
 // peers).
 //
-// One cache serves all logs of a node within one budget: what is cached is what was written last,
+// One cache serves the logs of a shard within one budget: what is cached is what was written last,
 // whoever wrote it. Thread-safe.
 #pragma once
 

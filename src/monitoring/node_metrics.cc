@@ -183,7 +183,7 @@ void AddNodeMetrics(Samples& samples, cluster::Node& node, const rpc::ConsumerLa
   samples.Add(Metric::kCompactionBytes, compaction.written_bytes.load(), {"written"});
   samples.Add(Metric::kCompactionRemoved, compaction.removed_records.load());
   samples.Add(Metric::kCompactionWaiting, static_cast<double>(compaction.waiting_ms.load()) / 1e3);
-  samples.Add(Metric::kTailCache, node.host().tail_cache()->used_bytes());
+  samples.Add(Metric::kTailCache, node.host().tail_cache_bytes());
 }
 
 void AddGossipMetrics(Samples& samples, cluster::GossipMembership& membership) {

@@ -25,7 +25,7 @@ void AddMemoryMetrics(telemetry::Samples& samples, const MemorySources& sources,
   add("replication", host.replication_memory().used_bytes(), budget.replication);
   add_with_queue("responses", node.response_memory());
   add_with_queue("forwarded_reads", node.forwarded_memory());
-  add("tail_cache", host.tail_cache()->used_bytes(), budget.tail_cache);
+  add("tail_cache", host.tail_cache_bytes(), budget.tail_cache);
   add("index_cache", host.index_cache().used_bytes(), budget.index_cache);
   add("producer_state", host.counters().producer_state_bytes, budget.producer_state);
   add("compaction", node.compaction().key_bytes, budget.compaction);

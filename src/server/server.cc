@@ -66,7 +66,11 @@ absl::Status Server::Impl::Start() {
   if (!config_.archive.url.empty()) {
     CAIRN_ASSIGN_OR_RETURN(archive_, ServerArchive::Start(config_, memory_, *fs_, *node_, logger_));
   }
-  groups_ = std::make_unique<ServerGroups>(config_, *node_, groups_loop_, reader_, logger_);
+  std::vector<cluster::CoordinatorExecutors> coordinators;
+  coordinators.reserve(shards_.size());
+  for (size_t i = 0; i < shards_.size(); ++i)
+    coordinators.push_back({coordinator_loops_[i].get(), readers_[i].get()});
+  groups_ = std::make_unique<ServerGroups>(config_, *node_, groups_loop_, coordinators, logger_);
   groups_here_ = groups_.get();
   if (archive_ != nullptr) archive_->StartSnapshots(config_, *node_, groups_->client());
   StartServices();

@@ -11,10 +11,11 @@
 namespace cairn::server {
 
 ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
-                           env::EventLoop& reader, monitoring::Logger& logger)
+                           const std::vector<cluster::CoordinatorExecutors>& shards,
+                           monitoring::Logger& logger)
     : coordinators_({.node = node,
                      .executor = loop,
-                     .reader = reader,
+                     .reader = *shards.front().reader,
                      .clock = node.clock(),
                      .random = env::SystemRandom(),
                      .on_failure =
@@ -24,20 +25,22 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
                                       {{"topic", std::string(broker::kGroupsTopic.name)},
                                        {"partition", int64_t{partition}},
                                        {"error", std::string(base::StdView(why.message()))}});
-                         }},
+                         },
+                     .shards = shards},
                     {.group = {.initial_delay_ms = config.group_initial_delay_ms},
                      .offsets_retention_ms = config.group_offsets_retention_ms}),
       client_(node, coordinators_, loop),
       transactions_({.node = node,
                      .groups = client_,
                      .executor = loop,
-                     .reader = reader,
+                     .reader = *shards.front().reader,
                      .events =
                          [&logger](cluster::EventLevel level, const std::string& event,
                                    const cluster::EventFields& fields) {
                            monitoring::LogEvent(logger, monitoring::LogModule::kServer, level,
                                                 event, fields);
-                         }},
+                         },
+                     .shards = shards},
                     {.max_timeout_ms = config.transaction_max_timeout_ms,
                      .id_retention_ms = config.transactional_id_retention_ms}) {}
 

@@ -16,10 +16,11 @@ namespace cairn::server {
 // Thread-safe, as its parts are.
 class ServerGroups {
  public:
-  // The coordinators run on `loop`, and read their logs on `reader`. All arguments outlive this
+  // The coordinators run on `shards`, and the rest on `loop`. All referents outlive this
   // object.
   ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
-               env::EventLoop& reader, monitoring::Logger& logger);
+               const std::vector<cluster::CoordinatorExecutors>& shards,
+               monitoring::Logger& logger);
 
   // Adds the calls of other nodes about consumer groups. `here` is null while the server starts.
   static void AddMethods(cluster::Peers& peers, const std::atomic<ServerGroups*>& here);

@@ -157,8 +157,9 @@ class Server::Impl {
   std::vector<std::unique_ptr<env::TaskThread>> openers_;
   std::vector<std::unique_ptr<Shard>> shards_;
   env::TaskThread prober_{"cairn-probe"};  // hangs with the disk
-  env::EventLoop reader_{"cairn-reader"};  // old entries for followers
-  env::EventLoop files_{"cairn-files"};    // small blocking work: gossip's and security's files
+  // One for each shard: old entries for followers, compaction, and the logs of coordinators.
+  std::vector<std::unique_ptr<env::EventLoop>> readers_;
+  env::EventLoop files_{"cairn-files"};  // small blocking work: gossip's and security's files
   env::EventLoop scrapes_{"cairn-metrics"};
   env::EventLoop console_loop_{"cairn-console"};
   env::EventLoop search_loop_{"cairn-search"};
@@ -168,7 +169,8 @@ class Server::Impl {
   std::unique_ptr<ServerLogins> logins_;     // null: there are neither passwords nor tokens
   std::unique_ptr<cluster::Node> node_;
   std::unique_ptr<ServerArchive> archive_;      // null: there is none
-  env::EventLoop groups_loop_{"cairn-groups"};  // and the deadlines of calls by plain HTTP
+  env::EventLoop groups_loop_{"cairn-groups"};  // members over gRPC, and deadlines of plain HTTP
+  std::vector<std::unique_ptr<env::EventLoop>> coordinator_loops_;  // one for each shard
   std::unique_ptr<ServerGroups> groups_;
   std::atomic<ServerGroups*> groups_here_{nullptr};  // for the node, which is created earlier
   std::unique_ptr<kafka_rpc::KafkaServer> kafka_;

@@ -98,8 +98,12 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   std::vector<broker::ShardExecutors> executors;
   for (size_t i = 0; i < count; ++i) {
     shards_.push_back(std::make_unique<Shard>(i));
-    executors.push_back(
-        {.loop = &shards_.back()->loop, .disk = &shards_.back()->disk, .reader = &reader_});
+    readers_.push_back(std::make_unique<env::EventLoop>(base::StrCat("cairn-backlog-", i)));
+    coordinator_loops_.push_back(
+        std::make_unique<env::EventLoop>(base::StrCat("cairn-groups-", i)));
+    executors.push_back({.loop = &shards_.back()->loop,
+                         .disk = &shards_.back()->disk,
+                         .reader = readers_.back().get()});
   }
   cluster::NodeOptions node = NodeOptionsFor(config_, memory_, Description());
   node.description.gossip_address = membership->address();
@@ -108,7 +112,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
       config_.journal_bytes == 0
           ? 0
           : std::max<uint64_t>(config_.journal_bytes, kMinRingBytes * executors.size());
-  // To close an unsynced file, the file system syncs it under its mutex.
+  // To close an unsynced file, the file system has to sync it.
   node.broker.max_unsynced_stores = descriptors_.max_files() / 2;
   node.broker.on_recovery = [this](const std::string& topic, PartitionId partition,
                                    const log::RecoveryReport& report) {

@@ -61,10 +61,10 @@ void TransactionService::Stop() {
 cluster::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService::Define() {
   cluster::Node& node = dependencies_.node;
   const auto create = [this, &node](std::shared_ptr<broker::Partition> log, Term term,
-                                    auto on_failure) {
+                                    cluster::CoordinatorExecutors on, auto on_failure) {
     return std::make_shared<TransactionCoordinator>(
-        TransactionCoordinator::Dependencies{.executor = dependencies_.executor,
-                                             .reader = dependencies_.reader,
+        TransactionCoordinator::Dependencies{.executor = *on.loop,
+                                             .reader = *on.reader,
                                              .clock = node.clock(),
                                              .peers = *this,
                                              .counters = counters_,
@@ -83,18 +83,23 @@ cluster::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService
                       .feature = cluster::feature::kTransactions,
                       .on_disabled = on_disabled},
           .create = create,
-          .on_failure = [this](int32_t partition, const absl::Status& why) {
-            if (!dependencies_.events) return;
-            dependencies_.events(cluster::EventLevel::kError, "transactions cannot be read",
-                                 {{"topic", std::string(kTransactionsTopic.name)},
-                                  {"partition", base::StrCat(partition)},
-                                  {"error", std::string(why.message())}});
-          }};
+          .on_failure =
+              [this](int32_t partition, const absl::Status& why) {
+                if (!dependencies_.events) return;
+                dependencies_.events(cluster::EventLevel::kError, "transactions cannot be read",
+                                     {{"topic", std::string(kTransactionsTopic.name)},
+                                      {"partition", base::StrCat(partition)},
+                                      {"error", std::string(why.message())}});
+              },
+          .shards = cluster::ShardsOr(dependencies_.shards,
+                                      {&dependencies_.executor, &dependencies_.reader})};
 }
 
 void TransactionService::ServePeers() {
   cluster::Node& node = dependencies_.node;
-  node.peers().Serve<RequestCall>(scope_, [this, &node](NodeId, Request request, auto respond) {
+  node.peers().Serve<RequestCall>([this, &node, stopped = scope_.stop_flag()](
+                                      NodeId, Request request, auto respond) {
+    if (*stopped) return respond(absl::UnavailableError("the node is stopping"));
     // This process has replaced the one whose clock was read.
     if (request.origin.clock != node.run()) request.origin.opened_ns = INT64_MIN;
     topic_.Serve<RequestCall>(std::move(request), std::move(respond),

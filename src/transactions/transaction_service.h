@@ -32,6 +32,8 @@ class TransactionService final : private CoordinatorPeers {
     cluster::EventSink events;
     // Tests switch the rule of ConnectionOrder off.
     bool orders_connections = true;
+    // The coordinators are spread over these. Empty: all use `executor` and `reader`.
+    std::vector<cluster::CoordinatorExecutors> shards = {};
   };
   using Done = absl::AnyInvocable<void(const Answer&)>;
 

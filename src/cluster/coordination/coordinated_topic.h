@@ -2,7 +2,7 @@
 // partition that this node leads, and serves the calls that CoordinatorRouter sends.
 //
 // A Coordinator provides Start(), End(), ended(), term() and WhenReady(Task), and belongs to the
-// executor.
+// executor of its partition.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,22 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/gather.h"
 #include "cluster/coordination/coordinator_router.h"
 
 namespace cairn::cluster {
+
+struct CoordinatorExecutors {
+  env::Executor* loop;
+  env::Executor* reader;  // for blocking reads
+};
+inline std::vector<CoordinatorExecutors> ShardsOr(std::vector<CoordinatorExecutors> shards,
+                                                  CoordinatorExecutors only) {
+  if (shards.empty()) shards.push_back(only);
+  return shards;
+}
 
 // Thread-safe.
 template <typename Coordinator>
@@ -28,18 +39,23 @@ class CoordinatedTopic : public CoordinatorRouter {
   using Task = absl::AnyInvocable<void(Coordinator* coordinator, kafka::ErrorCode error)>;
   using OnFailure = std::function<void(const absl::Status& why)>;
   // The coordinator calls `on_failure` when its log cannot be used.
-  using Create = std::function<std::shared_ptr<Coordinator>(std::shared_ptr<broker::Partition> log,
-                                                            Term term, OnFailure on_failure)>;
+  using Create =
+      std::function<std::shared_ptr<Coordinator>(std::shared_ptr<broker::Partition> log, Term term,
+                                                 CoordinatorExecutors on, OnFailure on_failure)>;
 
   struct Definition {
     Options routing;
     Create create;
     std::function<void(int32_t partition, const absl::Status& why)> on_failure;
+    std::vector<CoordinatorExecutors> shards;  // at least one; they outlive the topic
   };
   explicit CoordinatedTopic(Definition definition)
       : CoordinatorRouter(std::move(definition.routing)),
         create_(std::move(definition.create)),
-        on_failure_(std::move(definition.on_failure)) {}
+        on_failure_(std::move(definition.on_failure)) {
+    for (const CoordinatorExecutors& on : definition.shards)
+      shards_.push_back(std::make_unique<Shard>(on));
+  }
 
   // Answers a Call: `work(coordinator, request, respond)` runs on the executor. Without the key's
   // coordinator on this node, the answer has an error code.
@@ -77,8 +93,9 @@ class CoordinatedTopic : public CoordinatorRouter {
     WithPartition(routing_.topic.PartitionOf(key), std::move(task));
   }
   void WithPartition(int32_t partition, Task task) {
-    routing_.executor.Post(
-        [this, stopped = scope_.stop_flag(), partition, run = std::move(task)]() mutable {
+    const Shard& shard = ShardOf(partition);
+    shard.on.loop->Post(
+        [this, stopped = shard.scope.stop_flag(), partition, run = std::move(task)]() mutable {
           kafka::ErrorCode error = kafka::ErrorCode::kNotCoordinator;
           const auto coordinator = *stopped ? nullptr : Find(partition, error);
           if (coordinator == nullptr) return run(nullptr, error);
@@ -88,15 +105,15 @@ class CoordinatedTopic : public CoordinatorRouter {
 
   // Ends all coordinators, which answer their waiting requests. Blocks; not on the executor.
   void Stop() {
-    std::promise<void> stopped;
-    routing_.executor.Post([&] {
-      scope_.Stop();
-      for (const auto& [partition, coordinator] : std::exchange(coordinators_, {})) {
-        coordinator->End();
-      }
-      stopped.set_value();
-    });
-    stopped.get_future().wait();
+    RunAndWait(routing_.executor, [this] { scope_.Stop(); });
+    for (const auto& shard : shards_) {
+      RunAndWait(*shard->on.loop, [&shard] {
+        shard->scope.Stop();
+        for (const auto& [partition, coordinator] : std::exchange(shard->coordinators, {})) {
+          coordinator->End();
+        }
+      });
+    }
   }
 
  private:
@@ -105,28 +122,52 @@ class CoordinatedTopic : public CoordinatorRouter {
   // How long an unusable partition is left alone. Clients retry many times a second.
   static constexpr int64_t kFailedNs = 30'000'000'000;
 
-  // ---- on the executor ----
+  // Belongs to its loop.
+  struct Shard {
+    explicit Shard(CoordinatorExecutors executors) : on(executors), scope(*on.loop) {}
+    const CoordinatorExecutors on;
+    env::Scope scope;
+    std::map<int32_t, std::shared_ptr<Coordinator>> coordinators;  // shared with their own tasks
+    std::map<int32_t, int64_t> unusable_until_ns;
+    int64_t next_settings_check_ns = 0;
+  };
+
+  Shard& ShardOf(int32_t partition) {
+    return *shards_[static_cast<size_t>(partition) % shards_.size()];
+  }
+  static void RunAndWait(env::Executor& executor, const std::function<void()>& task) {
+    std::promise<void> done;
+    executor.Post([&] {
+      task();
+      done.set_value();
+    });
+    done.get_future().wait();
+  }
+
+  // ---- on the partition's executor ----
 
   // Ends and forgets the partition's coordinator if its term of leadership is over.
   void EndIfDeposed(int32_t partition, const GroupLeadership& leads) {
-    const auto found = coordinators_.find(partition);
-    if (found == coordinators_.end()) return;
+    Shard& shard = ShardOf(partition);
+    const auto found = shard.coordinators.find(partition);
+    if (found == shard.coordinators.end()) return;
     const std::shared_ptr<Coordinator> coordinator = found->second;
     if (!leads.serves_here || leads.term != coordinator->term()) coordinator->End();
-    if (coordinator->ended()) coordinators_.erase(partition);
+    if (coordinator->ended()) shard.coordinators.erase(partition);
   }
 
   std::shared_ptr<Coordinator> Find(int32_t partition, kafka::ErrorCode& error) {
+    Shard& shard = ShardOf(partition);
     const int64_t now_ns = routing_.node.clock().MonotonicNs();
-    if (now_ns >= next_settings_check_ns_) {
-      next_settings_check_ns_ = now_ns + kCheckNs;
+    if (now_ns >= shard.next_settings_check_ns) {
+      shard.next_settings_check_ns = now_ns + kCheckNs;
       RestoreSettings();
     }
     const GroupLeadership leads = LeadershipOf(partition);
     EndIfDeposed(partition, leads);
     if (!leads.serves_here) return nullptr;
-    if (coordinators_.contains(partition)) return coordinators_[partition];
-    if (now_ns < unusable_until_ns_[partition]) {
+    if (shard.coordinators.contains(partition)) return shard.coordinators[partition];
+    if (now_ns < shard.unusable_until_ns[partition]) {
       error = kafka::ErrorCode::kCoordinatorNotAvailable;
       return nullptr;
     }
@@ -134,14 +175,15 @@ class CoordinatedTopic : public CoordinatorRouter {
         routing_.node.FindPartition(routing_.topic.name, PartitionId(partition), ReadsFrom::kHere);
     if (!log.ok()) return nullptr;
     const std::shared_ptr<Coordinator> coordinator = create_(
-        *std::move(log), leads.term, scope_.Guard([this, partition](const absl::Status& why) {
-          unusable_until_ns_[partition] = routing_.node.clock().MonotonicNs() + kFailedNs;
+        *std::move(log), leads.term, shard.on,
+        shard.scope.Guard([this, &shard, partition](const absl::Status& why) {
+          shard.unusable_until_ns[partition] = routing_.node.clock().MonotonicNs() + kFailedNs;
           on_failure_(partition, why);
         }));
-    coordinators_[partition] = coordinator;
+    shard.coordinators[partition] = coordinator;
     coordinator->Start();
     // Waiting clients must learn of a new leader even if no further request arrives.
-    scope_.Every(kCheckNs, [this, partition, weak = std::weak_ptr(coordinator)] {
+    shard.scope.Every(kCheckNs, [this, partition, weak = std::weak_ptr(coordinator)] {
       EndIfDeposed(partition, LeadershipOf(partition));
       const auto running = weak.lock();
       return running != nullptr && !running->ended();
@@ -151,9 +193,7 @@ class CoordinatedTopic : public CoordinatorRouter {
 
   const Create create_;
   const std::function<void(int32_t partition, const absl::Status& why)> on_failure_;
-  std::map<int32_t, std::shared_ptr<Coordinator>> coordinators_;  // shared with their own tasks
-  std::map<int32_t, int64_t> unusable_until_ns_;
-  int64_t next_settings_check_ns_ = 0;
+  std::vector<std::unique_ptr<Shard>> shards_;
 };
 
 }  // namespace cairn::cluster

@@ -115,8 +115,16 @@ void Controller::SetDamagedLog(std::shared_ptr<log::Log> log) {
 }
 
 std::shared_ptr<const MetadataView> Controller::view() const {
-  base::MutexLock lock(mutex_);
-  return view_;
+  // Its address differs between threads. All copies give the same result.
+  static thread_local const char thread_mark = 0;
+  ViewCopy& copy = view_copies_[std::hash<const void*>()(&thread_mark) % kViewCopies];
+  const base::MutexLock of_copy(copy.mutex);
+  if (copy.version != view_version_) {
+    const base::MutexLock lock(mutex_);
+    copy.version = view_version_;
+    copy.view = {std::make_shared<std::shared_ptr<const MetadataView>>(view_), view_.get()};
+  }
+  return copy.view;
 }
 
 // ---- commands ----
@@ -237,6 +245,7 @@ void Controller::Publish() {
   auto view = std::make_shared<MetadataView>(MetadataView{metadata_, applied_});
   base::MutexLock lock(mutex_);
   view_ = std::move(view);
+  ++view_version_;
 }
 
 // ---- snapshots ----

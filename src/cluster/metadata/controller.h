@@ -10,6 +10,7 @@
 // Belongs to a shard's loop, except the marked functions.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -153,6 +154,16 @@ class Controller final : public consensus::Replica::Owner,
 
   mutable base::Mutex mutex_;
   std::shared_ptr<const MetadataView> view_ CAIRN_GUARDED_BY(mutex_);
+  // Every request reads the view, so threads have copies with their own lock and reference count.
+  static constexpr size_t kViewCopies = 31;
+  static constexpr size_t kCacheLineBytes = 64;
+  struct alignas(kCacheLineBytes) ViewCopy {
+    base::Mutex mutex;
+    uint64_t version CAIRN_GUARDED_BY(mutex) = 0;
+    std::shared_ptr<const MetadataView> view CAIRN_GUARDED_BY(mutex);
+  };
+  std::atomic<uint64_t> view_version_ = 1;
+  mutable std::array<ViewCopy, kViewCopies> view_copies_;
   std::shared_ptr<log::Log> damaged_log_ CAIRN_GUARDED_BY(mutex_);
 };
 

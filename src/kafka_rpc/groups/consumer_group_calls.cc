@@ -189,6 +189,7 @@ struct Description {
   std::string_view Keep(std::string text) { return kept.emplace_back(std::move(text)); }
 
   const CallPtr call;
+  base::Mutex mutex;  // the groups answer on several threads
   ConsumerGroupDescribeResponse response;
   std::deque<std::string> kept;  // what the response borrows
 };
@@ -262,25 +263,28 @@ ConsumerGroupDescribeResponse::Group DescribePermitted(Description& into,
 void Handle(const Services& services, const CallPtr& call,
             const kafka::ConsumerGroupDescribeRequest& request) {
   const auto description = std::make_shared<Description>(call);  // shared by the groups' answers
-  for (const std::string_view asked : request.groups) {
+  description->response.groups.resize(request.groups.size());
+  for (size_t i = 0; i < request.groups.size(); ++i) {
+    const std::string_view asked = request.groups[i];
     const std::string group(asked);
     services.groups.With(
-        group, [description, asked, group, with_operations = request.with_operations](
+        group, [description, i, asked, group, with_operations = request.with_operations](
                    Coordinator* coordinator, ErrorCode error) {
+          const base::MutexLock lock(description->mutex);
           if (!description->call->Permits(group)) error = ErrorCode::kGroupNotPermitted;
           const ConsumerGroup* found =
               coordinator == nullptr ? nullptr : coordinator->FindConsumers(group);
           // Clients then ask for a group of the classic protocol.
           if (error == ErrorCode::kNone && found == nullptr) error = ErrorCode::kUnknownGroup;
-          auto& groups = description->response.groups;
+          auto& row = description->response.groups[i];
           if (error != ErrorCode::kNone) {
-            groups.push_back({.error = Code(error), .group = asked});
+            row = {.error = Code(error), .group = asked};
             if (error == ErrorCode::kUnknownGroup) {
-              groups.back().error_text = description->Keep(
+              row.error_text = description->Keep(
                   base::StrCat("there is no group ", group, " with group.protocol=consumer"));
             }
           } else {
-            groups.push_back(DescribePermitted(*description, *found, with_operations));
+            row = DescribePermitted(*description, *found, with_operations);
           }
         });
   }

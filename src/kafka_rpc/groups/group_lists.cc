@@ -49,22 +49,25 @@ bool IsAmong(std::string_view one, const std::vector<std::string_view>& asked) {
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeGroupsRequest& request) {
   const Reply<DescribeGroupsResponse> reply(call);
-  for (const std::string_view group : request.groups) {
+  reply->response.groups.resize(request.groups.size());
+  for (size_t i = 0; i < request.groups.size(); ++i) {
+    const std::string_view group = request.groups[i];
     services.groups.With(
-        group, reply.Part([group, with_operations = request.with_operations](
+        group, reply.Part([i, group, with_operations = request.with_operations](
                               auto& draft, Coordinator* coordinator, ErrorCode error) {
           if (!draft.call->Permits(group)) error = ErrorCode::kGroupNotPermitted;
-          auto& rows = draft.response.groups;
+          auto& row = draft.response.groups[i];
           if (coordinator == nullptr || error != ErrorCode::kNone) {
-            return rows.push_back({.error = Code(error), .group = group});
+            row = {.error = Code(error), .group = group};
+            return;
           }
-          rows.push_back(Show(draft.Keep(coordinator->Describe(std::string(group)))));
+          row = Show(draft.Keep(coordinator->Describe(std::string(group))));
           // Before version 6, the state Dead says it alone.
           if (draft.call->header().version >= 6 && !coordinator->Has(std::string(group))) {
-            rows.back().error = Code(ErrorCode::kUnknownGroup);
-            rows.back().error_text = draft.Keep(base::StrCat("there is no group ", group));
+            row.error = Code(ErrorCode::kUnknownGroup);
+            row.error_text = draft.Keep(base::StrCat("there is no group ", group));
           } else if (with_operations) {
-            rows.back().operations =
+            row.operations =
                 AuthorizedOperations(draft.call->client(), security::AclResource::kGroup, group);
           }
         }));
@@ -97,15 +100,18 @@ void Handle(const Services& services, const CallPtr& call, ListGroupsRequest req
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DeleteGroupsRequest& request) {
   const Reply<kafka::DeleteGroupsResponse> reply(call);
-  for (const std::string_view group : request.groups) {
-    const auto done = reply.Part([group](auto& draft, ErrorCode error) {
-      draft.response.results.push_back({.group = group, .error = Code(error)});
+  reply->response.results.resize(request.groups.size());
+  for (size_t i = 0; i < request.groups.size(); ++i) {
+    const std::string_view group = request.groups[i];
+    const auto done = reply.Part([i, group](auto& draft, ErrorCode error) {
+      auto& row = draft.response.results[i] = {.group = group, .error = Code(error)};
       if (error == ErrorCode::kNonEmptyGroup) {
-        draft.response.results.back().error_text = "the group has members or an open transaction";
+        row.error_text = "the group has members or an open transaction";
       }
     });
-    services.groups.With(group, [done, call, group](Coordinator* coordinator, ErrorCode error) {
-      if (!call->Permits(group)) error = ErrorCode::kGroupNotPermitted;
+    services.groups.With(group, [done, group, is_permitted = call->Permits(group)](
+                                    Coordinator* coordinator, ErrorCode error) {
+      if (!is_permitted) error = ErrorCode::kGroupNotPermitted;
       if (coordinator == nullptr || error != ErrorCode::kNone) return done(error);
       coordinator->Forget(std::string(group), {}, done);
     });

@@ -329,6 +329,10 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
   }
   const auto& asked_groups = reply->Keep(std::move(request.groups));
   reply->response.groups.resize(asked_groups.size());
+  // The parts run on several threads, so the call is asked before any of them.
+  std::vector<bool> permitted;
+  permitted.reserve(asked_groups.size());
+  for (const auto& asked : asked_groups) permitted.push_back(call->Permits(asked.group));
   for (size_t i = 0; i < asked_groups.size(); ++i) {
     const OffsetFetchRequest::Group& asked = asked_groups[i];
     const auto done = reply.Part([&services, &asked, i, stable = request.stable](
@@ -339,15 +343,14 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
       group = OffsetsOfGroup(*view, *draft.call, asked, entry, error);
       if (stable && entry != nullptr) HidePending(*draft.call, asked, *entry, group);
     });
-    services.groups.With(asked.group,
-                         [call, &asked, done](Coordinator* coordinator, ErrorCode error) {
-                           if (!call->Permits(asked.group)) error = ErrorCode::kGroupNotPermitted;
-                           if (coordinator != nullptr && error == ErrorCode::kNone)
-                             error = CheckEpoch(*coordinator, asked);
-                           if (coordinator == nullptr || error != ErrorCode::kNone)
-                             return done(nullptr, error);
-                           coordinator->ReadOffsets(std::string(asked.group), done);
-                         });
+    services.groups.With(asked.group, [is_permitted = bool{permitted[i]}, &asked, done](
+                                          Coordinator* coordinator, ErrorCode error) {
+      if (!is_permitted) error = ErrorCode::kGroupNotPermitted;
+      if (coordinator != nullptr && error == ErrorCode::kNone)
+        error = CheckEpoch(*coordinator, asked);
+      if (coordinator == nullptr || error != ErrorCode::kNone) return done(nullptr, error);
+      coordinator->ReadOffsets(std::string(asked.group), done);
+    });
   }
 }
 
