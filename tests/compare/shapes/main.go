@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -43,7 +44,7 @@ var ctx = context.Background()
 
 func main() {
 	modes := map[string]func(){"create": create, "delete": remove, "touch": touch, "fill": fill, "stream": stream, "replay": replay,
-		"hold": hold}
+		"hold": hold, "audit": audit}
 	if len(os.Args) < 2 || modes[os.Args[1]] == nil {
 		check(errors.New("unknown mode"))
 	}
@@ -74,7 +75,7 @@ func dial(_ context.Context, _, host string) (net.Conn, error) {
 }
 
 func client(more ...kgo.Opt) *kgo.Client {
-	opts := []kgo.Opt{kgo.SeedBrokers(*addr), kgo.Dialer(dial), kgo.WithHooks(requestCounter{}), kgo.DisableClientMetrics(),
+	opts := []kgo.Opt{kgo.SeedBrokers(strings.Split(*addr, ",")...), kgo.Dialer(dial), kgo.WithHooks(requestCounter{}), kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(250 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 		kgo.DefaultProduceTopic(*topic), kgo.UnknownTopicRetries(-1), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(*linger), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(50_000),
