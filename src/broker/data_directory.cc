@@ -220,9 +220,17 @@ absl::Status DataDirectory::SaveJournalFiles(uint32_t files) {
 }
 
 absl::Status DataDirectory::ChangeIdentity(const Identity& identity) {
-  const Identity before = std::exchange(identity_, identity);
+  // Other threads read the UUID while the node joins, so an unchanged one is not written.
+  const auto assign = [this](const Identity& from) {
+    if (identity_.node_uuid != from.node_uuid) identity_.node_uuid = from.node_uuid;
+    identity_.cluster_id = from.cluster_id;
+    identity_.node = from.node;
+    identity_.awaited = from.awaited;
+  };
+  const Identity before = identity_;
+  assign(identity);
   const absl::Status saved = SaveIdentity();
-  if (!saved.ok()) identity_ = before;
+  if (!saved.ok()) assign(before);
   return saved;
 }
 
