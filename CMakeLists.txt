@@ -35,8 +35,8 @@ add_subdirectory(src/http2)
 add_subdirectory(src/kafka_rpc)
 add_subdirectory(api)
 add_subdirectory(src/rpc)
-if(NOT CAIRN_SANITIZE STREQUAL "thread")
-  # It has one thread: ThreadSanitizer finds nothing there.
+if(CAIRN_WITH_GRPC OR NOT CAIRN_SANITIZE STREQUAL "thread")
+  # It has one thread: ThreadSanitizer finds nothing there, but the binary contains it.
   add_subdirectory(src/sim)
 endif()
 if(CAIRN_WITH_GRPC)
