@@ -113,9 +113,11 @@ class KafkaStateReader {
   }
 
   absl::Status Users() {
+    // Null also means all users, but Kafka never answers it if the caller lacks the permission.
+    kafka::DescribeUserScramCredentialsRequest all;
+    all.users.emplace();
     CAIRN_ASSIGN_OR_RETURN(const auto reply,
-                           kafka_.CallAny<kafka::DescribeUserScramCredentialsResponse>(
-                               kafka::DescribeUserScramCredentialsRequest()));
+                           kafka_.CallAny<kafka::DescribeUserScramCredentialsResponse>(all));
     CAIRN_RETURN_IF_ERROR(Result(reply.body.error, "describe users"));
     auto& users = read_.state.users.emplace();
     for (const auto& row : reply.body.results) {
