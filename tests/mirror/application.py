@@ -115,6 +115,8 @@ class Reader(Worker):
         self.places: list[tuple[str, int, int]] = []
 
     def open(self, settings: Settings) -> None:
+        # By default, librdkafka stores the offsets of prefetched transaction markers when it closes, and so skips unread records.
+        settings = settings | {"enable.auto.offset.store": False}
         self.consumer = Consumer(settings | {"group.id": "billing", "auto.offset.reset": "earliest", "auto.commit.interval.ms": 500,
                                              "isolation.level": "read_committed", "fetch.wait.max.ms": 100})
         self.consumer.subscribe(self.topics)
@@ -124,6 +126,7 @@ class Reader(Worker):
             assert not message.error(), message.error()
             self.records[message.topic()].append((message.key(), message.value()))
             self.places.append((message.topic(), message.partition(), message.offset()))
+            self.consumer.store_offsets(message)
 
     def close(self) -> None:
         self.consumer.close()
