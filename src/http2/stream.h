@@ -43,7 +43,7 @@ class Stream {
   virtual void OnDismissed(const absl::Status& why) = 0;
   // The memory that was asked for.
   virtual void OnMemory(base::MemoryPool::Share /*share*/) {}
-  // Who has opened the stream; null if the stream does not know.
+  // The user who opened the stream; null if the stream does not know.
   virtual std::shared_ptr<const Caller> opener() const { return nullptr; }
   // From time to time.
   virtual void Look(int64_t /*now_ns*/) {}

@@ -18,7 +18,7 @@ using GroupState = GroupDifference::State;
 // Unchanged offsets are committed again, because groups without members expire after a week.
 constexpr int64_t kGroupRefreshMs = int64_t{24} * 3600 * 1000;
 
-// Who committed an offset in the mirror's cluster.
+// The origin of an offset in the mirror's cluster.
 enum class Origin : uint8_t {
   kUnknown,    // the topic has no mirror epoch
   kInherited,  // anybody, before this direction of copying began

@@ -19,7 +19,7 @@ struct TailQuery {
   absl::StatusOr<Range> range;
   // For records that were written back to a source topic with LogAppendTime.
   bool ignores_timestamps = false;
-  // The topic goes on after `range`, so compaction may have removed any record in it.
+  // The topic continues after `range`, so compaction may have removed any record in it.
   bool is_prefix = false;
 };
 

@@ -98,7 +98,7 @@ void DescribePartitions(const ServiceContext& context, UnaryCall* call,
 }
 
 operations::Alters PartsOf(const v1::AlterTopicRequest& request) {
-  // The mirror mark is no config: whoever may append to a mirror topic may promote it.
+  // The mirror mark is no config: a user who may append to a mirror topic may promote it.
   v1::TopicSettings configs = request.settings();
   configs.clear_mirror();
   if (request.settings().has_mirror() && configs.ByteSizeLong() == 0) {

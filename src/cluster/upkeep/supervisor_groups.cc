@@ -29,7 +29,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   // More rounds would only add to the work of a shard that is behind.
   if (std::exchange(in_round_, true)) return;
   GroupKeeper keeper = Keeper(now_ms);
-  // Until the node is informed, its metadata may be old and ask for members that are gone for good.
+  // Until the node is informed, its metadata may be old and ask for members that were removed.
   const auto controller = dependencies_.controller->shared_replica();
   keeper.informed =
       controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
