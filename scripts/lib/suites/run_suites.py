@@ -118,6 +118,8 @@ def run_suites(chosen: list[Suite], table: list[Suite], options: argparse.Namesp
 def main() -> int:
     table = read_table(Path("tests/suites"))
     options = parse_options(table)
+    # RapidCheck would choose a new seed in each run. The suite `properties` tries new ones.
+    os.environ.setdefault("RC_PARAMS", "seed=377295005971350834")
     os.environ.update(
         AWS_EC2_METADATA_DISABLED="true",  # no test may use the role of the machine that runs it
         ASAN_OPTIONS="detect_stack_use_after_return=1",

@@ -247,13 +247,13 @@ class ToyCluster {
     return disk;
   }
 
-  // Before the move is applied.
-  void CheckBalanceMove(const ReplicaMove& move) {
+  // Before the move is applied. A controller that observes late cannot know of the last failure.
+  void CheckBalanceMove(const ReplicaMove& move, const Observed& observed) {
     const std::vector<NodeId>& before = metadata_.FindPartition(move.group)->replicas;
     std::vector<NodeId> after = before;
     std::replace(after.begin(), after.end(), move.from, move.to);
     EXPECT_LE(PairsInOneRack(after), PairsInOneRack(before));
-    EXPECT_TRUE(up_.contains(move.to));
+    EXPECT_TRUE(observed.Hears(move.to));
     const DiskUse disk = DiskOf(move.to);
     EXPECT_LE((disk.used_bytes + BytesOf(move.group)) * 100,
               disk.size_bytes * (move.reason <= MoveReason::kFullDisk ? 80 : 70));
@@ -304,7 +304,7 @@ class ToyCluster {
     if (balances_) metadata_.feature_level = 0;  // nodes of tests name an old version
     for (const ReplicaMove& move : plan.moves) {
       moves_[move.group] = {move.reason, move.to, now_ms_};
-      if (move.reason >= MoveReason::kRacks) CheckBalanceMove(move);
+      if (move.reason >= MoveReason::kRacks) CheckBalanceMove(move, observed);
     }
     for (const Command& command : plan.commands) {
       Do(metadata_, command);
