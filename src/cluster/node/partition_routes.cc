@@ -20,6 +20,7 @@ PartitionRoutes::PartitionRoutes(NodeCore& core) : core_(core) {
   };
   core.peers.Serve<calls::Produce>(produce);
   core.peers.Serve<calls::ProduceTransactional>(produce);
+  core.peers.Serve<calls::ProduceWithSender>(produce);
   const auto read = [this](NodeId, const ReadRequest& request, auto respond) {
     ReadHere(request, std::move(respond));
   };
@@ -48,7 +49,10 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
       };
   const bool transactional = batch.transaction.role != log::TransactionRole::kNone;
   ForwardedProduce produce{group, expected_offset, std::move(batch)};
-  if (transactional) {
+  if (!produce.batch.sender.name.empty() &&
+      Supports(core_.metadata()->metadata, leader, feature::kForwardedSenders)) {
+    core_.peers.Call<calls::ProduceWithSender>(leader, std::move(produce), std::move(answer));
+  } else if (transactional) {
     core_.peers.Call<calls::ProduceTransactional>(leader, std::move(produce), std::move(answer));
   } else {
     core_.peers.Call<calls::Produce>(leader, std::move(produce), std::move(answer));

@@ -92,6 +92,10 @@ using ProduceTransactional =
 // As Read, with the ends of a log that has transactions.
 using ReadWithEnds =
     PeerCall<27, ReadRequest, Legacy<ReadAnswer, EncodeWithEnds, DecodeReadAnswerWithEnds>, 10'000>;
+// As Produce or ProduceTransactional, with the user whose share of the leader's memory it takes.
+using ProduceWithSender =
+    PeerCall<28, Legacy<ForwardedProduce, EncodeWithSender, DecodeProduceWithSender>,
+             Legacy<broker::ProduceResult, Encode, DecodeProduceResult>, 30'000>;
 // What the sender stores under the prefixes that have quotas, to all nodes.
 using QuotaUsage = PeerCall<31, UsageReport, NoPayload, 5'000>;
 // Where the receiver's logs end.

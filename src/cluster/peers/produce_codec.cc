@@ -36,6 +36,10 @@ constexpr uint8_t kFromKafka = 0x10;
 constexpr uint8_t kHasAppendTime = 0x08;
 constexpr uint8_t kCodecMask = 0x07;
 
+// Flags after the sender.
+constexpr uint8_t kPrivilegedSender = 0x01;
+constexpr uint8_t kInTransaction = 0x02;
+
 enum : size_t { kOffsetAt = 0, kTimestampAt = 8, kDuplicateAt = 16, kResultBytes = 17 };
 
 }  // namespace
@@ -46,7 +50,8 @@ std::string Encode(const ForwardedProduce& produce) {
   const bool traced = batch.trace.sampled && batch.trace.valid();
   const bool thinned = batch.removed > 0;
   const size_t header_bytes = kRecordsAt + (traced ? base::kTraceContextBytes : 0);
-  bytes.reserve(header_bytes + batch.records.size());
+  constexpr size_t kMaxOptionalBytes = 22;  // so that no later field copies the records again
+  bytes.reserve(header_bytes + batch.records.size() + batch.sender.name.size() + kMaxOptionalBytes);
   bytes.resize(header_bytes);
   char* const to = bytes.data();
   StoreLittleEndian<uint64_t>(to + kGroupAt, produce.group.value());
@@ -140,6 +145,34 @@ absl::StatusOr<ForwardedProduce> DecodeTransactionalProduce(std::string_view byt
   produce->batch.transaction = {.role = role,
                                 .number = LoadLittleEndian<int64_t>(&bytes[end + 1]),
                                 .coordinator_epoch = LoadLittleEndian<int32_t>(&bytes[end + 9])};
+  return produce;
+}
+
+std::string EncodeWithSender(const ForwardedProduce& produce) {
+  const base::PoolUser& sender = produce.batch.sender;
+  const bool transactional = produce.batch.transaction.role != log::TransactionRole::kNone;
+  std::string bytes = transactional ? EncodeTransactional(produce) : Encode(produce);
+  bytes += sender.name;
+  base::AppendLittleEndian(bytes, static_cast<uint32_t>(sender.name.size()));
+  bytes += static_cast<char>((sender.privileged ? kPrivilegedSender : 0) |
+                             (transactional ? kInTransaction : 0));
+  return bytes;
+}
+
+absl::StatusOr<ForwardedProduce> DecodeProduceWithSender(std::string_view bytes) {
+  constexpr size_t kLengthAndFlagsBytes = 5;
+  const size_t name_end = bytes.size() - std::min(bytes.size(), kLengthAndFlagsBytes);
+  if (name_end == 0 || LoadLittleEndian<uint32_t>(&bytes[name_end]) > name_end) {
+    return absl::InvalidArgumentError("a forwarded produce request ends before its sender");
+  }
+  const size_t name_at = name_end - LoadLittleEndian<uint32_t>(&bytes[name_end]);
+  const auto flags = static_cast<uint8_t>(bytes.back());
+  const std::string_view request = bytes.substr(0, name_at);
+  auto produce = (flags & kInTransaction) != 0 ? DecodeTransactionalProduce(request)
+                                               : DecodeForwardedProduce(request);
+  if (!produce.ok()) return produce;
+  produce->batch.sender = {.name = std::string(bytes.substr(name_at, name_end - name_at)),
+                           .privileged = (flags & kPrivilegedSender) != 0};
   return produce;
 }
 

@@ -32,6 +32,10 @@ absl::StatusOr<ForwardedProduce> DecodeForwardedProduce(std::string_view bytes);
 std::string EncodeTransactional(const ForwardedProduce& produce);
 absl::StatusOr<ForwardedProduce> DecodeTransactionalProduce(std::string_view bytes);
 
+// Either of the above, followed by the sender's name, its length (4), and flags (1).
+std::string EncodeWithSender(const ForwardedProduce& produce);
+absl::StatusOr<ForwardedProduce> DecodeProduceWithSender(std::string_view bytes);
+
 std::string Encode(const broker::ProduceResult& result);
 absl::StatusOr<broker::ProduceResult> DecodeProduceResult(std::string_view bytes);
 

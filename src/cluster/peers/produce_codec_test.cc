@@ -104,5 +104,23 @@ TEST(ProduceCodecTest, ATraceContextThatIsCutIsRefusedAndOneWithoutIdsIsNone) {
   EXPECT_EQ(decoded->batch.records, "records");
 }
 
+TEST(ProduceCodecTest, TheSenderTravelsWithAndWithoutATransaction) {
+  for (const bool transactional : {false, true}) {
+    ForwardedProduce produce = Sample();
+    produce.batch.sender = {.name = "shop", .privileged = transactional};
+    if (transactional) produce.batch.transaction.role = log::TransactionRole::kAbortHanging;
+    const std::string bytes = EncodeWithSender(produce);
+    const auto decoded = DecodeProduceWithSender(bytes);
+    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    ExpectSame(*decoded, produce);
+    EXPECT_EQ(decoded->batch.transaction.role, produce.batch.transaction.role);
+    EXPECT_EQ(decoded->batch.sender.name, "shop");
+    EXPECT_EQ(decoded->batch.sender.privileged, transactional);
+    for (size_t size = 0; size < 20; ++size) {
+      EXPECT_FALSE(DecodeProduceWithSender(bytes.substr(bytes.size() - size)).ok()) << size;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace cairn::cluster

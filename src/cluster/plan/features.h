@@ -65,6 +65,7 @@ inline constexpr Feature kPartitionTotals{5, "totals in the cluster report"};
 inline constexpr Feature kReportChanges{5, "reports of changed groups"};
 inline constexpr Feature kStopLeases{5, "stop leases"};
 inline constexpr Feature kNodeMarks{5, "nodes that stay after a drain"};
+inline constexpr Feature kForwardedSenders{5, "the users of forwarded writes"};
 inline constexpr Feature kSchemaRegistry{5, "the schema registry"};
 inline constexpr Feature kShareGroups{5, "share groups"};
 }  // namespace feature
