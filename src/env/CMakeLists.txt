@@ -28,7 +28,7 @@ endif()
 cairn_test(env
   SOURCES datagram_test.cc event_loop_test.cc file_system_test.cc files_test.cc host_port_test.cc http_client_test.cc
           key_value_store_test.cc limited_file_system_test.cc missing_mount_test.cc network_test.cc new_name_test.cc
-          list_all_test.cc object_store_test.cc overlay_file_system_test.cc scope_test.cc
+          list_all_test.cc object_store_test.cc overlay_file_system_test.cc scope_test.cc user_workers_test.cc
           posix_file_system_test.cc posix_file_test.cc sync_pool_test.cc system_test.cc task_thread_test.cc
           sim/sim_crash_test.cc sim/sim_executor_test.cc sim/sim_fault_test.cc sim/sim_network_test.cc
   DEPENDS cairn::env_http cairn::env_testing)

@@ -17,7 +17,8 @@ operations::Context ContextOf(const Services& services, const Call& call,
       .principals = call.client().principals(),
       .in_debt = call.header().version >= options.rejects_debt_since ? operations::InDebt::kRejected
                                                                      : operations::InDebt::kPaused,
-      .commit = operations::CommitWithin(options.timeout_ms * int64_t{1'000'000})};
+      .commit = operations::CommitWithin(options.timeout_ms * int64_t{1'000'000},
+                                         call.client().pool_user())};
   context.commit.dry_run = options.validate_only;
   return context;
 }

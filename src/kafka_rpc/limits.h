@@ -67,7 +67,8 @@ inline constexpr size_t kMaxMemberMetadataBytes = 1u << 20;
 // Batches over one of these are checked on a worker: they cost a loop over a millisecond.
 inline constexpr size_t kMaxPlainBytesOnLoop = 1u << 20;
 inline constexpr size_t kMaxPackedBytesOnLoop = 32u << 10;
-// Jobs that wait for a worker. A connection has one at most.
-inline constexpr size_t kMaxQueuedJobs = 65'536;
+// Jobs that wait for a worker. A connection has one at most, and max_connections is no higher, so
+// the users' shares of the connections also divide this queue.
+inline constexpr size_t kMaxQueuedJobs = 1 << 20;
 
 }  // namespace cairn::kafka_rpc

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "cluster/node/commit_options.h"
 #include "cluster/node/node.h"
@@ -31,11 +32,11 @@ struct Context {
 };
 
 // The options for a client that waits for `timeout_ns`; 0 or less: it has not said how long.
-inline cluster::CommitOptions CommitWithin(int64_t timeout_ns) {
+inline cluster::CommitOptions CommitWithin(int64_t timeout_ns, base::PoolUser user) {
   // A waiting request holds memory, and a Kafka request blocks its connection.
   constexpr int64_t kMaxCommitWaitNs = 120'000'000'000;
-  if (timeout_ns <= 0) return {};
-  return {.timeout_ns = std::min(timeout_ns, kMaxCommitWaitNs)};
+  if (timeout_ns <= 0) return {.user = std::move(user)};
+  return {.timeout_ns = std::min(timeout_ns, kMaxCommitWaitNs), .user = std::move(user)};
 }
 
 }  // namespace cairn::operations

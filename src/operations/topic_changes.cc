@@ -91,7 +91,7 @@ int64_t PartitionsOf(const cluster::Node& node, const NewTopic& topic) {
 }
 
 void CommitCreation(cluster::Node& node, std::string name, NewTopic topic,
-                    cluster::CommitOptions commit, TopicDone done) {
+                    const cluster::CommitOptions& commit, TopicDone done) {
   if (topic.past) {
     node.topics().RestoreTopic(std::move(name), *std::move(topic.past), topic.replication_factor,
                                std::move(topic.settings), commit, std::move(done));

@@ -215,7 +215,7 @@ void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest
   WriteTopic(*topic, *response->mutable_topic());
   // Clients take a row as final, so a node that has just started opens its logs first.
   context_.node.topics().AfterStart(request->name(), [&context = context_, call, response] {
-    const bool queued = context.readers.Submit(
+    const bool queued = call->report().readers().Submit(
         [&context, call, response] { DescribePartitions(context, call, response); });
     if (!queued) call->End(broker::TooManyReads());
   });

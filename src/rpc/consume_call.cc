@@ -68,7 +68,7 @@ class ConsumeCall final : public CallEvents {
                           .at_end = broker::ReadUntil::AtEnd::kConfirm,
                           .gaps = input_.gaps,
                           .gate = &gate_},
-                         context_.readers, [this](absl::StatusOr<broker::FetchResult> fetched) {
+                         readers_, [this](absl::StatusOr<broker::FetchResult> fetched) {
                            End(fetched.ok() ? Build(*std::move(fetched)) : fetched.status());
                          }));
   }
@@ -110,6 +110,7 @@ class ConsumeCall final : public CallEvents {
   const ServiceContext& context_;
   ServerCall& call_;
   CallReport report_;
+  env::UserWorkers readers_ = report_.readers();
   ClientReadGate gate_;
   const std::shared_ptr<Cancellation> cancellation_ = std::make_shared<Cancellation>();
   Message response_;

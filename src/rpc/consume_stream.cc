@@ -118,7 +118,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
       self->OnFetched(std::move(fetched));
     };
     if (!builder_.has_value()) {
-      return partition_->Read(PlaceOf(input_), 0, {.end = EndNeededBy(input_)}, context_.readers,
+      return partition_->Read(PlaceOf(input_), 0, {.end = EndNeededBy(input_)}, readers_,
                               std::move(done));
     }
     using AtEnd = broker::ReadUntil::AtEnd;
@@ -130,7 +130,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
                              .on_wait = [self = shared_from_this()] { self->OnWait(); },
                              .gaps = input_.gaps,
                              .gate = &gate_},
-                            context_.readers, std::move(done));
+                            readers_, std::move(done));
   }
 
   // Tells the client that its position is fixed, although there is nothing to send yet.
@@ -246,6 +246,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   const ServiceContext& context_;
   ServerCall& call_;
   CallReport report_;
+  env::UserWorkers readers_ = report_.readers();
   ClientReadGate gate_;  // used by the running fetch
   ConsumeInput input_;
   std::atomic<uint64_t> security_version_{0};  // the version of the last permission check

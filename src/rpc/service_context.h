@@ -10,13 +10,13 @@
 #include "broker/broker.h"
 #include "cluster/node/node.h"
 #include "env/clock.h"
-#include "env/worker_pool.h"
 #include "groups/group_client.h"
 #include "operations/catalog.h"
 #include "operations/context.h"
 #include "rpc/call_guard.h"
 #include "rpc/client_read_gate.h"
 #include "rpc/consumer_positions.h"
+#include "rpc/readers.h"
 #include "rpc/rpc_observer.h"
 #include "rpc/rpc_span.h"
 #include "rpc/server_call.h"
@@ -32,7 +32,7 @@ struct ServiceContext {
   groups::GroupClient& groups;
   env::Clock& clock;
   RpcObserver& observer;
-  env::Workers& readers;
+  Readers& readers;
   env::Executor& timers;
   StreamRegistry& streams;
   ConsumerPositions& positions;
@@ -86,13 +86,8 @@ class CallReport final : public operations::Guard {
   }
   bool uses_acls() const override { return context_.security.uses_acls(); }
 
-  base::PoolUser pool_user() const {
-    const auto caller = call_.caller();
-    if (caller == nullptr) return {};
-    // Without a subject, the call is rejected.
-    return context_.node.tenants().pools().UserOf(caller->Subject().value_or(""),
-                                                  caller->principals());
-  }
+  base::PoolUser pool_user() const { return PoolUserOf(context_.node.tenants().pools(), call_); }
+  env::UserWorkers readers() const { return context_.readers.For(call_); }
 
   // For the changes that the caller asks for.
   operations::Context ForChange() const {
@@ -105,7 +100,8 @@ class CallReport final : public operations::Guard {
   cluster::CommitOptions commit_options() const {
     // The client must still be there for the error that names the cause.
     constexpr int64_t kAnswerShare = 10;
-    return operations::CommitWithin(call_.timeout_ns() - call_.timeout_ns() / kAnswerShare);
+    return operations::CommitWithin(call_.timeout_ns() - call_.timeout_ns() / kAnswerShare,
+                                    pool_user());
   }
 
   // How many records were appended or read, when that is known.

@@ -38,7 +38,8 @@ class Services::Impl {
                  .security = security_,
                  .tracer = options.tracer,
                  .crowded_bytes = options.crowded_bytes},
-        readers_("cairn-reader", options.reader_threads, kMaxQueuedReads),
+        readers_(node.tenants().pools(), threads_),
+        threads_("cairn-reader", options.reader_threads, kMaxQueuedReads),
         log_(context_),
         admin_(context_),
         groups_(context_),
@@ -54,6 +55,8 @@ class Services::Impl {
     for (const std::string_view service : kHealthServices) health.SetServing(service, false);
   }
 
+  const Readers& readers() const { return readers_; }
+
   const std::unique_ptr<ClientIdentities> identities;  // null without TLS and passwords
   StreamRegistry streams;
   ConsumerPositions positions;
@@ -63,7 +66,8 @@ class Services::Impl {
  private:
   const Security security_;
   const ServiceContext context_;
-  env::WorkerPool readers_;  // behind what its last jobs look at
+  Readers readers_;
+  env::WorkerPool threads_;  // behind what its last jobs look at
   LogService log_;
   AdminService admin_;
   GroupsService groups_;
@@ -91,6 +95,9 @@ void Services::SetServing(std::string_view service, bool serving) {
 void Services::Drain() {
   impl_->streams.DrainAll();
   impl_->health.EndWatches();
+}
+std::shared_ptr<const base::Pool> Services::queued_calls() const {
+  return impl_->readers().queue();
 }
 size_t Services::open_streams() const { return impl_->streams.size(); }
 ConsumerLags Services::consumer_lags() const { return impl_->positions.Lags(); }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/pool_shares.h"
 #include "cluster/node/node.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -86,6 +87,7 @@ class Services {
 
   // Streams that are open now.
   size_t open_streams() const;
+  std::shared_ptr<const base::Pool> queued_calls() const;
 
   // How far those are behind that follow a partition.
   ConsumerLags consumer_lags() const;

@@ -32,6 +32,8 @@ void Server::Impl::ListPools() {
                    pools.Add("kafka_requests", kafka_requests_),
                    pools.Add("http2_requests", http2_requests_),
                    pools.Add("writes", node_->host().write_shares()),
+                   pools.Add("queued_calls", services_->queued_calls()),
+                   pools.Add("metadata_changes", node_->commands().pending_shares()),
                    pools.Add("responses", node_->response_memory().shared_from_this())};
 }
 

@@ -12,6 +12,7 @@ import struct
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 from harness import HTTP, LIMIT_S, Cairn, Lab, wait_until
@@ -67,8 +68,8 @@ class NodeTest(unittest.TestCase):
 
 
 class TeamTest(NodeTest):
-    def start(self, *flags):
-        self.teams = Teams(self.lab, "node", flags=("--memory-limit-bytes", "256Mi", *flags))
+    def start(self, *flags, nodes=1):
+        self.teams = Teams(self.lab, "node", nodes, flags=("--memory-limit-bytes", "256Mi", *flags))
         self.port = self.teams.admin.ports[0]
         self.bulk_topic, self.shop_topic = f"bulk-on-{self.port}", f"shop-on-{self.port}"
 
@@ -106,6 +107,7 @@ class TeamTest(NodeTest):
     def test_each_pool_has_a_test(self):
         self.start_coordinators()
         pools = set(re.findall(r'^cairn_pool_used_ratio{pool="(\w+)"}', self.teams.http("admin", "metrics")[1], re.MULTILINE))
+        pools.remove("queued_calls")  # fills only while its threads are blocked: see UserWorkersTest
         self.assertEqual(pools, {name.removeprefix("test_pool_") for name in dir(self) if name.startswith("test_pool_")})
 
     def test_pool_connections(self):
@@ -183,6 +185,34 @@ class TeamTest(NodeTest):
             return b"user bulk holds" in bulk.receive()
         wait_until(is_rejected_beside_shop, "bulk exceeds its share")
         self.assert_others_are_served()
+
+    def test_forwarded_writes_count_for_their_user(self):
+        self.start("--max-inflight-bytes", "1MiB", nodes=2)
+        self.teams.bulk.run("topic", "create", "bulk-one", "--replication-factor", "1")
+        request = {"topic": "bulk-one", "records": [{"value": "x" * 520_000}]}  # two fit into the pool, but not into the share
+        with ThreadPoolExecutor(8) as threads:
+            for port in self.teams.admin.ports:  # one of them forwards
+                def write(_, port=port):
+                    return self.teams.http("bulk", "log.v1.Log/Produce", request, port)[1]
+                wait_until(lambda write=write: "in flight: user bulk holds" in "".join(threads.map(write, range(8))), "bulk exceeds its share")
+
+    def test_pool_metadata_changes(self):
+        def create(user, names, timeout_ms):
+            client = self.kafka(user)
+            topics = array(*(text(f"{user}-{name}") + struct.pack(">ih", 1, 1) + array() + array() for name in names))
+            client.send(19, 2, topics + struct.pack(">i?", timeout_ms, False))
+            return client
+        self.start(nodes=3)
+        for node in self.teams.admin.nodes[1:]:
+            node.stop()
+        del self.teams.admin.ports[1:]
+        wait_until(lambda: b"controller" in create("shop", ["first"], 1).receive(), "the controller is lost")
+        for first in range(0, 20_000, 1000):
+            create("bulk", range(first, first + 1000), 120_000)
+        wait_until(lambda: b"user bulk holds" in create("bulk", ["more"], 1).receive(), "bulk exceeds its share")
+        self.assertGreater(self.teams.metric('cairn_pool_share_used_ratio{pool="metadata_changes"}'), 0.8)
+        self.assertNotIn(b"too many", create("shop", ["second"], 1).receive())
+        self.assert_probes_pass(("livez",))
 
     def test_pool_transactional_ids(self):
         self.assertEqual(fill(self.start_coordinators().init, "bulk-"), {POLICY_VIOLATION})

@@ -127,7 +127,7 @@ void Commands::Run(Command command, Done done) {
       });
 }
 
-void Commands::Run(Command command, CommitOptions options, Done done) {
+void Commands::Run(Command command, const CommitOptions& options, Done done) {
   RunAndView(std::move(command), options,
              [then = std::move(done)](const absl::StatusOr<Outcome>& outcome) mutable {
                if (!outcome.ok()) return then(outcome.status());
@@ -135,7 +135,7 @@ void Commands::Run(Command command, CommitOptions options, Done done) {
              });
 }
 
-void Commands::RunAndView(Command command, CommitOptions options, OutcomeDone done) {
+void Commands::RunAndView(Command command, const CommitOptions& options, OutcomeDone done) {
   if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
   core_.loop().Post([this, stopped = core_.scope.stop_flag(), posted = std::move(command), options,
                      then = std::move(done)]() mutable {
@@ -145,6 +145,13 @@ void Commands::RunAndView(Command command, CommitOptions options, OutcomeDone do
 }
 
 void Commands::Begin(Command command, CommitOptions options, OutcomeDone done) {
+  auto place = pending_shares_->Take(options.user);
+  if (!place.ok()) return done(place.status());
+  done = [lease = *std::move(place),
+          then = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+    lease.reset();
+    then(std::move(outcome));
+  };
   options.timeout_ns = std::clamp<int64_t>(options.timeout_ns, 0, kMaxCommitTimeoutNs);
   const int64_t deadline_ns = core_.dependencies.clock->MonotonicNs() + options.timeout_ns;
   std::vector<Command> steps = StepsOf(core_.metadata()->metadata, std::move(command));

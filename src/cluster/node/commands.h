@@ -10,12 +10,17 @@
 #include <string>
 #include <vector>
 
+#include "base/shared_pool.h"
 #include "cluster/node/commit_options.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/pending_commands.h"
 #include "cluster/plan/command.h"
 
 namespace cairn::cluster {
+
+// Bounds the memory of requests while there is no controller. One Kafka request may name thousands
+// of topics.
+inline constexpr size_t kMaxPendingCommands = 20'000;
 
 class Commands {
  public:
@@ -30,10 +35,10 @@ class Commands {
   // For administrative requests: waits for a controller, and commits the command at most once. If
   // older nodes need several commands (StepsOf), all are validated before the first is committed.
   // Errors that have changed nothing: those of Apply and FitToAllNodes; UNAVAILABLE with NOT_LEADER
-  // after the timeout; RESOURCE_EXHAUSTED with OVERLOADED beyond kMaxPendingCommands. The command
+  // after the timeout; RESOURCE_EXHAUSTED with OVERLOADED beyond the user's share. The command
   // may take effect after DEADLINE_EXCEEDED, and after UNAVAILABLE with SHUTTING_DOWN or DISK_FULL.
   // ABORTED without a reason may say that only the first steps were committed.
-  void Run(Command command, CommitOptions options, Done done);
+  void Run(Command command, const CommitOptions& options, Done done);
 
   struct Outcome {
     CommandResult result;
@@ -42,7 +47,9 @@ class Commands {
   };
   // As Run, for callers that report the new state.
   using OutcomeDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>)>;
-  void RunAndView(Command command, CommitOptions options, OutcomeDone done);
+  void RunAndView(Command command, const CommitOptions& options, OutcomeDone done);
+
+  const std::shared_ptr<base::SharedPool>& pending_shares() const { return pending_shares_; }
 
   // The node begins to shut down: answers the requests that wait for a controller, now and later.
   void StopWaiting();
@@ -78,6 +85,8 @@ class Commands {
   bool IsSpread(Index index) const;
 
   NodeCore& core_;
+  const std::shared_ptr<base::SharedPool> pending_shares_ =
+      base::SharedPool::New("changes that wait for the controller", kMaxPendingCommands);
   PendingCommands pending_{core_};
 };
 

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "base/pool_user.h"
+
 namespace cairn::cluster {
 
 // Several elections of a controller, and half the default timeout of the client library.
@@ -14,6 +16,8 @@ struct CommitOptions {
   int64_t timeout_ns = kDefaultCommitTimeoutNs;
   // Gives the result that the change would have on this node's metadata, and commits nothing.
   bool dry_run = false;
+  // Whose share of the pending changes it takes.
+  base::PoolUser user = {};
 };
 
 }  // namespace cairn::cluster

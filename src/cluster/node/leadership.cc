@@ -44,7 +44,7 @@ Leadership::Leadership(NodeCore& core, Commands& commands, const Topics& topics)
 }
 
 void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId to,
-                          CommitOptions options, LeaderDone done) {
+                          const CommitOptions& options, LeaderDone done) {
   if (auto found = topics_.FindGroup(topic, partition); !found.ok()) return done(found.status());
   const auto view = core_.metadata();
   const Topic* info = view->metadata.FindTopic(topic);

@@ -26,8 +26,8 @@ class Leadership {
   // over.
   using LeaderDone = absl::AnyInvocable<void(absl::StatusOr<NodeId>)>;
   // A dry run does not ask the leader whether `to` is in sync.
-  void Transfer(std::string_view topic, PartitionId partition, NodeId to, CommitOptions options,
-                LeaderDone done);
+  void Transfer(std::string_view topic, PartitionId partition, NodeId to,
+                const CommitOptions& options, LeaderDone done);
   void Transfer(std::string_view topic, PartitionId partition, NodeId to, LeaderDone done) {
     Transfer(topic, partition, to, CommitOptions(), std::move(done));
   }

@@ -112,7 +112,8 @@ class Node final : public broker::Broker {
   }
   // Validates the whole change, and commits it as one command. Errors: as Topics::AlterTopic;
   // INVALID_ARGUMENT when records that are only in the archive rule out the settings.
-  void AlterTopic(std::string name, TopicChange change, CommitOptions options, TopicCallback done);
+  void AlterTopic(std::string name, TopicChange change, const CommitOptions& options,
+                  TopicCallback done);
   absl::StatusOr<broker::TopicInfo> DescribeTopic(std::string_view name) const override {
     return topics_.DescribeTopic(name);
   }

@@ -76,7 +76,7 @@ void AskLeadersToCompact(Reports& reports, PartitionsByLeader leaders,
 
 }  // namespace
 
-void Node::AlterTopic(std::string name, TopicChange change, CommitOptions options,
+void Node::AlterTopic(std::string name, TopicChange change, const CommitOptions& options,
                       TopicCallback done) {
   const broker::TopicSettingsChange& settings = change.settings;
   const auto view = metadata();

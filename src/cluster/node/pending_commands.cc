@@ -40,26 +40,16 @@ absl::Status UnknownOutcome(std::string_view why) {
 
 }  // namespace
 
-absl::Status PendingCommands::CheckRoom() const {
-  if (requests_.size() + waiters_.size() < kMaxPendingCommands) return absl::OkStatus();
-  return base::MakeError(
-      absl::StatusCode::kResourceExhausted,
-      base::StrCat(kMaxPendingCommands, " changes are already waiting for the controller"),
-      base::reason::kOverloaded);
-}
-
 void PendingCommands::WhenInformed(int64_t deadline_ns,
                                    absl::AnyInvocable<void(absl::Status)> done) {
   if (IsInformed()) return done(absl::OkStatus());
   if (IsExpired(deadline_ns)) return done(Unavailable(absl::OkStatus()));
-  if (absl::Status room = CheckRoom(); !room.ok()) return done(std::move(room));
   waiters_.push_back({deadline_ns, std::move(done)});
   Poll();
 }
 
 void PendingCommands::Add(Command command, int64_t deadline_ns, Done done) {
   if (absl::Status running = core_.CheckRunning(); !running.ok()) return done(std::move(running));
-  if (absl::Status room = CheckRoom(); !room.ok()) return done(std::move(room));
   const std::string id =
       absl::StrCat(core_.run.ToString(), "/", absl::Hex(++added_, absl::kZeroPad16));
   requests_.emplace(

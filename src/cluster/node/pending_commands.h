@@ -6,7 +6,7 @@
 // request id has not appeared by then, the attempt is lost and is repeated. A controller before 0.5
 // stores no request id; there an equal command counts as the attempt.
 //
-// Belongs to the controller's loop.
+// Belongs to the controller's loop. Commands limits the number of requests.
 #pragma once
 
 #include <cstddef>
@@ -24,10 +24,6 @@
 #include "cluster/plan/command.h"
 
 namespace cairn::cluster {
-
-// Bounds the memory of requests while there is no controller. One Kafka request may name thousands
-// of topics.
-inline constexpr size_t kMaxPendingCommands = 20'000;
 
 class PendingCommands {
  public:
@@ -82,7 +78,6 @@ class PendingCommands {
     absl::AnyInvocable<void(absl::Status)> done;
   };
 
-  absl::Status CheckRoom() const;
   bool IsInformed() const { return core_.CheckMember().ok() && core_.controller->informed(); }
   bool IsExpired(int64_t deadline_ns) const {
     return !waits_ || core_.ended || NowNs() >= deadline_ns;

@@ -60,7 +60,7 @@ void Reassignments::Report(BalanceRequest request, ReportDone done) {
 }
 
 void Reassignments::Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to,
-                         CommitOptions options, Done done) {
+                         const CommitOptions& options, Done done) {
   const absl::StatusOr<GroupId> group = topics_.FindGroup(topic, partition);
   if (!group.ok()) return done(group.status());
   if (absl::Status known = core_.CheckMemberNode(to); !known.ok()) return done(std::move(known));
@@ -69,8 +69,8 @@ void Reassignments::Move(std::string_view topic, PartitionId partition, NodeId f
   Retarget(*group, *std::move(replicas), options, std::move(done));
 }
 
-void Reassignments::Cancel(std::string_view topic, PartitionId partition, CommitOptions options,
-                           Done done) {
+void Reassignments::Cancel(std::string_view topic, PartitionId partition,
+                           const CommitOptions& options, Done done) {
   const absl::StatusOr<GroupId> found = topics_.FindGroup(topic, partition);
   if (!found.ok()) return done(found.status());
   // Only the controller knows the moves. An empty change waits for one.
@@ -82,7 +82,7 @@ void Reassignments::Cancel(std::string_view topic, PartitionId partition, Commit
                 });
 }
 
-void Reassignments::CancelGroup(GroupId group, CommitOptions options, Done done) {
+void Reassignments::CancelGroup(GroupId group, const CommitOptions& options, Done done) {
   Report({}, [this, group, options,
               then = std::move(done)](const absl::StatusOr<BalanceReport>& report) mutable {
     if (!report.ok()) return then(report.status());
@@ -98,8 +98,8 @@ void Reassignments::CancelGroup(GroupId group, CommitOptions options, Done done)
   });
 }
 
-void Reassignments::Retarget(GroupId group, std::vector<NodeId> replicas, CommitOptions options,
-                             Done done) {
+void Reassignments::Retarget(GroupId group, std::vector<NodeId> replicas,
+                             const CommitOptions& options, Done done) {
   commands_.Run(Reassign{.topic = TopicOf(group),
                          .targets = {{PartitionOf(group), std::move(replicas)}},
                          .may_change_factor = false},

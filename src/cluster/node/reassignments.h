@@ -27,12 +27,13 @@ class Reassignments {
   // UNKNOWN_NODE; FAILED_PRECONDITION, with NOT_A_REPLICA if `from` is none; as Commands::Run.
   using Done = absl::AnyInvocable<void(absl::Status)>;
   void Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to,
-            CommitOptions options, Done done);
+            const CommitOptions& options, Done done);
   void Move(std::string_view topic, PartitionId partition, NodeId from, NodeId to, Done done) {
     Move(topic, partition, from, to, CommitOptions(), std::move(done));
   }
   // Errors: also FAILED_PRECONDITION when the partition is not moving.
-  void Cancel(std::string_view topic, PartitionId partition, CommitOptions options, Done done);
+  void Cancel(std::string_view topic, PartitionId partition, const CommitOptions& options,
+              Done done);
   void Cancel(std::string_view topic, PartitionId partition, Done done) {
     Cancel(topic, partition, CommitOptions(), std::move(done));
   }
@@ -40,8 +41,9 @@ class Reassignments {
   void LogMove(const ReplicaMove& move) const;
 
  private:
-  void CancelGroup(GroupId group, CommitOptions options, Done done);
-  void Retarget(GroupId group, std::vector<NodeId> replicas, CommitOptions options, Done done);
+  void CancelGroup(GroupId group, const CommitOptions& options, Done done);
+  void Retarget(GroupId group, std::vector<NodeId> replicas, const CommitOptions& options,
+                Done done);
 
   NodeCore& core_;
   Commands& commands_;

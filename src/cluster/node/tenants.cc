@@ -22,7 +22,7 @@ Tenants::Tenants(NodeCore& core, Commands& commands) : core_(core), commands_(co
   });
 }
 
-void Tenants::ChangeAcls(cluster::ChangeAcls change, CommitOptions options, Done done) {
+void Tenants::ChangeAcls(cluster::ChangeAcls change, const CommitOptions& options, Done done) {
   if (std::max(change.add.size(), change.remove.size()) > kMaxAclsPerCommand) {
     return done(absl::FailedPreconditionError(
         base::StrCat("the request would exceed the limit of ", kMaxAclsPerCommand,

@@ -32,7 +32,7 @@ class Tenants {
   // Removes and adds all these rules, or changes nothing. Errors: as Commands::Run;
   // FAILED_PRECONDITION when one of the lists has more than kMaxAclsPerCommand rules.
   using Done = absl::AnyInvocable<void(absl::Status)>;
-  void ChangeAcls(cluster::ChangeAcls change, CommitOptions options, Done done);
+  void ChangeAcls(cluster::ChangeAcls change, const CommitOptions& options, Done done);
   void ChangeAcls(cluster::ChangeAcls change, Done done) {
     ChangeAcls(std::move(change), CommitOptions(), std::move(done));
   }

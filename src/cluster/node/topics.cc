@@ -68,7 +68,7 @@ absl::StatusOr<GroupId> Topics::FindGroup(std::string_view name, PartitionId par
 }
 
 void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,
-                         broker::TopicSettingsChange settings, CommitOptions options,
+                         broker::TopicSettingsChange settings, const CommitOptions& options,
                          TopicCallback done) {
   const int32_t partitions =
       partition_count == 0 ? core_.options.broker.default_partitions : partition_count;
@@ -83,7 +83,7 @@ void Topics::CreateTopic(std::string name, int32_t partition_count, int32_t repl
 }
 
 void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t replication_factor,
-                          broker::TopicSettingsChange settings, CommitOptions options,
+                          broker::TopicSettingsChange settings, const CommitOptions& options,
                           TopicCallback done) {
   cluster::CreateTopic command;
   command.name = std::move(name);
@@ -102,7 +102,7 @@ void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t repl
 }
 
 void Topics::CreateTopicOn(std::string name, NewReplicas replicas,
-                           broker::TopicSettingsChange settings, CommitOptions options,
+                           broker::TopicSettingsChange settings, const CommitOptions& options,
                            TopicCallback done) {
   cluster::CreateTopic command;
   command.name = std::move(name);
@@ -112,14 +112,14 @@ void Topics::CreateTopicOn(std::string name, NewReplicas replicas,
 }
 
 void Topics::MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange settings,
-                       CommitOptions options, TopicCallback done) {
+                       const CommitOptions& options, TopicCallback done) {
   settings.own = SetBy(settings);
   command.settings = broker::NewTopicSettings(core_.options.broker.default_settings, settings);
   std::string name = command.name;
   ChangeTopic(std::move(name), std::move(command), options, std::move(done));
 }
 
-void Topics::AlterTopic(std::string name, TopicChange change, CommitOptions options,
+void Topics::AlterTopic(std::string name, TopicChange change, const CommitOptions& options,
                         TopicCallback done) {
   const bool only_grows = change.partition_count && !change.replication_factor &&
                           change.settings == broker::TopicSettingsChange();
@@ -148,7 +148,7 @@ void Topics::AlterTopic(std::string name, TopicChange change, CommitOptions opti
 }
 
 void Topics::AddPartitions(std::string name, int32_t count, NewReplicas replicas,
-                           CommitOptions options, TopicCallback done) {
+                           const CommitOptions& options, TopicCallback done) {
   auto growth = PlanGrowth(name, count, std::move(replicas));
   if (!growth.ok()) return done(growth.status());
   ChangeTopic(std::move(name), *std::move(growth), options, std::move(done));
@@ -168,7 +168,7 @@ absl::StatusOr<AddPartitions> Topics::PlanGrowth(const std::string& name, int32_
       .name = name, .first = topic.partition_count, .partitions = std::move(replicas)};
 }
 
-void Topics::ChangeTopic(std::string name, Command command, CommitOptions options,
+void Topics::ChangeTopic(std::string name, Command command, const CommitOptions& options,
                          TopicCallback done) {
   const bool adds_partitions = AddsPartitions(command);
   commands_.RunAndView(
@@ -189,7 +189,7 @@ void Topics::ChangeTopic(std::string name, Command command, CommitOptions option
       });
 }
 
-void Topics::RunAndArrange(Command command, CommitOptions options, DoneCallback done) {
+void Topics::RunAndArrange(Command command, const CommitOptions& options, DoneCallback done) {
   commands_.Run(
       std::move(command), options,
       [this, then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {
@@ -198,8 +198,8 @@ void Topics::RunAndArrange(Command command, CommitOptions options, DoneCallback 
       });
 }
 
-void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, CommitOptions options,
-                           DoneCallback done) {
+void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places,
+                           const CommitOptions& options, DoneCallback done) {
   if (places.size() > kMaxDeletionsAtOnce) {
     return done(absl::InvalidArgumentError(
         base::StrCat("cannot delete records from ", places.size(),
@@ -215,7 +215,7 @@ void Topics::DeleteRecords(std::vector<cluster::DeleteRecords::Place> places, Co
   RunAndArrange(cluster::DeleteRecords{std::move(places)}, options, std::move(done));
 }
 
-void Topics::DeleteTopic(std::string name, CommitOptions options, DoneCallback done) {
+void Topics::DeleteTopic(std::string name, const CommitOptions& options, DoneCallback done) {
   if (broker::IsInternalName(name)) {
     const auto topic = DescribeTopic(name);
     absl::Status may = topic.ok() ? CheckMayDelete(*topic) : topic.status();

@@ -146,7 +146,8 @@ void AlterReassignments(const Services& services, const CallPtr& call,
     }
     if (command.targets.empty()) continue;
     services.node.commands().Run(std::move(command),
-                                 operations::CommitWithin(request.timeout_ms * int64_t{1'000'000}),
+                                 operations::CommitWithin(request.timeout_ms * int64_t{1'000'000},
+                                                          call->client().pool_user()),
                                  reply.Part([&rows](auto& draft, const auto& result) {
                                    for (PartitionOutcomes::Partition& row : rows) {
                                      if (!result.ok() && row.error == 0)
@@ -287,7 +288,8 @@ void Handle(const Services& services, const CallPtr& call, const ElectLeadersReq
       services.node.leadership().Transfer(
           rows.name, PartitionId(row.partition),
           topic->partitions[static_cast<size_t>(row.partition)].replicas.front(),
-          operations::CommitWithin(request.timeout_ms * int64_t{1'000'000}),
+          operations::CommitWithin(request.timeout_ms * int64_t{1'000'000},
+                                   call->client().pool_user()),
           reply.Part([&row](auto& draft, const absl::StatusOr<NodeId>& leader) {
             if (leader.ok()) return;
             SetError(draft, row,

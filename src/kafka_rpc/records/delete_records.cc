@@ -42,7 +42,9 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
       }
     }
     services_.node.topics().DeleteRecords(
-        places_, operations::CommitWithin(request_.timeout_ms * int64_t{1'000'000}),
+        places_,
+        operations::CommitWithin(request_.timeout_ms * int64_t{1'000'000},
+                                 call_->client().pool_user()),
         [self = shared_from_this()](const absl::Status& status) {
           env::Executor& loop = self->call_->loop();
           loop.Post([self, status] { self->Answer(status); });

@@ -50,7 +50,7 @@ absl::StatusOr<Offset> TargetOf(const DeleteRecordsRequest& request, const Found
 }  // namespace
 
 void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsRequest& request,
-                        v1::DeleteRecordsResponse& response, cluster::CommitOptions commit,
+                        v1::DeleteRecordsResponse& response, const cluster::CommitOptions& commit,
                         absl::AnyInvocable<void(absl::Status)> done) {
   if (absl::Status status = Check(context, request); !status.ok()) return done(std::move(status));
   const auto places = PlacesOf(context, request.topic(), request.partitions());

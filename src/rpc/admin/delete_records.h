@@ -10,7 +10,7 @@ namespace cairn::rpc {
 
 // `done` runs once, on some thread; all references live until then. Errors: as admin.proto says.
 void StartDeleteRecords(const ServiceContext& context, const v1::DeleteRecordsRequest& request,
-                        v1::DeleteRecordsResponse& response, cluster::CommitOptions commit,
+                        v1::DeleteRecordsResponse& response, const cluster::CommitOptions& commit,
                         absl::AnyInvocable<void(absl::Status)> done);
 
 }  // namespace cairn::rpc

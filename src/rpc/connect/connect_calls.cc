@@ -78,7 +78,7 @@ class NamedCaller final : public Caller {
 class ConnectCall final : public ServerCall {
  public:
   ConnectCall(const std::pair<const std::string_view, Method>& method,
-              const ClientIdentities* identities, env::WorkerPool& workers, env::Executor& timers,
+              const ClientIdentities* identities, Readers& workers, env::Executor& timers,
               const http2::Throttle& throttle, http::Request request,
               std::function<void(http::Response)> respond)
       : method_(method),
@@ -110,7 +110,7 @@ class ConnectCall final : public ServerCall {
   }
 
   void Submit() {
-    if (workers_.Submit([this] { Start(); })) return;
+    if (workers_.For(*this).Submit([this] { Start(); })) return;
     Finish(absl::ResourceExhaustedError("too many pending calls"));
   }
 
@@ -269,12 +269,12 @@ class ConnectCall final : public ServerCall {
       delete this;
     };
     // Runs inline only when the server stops or is overloaded.
-    if (!workers_.Submit(end)) end();
+    if (!workers_.For(*this).Submit(end)) end();
   }
 
   const std::pair<const std::string_view, Method>& method_;
   const ClientIdentities* const identities_;
-  env::WorkerPool& workers_;
+  Readers& workers_;
   env::Executor& timers_;
   const http2::Throttle& throttle_;
   http::Request request_;

@@ -12,9 +12,9 @@
 
 #include "absl/status/status.h"
 #include "env/executor.h"
-#include "env/worker_pool.h"
 #include "http/http_message.h"
 #include "rpc/client_identities.h"
+#include "rpc/readers.h"
 #include "rpc/server_call.h"
 
 namespace cairn::rpc {
@@ -23,8 +23,8 @@ class ConnectCalls {
  public:
   // The referents outlive it and its calls. `identities`: null without TLS and passwords. `workers`
   // parse and answer; `timers` answers when a call's time is over.
-  ConnectCalls(const MethodTable& methods, const ClientIdentities* identities,
-               env::WorkerPool& workers, env::Executor& timers, http2::Throttle throttle = nullptr)
+  ConnectCalls(const MethodTable& methods, const ClientIdentities* identities, Readers& workers,
+               env::Executor& timers, http2::Throttle throttle = nullptr)
       : methods_(methods),
         identities_(identities),
         workers_(workers),
@@ -40,7 +40,7 @@ class ConnectCalls {
  private:
   const MethodTable& methods_;
   const ClientIdentities* const identities_;
-  env::WorkerPool& workers_;
+  Readers& workers_;
   env::Executor& timers_;
   const http2::Throttle throttle_;
 };

@@ -95,7 +95,9 @@ class ConnectCallsTest : public testing::Test {
   Service service_;
   ManualTimers timers_;
   env::WorkerPool workers_{"workers", 1, 16};
-  ConnectCalls calls_{methods_, nullptr, workers_, timers_};
+  cluster::SharedPools pools_{security::SuperUsers()};
+  Readers readers_{pools_, workers_};
+  ConnectCalls calls_{methods_, nullptr, readers_, timers_};
 };
 
 TEST_F(ConnectCallsTest, AClientIsToldThatItsTimeIsOverAndTheCallGoesOn) {

@@ -117,9 +117,9 @@ void AnswerQuestion(const Request& request, Response& response) {
 template <typename Request, typename Response>
 class ReflectionCall final : public StreamCall<Request, Response> {
  public:
-  ReflectionCall(const Security& security, env::Workers& workers, ServerCall& call)
+  ReflectionCall(const Security& security, Readers& workers, ServerCall& call)
       : StreamCall<Request, Response>(call), guard_(security, call) {
-    const bool queued = workers.Submit([this] {
+    const bool queued = workers.For(call).Submit([this] {
       const absl::Status may = guard_.CheckAnyRight();
       if (!may.ok()) return this->Finish(may);
       this->StartRead(&request_);
@@ -149,7 +149,7 @@ class ReflectionCall final : public StreamCall<Request, Response> {
 
 }  // namespace
 
-void AddReflection(Methods& methods, const Security& security, env::Workers& workers) {
+void AddReflection(Methods& methods, const Security& security, Readers& workers) {
   methods.Add("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", operations::kReflect,
               {.many_requests = true, .start = [&](ServerCall& call, std::string_view) {
                  namespace wire = grpc::reflection::v1;

@@ -2,14 +2,14 @@
 // that the policy gives some right.
 #pragma once
 
-#include "env/worker_pool.h"
 #include "rpc/call_guard.h"
 #include "rpc/methods.h"
+#include "rpc/readers.h"
 #include "rpc/server_call.h"
 
 namespace cairn::rpc {
 
 // `security` and `workers` outlive the calls.
-void AddReflection(Methods& methods, const Security& security, env::Workers& workers);
+void AddReflection(Methods& methods, const Security& security, Readers& workers);
 
 }  // namespace cairn::rpc

@@ -89,7 +89,8 @@ class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents 
 HttpPort::HttpPort(const Dependencies& dependencies)
     : loop_(dependencies.loop),
       groups_(dependencies.node, dependencies.groups, dependencies.loop),
-      readers_(dependencies.reader),
+      workers_(dependencies.reader),
+      readers_(dependencies.node.tenants().pools(), workers_),
       context_{.broker = dependencies.node,
                .node = dependencies.node,
                .groups = groups_,

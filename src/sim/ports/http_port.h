@@ -52,7 +52,8 @@ class HttpPort {
   MachineExecutor& loop_;
   groups::GroupClient groups_;
   Observer observer_;
-  env::ExecutorWorkers readers_;
+  env::ExecutorWorkers workers_;
+  rpc::Readers readers_;
   rpc::StreamRegistry streams_;
   rpc::ConsumerPositions positions_;
   const rpc::Security security_;

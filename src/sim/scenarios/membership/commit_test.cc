@@ -47,13 +47,13 @@ class CommitTest : public SimClusterTest, public testing::WithParamInterface<con
     return answer.value->value_or(absl::UnknownError("no answer"));
   }
   absl::StatusOr<broker::TopicInfo> Create(const std::string& name, int32_t factor,
-                                           cluster::CommitOptions options) {
+                                           const cluster::CommitOptions& options) {
     const TopicAnswer answer;
     node().topics().CreateTopic(name, 2, factor, {.retention_ms = 7}, options, answer.Callback());
     return Await(answer);
   }
   absl::StatusOr<broker::TopicInfo> Alter(const cluster::TopicChange& change,
-                                          cluster::CommitOptions options = {}) {
+                                          const cluster::CommitOptions& options = {}) {
     const TopicAnswer answer;
     node().AlterTopic("t", change, options, answer.Callback());
     return Await(answer);
