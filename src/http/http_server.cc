@@ -371,9 +371,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
       abandon_ = (*outcome.waiting)(request, AnswerLater(head_only));
       return Read();
     }
-    // The request's timer goes on: it bounds the wait.
     if (outcome.slow != nullptr) {
       state_ = State::kAnswering;
+      StartTimer(shared_->limits.wait_timeout_ns);
       return (*outcome.slow)(request, AnswerLater(head_only));
     }
     Answer(outcome.response, message.keep_alive(), head_only);

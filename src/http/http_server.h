@@ -38,7 +38,7 @@ struct HttpLimits {
   // costs a timer and loses the connection.
   int64_t request_timeout_ns = 10'000'000'000;
   int64_t write_timeout_ns = 10'000'000'000;  // for a client that does not read its answer
-  // For the answer of a WaitingHandler, which has limits of its own below this.
+  // For the answer of a slow or waiting handler, which has limits of its own below this.
   int64_t wait_timeout_ns = 30'000'000'000;
   // Of users; each costs a descriptor. The share of one user is 360.
   size_t connections = 512;

@@ -26,7 +26,7 @@ using google::protobuf::MethodDescriptor;
 using http2::kPrefixBytes;
 using ProtoMessage = std::unique_ptr<google::protobuf::Message>;
 
-// An HTTP request times out after ten seconds, so a longer pause for a quota becomes an error.
+// An HTTP request has a timeout, so a longer pause for a quota becomes an error.
 constexpr int64_t kMaxConnectPauseNs = 5'000'000'000;
 
 const MethodDescriptor* DescribeMethod(std::string_view path) {
