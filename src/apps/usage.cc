@@ -5,9 +5,26 @@
 #include "apps/command.h"
 #include "apps/report.h"
 #include "base/nearest_name.h"
+#include "base/strings.h"
 
 namespace cairn::apps {
 namespace {
+
+// Commands of Redpanda's rpk. They are no aliases, because their options and output differ.
+constexpr std::pair<std::string_view, std::string_view> kRpkCommands[] = {
+    {"cluster config", "cluster set"},
+    {"cluster health", "cluster why"},
+    {"cluster info", "cluster status"},
+    {"cluster maintenance", "cluster demote"},
+    {"cluster metadata", "cluster status"},
+    {"cluster quotas", "quota"},
+    {"group seek", "group reset"},
+    {"topic add-partitions", "topic alter --partitions"},
+    {"topic alter-config", "topic alter --config"},
+    {"topic consume", "consume"},
+    {"topic produce", "produce"},
+    {"topic trim-prefix", "topic delete-records"},
+};
 
 // The command that was being parsed when it went wrong: the innermost one that was named.
 const CLI::App& Innermost(const CLI::App& app) {
@@ -82,6 +99,11 @@ std::string HelpOf(const CLI::App& command) {
 }
 
 std::string UnknownCommand(const CLI::App& parent, const std::string& word) {
+  const std::string typed = CommandPath(parent) + " " + word;
+  for (const auto& [theirs, ours] : kRpkCommands) {
+    if (typed == theirs)
+      return base::StrCat("unknown command '", word, "'; use `cairn ", ours, "`");
+  }
   return "unknown command '" + word + "'" + DidYouMean(word, CommandNames(parent));
 }
 

@@ -9,8 +9,10 @@
 
 #include "apps/admin_command.h"
 #include "apps/find_node.h"
+#include "apps/interactive.h"
 #include "apps/number_flag.h"
 #include "apps/program.h"
+#include "apps/report.h"
 #include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -27,6 +29,8 @@ struct StopNodeFlags {
   std::string node;
   std::optional<int64_t> lease_ms;
   bool wait = false;
+  bool dry_run = false;
+  bool yes = false;
 };
 
 cluster::VotingGroup ToVotingGroup(std::string name, int32_t leader,
@@ -114,8 +118,59 @@ absl::Status AwaitDrain(Admin& admin, int32_t node) {
   }
 }
 
+std::vector<std::string> DrainRisks(const NodeBalanceInfo& node) {
+  if (!node.if_lost) return {"it was not checked whether the other nodes can take its replicas"};
+  std::vector<std::string> risks;
+  if (node.if_lost->without_node > 0) {
+    risks.push_back(
+        base::StrCat("no other node is left for ", node.if_lost->without_node,
+                     " of its replicas; topics with the default replication factor will have fewer "
+                     "replicas, and for others the drain waits for a new node"));
+  }
+  if (node.if_lost->without_space > 0) {
+    risks.push_back(base::StrCat("no other disk can take ", node.if_lost->without_space,
+                                 " of its replicas (",
+                                 HumanBytes(static_cast<double>(node.if_lost->missing_bytes)),
+                                 "); the drain waits for space"));
+  }
+  return risks;
+}
+
+// Only reads, so that an older server cannot take the dry run for a drain.
+absl::Status PreviewDrain(Admin& admin, int32_t node, OutputFormat output) {
+  CAIRN_ASSIGN_OR_RETURN(const BalanceInfo balance, admin.DescribeBalance(/*preview=*/true));
+  const auto found = std::ranges::find(balance.nodes, node, &NodeBalanceInfo::id);
+  if (found == balance.nodes.end()) {
+    return absl::FailedPreconditionError(base::StrCat("node ", node, " is not an active node"));
+  }
+  if (balance.nodes.size() == 1) {
+    return absl::FailedPreconditionError("the last node of a cluster cannot be drained");
+  }
+  const NodeLoadInfo& load = found->now;
+  const std::vector<std::string> risks = DrainRisks(*found);
+  if (output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(nlohmann::ordered_json{{"draining", node},
+                                                       {"dry_run", true},
+                                                       {"replicas", load.replicas},
+                                                       {"leaders", load.leaders},
+                                                       {"bytes", load.bytes},
+                                                       {"warnings", risks}})
+              << '\n';
+    return absl::OkStatus();
+  }
+  std::cout << "would drain node " << node << " (" << found->name << "): leads " << load.leaders
+            << ", holds " << load.replicas << ", " << HumanBytes(static_cast<double>(load.bytes))
+            << std::endl;
+  for (const std::string& risk : risks) std::cerr << "warning: " << risk << '\n';
+  return absl::OkStatus();
+}
+
 absl::Status DrainNode(Admin& admin, const StopNodeFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const int32_t node, FindNode(admin, flags.node));
+  if (flags.dry_run) return PreviewDrain(admin, node, flags.client.output);
+  CAIRN_RETURN_IF_ERROR(
+      Confirm(base::StrCat("Move all replicas off node ", flags.node, " and decommission it"),
+              flags.client, flags.yes));
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> warnings, admin.StartDrain(node));
   const bool as_text = flags.client.output != OutputFormat::kJson;
   if (as_text) {
@@ -156,6 +211,11 @@ void AddDrainCommand(CLI::App& cluster, Chosen& chosen) {
       DrainNode);
   command->add_option("NODE", flags->node, "Node ID or name")->required();
   command->add_flag("--wait", flags->wait, "Wait until the node holds no replicas");
+  command
+      ->add_flag("--dry-run", flags->dry_run,
+                 "Show what would move, and whether the other nodes can take it")
+      ->excludes("--wait");
+  AddYesFlag(*command, flags->yes);
 }
 
 }  // namespace cairn::apps

@@ -28,6 +28,7 @@ using Json = nlohmann::ordered_json;
 struct TopicFlags {
   ClientFlags client;
   NewTopic topic;
+  std::vector<std::string> names = {};             // of create
   std::optional<int32_t> replication_factor = {};  // of alter
   std::optional<int32_t> partition_count = {};     // of alter
   std::vector<int32_t> partitions = {};            // of delete-records
@@ -215,6 +216,22 @@ absl::StatusOr<TopicInfo> WarnOfTwoReplicas(absl::StatusOr<TopicInfo> topic) {
   return topic;
 }
 
+// Tries every name while the cluster answers, and returns the first error.
+absl::Status CreateTopics(Admin& admin, const TopicFlags& flags) {
+  absl::Status result;
+  NewTopic topic = flags.topic;
+  for (const std::string& name : flags.names) {
+    topic.name = name;
+    absl::Status created =
+        PrintOr(WarnOfTwoReplicas(admin.CreateTopic(topic)), flags.client.output);
+    if (created.ok()) continue;
+    if (flags.names.size() > 1) std::cerr << name << ": " << created.message() << '\n';
+    if (absl::IsUnavailable(created) || absl::IsDeadlineExceeded(created)) return created;
+    result.Update(created);
+  }
+  return result;
+}
+
 absl::StatusOr<RecordDeletion> ReadDeletion(const TopicFlags& flags) {
   RecordDeletion deletion{.topic = flags.topic.name, .partitions = flags.partitions};
   const std::string& text = flags.before == "end" ? "latest" : flags.before;
@@ -281,10 +298,8 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
   topic->require_subcommand(1);
 
   auto [create, create_flags] = AddAdminSubcommand<TopicFlags>(
-      *topic, chosen, "create", "Create a topic", [](Admin& admin, const TopicFlags& flags) {
-        return PrintOr(WarnOfTwoReplicas(admin.CreateTopic(flags.topic)), flags.client.output);
-      });
-  create->add_option("NAME", create_flags->topic.name, "Topic name")->required();
+      *topic, chosen, "create", "Create one or more topics", CreateTopics);
+  create->add_option("NAME", create_flags->names, "Topic names")->required();
   AddNumber(*create, "-p,--partitions", create_flags->topic.partition_count,
             "Number of partitions (default: the node's default_partitions, usually 1)")
       ->type_name("N")
