@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "http/query.h"
 #include "monitoring/metrics_history.h"
+#include "monitoring/partition_sums.h"
 #include "telemetry/prometheus_text.h"
 
 namespace cairn::monitoring {
@@ -39,7 +40,16 @@ http::Response ToResponse(absl::StatusOr<std::string> text) {
   return {.content_type = std::string(telemetry::kPrometheusTextType), .body = *std::move(text)};
 }
 
-constexpr std::array<std::string_view, 2> kMetricsParameters = {"node", "names"};
+constexpr std::array<std::string_view, 4> kMetricsParameters = {"node", "names", "topics", "whole"};
+
+std::optional<KeptSeries> KeptSeriesOf(const http::Query& query) {
+  const std::string* const topics = query.Find("topics");
+  if (topics == nullptr) return std::nullopt;
+  KeptSeries kept;
+  kept.topics = absl::StrSplit(*topics, ',');
+  if (const std::string* whole = query.Find("whole")) kept.metrics = absl::StrSplit(*whole, ',');
+  return kept;
+}
 
 }  // namespace
 
@@ -70,7 +80,9 @@ void MetricsEndpoint::Ask(const std::string& query, cluster::Inquiry inquiry,
     inquiry.names = absl::StrSplit(*names, ',');
   }
   ask_node_(NodeId(static_cast<int32_t>(*node)), std::move(inquiry),
-            [respond = std::move(respond)](absl::StatusOr<std::string> text) mutable {
+            [kept = KeptSeriesOf(*parsed),
+             respond = std::move(respond)](absl::StatusOr<std::string> text) mutable {
+              if (text.ok() && kept) text = SumPartitions(*text, *kept);
               respond(ToResponse(std::move(text)));
             });
 }
