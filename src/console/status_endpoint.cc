@@ -1,10 +1,12 @@
 #include "console/status_endpoint.h"
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -16,12 +18,28 @@
 namespace cairn::console {
 namespace {
 
-constexpr std::array<std::string_view, 7> kStatusParameters = {
-    "topic", "find", "unwell", "skip", "limit", "internal", "permitted"};
+constexpr std::array<std::string_view, 9> kStatusParameters = {
+    "topic", "find", "unwell", "skip", "limit", "internal", "permitted", "sort", "only"};
+// In the order of TopicOrder.
+constexpr std::array<std::string_view, 5> kTopicOrders = {"name", "partitions", "replicas", "lag",
+                                                          "state"};
+
+absl::Status ReadOrder(std::string_view sort, TopicPage& page) {
+  page.descending = sort.starts_with('-');
+  const auto* const found = std::ranges::find(kTopicOrders, sort.substr(page.descending ? 1 : 0));
+  if (found == kTopicOrders.end()) {
+    return absl::InvalidArgumentError(
+        "sort must be name, partitions, replicas, lag or state, with - for descending order");
+  }
+  page.order = static_cast<TopicOrder>(found - kTopicOrders.begin());
+  return absl::OkStatus();
+}
 
 absl::StatusOr<TopicPage> ReadPage(const http::Query& query) {
   TopicPage page;
   if (const std::string* find = query.Find("find")) page.find = *find;
+  if (const std::string* only = query.Find("only")) page.only = absl::StrSplit(*only, ',');
+  if (const std::string* sort = query.Find("sort")) CAIRN_RETURN_IF_ERROR(ReadOrder(*sort, page));
   CAIRN_ASSIGN_OR_RETURN(const int64_t unwell, query.Number("unwell", 0, 0, 1));
   CAIRN_ASSIGN_OR_RETURN(const int64_t skip, query.Number("skip", 0, 0, INT32_MAX));
   CAIRN_ASSIGN_OR_RETURN(const int64_t limit,

@@ -145,6 +145,7 @@ class StatusWriter {
     int end;
     size_t leaderless = 0;
     size_t under_replicated = 0;
+    uint64_t lag_entries = 0;  // of the slowest replica
 
     size_t count() const { return static_cast<size_t>(end - begin); }
   };
@@ -154,6 +155,22 @@ class StatusWriter {
     info.name = topic.name;
     info.partition_count = static_cast<int32_t>(topic.partitions.size());
     return broker::IsInternal(info);
+  }
+
+  std::pair<uint64_t, uint64_t> RankOf(const Rows& rows) const {
+    switch (sources_.page.order) {
+      case TopicOrder::kPartitions:
+        return {rows.count(), 0};
+      case TopicOrder::kReplicas:
+        return {view_->metadata.ReplicationFactor(*rows.topic), 0};
+      case TopicOrder::kLag:
+        return {rows.lag_entries, 0};
+      case TopicOrder::kState:
+        return {rows.leaderless, rows.under_replicated};
+      case TopicOrder::kName:
+        break;
+    }
+    return {rows.begin, 0};
   }
 
   // Adds the totals over all partitions, and the requested topics.
@@ -175,6 +192,9 @@ class StatusWriter {
         if (leader != 0) ++leads[leader];
         for (const int32_t node : state.replicas()) ++holds[node];
         if (sources_.report.ok() && state.under_replicated()) ++rows.under_replicated;
+        for (const v1::PartitionMember& member : state.members()) {
+          rows.lag_entries = std::max(rows.lag_entries, member.lag_entries());
+        }
       }
       rows.end = i;
       all.leaderless += rows.leaderless;
@@ -182,8 +202,12 @@ class StatusWriter {
       if (page.unwell && rows.leaderless + rows.under_replicated == 0) continue;
       if (!page.internal && IsInternal(*rows.topic)) continue;
       if (!absl::StrContains(absl::AsciiStrToLower(name), find)) continue;
+      if (!page.only.empty() && !page.only.contains(name)) continue;
       if (!page.may_see || page.may_see(name)) found.push_back(rows);
     }
+    std::stable_sort(found.begin(), found.end(), [&](const Rows& a, const Rows& b) {
+      return page.descending ? RankOf(b) < RankOf(a) : RankOf(a) < RankOf(b);
+    });
     AddPage(found, json);
     if (!sources_.topic.empty()) return;
     for (Json& node : json["nodes"]) {

@@ -23,6 +23,8 @@ namespace cairn::console {
 inline constexpr size_t kMaxTopicsShown = 1'000;
 inline constexpr size_t kMaxPartitionsShown = 2'000;
 
+enum class TopicOrder : uint8_t { kName, kPartitions, kReplicas, kLag, kState };
+
 // Which topics an answer lists.
 struct TopicPage {
   std::string find;     // a part of their names, in any letter case
@@ -31,6 +33,9 @@ struct TopicPage {
   size_t limit = kMaxTopicsShown;
   bool internal = true;                                   // false: omit internal topics
   std::function<bool(const std::string& topic)> may_see;  // empty: all topics
+  std::set<std::string> only;                             // empty: all topics
+  TopicOrder order = TopicOrder::kName;                   // equal topics are sorted by name
+  bool descending = false;
 };
 
 struct StatusSources {
@@ -47,7 +52,7 @@ struct StatusSources {
   int64_t now_ms = 0;       // the wall clock
 };
 
-// One object; docs/ops/console.md has its fields. Topics are sorted by name.
+// One object; docs/http.md has its fields.
 nlohmann::json StatusJson(const StatusSources& sources);
 
 // The partitions that `status` lists with a leader. Their offsets are null until AddLogRanges.

@@ -27,7 +27,7 @@ test("the nodes view previews the moves, and its controls change the cluster", a
   await section.getByText("Balancing is paused.").waitFor();
 
   // A joining node is unreachable for a moment, and the browser would log a request for its metrics as a fault.
-  await page.context().route("**/metrics?node=2", async (route) => {
+  await page.context().route(/metrics\?node=2/, async (route) => {
     await until("the new node answers", async () => (await fetch(route.request().url())).ok, one.lines);
     await route.continue();
   });

@@ -1,10 +1,10 @@
 // The load of the nodes and the moves of replicas, with the operator's controls.
 import { call } from "./ask.js";
 import { input, openDialog, quoted, select } from "./dialog.js";
-import { buttonById, byId, el, setText } from "./dom.js";
+import { buttonById, byId, setText } from "./dom.js";
 import { bytes, count, kNothing, span } from "./format.js";
 import { may } from "./session.js";
-import { makeTable } from "./tables.js";
+import { actionColumn, makeTable } from "./tables.js";
 
 /** @type {Record<string, any>} the last answer of DescribeBalance */
 let balance = {};
@@ -23,17 +23,8 @@ const sizeOf = (text = "0") => bytes(Number(text));
 /** "12", or "12 → 9". @param {(load: Record<string, any>) => string} show */
 const change = (show) => ({ now = {}, after = {} }) => (show(now) === show(after) ? show(now) : `${show(now)} → ${show(after)}`);
 
-/** A cell with a button for operators. @param {(item: any) => string} labelOf @param {(item: any) => void} act */
-const actionCell = (labelOf, act) => () => {
-  let shown;
-  const element = el("button", { type: "button", onclick: () => act(shown) });
-  const update = (item) => {
-    shown = item;
-    element.hidden = !may("cluster");
-    setText(element, labelOf(item));
-  };
-  return { element, update };
-};
+/** A button for operators in each row. @param {(item: any) => string} labelOf @param {(item: any) => void} act */
+const operatorColumn = (labelOf, act, header = "Action") => actionColumn((item) => (may("cluster") ? { [labelOf(item)]: () => act(item) } : {}), header);
 
 /** @param {string} title @param {string} text @param {string} verb @param {string} command @param {string} method @param {object} request */
 function confirmCall(title, text, verb, command, method, request) {
@@ -141,21 +132,21 @@ export function setUpBalance() {
       { label: "Leaders", kind: "number", text: change(({ leaders = "0" }) => count(Number(leaders))) },
       { label: "Size", kind: "number", text: change((load) => sizeOf(load.bytes)) },
       { label: "Disk used", kind: "number", text: change(({ diskPercent }) => (diskPercent === undefined ? kNothing : `${diskPercent} %`)) },
-      { label: "Leadership", make: actionCell(({ demoted }) => (demoted ? "Resume" : "Demote"), toggleDemotion) },
+      operatorColumn(({ demoted }) => (demoted ? "Resume" : "Demote"), toggleDemotion, "Leadership"),
     ], ({ id }) => id),
     moving: makeTable("Moves under way", [
       { ...moveColumns[0], label: "Moving now" }, ...moveColumns.slice(1),
       { label: "Left", kind: "number", text: ({ bytesLeft }) => sizeOf(bytesLeft) },
       { label: "Rate", kind: "number", text: ({ bytesPerSecond }) => (Number(bytesPerSecond) > 0 ? `${sizeOf(bytesPerSecond)}/s` : kNothing) },
       { label: "Source", text: ({ fromArchive, leader }) => (fromArchive ? "archive" : nameOf(leader)) },
-      { label: "Action", make: actionCell(() => "Stop", cancelMove) },
+      operatorColumn(() => "Stop", cancelMove),
     ], partitionOf),
     planned: makeTable("Planned moves", [{ ...moveColumns[0], label: "Planned for" }, ...moveColumns.slice(1)],
       (move) => `${partitionOf(move)} ${move.fromNodes} ${move.toNodes}`),
     pinned: makeTable("Pinned partitions", [
       { label: "Pinned in topic", kind: "code", text: ({ topic }) => topic },
       { label: "Partitions", text: ({ partitions }) => partitions.join(", ") },
-      { label: "Action", make: actionCell(() => "Unpin", unpin) },
+      operatorColumn(() => "Unpin", unpin),
     ], ({ topic }) => topic),
   };
   byId("balance-note").before(...Object.values(tables).map(({ element }) => element));

@@ -8,6 +8,7 @@ import { deleteGroup, resetGroup, skipRecord } from "./group_actions.js";
 import { partitionKey, sumLags } from "./metrics.js";
 import { kPageSize, makePager } from "./pager.js";
 import { actionsOn } from "./session.js";
+import { makeSortable, sortedBy } from "./sorting.js";
 import { makeTable, stateCell } from "./tables.js";
 import { goTo } from "./views.js";
 
@@ -21,6 +22,7 @@ let listed = new Map(); // as ClusterMetrics.groups
 let missing = "Loading…"; // why the list is incomplete; "" if it is complete
 let reopen = () => {};
 let pages;
+let order;
 
 export const listedGroups = () => listed;
 export const groupsNote = () => missing;
@@ -30,10 +32,12 @@ export function setUpGroups({ onFilter, onOpen }) {
   reopen = onOpen;
   byId("group-table").append(el("tbody", { role: "rowgroup", id: "group-rows" }));
   pages = makePager(byId("group-pages"), "group", onFilter);
-  inputById("group-name").addEventListener("input", () => {
+  const restart = () => {
     pages.restart();
     onFilter();
-  });
+  };
+  order = makeSortable(document.querySelectorAll("#group-table th"), restart);
+  inputById("group-name").addEventListener("input", restart);
   byId("groups-form").addEventListener("submit", (event) => {
     event.preventDefault();
     if (inputById("group-name").value !== "") openGroup(inputById("group-name").value);
@@ -199,7 +203,7 @@ function makeDetails({ name }) {
     ...[["Partition", "partition"], ["Committed", "committed"], ["End", "end"], ["Lag", "lag"]].map(([label, field]) =>
       ({ label, kind: "number", text: (row) => count(row[field]) })),
     { label: "Client", kind: "code foreign", text: (row) => row.client },
-    { label: "Next record", kind: "optional", make: makeSkip },
+    { label: "Next record", kind: "optional", unsorted: true, make: makeSkip },
   ], partitionKey);
   const reset = el("button", { type: "button", class: "small", hidden: true, onclick: () => resetGroup(name, topics, reopen) }, "Reset offsets…");
   const remove = el("button", { type: "button", class: "small", hidden: true, onclick: () => deleteGroup(name, () => {
@@ -241,8 +245,12 @@ function makeDetails({ name }) {
 export function showGroups() {
   const groups = listed;
   const wanted = inputById("group-name").value.trim().toLowerCase();
-  const lagOf = (name) => groups.get(name)?.lag ?? -1;
-  const names = [...new Set([...groups.keys(), ...named])].sort().sort((a, b) => lagOf(b) - lagOf(a))
+  const valueOf = (name) => {
+    const { members, partitions, read, lag, state } = groups.get(name) ?? {};
+    if (order.label === "Progress") return kOrder[progressOfGroup(name, members)[1]];
+    return { Group: name, Members: members, Partitions: partitions, "Read /s": read, Lag: lag, State: state }[order.label ?? "Lag"];
+  };
+  const names = sortedBy([...new Set([...groups.keys(), ...named])].sort(), valueOf, order.label === undefined || order.descending)
     .filter((name) => named.has(name) || name.toLowerCase().includes(wanted));
   const items = [];
   for (const name of names.slice(pages.skip(), pages.skip() + kPageSize)) {

@@ -6,14 +6,14 @@ import { byId, chosenValue, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
 import { listedGroups, loadOpenGroups, loadPermittedGroups, setUpGroups, showGroups, takeGroups } from "./groups.js";
 import { fetchAsUser, logIn } from "./login.js";
-import { ClusterMetrics, readingsOf, secondsUntilFull, summariesOf } from "./metrics.js";
+import { ClusterMetrics, kMetricsOfColumn, metricsQuery, readingsOf, secondsUntilFull, summariesOf } from "./metrics.js";
 import { showAlerts, showIdentity, showMembers, showNodes } from "./overview.js";
 import { setUpRecords } from "./records.js";
 import { loadSession, may, session } from "./session.js";
-import { setUpSummary, showSummary } from "./summary.js";
+import { largestTopics, setUpSummary, showSummary } from "./summary.js";
 import { loadTenants, setUpTenants } from "./tenants.js";
 import { loadTopic, setUpTopicPage, showTopicPage } from "./topic_page.js";
-import { setUpTopics, showTopics, topicQuery } from "./topics.js";
+import { metricsForOrder, setUpTopics, showTopics, topicQuery } from "./topics.js";
 import { loadTransactions, setUpTransactions } from "./transactions.js";
 import { loadUsers, setUpUsers } from "./users.js";
 import { currentView, goTo, setUpViews, viewArgument } from "./views.js";
@@ -94,7 +94,7 @@ async function pollStatus() {
     }
     showSession();
     const listed = currentView() === "topics";
-    const [answer] = await Promise.all([ask("/status.json", { permitted: 1, ...(listed ? topicQuery() : { limit: 0 }) }, inTime()),
+    const [answer] = await Promise.all([ask("/status.json", { permitted: 1, ...(listed ? topicQuery(metrics.partitions(), listedGroups()) : { limit: 0 }) }, inTime()),
       currentView() === "topic" && loadTopic(viewArgument(), inTime())]);
     if (question !== questions) return kEveryMs;
     status = { ...answer, listed };
@@ -115,11 +115,28 @@ async function pollStatus() {
 
 let relayAgainMs = 0; // a node that does not pass on others' metrics is not asked to until then
 
-async function readMetrics(node) {
+const kFewPartitions = 50; // their series are always loaded, so that a new view has its rates at once
+const kRankEveryMs = 30_000;
+let rankedMs = -Infinity;
+
+// The series that the current view shows.
+function metricsSelection() {
+  if (status.totals.partitions <= kFewPartitions) return {};
+  if (currentView() === "nodes") {
+    const due = Date.now() - rankedMs > kRankEveryMs;
+    if (due) rankedMs = Date.now();
+    return { topics: largestTopics(metrics), whole: due ? kMetricsOfColumn.Size : [] };
+  }
+  rankedMs = -Infinity;
+  if (currentView() === "topics") return { topics: status.topics.map(({ name }) => name), whole: metricsForOrder() };
+  return { topics: currentView() === "topic" ? [viewArgument()] : [] };
+}
+
+async function readMetrics(node, query) {
   const own = node === status.node.id;
   if (!own && Date.now() < relayAgainMs) return false;
   try {
-    const response = await get(own ? "/metrics" : `/metrics?node=${node}`);
+    const response = await get(`/metrics?${new URLSearchParams({ ...(!own && { node }), ...query })}`);
     if (!own && (response.status === 404 || response.status === 400)) relayAgainMs = Date.now() + kRelayAgainMs;
     if (!response.ok) return false;
     metrics.take(node, await response.text(), performance.now());
@@ -135,7 +152,8 @@ async function pollMetrics() {
     return kSoonMs;
   }
   const asked = status.nodes.filter(({ id, reachable }) => id === status.node.id || reachable === true).map(({ id }) => id);
-  const read = await Promise.all(asked.map(readMetrics));
+  const query = metricsQuery(metricsSelection());
+  const read = await Promise.all(asked.map((node) => readMetrics(node, query)));
   if (!seesCluster()) return kEveryMs;
   const answered = new Set(asked.filter((_, i) => read[i]));
   metrics.keepOnly(answered);
@@ -143,7 +161,7 @@ async function pollMetrics() {
     : answered.size === status.nodes.length ? `of ${answered.size === 1 ? "the one node" : `all ${answered.size} nodes`}`
     : answered.size === 1 && answered.has(status.node.id) ? `of this node alone`
     : `of ${plural(answered.size, "node")} of ${status.nodes.length}`;
-  setText(byId("rates-scope"), scope);
+  setText(byId("rates-scope"), metrics.leavesOutPartitions() ? `${scope}, without the partitions beyond --metrics-max-partitions` : scope);
   charts.push(metrics.summary());
   const groups = metrics.groups();
   const all = metrics.groupCount();
@@ -215,17 +233,29 @@ async function pollBalance() {
 // ---- for ever ----
 
 // Nothing is asked while nobody looks.
+const wakeUps = new Map(); // poll → ends its pause
 async function keep(poll) {
   for (;;) {
+    let woken = false;
+    wakeUps.set(poll, () => { woken = true; });
     const afterMs = await poll();
-    await new Promise((resolve) => setTimeout(resolve, afterMs));
+    await new Promise((resolve) => {
+      wakeUps.set(poll, resolve);
+      setTimeout(resolve, woken ? 0 : afterMs);
+    });
     if (document.hidden) await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
   }
 }
 
+// Other topics are shown, whose series may not be loaded.
+async function reload() {
+  await pollStatus();
+  if (status?.totals.partitions > kFewPartitions) wakeUps.get(pollMetrics)?.();
+}
+
 async function onViewChange() {
   show();
-  await pollStatus();
+  await reload();
   if (currentView() === "users") {
     loadUsers();
     loadTenants();
@@ -235,7 +265,7 @@ async function onViewChange() {
 }
 
 await logIn();
-setUpTopics(pollStatus);
+setUpTopics(reload);
 setUpTopicPage(pollStatus);
 setUpGroups({
   onFilter: showGroups,

@@ -120,3 +120,11 @@ export const emptyTopic = (name, onDone) => confirmByName(name, {
   command: () => `cairn topic delete-records ${quoted(name)} --before end`,
   apply: () => call("cairn.v1.Admin/DeleteRecords", { topic: name, last: "0" }).then(() => `Deleted the records of ${name}.`),
 });
+
+/** @param {string} topic @param {{partition: number, leader: number, replicas: number[]}} row @param {() => void} onDone */
+export const transferLeader = (topic, { partition, leader, replicas }, onDone) => openDialog({
+  title: `Transfer the leadership of ${topic}/${partition}`, text: "This pins the partition: balancing leaves it alone until you unpin it.", verb: "Transfer", onDone,
+  fields: [{ label: "New leader", input: select("node", replicas.filter((id) => id !== leader).map((id) => [String(id), `node ${id}`])) }],
+  command: ({ node }) => `cairn cluster transfer ${quoted(topic)} ${partition} --to ${node}`,
+  apply: ({ node }) => call("cairn.v1.Admin/TransferLeadership", { topic, partition, node: Number(node) }).then((answer) => `Node ${answer.leader} leads ${topic}/${partition}.`),
+});

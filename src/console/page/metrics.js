@@ -82,8 +82,22 @@ const kGroupLag = "cairn_group_lag_records";
 const kGroupGauges = { members: "cairn_group_members", state: "cairn_group_state" };
 const kGroups = "cairn_groups";
 const kGroupStates = ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"];
-const kWanted = new Set([...Object.values(kGroupGauges), kCommitted, kGroupLag, kGroups, ...kCounters, ...kGauges, ...kHistograms.map((name) => name + "_bucket"), kRequests, kMemory, kDiskFree,
+const kLeftOut = "cairn_metrics_partitions_left_out_total";
+const kWanted = new Set([kLeftOut, ...Object.values(kGroupGauges), kCommitted, kGroupLag, kGroups, ...kCounters, ...kGauges, ...kHistograms.map((name) => name + "_bucket"), kRequests, kMemory, kDiskFree,
   "cairn_connections"]);
+
+/** The metrics that a column of the topic list needs from all topics, to sort by it. */
+export const kMetricsOfColumn = { "In /s": [kCounters[0]], "Out /s": [kCounters[2]], Size: [kGauges[2]], Records: kGauges.slice(0, 2), "Consumer lag": [kGauges[4]] };
+export const kMaxQueryLength = 8_000; // half of what a node accepts as headers
+
+/**
+ * The parameters of /metrics. The node sums the partitions of other topics, except in the metrics `whole`.
+ * @param {{topics?: string[], whole?: string[]}} selection without `topics`, nothing is summed
+ */
+export function metricsQuery({ topics, whole = [] }) {
+  const names = [...kWanted].map((name) => name.replace(/_bucket$/, "")).join();
+  return topics === undefined || topics.join().length > kMaxQueryLength ? { names } : { names, topics: topics.join(), whole: whole.join() };
+}
 
 // What ended otherwise, but for what clients do on purpose.
 const isError = ({ code }) => code !== "OK" && code !== "CANCELLED";
@@ -111,10 +125,15 @@ class NodeMetrics {
     return new Map([...buckets(this.now.metrics, name)].map(([bound, n]) => [bound, growth(before.get(bound), n)]));
   }
 
+  // Without the sum of the topics that were not requested.
+  ofPartitions(name) {
+    return (this.now.metrics.get(name) ?? []).filter(({ labels }) => labels.topic !== "");
+  }
+
   partitionRates(name) {
     if (this.seconds <= 0) return [];
     const before = new Map((this.before.metrics.get(name) ?? []).map((one) => [partitionKey(one.labels), one.value]));
-    return (this.now.metrics.get(name) ?? []).map(({ labels, value }) => {
+    return this.ofPartitions(name).filter(({ labels }) => before.has(partitionKey(labels))).map(({ labels, value }) => {
       const key = partitionKey(labels);
       return [key, growth(before.get(key), value) / this.seconds];
     });
@@ -123,11 +142,11 @@ class NodeMetrics {
 
 const add = (a, b) => (a == null ? b : b == null ? a : a + b);
 
-/** The lag of a group, in all and by topic. @param {{topic: string, lag: ?number}[]} rows its partitions */
+/** The lag of a group, in all and by topic. @param {{topic: string, lag: ?number, partitions?: number}[]} rows its partitions */
 export function sumLags(rows) {
   const topics = new Map();
   for (const { topic, lag } of rows) topics.set(topic, totalOf([topics.has(topic) ? topics.get(topic) : 0, lag]));
-  return { partitions: rows.length, lag: totalOf([...topics.values()]), topics };
+  return { partitions: rows.reduce((total, { partitions = 1 }) => total + partitions, 0), lag: totalOf([...topics.values()]), topics };
 }
 
 // The readings of all nodes that could be read.
@@ -184,6 +203,15 @@ export class ClusterMetrics {
     };
   }
 
+  // Whether a node has more partitions than --metrics-max-partitions.
+  leavesOutPartitions() {
+    return this.rate(kLeftOut) > 0;
+  }
+
+  hasRecords() {
+    return [...this.nodes.values()].some((node) => sum(node.now.metrics, kGauges[0]) > 0);
+  }
+
   // Consumer groups of all nodes, listed or not; null: not known.
   groupCount() {
     return [...this.nodes.values()].reduce((total, node) => add(total, sum(node.now.metrics, kGroups)), null);
@@ -200,7 +228,7 @@ export class ClusterMetrics {
       for (const [field, name] of Object.entries(kGroupGauges)) {
         for (const { labels, value } of series(name)) at(labels.group)[field] = value;
       }
-      const key = (labels) => `${partitionKey(labels)} ${labels.group}`;
+      const key = (labels) => `${partitionKey(labels)} ${labels.partitions} ${labels.group}`;
       const before = new Map((node.before?.metrics.get(kCommitted) ?? []).map(({ labels, value }) => [key(labels), value]));
       for (const { labels, value } of series(kCommitted)) {
         const group = at(labels.group);
@@ -209,7 +237,9 @@ export class ClusterMetrics {
         // A group that was reset has read nothing.
         if (earlier !== undefined && node.seconds > 0) group.read = add(group.read, Math.max(0, value - earlier) / node.seconds);
       }
-      for (const { labels, value } of series(kGroupLag)) at(labels.group).lags.set(partitionKey(labels), { topic: labels.topic, lag: value });
+      for (const { labels, value } of series(kGroupLag)) {
+        at(labels.group).lags.set(partitionKey(labels), { topic: labels.topic, lag: Number.isNaN(value) ? null : value, partitions: Number(labels.partitions ?? 1) });
+      }
       // While one coordinator takes over from another, both may list a group.
       for (const [name, { lags, read, members, state }] of own) result.set(name, { members, state: kGroupStates[state], read, ...sumLags([...lags.values()]) });
     }
@@ -221,7 +251,7 @@ export class ClusterMetrics {
     const topics = new Map();
     const at = (topic) => topics.get(topic) ?? topics.set(topic, { topic, size: 0, inBytes: null }).get(topic);
     for (const node of this.nodes.values()) {
-      for (const { labels, value } of node.now.metrics.get(kGauges[2]) ?? []) at(labels.topic).size += value;
+      for (const { labels, value } of node.ofPartitions(kGauges[2])) at(labels.topic).size += value;
       for (const [key, rate] of node.partitionRates(kCounters[1])) {
         const topic = at(key.slice(0, key.lastIndexOf("/")));
         topic.inBytes = add(topic.inBytes, rate);
@@ -242,7 +272,7 @@ export class ClusterMetrics {
         for (const [key, rate] of node.partitionRates(name)) at(key)[field] = add(at(key)[field], rate);
       }
       for (const [field, name] of Object.entries(gauges)) {
-        for (const { labels, value } of node.now.metrics.get(name) ?? []) {
+        for (const { labels, value } of node.ofPartitions(name)) {
           const row = at(partitionKey(labels));
           row[field] = Math.max(row[field] ?? 0, value);
         }

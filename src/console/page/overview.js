@@ -25,7 +25,7 @@ const isDown = ({ gossip }) => gossip === "failed" || gossip === "left";
 // Without a controller, gossip still tells which nodes are down.
 function quorumAlert({ nodes = [], controller_error: error }) {
   const down = nodes.filter(isDown).map(({ name }) => name);
-  if (down.length === 0 || 2 * down.length < nodes.length) return { about: "No controller.", why: `${error}. Values that this node cannot know are shown as ${kNothing}.` };
+  if (down.length === 0 || 2 * down.length < nodes.length) return { about: "No controller.", why: `${error.charAt(0).toUpperCase()}${error.slice(1)}. Values that this node cannot know are shown as ${kNothing}.` };
   return { about: "No quorum.", why: `${new Intl.ListFormat("en").format(down)} ${down.length === 1 ? "does" : "do"} not respond. The cluster cannot be changed, and ` +
     `partitions without a majority of their replicas cannot be written. Start ${down.length === 1 ? "it" : "these nodes"}, or restore the network.` };
 }
@@ -69,19 +69,18 @@ function makeAlert({ kind, section }) {
 let alertsBefore;
 
 export function showAlerts(status) {
-  const alerts = alertsOf(status);
-  const key = ({ kind, about }) => `${kind} ${about}`;
+  // One subject may have several causes. A line keeps its element while its text changes.
+  const alerts = alertsOf(status).map((alert, i, all) => ({ ...alert, nth: all.slice(0, i).filter(({ about }) => about === alert.about).length }));
+  const key = ({ kind, about, nth }) => `${kind} ${about} ${nth}`;
   const keys = new Set(alerts.map(key));
-  // The same thing may wait for two reasons.
-  const unique = alerts.filter((alert, i) => alerts.findIndex((other) => key(other) === key(alert)) === i);
-  const troubles = unique.filter(({ kind }) => kind !== "wait").length;
+  const troubles = alerts.filter(({ kind }) => kind !== "wait").length;
   byId("alert-count").hidden = troubles === 0;
   setText(byId("alert-count"), count(troubles));
   setAttribute(byId("alert-count"), "title", plural(troubles, "alert"));
   const quiet = { kind: "quiet", about: "No problems.", why: "Every partition has its leader and its replicas." };
-  reconcile(byId("alerts"), unique.length > 0 ? unique : [quiet], key, makeAlert);
+  reconcile(byId("alerts"), alerts.length > 0 ? alerts : [quiet], key, makeAlert);
   if (alertsBefore !== undefined) {
-    const fresh = unique.filter((alert) => !alertsBefore.has(key(alert)));
+    const fresh = alerts.filter((alert) => !alertsBefore.has(key(alert)));
     if (fresh.length > 0) announce(fresh.map(({ kind, about, why }) => `${kWords[kind]}: ${about} ${why}`).join(". "));
     else if (keys.size === 0 && alertsBefore.size > 0) announce("The cluster is healthy.");
   }

@@ -1,7 +1,7 @@
 // What is looked for first, in short lists that lead to the views with the rest: groups that are behind, what fills the
 // disks, and for an empty cluster how the first record gets into it.
 import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
-import { bytes, count, kNothing, plural } from "./format.js";
+import { bytes, count, kNothing } from "./format.js";
 import { groupsBehind, openGroup } from "./groups.js";
 import { browseRecords } from "./records.js";
 import { helpAbout } from "./runbook.js";
@@ -25,14 +25,15 @@ function showLines(section, list, items, onOpen) {
   });
 }
 
+export const largestTopics = (metrics) => metrics.topicSizes().slice(0, kMost).map(({ topic }) => topic);
+
 export function showSummary(status, metrics) {
   const behind = groupsBehind().map((group) => ({ ...group, text: `${count(group.lag)} records to read` }));
   showLines("behind", "behind-groups", behind, openGroup);
   const largest = metrics.topicSizes().filter(({ size }) => size > 0).map(({ topic, size, inBytes }) =>
     ({ name: topic, text: `${bytes(size)} across all replicas${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
   showLines("largest", "largest-topics", largest, (name) => goTo(`topic/${name}`));
-  const unknown = metrics.nodes.size === status.nodes.length ? status.totals.partitions - metrics.partitions().size : 0;
-  setText(byId("largest-note"), unknown > 0 ? `The sizes of ${plural(unknown, "partition")} are unknown because of --metrics-max-partitions.` : "");
+  setText(byId("largest-note"), metrics.leavesOutPartitions() ? "The sizes of the partitions beyond --metrics-max-partitions are unknown." : "");
   const alone = status.controller_error !== undefined;
   showTiles(byId("totals"), {
     "Nodes reachable": `${alone ? kNothing : status.nodes.filter(({ reachable }) => reachable).length} of ${status.nodes.length}`,
@@ -73,7 +74,9 @@ function showStart(metrics) {
   if (partitions.length === 0 && metrics.nodes.size === 0) return;
   const first = partitions.find(([, { highWatermark }]) => highWatermark > 0);
   const list = byId("start-steps");
-  if (first === undefined && !wasEmpty) {
+  if (first === undefined && (metrics.hasRecords() || metrics.leavesOutPartitions())) {
+    byId("start").hidden = true;
+  } else if (first === undefined && !wasEmpty) {
     wasEmpty = true;
     list.replaceChildren(...steps());
     byId("start").hidden = false;

@@ -1,5 +1,6 @@
 // Small tables and tiles that are updated in place.
 import { el, reconcile, setAttribute, setText } from "./dom.js";
+import { makeSortable, numberIn, sortedBy } from "./sorting.js";
 
 /**
  * @typedef {object} Column
@@ -7,7 +8,16 @@ import { el, reconcile, setAttribute, setText } from "./dom.js";
  * @property {string} [kind] the class of its cells
  * @property {(item: any) => string} [text] the text of a cell
  * @property {(item: any) => import("./dom.js").Part<any>} [make] or the element in a cell
+ * @property {boolean} [unsorted] it has only buttons
  */
+
+/** What a cell shows, for sorting. @param {Column} column */
+function valueIn({ kind, text, make }, item) {
+  const part = make?.(item);
+  part?.update(item);
+  const shown = text?.(item) ?? part.element.textContent;
+  return kind === "number" ? numberIn(shown) : shown;
+}
 
 /**
  * On a phone, its rows become cards.
@@ -26,13 +36,32 @@ export function makeTable(caption, columns, keyOf) {
     el("th", { role: "columnheader", scope: "col", class: kind === "number" && kind }, label)));
   const element = el("div", { class: "scroller", tabindex: "0", role: "region", "aria-label": caption, hidden: true },
     el("table", { class: "rows compact", role: "table" }, el("caption", { class: "unseen" }, caption), el("thead", { role: "rowgroup" }, head), body));
-  /** @param {any[]} items */
-  const update = (items) => {
+  let draw = () => {};
+  const order = makeSortable([...head.children].filter((_, i) => !columns[i].unsorted), () => draw());
+  /** @param {any[]} items @param {number} maxRows */
+  const update = (items, maxRows = Infinity) => {
     element.hidden = items.length === 0;
-    reconcile(body, items, keyOf, makeRow);
+    draw = () => {
+      const column = columns.find(({ label }) => label === order.label);
+      const sorted = column === undefined ? items : sortedBy(items, (item) => valueIn(column, item), order.descending);
+      reconcile(body, sorted.slice(0, maxRows), keyOf, makeRow);
+    };
+    draw();
   };
   return { element, update };
 }
+
+/** A column of buttons. @param {(item: any) => Record<string, () => void>} actionsOf by label @returns {Column} */
+export const actionColumn = (actionsOf, label = "Actions") => ({ label, unsorted: true, make: () => {
+  const element = el("span", { class: "actions" });
+  let actions = {};
+  const makeButton = (name) => ({ element: el("button", { type: "button", class: "small", onclick: () => actions[name]() }, name), update: () => {} });
+  const update = (item) => {
+    actions = actionsOf(item);
+    reconcile(element, Object.keys(actions), (name) => name, makeButton);
+  };
+  return { element, update };
+} });
 
 /** A cell with a coloured dot and a word. @param {(item: any) => string[]} stateOf returns [word, kind] */
 export const stateCell = (stateOf) => () => {

@@ -2,7 +2,8 @@
 import { call } from "./ask.js";
 import { byId, setText } from "./dom.js";
 import { plural, scaledBytes } from "./format.js";
-import { makeTable, stateCell } from "./tables.js";
+import { actionColumn, makeTable, stateCell } from "./tables.js";
+import { addRule, removeQuota, removeRule, setQuota } from "./tenant_actions.js";
 
 const kMaxRows = 200;
 const kWarnAt = 0.8; // of a quota, as the alert has it
@@ -16,10 +17,10 @@ const resourceOf = ({ resource, name, prefixed }) => (resource === "cluster" ? r
 function showAcls() {
   const wanted = /** @type {HTMLInputElement} */ (byId("acl-filter")).value.trim().toLowerCase();
   const found = acls.acls.filter((acl) => `${acl.principal} ${resourceOf(acl)}`.toLowerCase().includes(wanted));
-  aclTable.update(found.slice(0, kMaxRows));
+  aclTable.update(found, kMaxRows);
   byId("policy-section").hidden = acls.inUse;
   const count = found.length > kMaxRows ? `The first ${kMaxRows} of ${plural(found.length, "rule")}` : plural(found.length, "rule");
-  setText(byId("acls-note"), acls.inUse ? `${count}. Super users: ${acls.superUsers.join(", ") || "none"}. Add a rule with "cairn acl allow".`
+  setText(byId("acls-note"), acls.inUse ? `${count}. Super users: ${acls.superUsers.join(", ") || "none"}.`
     : `${count}. This node does not use ACL rules (--acl-rules).`);
 }
 
@@ -52,9 +53,9 @@ async function loadQuotas() {
   try {
     const { quotas } = await call("cairn.v1.Admin/ListQuotas", {});
     const shareOf = ({ used = 0, limit }) => Number(used) / limit;
-    quotaTable.update(quotas.sort((a, b) => shareOf(b) - shareOf(a)).slice(0, kMaxRows));
-    const count = quotas.length > kMaxRows ? `The ${kMaxRows} most used of ${plural(quotas.length, "quota")}` : plural(quotas.length, "quota");
-    setText(byId("quotas-note"), `${count}. Rates and connections apply to each node. Set a quota with "cairn quota set".`);
+    quotaTable.update(quotas.sort((a, b) => shareOf(b) - shareOf(a)), kMaxRows);
+    const count = quotas.length > kMaxRows ? `The first ${kMaxRows} of ${plural(quotas.length, "quota")}` : plural(quotas.length, "quota");
+    setText(byId("quotas-note"), `${count}. Rates and connections apply to each node.`);
   } catch (error) {
     quotaTable.update([]);
     setText(byId("quotas-note"), `The quotas are unknown: ${error.message}`);
@@ -70,7 +71,9 @@ export function setUpTenants() {
     { label: "Operation", text: ({ operation }) => operation },
     { label: "Resource", kind: "code foreign", text: resourceOf },
     { label: "Host", text: ({ host }) => host },
+    actionColumn((acl) => ({ "Remove…": () => removeRule(acl, loadAcls) })),
   ], (acl) => JSON.stringify(acl));
+  byId("new-acl").addEventListener("click", () => addRule(loadAcls));
   byId("acls-note").before(aclTable.element);
   byId("acl-filter").addEventListener("input", showAcls);
   quotaTable = makeTable("Quotas", [
@@ -79,6 +82,8 @@ export function setUpTenants() {
     { label: "Limit", kind: "number", text: ({ key, limit }) => amountOf(key, limit) },
     { label: "Used", kind: "number", text: ({ key, used }) => (used === undefined ? "–" : amountOf(key, Number(used))) },
     { label: "State", make: stateCell(stateOf) },
+    actionColumn((quota) => ({ "Edit…": () => setQuota(quota, loadQuotas), "Remove…": () => removeQuota(quota, loadQuotas) })),
   ], ({ entity, key }) => JSON.stringify([entity, key]));
+  byId("new-quota").addEventListener("click", () => setQuota(undefined, loadQuotas));
   byId("quotas-note").before(quotaTable.element);
 }

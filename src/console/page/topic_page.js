@@ -3,12 +3,12 @@ import { ask, call } from "./ask.js";
 import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
 import { count, kSizeUnits, kTimeUnits, settingText, short } from "./format.js";
 import { groupsNote, openGroup, progressOfGroup } from "./groups.js";
-import { alterTopic, deleteTopic, emptyTopic, kCleanupPolicies } from "./manage.js";
+import { alterTopic, deleteTopic, emptyTopic, kCleanupPolicies, transferLeader } from "./manage.js";
 import { partitionKey } from "./metrics.js";
 import { produceRecord } from "./produce.js";
 import { browseRecords } from "./records.js";
-import { actionsOn } from "./session.js";
-import { makeTable, showTiles, stateCell } from "./tables.js";
+import { actionsOn, may } from "./session.js";
+import { actionColumn, makeTable, showTiles, stateCell } from "./tables.js";
 import { figuresOf, offsetsIn, recordsText, replicaLagOf, stateOf } from "./topics.js";
 import { goTo, viewArgument } from "./views.js";
 
@@ -111,6 +111,7 @@ export function setUpTopicPage(onChange) {
       { label: "Records", kind: "number", text: (row) => recordsText(loaded.topic, offsetsIn(row)) },
       { label: "In /s", kind: "number", text: (row) => short(row.inRecords) },
       { label: "Replica lag", kind: "number", text: (row) => count(replicaLagOf(row)) },
+      actionColumn((row) => (may("cluster") && row.leader !== null && row.replicas.length > 1 ? { "Transfer…": () => transferLeader(loaded.name, row, refresh) } : {}), "Leadership"),
     ], ({ partition }) => partition),
     settings: makeTable("Configuration of the topic", [{ label: "Setting", text: ({ label }) => label }, { label: "Value", text: ({ value }) => value },
       { label: "Source", kind: "faint", text: ({ source }) => source }], ({ label }) => label),

@@ -2,29 +2,62 @@
 import { byId, el, inputById, reconcile, setText } from "./dom.js";
 import { bytes, count, kNothing, short, totalOf } from "./format.js";
 import { createTopic } from "./manage.js";
-import { partitionKey } from "./metrics.js";
+import { kMaxQueryLength, kMetricsOfColumn, partitionKey } from "./metrics.js";
 import { kPageSize, makePager } from "./pager.js";
 import { may, session } from "./session.js";
+import { makeSortable, numberIn, sortedBy } from "./sorting.js";
 import { stateCell } from "./tables.js";
 
 let pages;
+let order;
+let matching = 0; // topics, in the last list of all
+let rankedCount = 0; // 0: the node selects the topics of the page
 
 /** @param {() => void} refresh requests the topics again */
 export function setUpTopics(refresh) {
   byId("topic-table").append(el("tbody", { role: "rowgroup", id: "topic-rows" }));
   byId("new-topic").addEventListener("click", () => createTopic(refresh));
   pages = makePager(byId("topic-pages"), "topic", refresh);
-  for (const id of ["topic-filter", "topic-unwell", "topic-internal"]) {
-    byId(id).addEventListener("input", () => {
-      pages.restart();
-      refresh();
-    });
-  }
+  const restart = () => {
+    pages.restart();
+    refresh();
+  };
+  order = makeSortable(document.querySelectorAll("#topic-table th"), restart);
+  for (const id of ["topic-filter", "topic-unwell", "topic-internal"]) byId(id).addEventListener("input", restart);
 }
 
+// The node sorts by these columns. The others come from the metrics, so the page ranks the topics and names those that it shows.
+const kNodeOrders = { Topic: "name", Partitions: "partitions", Replicas: "replicas", "Replica lag": "lag", State: "state" };
+
+export const metricsForOrder = () => kMetricsOfColumn[order.label] ?? [];
+
+/** The names of the topics that have a value in the sorted column. @param {Map<string, any>} measured @param {Map<string, any>} groups */
+function rankTopics(measured, groups) {
+  const totals = new Map();
+  for (const [key, row] of measured) {
+    const topic = key.slice(0, key.lastIndexOf("/"));
+    const value = { "In /s": row.inRecords, "Out /s": row.outRecords, Size: row.size, Records: row.highWatermark - row.logStart, "Consumer lag": row.consumerLag }[order.label];
+    if (Number.isFinite(value)) totals.set(topic, (totals.get(topic) ?? 0) + value);
+  }
+  if (order.label === "Consumer lag") {
+    for (const [topic, lag] of [...groups.values()].flatMap(({ topics }) => [...topics])) totals.set(topic, Math.max(totals.get(topic) ?? 0, lag));
+  }
+  return sortedBy([...totals.keys()].sort(), (topic) => totals.get(topic), order.descending);
+}
+
+const filterQuery = () => ({ find: inputById("topic-filter").value.trim(), unwell: Number(inputById("topic-unwell").checked), internal: Number(inputById("topic-internal").checked) });
+
 // The parameters of /status.json for the page that is shown.
-export const topicQuery = () => ({ find: inputById("topic-filter").value.trim(), unwell: Number(inputById("topic-unwell").checked),
-  internal: Number(inputById("topic-internal").checked), skip: pages.skip(), limit: kPageSize });
+export function topicQuery(measured, groups) {
+  const filter = filterQuery();
+  const ranks = order.label in kMetricsOfColumn && !filter.unwell && matching > kPageSize;
+  const ranked = ranks ? rankTopics(measured, groups).filter((name) => name.toLowerCase().includes(filter.find.toLowerCase())) : [];
+  const only = ranked.slice(pages.skip(), pages.skip() + kPageSize).join();
+  rankedCount = only.length > kMaxQueryLength ? 0 : ranked.length;
+  if (rankedCount > 0) return { ...filter, only };
+  const sort = order.label in kNodeOrders ? `${order.descending ? "-" : ""}${kNodeOrders[order.label]}` : "name";
+  return { ...filter, sort, skip: pages.skip(), limit: kPageSize };
+}
 
 const known = (values) => values.filter((value) => value != null);
 const largest = (values) => (known(values).length === 0 ? null : Math.max(...known(values)));
@@ -76,9 +109,13 @@ function makeTopic({ topic: { name, internal }, figures: first }) {
 export function showTopics(status, measured, groups) {
   byId("new-topic").hidden = !session.may_create_topics;
   const items = status.topics.map((topic) => ({ topic, figures: figuresOf(topic, measured, groups) }));
-  reconcile(byId("topic-rows"), items, ({ topic }) => topic.name, makeTopic);
-  const { find, unwell } = topicQuery();
-  setText(byId("topics-note"), items.length > 0 ? "" : unwell ? "No matching topic is leaderless or under-replicated."
+  const byMetric = order.label in kMetricsOfColumn;
+  if (rankedCount === 0) matching = status.totals.topics_found;
+  const scope = rankedCount > 0 ? "Topics without metrics for this column are not listed." : byMetric && matching > kPageSize ? "Only this page is sorted." : "";
+  const sorted = byMetric ? sortedBy(items, ({ figures }) => numberIn(figures[order.label]), order.descending) : items;
+  reconcile(byId("topic-rows"), sorted, ({ topic }) => topic.name, makeTopic);
+  const { find, unwell } = filterQuery();
+  setText(byId("topics-note"), items.length > 0 ? scope : unwell ? "No matching topic is leaderless or under-replicated."
     : find !== "" ? "No topic matches the filter." : may("describe") ? "There are no topics." : "There are no topics that you have access to.");
-  pages.show(status.totals.topics_found);
+  pages.show(rankedCount || matching);
 }

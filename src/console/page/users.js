@@ -3,7 +3,8 @@ import { ask, call } from "./ask.js";
 import { byId, el, formById, setText } from "./dom.js";
 import { moment } from "./format.js";
 import { session } from "./session.js";
-import { makeTable } from "./tables.js";
+import { actionColumn, makeTable } from "./tables.js";
+import { deleteUser, setPassword } from "./user_actions.js";
 
 const kActionsOf = { topic: ["describe", "produce", "consume", "create", "alter", "delete"], group: ["describe", "consume", "delete"], cluster: ["describe", "cluster"] };
 let table;
@@ -13,7 +14,7 @@ export async function loadUsers() {
     const [{ users = [], inUse }, policy] = await Promise.all([call("cairn.v1.Admin/ListUsers", {}), call("cairn.v1.Admin/GetAccessPolicy", {})]);
     table.update(users);
     setText(byId("users-note"), `${users.length === 0 ? "No user has a password in the cluster. " : ""}${inUse ? "" : "This node does not accept passwords (--passwords). "
-    }Create a user with "cairn user set NAME". Clients with certificates are named by their common names, and are not listed here.`);
+    }Clients with certificates are named by their common names, and are not listed here.`);
     const shown = Boolean(policy.inUse && policy.policy);
     byId("policy").hidden = !shown;
     setText(byId("policy"), shown ? policy.policy : "");
@@ -36,7 +37,9 @@ export function setUpUsers() {
     { label: "User", make: ({ name }) => ({ element: el("button", { type: "button", class: "link code foreign", onclick: () => choose(name) }, name), update: () => {} }) },
     { label: "Mechanisms", text: ({ mechanisms = [] }) => mechanisms.join(", ") },
     { label: "Password set", text: ({ setMs }) => moment(Number(setMs)).slice(0, 19) },
+    actionColumn(({ name }) => ({ "Password…": () => setPassword(name, loadUsers), "Delete…": () => deleteUser(name, loadUsers) })),
   ], ({ name }) => name);
+  byId("new-user").addEventListener("click", () => setPassword(undefined, loadUsers));
   byId("users-note").before(table.element);
   const result = byId("check-result");
   form.addEventListener("input", () => {
