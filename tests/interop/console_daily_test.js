@@ -184,7 +184,7 @@ test("a user sees only the topics, groups and buttons that they may use, and cau
   assert.deepEqual(await viewer.locator("#topic-actions button").allInnerTexts(), ["Browse records"]);
   await button("billing", viewer).click();
   await region("Offsets of billing", viewer).waitFor();
-  assert.deepEqual(await viewer.locator("#group-rows button:visible").allInnerTexts(), ["billing"]);
+  assert.deepEqual(await viewer.locator("#group-rows button:not(.sort):visible").allInnerTexts(), ["billing"]);
   assert.deepEqual(viewer.faults, []);
   assert.equal(await viewer.evaluate(async () => (await fetch("/permissions.json?user=admin")).status), 403);
   const status = await viewer.evaluate(async () => (await fetch("/status.json?permitted=1")).json());
