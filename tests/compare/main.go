@@ -1,35 +1,59 @@
-// The load generator of scripts/bench compare. It writes 100-byte records to one partition or stream.
+// The load generator of scripts/bench compare. It uses 1,000-byte records and three replicas.
 //
-//	compare kafka|kafka-fsync|nats|redis ADDRESS REPLICAS IN_FLIGHT SECONDS
+//	load [FLAG...] create|fill|remove|write|read|steady
 //
-// It prints the acknowledged records per second, and the median and p99 latency in milliseconds.
+// A measurement prints three lines of JSON: when it begins, when it ends, and its latencies.
 package main
 
 import (
 	"context"
-	"fmt"
+	"encoding/binary"
+	"encoding/json"
+	"flag"
 	"log"
+	"math/rand"
 	"os"
+	"runtime"
 	"slices"
-	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
+)
 
-	"github.com/nats-io/nats.go"
-	"github.com/redis/go-redis/v9"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
+const (
+	recordBytes = 1000
+	replicas    = 3
+	inFlight    = 10_000 // records; the default of franz-go
+	leadIn      = time.Second
+	retryPause  = 100 * time.Millisecond
 )
 
 var (
-	ctx   = context.Background()
-	value = make([]byte, 100)
-	name  = fmt.Sprintf("bench-%d", os.Getpid())
+	protocol   = flag.String("protocol", "kafka", "kafka, kafka-fsync or nats")
+	addresses  = flag.String("addresses", "", "HOST:PORT,...")
+	name       = flag.String("topic", "bench", "")
+	partitions = flag.Int("partitions", 3, "or streams")
+	duration   = flag.Duration("duration", 20*time.Second, "")
+	backlog    = flag.Int("backlog", 300_000, "records of fill and read")
+	rate       = flag.Int("rate", 1000, "records per second of steady")
+	consumes   = flag.Bool("consumer", false, "steady also measures the delivery to a consumer")
+	linger     = flag.Duration("linger", 5*time.Millisecond, "of Kafka producers")
+	ackTimeout = flag.Duration("ack-timeout", time.Minute, "until a NATS producer repeats a record")
+
+	ctx     = context.Background()
+	payload = make([]byte, recordBytes)
+	records atomic.Int64 // acknowledged, or read
 )
 
-// A target sends a number of records and waits for all acknowledgements; remove deletes its data.
-type target struct {
-	send   func(count int)
-	remove func()
+type system interface {
+	create() error
+	remove()
+	// The address of the first partition's leader.
+	leader() string
+	// Retries until the record is acknowledged.
+	send(partition int, value []byte, acknowledged func())
+	consume(fromStart bool, received func(value []byte)) (stop func())
 }
 
 func check(err error) {
@@ -43,81 +67,150 @@ func must[T any](result T, err error) T {
 	return result
 }
 
-func kafkaTarget(address string, replicas int, configs map[string]*string) target {
-	client := must(kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic(name), kgo.ProducerLinger(0),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond)))
-	admin := kadm.NewClient(client)
-	must(admin.CreateTopic(ctx, 1, int16(replicas), configs, name))
-	return target{func(count int) {
-		records := make([]*kgo.Record, count)
-		for i := range records {
-			records[i] = &kgo.Record{Value: value}
-		}
-		check(client.ProduceSync(ctx, records...).FirstErr())
-	}, func() { must(admin.DeleteTopic(ctx, name)) }}
+func report(line map[string]any) { check(json.NewEncoder(os.Stdout).Encode(line)) }
+
+// Counts the records of a load that runs in the background.
+func measure(leader string) {
+	time.Sleep(leadIn)
+	first, start := records.Load(), time.Now()
+	report(map[string]any{"leader": leader})
+	time.Sleep(*duration)
+	report(map[string]any{"rate": float64(records.Load()-first) / time.Since(start).Seconds()})
 }
 
-func natsTarget(address string, replicas int) target {
-	streams := must(must(nats.Connect(address)).JetStream(nats.MaxWait(20 * time.Second)))
-	must(streams.AddStream(&nats.StreamConfig{Name: name, Replicas: replicas, Storage: nats.FileStorage}))
-	return target{func(count int) {
-		futures := make([]nats.PubAckFuture, count)
-		for i := range futures {
-			futures[i] = must(streams.PublishAsync(name, value))
-		}
-		for _, future := range futures {
-			select {
-			case <-future.Ok():
-			case err := <-future.Err():
-				check(err)
+func write(target system, count int) {
+	window := make(chan struct{}, inFlight)
+	acknowledged := func() {
+		records.Add(1)
+		<-window
+	}
+	for i := 0; i != count; i++ {
+		window <- struct{}{}
+		target.send(i%*partitions, payload, acknowledged)
+	}
+	for range inFlight {
+		window <- struct{}{}
+	}
+}
+
+func readForever(target system) {
+	for {
+		var unread sync.WaitGroup
+		unread.Add(*backlog + *partitions)
+		stop := target.consume(true, func([]byte) {
+			records.Add(1)
+			unread.Done()
+		})
+		unread.Wait()
+		stop()
+	}
+}
+
+// Latencies count from the time when a record was due, so a stall counts for every record that it delays.
+func steady(target system) map[string]any {
+	interval := time.Second / time.Duration(*rate)
+	skipped, count := int(leadIn/interval), int((leadIn+*duration)/interval)
+	latencies := map[string][]float64{}
+	var pending sync.WaitGroup
+	var start atomic.Int64
+	noteIn := func(kind string) func(value []byte) {
+		samples := make([]float64, count-skipped)
+		latencies[kind] = samples
+		pending.Add(len(samples))
+		return func(value []byte) {
+			i := int(binary.BigEndian.Uint32(value))
+			if i >= skipped && i < count && samples[i-skipped] == 0 {
+				samples[i-skipped] = float64(time.Now().UnixNano()-start.Load()-int64(i)*int64(interval)) / 1e6
+				pending.Done()
 			}
 		}
-	}, func() { check(streams.DeleteStream(name)) }}
+	}
+	acknowledged := noteIn("ack")
+	if *consumes {
+		attach(target, noteIn("delivery"))
+	}
+	write(target, *partitions)
+	leader := target.leader()
+	start.Store(time.Now().UnixNano())
+	go func() {
+		for i := range count {
+			sleepUntil(start.Load() + int64(i)*int64(interval))
+			value := slices.Clone(payload)
+			binary.BigEndian.PutUint32(value, uint32(i))
+			target.send(i%*partitions, value, func() {
+				records.Add(1)
+				acknowledged(value)
+			})
+		}
+	}()
+	measure(leader)
+	pending.Wait()
+	result := map[string]any{}
+	for kind, samples := range latencies {
+		slices.Sort(samples)
+		result[kind+"_p50"], result[kind+"_p99"], result[kind+"_max"] = samples[len(samples)/2], samples[len(samples)*99/100], samples[len(samples)-1]
+	}
+	return result
 }
 
-func redisTarget(address string, replicas int) target {
-	client := redis.NewClient(&redis.Options{Addr: address, PoolSize: 1})
-	return target{func(count int) {
-		pipeline := client.Pipeline()
-		for range count {
-			pipeline.Do(ctx, "XADD", name, "*", "v", value)
+// Starts a consumer at the end, and waits until it receives from every partition.
+func attach(target system, received func(value []byte)) {
+	seen := make([]atomic.Bool, *partitions)
+	target.consume(false, func(value []byte) {
+		if len(value) == recordBytes {
+			received(value)
+		} else {
+			seen[binary.BigEndian.Uint32(value)].Store(true)
 		}
-		if replicas > 1 {
-			pipeline.Do(ctx, "WAIT", replicas/2, 0) // a majority, counting the primary
+	})
+	for partition := range seen {
+		for !seen[partition].Load() {
+			target.send(partition, binary.BigEndian.AppendUint32(nil, uint32(partition)), func() {})
+			time.Sleep(retryPause)
 		}
-		must(pipeline.Exec(ctx))
-	}, func() { check(client.Del(ctx, name).Err()) }}
+	}
+}
+
+// Go's timers can be a millisecond late, which would count as latency.
+func sleepUntil(unixNano int64) {
+	for left := unixNano - time.Now().UnixNano(); left > 0; left = unixNano - time.Now().UnixNano() {
+		runtime.Gosched()
+		pause := syscall.NsecToTimespec(unixNano - time.Now().UnixNano())
+		_ = syscall.Nanosleep(&pause, nil) // the loop handles an interruption, and a time that has passed
+	}
 }
 
 func main() {
-	if len(os.Args) != 6 {
-		log.Fatal("usage: compare kafka|kafka-fsync|nats|redis ADDRESS REPLICAS IN_FLIGHT SECONDS")
+	flag.Parse()
+	rand.New(rand.NewSource(1)).Read(payload[4:])
+	connect := map[string]func() system{"kafka": connectKafka, "kafka-fsync": connectKafka, "nats": connectNats}[*protocol]
+	if connect == nil {
+		log.Fatal("unknown protocol ", *protocol)
 	}
-	address, replicas, inFlight := os.Args[2], must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4]))
-	duration := must(time.ParseDuration(os.Args[5] + "s"))
-	var system target
-	switch os.Args[1] {
-	case "kafka":
-		system = kafkaTarget(address, replicas, nil)
-	case "kafka-fsync":
-		system = kafkaTarget(address, replicas, map[string]*string{"flush.messages": kadm.StringPtr("1")})
-	case "nats":
-		system = natsTarget(address, replicas)
-	case "redis":
-		system = redisTarget(address, replicas)
+	target := connect()
+	switch flag.Arg(0) {
+	case "create":
+		// A node may still be starting. The caller limits the time.
+		for err := target.create(); err != nil; err = target.create() {
+			log.Print(err)
+			time.Sleep(5 * retryPause)
+		}
+		write(target, *partitions)
+	case "fill":
+		write(target, *backlog)
+	case "remove":
+		target.remove()
+	case "write":
+		go write(target, -1)
+		measure("")
+		report(map[string]any{})
+	case "read":
+		go readForever(target)
+		measure("")
+		report(map[string]any{})
+	case "steady":
+		report(steady(target))
 	default:
-		log.Fatal("unknown system ", os.Args[1])
+		log.Fatal("usage: load [FLAG...] create|fill|remove|write|read|steady")
 	}
-	system.send(inFlight) // waits for the leader election
-	var latencies []time.Duration
-	start := time.Now()
-	for time.Since(start) < duration {
-		sent := time.Now()
-		system.send(inFlight)
-		latencies = append(latencies, time.Since(sent))
-	}
-	rate := float64(len(latencies)*inFlight) / time.Since(start).Seconds()
-	slices.Sort(latencies)
-	fmt.Println(rate, latencies[len(latencies)/2].Seconds()*1e3, latencies[len(latencies)*99/100].Seconds()*1e3)
-	system.remove()
 }

@@ -1,0 +1,46 @@
+"""Reads the counters of processes, and limits their disk writes."""
+import os
+from contextlib import ExitStack
+from pathlib import Path
+
+CGROUP_V1 = Path("/sys/fs/cgroup/blkio")
+
+
+def cpu_seconds(pids: list[int]) -> float:
+    ticks = sum(int(field) for pid in pids for field in Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13])
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def busy_seconds() -> float:
+    """The CPU time of the whole machine."""
+    user, nice, system, _, _, irq, soft_irq = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + soft_irq) / os.sysconf("SC_CLK_TCK")
+
+
+def resident_mib(pid: int) -> float:
+    return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
+
+
+def device_of(directory: Path) -> Path:
+    number = directory.stat().st_dev
+    device = Path(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}").resolve(strict=True)
+    return device.parent if (device / "partition").exists() else device
+
+
+class DiskLimit:
+    """A cgroup for one server. `prefix` runs a command in it. Requires root."""
+
+    def __init__(self, stack: ExitStack, name: int, device: Path, writes: int = 0) -> None:
+        self.number = (device / "dev").read_text().strip()
+        self.group = (CGROUP_V1 if CGROUP_V1.exists() else CGROUP_V1.parent) / f"cairn-bench-{os.getpid()}-{name}"
+        self.group.mkdir()
+        stack.callback(self.group.rmdir)
+        self.prefix = ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(self.group / "cgroup.procs")]
+        self.set(writes)
+
+    def set(self, writes: int) -> None:
+        """Writes per second; 0: no limit."""
+        if CGROUP_V1.exists():
+            (self.group / "blkio.throttle.write_iops_device").write_text(f"{self.number} {writes}")
+        else:
+            (self.group / "io.max").write_text(f"{self.number} wiops={writes or 'max'}")
