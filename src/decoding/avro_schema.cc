@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "decoding/schema_json.h"
 
 namespace cairn::decoding {
 namespace {
@@ -23,7 +24,7 @@ const std::map<std::string, Kind, std::less<>> kPrimitives = {
     {"long", Kind::kLong},   {"float", Kind::kFloat},     {"double", Kind::kDouble},
     {"bytes", Kind::kBytes}, {"string", Kind::kString}};
 
-constexpr size_t kMaxSchemaDepth = 100;  // of nested types; real schemas have far fewer
+constexpr size_t kMaxSchemaDepth = 130;  // 64 nested types, each within a union
 
 struct AvroTimeType {
   std::string_view name;
@@ -61,25 +62,19 @@ void SetLogicalType(const Json& schema, AvroType& type) {
   }
 }
 
-// Avro's Java library accepts comments in schemas.
-std::string WithoutJsonComments(std::string_view text) {
-  std::string json;
-  bool quoted = false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const std::string_view next = text.substr(i, 2);
-    if (!quoted && (next == "//" || next == "/*")) {
-      const std::string_view end = next == "//" ? "\n" : "*/";
-      i = std::min(text.find(end, i + 2), text.size()) + end.size() - 1;
-      json += ' ';
-    } else if (quoted && text[i] == '\\') {
-      json += next;
-      ++i;
-    } else {
-      if (text[i] == '"') quoted = !quoted;
-      json += text[i];
-    }
+// Returns null for a missing member. A copy at each level would take quadratic time.
+const Json& AvroMember(const Json& of, const char* name) {
+  static const Json kMissing;
+  const auto found = of.find(name);
+  return found != of.end() ? *found : kMissing;
+}
+
+std::vector<std::string> AvroAliases(const Json& of) {
+  std::vector<std::string> aliases;
+  for (const Json& alias : AvroMember(of, "aliases")) {
+    if (alias.is_string()) aliases.push_back(alias.get<std::string>());
   }
-  return json;
+  return aliases;
 }
 
 // Builds types from a schema's JSON.
@@ -112,7 +107,7 @@ class SchemaParser {
       type.name = name;
       type.kind = name == "map" ? Kind::kMap : Kind::kArray;
       CAIRN_RETURN_IF_ERROR(
-          Add(schema.value(name == "map" ? "values" : "items", Json()), space, depth, type));
+          Add(AvroMember(schema, name == "map" ? "values" : "items"), space, depth, type));
       return &type;
     }
     const auto primitive = kPrimitives.find(name);
@@ -150,6 +145,8 @@ class SchemaParser {
     const std::string full = FullName(name, own);
     type.name = full;
     named_[full] = &type;  // its fields may refer to it
+    const std::string within = full.substr(0, full.rfind('.') == full.npos ? 0 : full.rfind('.'));
+    type.aliases = AvroAliases(schema);
     if (what == "fixed") {
       type.kind = Kind::kFixed;
       const Json size = schema.value("size", Json());
@@ -158,17 +155,18 @@ class SchemaParser {
       type.size = size.get<size_t>();
       return absl::OkStatus();
     }
-    const Json parts = schema.value(what == "enum" ? "symbols" : "fields", Json());
+    const Json& parts = AvroMember(schema, what == "enum" ? "symbols" : "fields");
     if (!parts.is_array())
       return absl::InvalidArgumentError(
           base::StrCat("\"", name, "\" has no ", what == "enum" ? "symbols" : "fields"));
     type.kind = what == "enum" ? Kind::kEnum : Kind::kRecord;
-    const std::string within = full.substr(0, full.rfind('.') == full.npos ? 0 : full.rfind('.'));
+    type.has_default = AvroMember(schema, "default").is_string();
     for (const Json& part : parts) {
       type.names.push_back(part.is_string() ? part.get<std::string>() : TextOf(part, "name"));
       if (type.kind == Kind::kEnum) continue;
-      CAIRN_RETURN_IF_ERROR(
-          Add(part.is_object() ? part.value("type", Json()) : Json(), within, depth, type));
+      type.fields.push_back(
+          {.aliases = AvroAliases(part), .has_default = part.contains("default")});
+      CAIRN_RETURN_IF_ERROR(Add(AvroMember(part, "type"), within, depth, type));
     }
     return absl::OkStatus();
   }
@@ -283,9 +281,9 @@ absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view json,
   AvroSchema schema;
   SchemaParser parser(schema.types_);
   const auto parse = [&parser](std::string_view text) -> absl::StatusOr<const AvroType*> {
-    const Json parsed = base::ParseJson(WithoutJsonComments(text));
-    if (parsed.is_discarded()) return absl::InvalidArgumentError("it is not valid JSON");
-    return parser.Parse(parsed, "", 0);
+    const std::string plain = WithoutJsonComments(text);
+    CAIRN_RETURN_IF_ERROR(CheckSchemaJson(plain));
+    return parser.Parse(base::ParseJson(plain), "", 0);
   };
   for (const std::string& reference : references) CAIRN_RETURN_IF_ERROR(parse(reference).status());
   CAIRN_ASSIGN_OR_RETURN(schema.root_, parse(json));

@@ -52,6 +52,15 @@ struct AvroType {
   std::vector<std::string> names = {};  // kEnum: symbols; kRecord: fields
   std::vector<const AvroType*> of =
       {};  // kRecord: field types; kUnion: branches; kArray, kMap: item
+
+  // For schema resolution.
+  struct Field {
+    std::vector<std::string> aliases;
+    bool has_default = false;
+  };
+  std::vector<Field> fields = {};         // kRecord
+  std::vector<std::string> aliases = {};  // as written: those without a dot share its namespace
+  bool has_default = false;               // kEnum
 };
 
 // Immutable; any thread.
@@ -62,6 +71,8 @@ class AvroSchema {
   // the fault.
   static absl::StatusOr<AvroSchema> Parse(std::string_view json,
                                           const std::vector<std::string>& references = {});
+
+  const AvroType& root() const { return *root_; }
 
   // The CRC-64-AVRO of the Parsing Canonical Form, which the single-object encoding carries.
   uint64_t Fingerprint() const;

@@ -1,15 +1,11 @@
 #include "decoding/protobuf_schema.h"
 
-#include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
-#include <google/protobuf/io/tokenizer.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -33,52 +29,15 @@ class FirstError : public pb::DescriptorPool::ErrorCollector {
 
 // An empty message takes two bytes on the wire, and a hundred in memory.
 constexpr size_t kMaxMessageBytes = 1 << 20;
-// The library's parser recurses into nested messages without a limit.
-constexpr int kMaxProtoNesting = 32;
 
-class FirstSyntaxError : public pb::io::ErrorCollector {
- public:
-  void AddError(int line, pb::io::ColumnNumber /*column*/, const std::string& what) override {
-    if (text.empty()) text = base::StrCat("line ", line + 1, ": ", what);
+// Most serializers count the entry types of map fields among the nested messages. The one for Java
+// does not if it works from source text; that shows when the index hits an entry type.
+const pb::Descriptor* NestedMessage(const pb::Descriptor& parent, int index) {
+  if (!parent.nested_type(index)->options().map_entry()) return parent.nested_type(index);
+  for (int i = 0; i < parent.nested_type_count(); ++i) {
+    if (!parent.nested_type(i)->options().map_entry() && index-- == 0) return parent.nested_type(i);
   }
-  std::string text;
-};
-
-absl::StatusOr<pb::FileDescriptorProto> ParseProtoSource(const NamedSchema& source) {
-  pb::FileDescriptorProto file;
-  std::string serialized;
-  if (!absl::Base64Unescape(source.text, &serialized) || !file.ParseFromString(serialized)) {
-    FirstSyntaxError error;
-    pb::io::ArrayInputStream scanned(source.text.data(), static_cast<int>(source.text.size()));
-    pb::io::Tokenizer scanner(&scanned, &error);
-    for (int depth = 0; scanner.Next();) {
-      if (scanner.current().text == "}" && depth > 0) --depth;
-      if (scanner.current().text == "{" && ++depth > kMaxProtoNesting) {
-        return absl::InvalidArgumentError("its messages are nested too deeply");
-      }
-    }
-    pb::io::ArrayInputStream input(source.text.data(), static_cast<int>(source.text.size()));
-    pb::io::Tokenizer tokenizer(&input, &error);
-    pb::compiler::Parser parser;
-    parser.RecordErrorsTo(&error);
-    file.Clear();
-    if (!parser.Parse(&tokenizer, &file)) return absl::InvalidArgumentError(error.text);
-  }
-  file.set_name(source.name);
-  return file;
-}
-
-// A registry does not list the imports of google/protobuf/*.proto, which are part of the library.
-void AddBuiltInProto(const std::string& name, pb::DescriptorPool& pool) {
-  if (!name.starts_with("google/protobuf/") || pool.FindFileByName(name) != nullptr) return;
-  const pb::FileDescriptor* const known =
-      pb::DescriptorPool::generated_pool()->FindFileByName(name);
-  if (known == nullptr) return;
-  pb::FileDescriptorProto file;
-  known->CopyTo(&file);
-  for (const std::string& dependency : file.dependency()) AddBuiltInProto(dependency, pool);
-  FirstError ignored;  // the importing file then treats its types as unknown
-  pool.BuildFileCollectingErrors(file, &ignored);
+  return nullptr;
 }
 
 }  // namespace
@@ -123,18 +82,11 @@ absl::StatusOr<ProtobufSchema> ProtobufSchema::Parse(const std::string& descript
 absl::StatusOr<ProtobufSchema> ProtobufSchema::ParseSources(const std::vector<NamedSchema>& files) {
   ProtobufSchema schema;
   schema.pool_ = std::make_unique<pb::DescriptorPool>();
-  // Registries have further built-in files, such as Confluent's own types. Decode reports the
-  // fields of their messages as unknown.
+  // Other registries may have further built-in files. Decode reports the fields of their messages
+  // as unknown.
   schema.pool_->AllowUnknownDependencies();
-  for (const NamedSchema& source : files) {
-    CAIRN_ASSIGN_OR_RETURN(const pb::FileDescriptorProto file, ParseProtoSource(source));
-    if (schema.pool_->FindFileByName(file.name()) != nullptr) continue;
-    for (const std::string& name : file.dependency()) AddBuiltInProto(name, *schema.pool_);
-    FirstError error;
-    schema.file_ = schema.pool_->BuildFileCollectingErrors(file, &error);
-    if (schema.file_ == nullptr) return absl::InvalidArgumentError(error.text);
-  }
-  if (schema.file_ == nullptr || schema.file_->message_type_count() == 0) {
+  CAIRN_ASSIGN_OR_RETURN(schema.file_, LinkProtoFiles(files, *schema.pool_));
+  if (schema.file_->message_type_count() == 0) {
     return absl::InvalidArgumentError("it has no message");
   }
   schema.message_ = schema.file_->message_type(0);
@@ -148,7 +100,8 @@ const pb::Descriptor* ProtobufSchema::Find(const std::vector<int64_t>& path) con
     const int count = found == nullptr ? file_->message_type_count() : found->nested_type_count();
     if (index < 0 || index >= count) return nullptr;
     const auto number = static_cast<int>(index);
-    found = found == nullptr ? file_->message_type(number) : found->nested_type(number);
+    found = found == nullptr ? file_->message_type(number) : NestedMessage(*found, number);
+    if (found == nullptr) return nullptr;
   }
   return found;
 }

@@ -9,12 +9,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "decoding/proto_files.h"
 
 namespace google::protobuf {
 class Descriptor;
-class DescriptorPool;
 class DynamicMessageFactory;
-class FileDescriptor;
 }  // namespace google::protobuf
 
 namespace cairn::decoding {
@@ -24,12 +23,6 @@ namespace cairn::decoding {
 struct DecodedRecord {
   std::string json;
   std::string note;
-};
-
-// A schema as text, and the name by which other schemas import it.
-struct NamedSchema {
-  std::string name;
-  std::string text;
 };
 
 // Immutable; any thread.

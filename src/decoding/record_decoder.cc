@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "decoding/byte_reader.h"
 #include "decoding/record_format.h"
 #include "decoding/schema_registry.h"
 #include "env/files.h"
@@ -17,13 +16,7 @@ namespace {
 // most.
 constexpr size_t kMaxRegistered = 1'000;
 
-// Clients of a schema registry write a prefix before each record: 0, and the schema's ID.
-constexpr size_t kIdBytes = 5;
-std::optional<uint32_t> RegisteredId(std::string_view bytes) {
-  ByteReader reader(bytes);
-  if (bytes.size() < kIdBytes || reader.Peek() != 0) return std::nullopt;
-  return static_cast<uint32_t>(*reader.BigEndian(kIdBytes));
-}
+constexpr size_t kIdBytes = base::SchemaTag::kIdBytes;
 
 // Registries count up from 1 or 100,001. A record that would have another ID probably has no
 // prefix, but a first field of 0.
@@ -47,8 +40,10 @@ RecordDecoder::RecordDecoder(SchemaSources sources, const std::string& topic)
 
 RecordDecoder::~RecordDecoder() = default;
 
-absl::StatusOr<std::shared_ptr<const RecordFormat>> RecordDecoder::Registered(uint32_t id) const {
-  if (has_ids_) {
+absl::StatusOr<std::shared_ptr<const RecordFormat>> RecordDecoder::Registered(
+    const base::SchemaTag& tag) const {
+  const uint32_t id = tag.id;
+  if (has_ids_ && !tag.is_guid()) {
     const base::MutexLock lock(mutex_);
     auto known = registered_.find(id);
     if (known == registered_.end() && registered_.size() < kMaxRegistered) {
@@ -58,15 +53,50 @@ absl::StatusOr<std::shared_ptr<const RecordFormat>> RecordDecoder::Registered(ui
     }
     if (known != registered_.end() && known->second != nullptr) return known->second;
   }
-  if (sources_.registry == nullptr || id == 0) return nullptr;
-  return sources_.registry->Find(id);
+  if (sources_.registry == nullptr || (!tag.is_guid() && id == 0)) return nullptr;
+  if (sources_.registry->role() == SchemaRegistry::Role::kConfigured)
+    return sources_.registry->Find(tag);
+  if (!tag.is_guid() && !IsLikelyId(id)) return nullptr;
+  auto found = sources_.registry->Find(tag);
+  if (absl::IsNotFound(found.status())) return nullptr;
+  return found;
 }
 
-DecodedRecord RecordDecoder::Decode(const RecordFormat* format, std::string_view bytes) const {
-  if (!may_decode() || bytes.empty()) return {};
-  const std::optional<uint32_t> id = RegisteredId(bytes);
-  if (!id && format == nullptr) return {};
-  DecodedRecord decoded = id ? DecodeWithId(*id, format, bytes) : format->Decode(bytes);
+std::optional<DecodedRecord> RecordDecoder::DecodeWithTag(std::string_view header,
+                                                          std::string_view bytes) const {
+  const auto tag = base::SchemaTag::Read(header.empty() ? bytes : header);
+  if (header.empty() ? !tag.is_guid() : tag.empty()) return std::nullopt;
+  const auto registered = Registered(tag);
+  const bool is_known = registered.ok() && *registered != nullptr;
+  // Other data may begin with the byte 1, too.
+  if (!is_known && (header.empty() || sources_.registry == nullptr)) return std::nullopt;
+  DecodedRecord decoded;
+  if (is_known) {
+    // The message indexes of Protobuf follow the tag.
+    decoded = (*registered)->DecodeAfterId(base::StrCat(header, bytes).substr(tag.size_bytes));
+  } else {
+    decoded.note = registered.ok() ? "the registry does not have it"
+                                   : std::string(registered.status().message());
+  }
+  if (decoded.json.empty())
+    decoded.note = base::StrCat("registry schema ", tag.ToString(), ": ", decoded.note);
+  return decoded;
+}
+
+DecodedRecord RecordDecoder::Decode(const RecordFormat* format, std::string_view bytes,
+                                    std::string_view header) const {
+  if (!may_decode()) return {};
+  std::optional<DecodedRecord> tagged;
+  if (!header.empty() || format == nullptr) tagged = DecodeWithTag(header, bytes);
+  DecodedRecord decoded;
+  if (tagged && (!tagged->json.empty() || format == nullptr)) {
+    decoded = *std::move(tagged);
+  } else if (const auto prefix = base::SchemaTag::Read(bytes); prefix.size_bytes == kIdBytes) {
+    decoded = DecodeWithId(prefix.id, format, bytes);
+  } else if (format != nullptr && !bytes.empty()) {
+    decoded = format->Decode(bytes);
+  }
+  if (sources_.hides_failures && decoded.json.empty()) return {};
   if (sources_.on_note && !decoded.note.empty()) sources_.on_note(decoded);
   return decoded;
 }
@@ -78,7 +108,7 @@ DecodedRecord RecordDecoder::DecodeWithId(uint32_t id, const RecordFormat* forma
   DecodedRecord plain = format != nullptr ? format->Decode(bytes) : DecodedRecord();
   if (!IsLikelyId(id) && !plain.json.empty()) return plain;
   const std::string schema = base::StrCat("registry schema ", id);
-  const auto registered = Registered(id);
+  const auto registered = Registered(base::SchemaTag::OfId(id));
   DecodedRecord prefixed;
   if (registered.ok() && *registered != nullptr) {
     prefixed = (*registered)->DecodeAfterId(bytes.substr(kIdBytes));

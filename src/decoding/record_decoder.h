@@ -14,11 +14,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
+#include "base/schema_tag.h"
 #include "decoding/protobuf_schema.h"
 
 namespace cairn::decoding {
@@ -31,6 +33,8 @@ struct SchemaSources {
   std::shared_ptr<SchemaRegistry> registry = {};  // null: none. Decoders share its cache
   // Gets each decoded key or value that has a note, on the decoding thread. May be empty.
   std::function<void(const DecodedRecord&)> on_note = {};
+  // A record that cannot be decoded gets no note, as if it had no schema.
+  bool hides_failures = false;
 };
 
 // Thread-safe. The constructor reads the topic's files. A file in ids/ is read when a record names
@@ -50,12 +54,36 @@ class RecordDecoder {
   // Both json and note are empty when there is no schema.
   DecodedRecord Key(std::string_view bytes) const { return Decode(key_.get(), bytes); }
   DecodedRecord Value(std::string_view bytes) const { return Decode(value_.get(), bytes); }
+  // The same for a whole record, whose headers may name the schemas.
+  template <typename Record>
+  DecodedRecord KeyOf(const Record& record) const {
+    return record.key ? Decode(key_.get(), *record.key, LastHeader(record, base::kKeySchemaHeader))
+                      : DecodedRecord();
+  }
+  template <typename Record>
+  DecodedRecord ValueOf(const Record& record) const {
+    return record.value
+               ? Decode(value_.get(), *record.value, LastHeader(record, base::kValueSchemaHeader))
+               : DecodedRecord();
+  }
 
  private:
-  DecodedRecord Decode(const RecordFormat* format, std::string_view bytes) const;
+  template <typename Record>
+  static std::string_view LastHeader(const Record& record, std::string_view name) {
+    std::string_view value;
+    for (const auto& header : record.headers) {
+      if (header.name == name) value = header.value.value_or("");
+    }
+    return value;
+  }
+
+  DecodedRecord Decode(const RecordFormat* format, std::string_view bytes,
+                       std::string_view header = {}) const;
+  // For a tag in a header, or a GUID as a prefix. nullopt: there is none, or no such schema.
+  std::optional<DecodedRecord> DecodeWithTag(std::string_view header, std::string_view bytes) const;
   DecodedRecord DecodeWithId(uint32_t id, const RecordFormat* format, std::string_view bytes) const;
   // nullptr: there is no such file, and no registry. Errors: as SchemaRegistry::Find.
-  absl::StatusOr<std::shared_ptr<const RecordFormat>> Registered(uint32_t id) const;
+  absl::StatusOr<std::shared_ptr<const RecordFormat>> Registered(const base::SchemaTag& tag) const;
 
   const SchemaSources sources_;
   std::unique_ptr<RecordFormat> key_;  // null: no file gives its format

@@ -118,8 +118,15 @@ DecodedRecord RecordFormat::DecodeAfterId(std::string_view bytes) const {
   if (!protobuf_) return DecodeBody(bytes);
   ByteReader reader(bytes);
   const absl::StatusOr<std::vector<int64_t>> path = ReadMessagePath(reader);
-  if (!path.ok()) return Refused(path.status());
-  return protobuf_->Decode(bytes.substr(bytes.size() - reader.size()), *path);
+  DecodedRecord decoded = path.ok()
+                              ? protobuf_->Decode(bytes.substr(bytes.size() - reader.size()), *path)
+                              : Refused(path.status());
+  if (!decoded.json.empty() || bytes.empty()) return decoded;
+  // The serializer for kafkajs writes no message indexes.
+  DecodedRecord guessed = protobuf_->Decode(bytes, {});
+  if (guessed.json.empty() || !guessed.note.empty()) return decoded;
+  guessed.note = "it has no message index, and was decoded as the schema's default message";
+  return guessed;
 }
 
 DecodedRecord RecordFormat::DecodeBody(std::string_view bytes) const {

@@ -1,10 +1,14 @@
 #include "decoding/registry_http.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_format.h"
+#include "base/error_info.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/record_format.h"
@@ -91,6 +95,38 @@ absl::StatusOr<std::string> GetFromRegistry(const RegistryOptions& options, cons
                                                     "); check --schema-registry-credentials-file"));
   }
   return absl::UnavailableError(base::StrCat("the registry returned HTTP ", status));
+}
+
+absl::StatusOr<std::string> ReadRegistryResponse(int64_t status, std::string body) {
+  constexpr size_t kShownBytes = 200;
+  if (status == 200) return body;
+  const absl::StatusCode code = status == 404   ? absl::StatusCode::kNotFound
+                                : status == 401 ? absl::StatusCode::kUnauthenticated
+                                : status == 403 ? absl::StatusCode::kPermissionDenied
+                                : status == 429 || status >= 500
+                                    ? absl::StatusCode::kUnavailable
+                                    : absl::StatusCode::kFailedPrecondition;
+  nlohmann::json error = base::ParseJson(body);
+  if (error.is_object() && error["message"].is_string() && error["error_code"].is_number()) {
+    return base::MakeError(code, error["message"].get<std::string>(), base::reason::kSchemaRegistry,
+                           {{"error_code", base::DumpJson(error["error_code"])}});
+  }
+  if (status == 404)
+    return absl::NotFoundError("the node has no schema registry; that requires cairn 0.5");
+  return absl::Status(code, base::StrCat("HTTP ", status, ": ", body.substr(0, kShownBytes)));
+}
+
+std::string EscapeSubject(std::string_view subject) {
+  std::string escaped;
+  for (const char letter : subject) {
+    const auto byte = static_cast<unsigned char>(letter);
+    if (absl::ascii_isalnum(byte) || letter == '-' || letter == '_' || letter == '.') {
+      escaped += letter;
+    } else {
+      absl::StrAppendFormat(&escaped, "%%%02X", byte);
+    }
+  }
+  return escaped;
 }
 
 }  // namespace cairn::decoding

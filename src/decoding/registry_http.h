@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,5 +24,13 @@ absl::Status CheckRegistryOptions(const RegistryOptions& options);
 // PERMISSION_DENIED; UNAVAILABLE for all else, including a timeout.
 absl::StatusOr<std::string> GetFromRegistry(const RegistryOptions& options, const std::string& path,
                                             int64_t timeout_ms);
+
+// The body of a response, or the registry's own message. Errors: NOT_FOUND, UNAUTHENTICATED,
+// PERMISSION_DENIED, FAILED_PRECONDITION or UNAVAILABLE, by the HTTP status; with SCHEMA_REGISTRY
+// and error_code.
+absl::StatusOr<std::string> ReadRegistryResponse(int64_t status, std::string body);
+
+// For a path: the subjects of Protobuf imports contain slashes.
+std::string EscapeSubject(std::string_view subject);
 
 }  // namespace cairn::decoding

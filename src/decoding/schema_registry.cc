@@ -4,8 +4,6 @@
 #include <set>
 #include <string_view>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_format.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -18,20 +16,6 @@ constexpr size_t kMaxSchemaReferences = 100;  // of one schema, including indire
 // The cache is emptied at these limits. Parsed schemas take several times the bytes of their text.
 constexpr size_t kMaxCachedSchemas = 2'000;
 constexpr size_t kMaxCachedSchemaBytes = 32 << 20;
-
-// Subjects of Protobuf imports contain slashes.
-std::string EscapeSubject(std::string_view subject) {
-  std::string escaped;
-  for (const char letter : subject) {
-    const auto byte = static_cast<unsigned char>(letter);
-    if (absl::ascii_isalnum(byte) || letter == '-' || letter == '_' || letter == '.') {
-      escaped += letter;
-    } else {
-      absl::StrAppendFormat(&escaped, "%%%02X", byte);
-    }
-  }
-  return escaped;
-}
 
 }  // namespace
 
@@ -83,7 +67,8 @@ absl::Status SchemaRegistry::Collect(const std::string& path, const std::string&
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(uint32_t id) {
+absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(
+    const base::SchemaTag& id) {
   const base::MutexLock lock(mutex_);
   if (const auto cached = formats_.find(id); cached != formats_.end()) return cached->second;
   if (NowMs() >= retry_at_ms_) {
@@ -95,7 +80,8 @@ absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(uint32_
 
   Fetch fetch{.deadline_ms = NowMs() + kTimeoutMs};
   const absl::Status collected =
-      Collect(base::StrCat("/schemas/ids/", id), base::StrCat("schema ", id), fetch);
+      Collect((id.is_guid() ? "/schemas/guids/" : "/schemas/ids/") + id.ToString(),
+              "schema " + id.ToString(), fetch);
   auto format = collected.ok() ? RecordFormat::OfRegistry(fetch.type, fetch.schemas) : collected;
   if (!format.ok()) {
     if (failures_.empty() || absl::IsUnavailable(format.status()))
@@ -103,6 +89,8 @@ absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(uint32_
     failures_[id] = format.status();
     if (absl::IsUnavailable(format.status())) {
       suspended_ = format.status();
+    } else if (role_ == Role::kDefault) {
+      if (failures_.size() >= kMaxDefaultFailures) suspended_ = format.status();
     } else if (failures_.size() >= kMaxFailures) {
       suspended_ = absl::UnavailableError(
           "too many lookups have failed; the registry is asked again in a few seconds");

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
+#include "base/schema_tag.h"
 #include "decoding/record_format.h"
 #include "decoding/registry_http.h"
 #include "env/clock.h"
@@ -29,19 +30,29 @@ class SchemaRegistry {
   static constexpr int64_t kTimeoutMs = 3'000;
   static constexpr int64_t kRetryMs = 10'000;
   static constexpr size_t kMaxFailures = 20;  // within kRetryMs
+  // The cluster's own registry is asked by default, also about binary data that only looks like an
+  // ID.
+  enum class Role : uint8_t { kConfigured, kDefault };
+  static constexpr size_t kMaxDefaultFailures = 200;
 
   // As GetFromRegistry.
   using Get =
       std::function<absl::StatusOr<std::string>(const std::string& path, int64_t timeout_ms)>;
   // `clock` outlives the registry.
-  SchemaRegistry(Get get, const env::Clock& clock) : get_(std::move(get)), clock_(clock) {}
+  SchemaRegistry(Get get, const env::Clock& clock, Role role = Role::kConfigured)
+      : get_(std::move(get)), clock_(clock), role_(role) {}
 
   // nullptr if `options` has no URL. Sends no request.
   static std::shared_ptr<SchemaRegistry> Open(const RegistryOptions& options);
 
   // Blocks while it or another thread fetches a schema. Errors: as GetFromRegistry;
   // INVALID_ARGUMENT for a schema that cannot be parsed.
-  absl::StatusOr<std::shared_ptr<const RecordFormat>> Find(uint32_t id);
+  absl::StatusOr<std::shared_ptr<const RecordFormat>> Find(const base::SchemaTag& id);
+  absl::StatusOr<std::shared_ptr<const RecordFormat>> Find(uint32_t id) {
+    return Find(base::SchemaTag::OfId(id));
+  }
+
+  Role role() const { return role_; }
 
  private:
   struct Fetch;
@@ -52,11 +63,12 @@ class SchemaRegistry {
 
   const Get get_;
   const env::Clock& clock_;
+  const Role role_;
   base::Mutex mutex_;
   // Shared with the threads that decode, because the cache may be emptied meanwhile.
-  std::map<uint32_t, std::shared_ptr<const RecordFormat>> formats_ CAIRN_GUARDED_BY(mutex_);
+  std::map<base::SchemaTag, std::shared_ptr<const RecordFormat>> formats_ CAIRN_GUARDED_BY(mutex_);
   size_t cached_bytes_ CAIRN_GUARDED_BY(mutex_) = 0;
-  std::map<uint32_t, absl::Status> failures_ CAIRN_GUARDED_BY(mutex_);
+  std::map<base::SchemaTag, absl::Status> failures_ CAIRN_GUARDED_BY(mutex_);
   absl::Status suspended_ CAIRN_GUARDED_BY(mutex_);   // why no request is sent
   int64_t retry_at_ms_ CAIRN_GUARDED_BY(mutex_) = 0;  // when the two above are forgotten
 };
