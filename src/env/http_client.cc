@@ -147,6 +147,8 @@ absl::StatusOr<HttpAnswer> HttpClient::Send(const HttpRequest& request,
   handle.Set(CURLOPT_XFERINFODATA, &stop);
   const std::string ca_file = options_.ca_file.empty() ? SystemCaBundle() : options_.ca_file;
   if (!ca_file.empty()) handle.Set(CURLOPT_CAINFO, ca_file.c_str());
+  if (!options_.cert_file.empty()) handle.Set(CURLOPT_SSLCERT, options_.cert_file.c_str());
+  if (!options_.key_file.empty()) handle.Set(CURLOPT_SSLKEY, options_.key_file.c_str());
   if (options_.bypass_proxy) handle.Set(CURLOPT_NOPROXY, "*");
   if (!request.range.empty()) handle.Set(CURLOPT_RANGE, request.range.c_str());
   if (request.content != nullptr) {
@@ -170,7 +172,8 @@ absl::StatusOr<HttpAnswer> HttpClient::Send(const HttpRequest& request,
   }
   if (code != CURLE_OK) {
     const std::string text = why[0] != '\0' ? why.data() : curl_easy_strerror(code);
-    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
+    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
+        code == CURLE_SSL_CERTPROBLEM) {
       return absl::FailedPreconditionError(text);
     }
     return absl::UnavailableError(text);

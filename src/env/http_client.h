@@ -44,6 +44,9 @@ class HttpClient {
     int64_t silence_s = 30;
     int64_t timeout_ms = 0;  // of a whole request; 0: none
     bool bypass_proxy = false;
+    // A client certificate and its key; "": none.
+    std::string cert_file = {};
+    std::string key_file = {};
   };
 
   explicit HttpClient(Options options);

@@ -34,6 +34,12 @@ std::string HttpDate(int64_t wall_ms) {
 }
 
 Response Refusal(int status, std::string_view content_type, const std::string& why) {
+  if (content_type.starts_with(kRegistryContentType)) {
+    std::string error = base::StrCat(R"({"error_code":)", status, ",");
+    base::AppendJsonBytes("message", why, error);
+    return {
+        .status = status, .content_type = std::string(kRegistryContentType), .body = error + "}"};
+  }
   if (!content_type.starts_with("application/json")) return {.status = status, .body = why + "\n"};
   std::string body =
       status == 401 ? R"({"code":"unauthenticated",)" : R"({"code":"resource_exhausted",)";

@@ -13,6 +13,9 @@
 
 namespace cairn::http {
 
+// Of the schema registry's requests and responses.
+inline constexpr std::string_view kRegistryContentType = "application/vnd.schemaregistry.v1+json";
+
 // By name; the values are ours, without line ends.
 using Headers = std::vector<std::pair<std::string, std::string>>;
 

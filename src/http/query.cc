@@ -29,11 +29,11 @@ int HexDigit(char digit) {
   return -1;
 }
 
-absl::StatusOr<std::string> Decode(std::string_view text) {
+absl::StatusOr<std::string> Decode(std::string_view text, char plus = ' ') {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '+') {
-      out += ' ';
+      out += plus;
     } else if (text[i] != '%') {
       out += text[i];
     } else {
@@ -41,8 +41,8 @@ absl::StatusOr<std::string> Decode(std::string_view text) {
       const int low = i + 2 < text.size() ? HexDigit(text[i + 2]) : -1;
       if (high < 0 || low < 0) {
         return absl::InvalidArgumentError(
-            base::StrCat(Shown(text.substr(i, 3)),
-                         " in the query is not a valid escape: '%' must be followed by two "
+            base::StrCat(Shown(text.substr(i, 3)), plus == ' ' ? " in the query" : " in the path",
+                         " is not a valid escape: '%' must be followed by two "
                          "hexadecimal digits; write \"%25\" for a literal '%'"));
       }
       out += static_cast<char>(high * 16 + low);
@@ -54,8 +54,12 @@ absl::StatusOr<std::string> Decode(std::string_view text) {
 
 }  // namespace
 
-absl::StatusOr<Query> Query::Parse(std::string_view query,
-                                   std::span<const std::string_view> known) {
+absl::StatusOr<std::string> DecodePathSegment(std::string_view segment) {
+  return Decode(segment, '+');
+}
+
+absl::StatusOr<Query> Query::Read(std::string_view query,
+                                  std::optional<std::span<const std::string_view>> known) {
   Query result;
   while (!query.empty()) {
     const std::string_view part = query.substr(0, query.find('&'));
@@ -65,13 +69,13 @@ absl::StatusOr<Query> Query::Parse(std::string_view query,
     CAIRN_ASSIGN_OR_RETURN(std::string name, Decode(part.substr(0, equals)));
     CAIRN_ASSIGN_OR_RETURN(std::string value,
                            Decode(part.substr(std::min(part.size(), equals + 1))));
-    if (std::find(known.begin(), known.end(), name) == known.end()) {
+    if (known && std::ranges::count(*known, name) == 0) {
       return absl::InvalidArgumentError(base::StrCat(
           "unknown query parameter ", Shown(name), "; expected ",
-          absl::StrJoin(known, ", ",
+          absl::StrJoin(*known, ", ",
                         [](std::string* out, std::string_view word) { out->append(word); })));
     }
-    if (!result.parameters_.emplace(name, std::move(value)).second) {
+    if (!result.parameters_.emplace(name, std::move(value)).second && known) {
       return absl::InvalidArgumentError(base::StrCat("duplicate query parameter ", Shown(name)));
     }
   }

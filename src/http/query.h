@@ -20,7 +20,14 @@ class Query {
   // Errors: INVALID_ARGUMENT for a '%' without two hexadecimal digits, and for a parameter that
   // comes twice or is none of `known`; it says which.
   static absl::StatusOr<Query> Parse(std::string_view query,
-                                     std::span<const std::string_view> known);
+                                     std::span<const std::string_view> known) {
+    return Read(query, known);
+  }
+
+  // The same for an API whose clients send parameters that it does not know.
+  static absl::StatusOr<Query> ParseAny(std::string_view query) {
+    return Read(query, std::nullopt);
+  }
 
   // nullptr when it is not there. Lives as long as the query.
   const std::string* Find(std::string_view name) const;
@@ -31,7 +38,13 @@ class Query {
                                  int64_t most) const;
 
  private:
+  static absl::StatusOr<Query> Read(std::string_view query,
+                                    std::optional<std::span<const std::string_view>> known);
+
   std::map<std::string, std::string, std::less<>> parameters_;
 };
+
+// Decodes "%41", and keeps "+". Errors: as Query::Parse.
+absl::StatusOr<std::string> DecodePathSegment(std::string_view segment);
 
 }  // namespace cairn::http

@@ -34,6 +34,10 @@ void RouteTable::AddWaiting(std::string_view method, std::string_view path,
   routes_[std::string(path)][std::string(method)].waiting = std::move(handler);
 }
 
+void RouteTable::AddTree(std::string_view root, WaitingHandler handler) {
+  trees_[std::string(root)] = std::move(handler);
+}
+
 void RouteTable::AddOthers(std::function<bool(const Request&)> serves, SlowHandler handler) {
   serves_others_ = std::move(serves);
   others_ = std::move(handler);
@@ -46,6 +50,9 @@ RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
   if (request.method == "OPTIONS" && request.path == "*") {
     return {.response = {.body = "", .headers = {{"Allow", "GET, HEAD, POST, OPTIONS"}}}};
   }
+  const auto tree =
+      trees_.find(std::string_view(request.path).substr(0, request.path.find('/', 1)));
+  if (tree != trees_.end()) return {.response = {}, .waiting = &tree->second};
   const auto route = routes_.find(request.path);
   if (route == routes_.end() && serves_others_ && serves_others_(request)) {
     return {.response = {}, .slow = &others_};
@@ -53,6 +60,7 @@ RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
   if (route == routes_.end()) {
     std::string known = "Not found. Available paths:\n";
     for (const auto& [path, methods] : routes_) known += path + "\n";
+    for (const auto& [root, handler] : trees_) known += root + "\n";
     return {.response = {.status = 404, .body = std::move(known)}};
   }
   const std::string allow = AllowedOf(route->second);

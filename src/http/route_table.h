@@ -33,6 +33,9 @@ class RouteTable {
   void AddSlow(std::string_view method, std::string_view path, SlowHandler handler);
   void AddWaiting(std::string_view method, std::string_view path, WaitingHandler handler);
 
+  // For all methods of `root`, such as "/subjects", and of the paths below it.
+  void AddTree(std::string_view root, WaitingHandler handler);
+
   // For what is no path of the table's.
   void AddOthers(std::function<bool(const Request&)> serves, SlowHandler handler);
 
@@ -55,6 +58,7 @@ class RouteTable {
     WaitingHandler waiting;
   };
   std::map<std::string, std::map<std::string, Route, std::less<>>, std::less<>> routes_;
+  std::map<std::string, WaitingHandler, std::less<>> trees_;
   std::function<bool(const Request&)> serves_others_;
   SlowHandler others_;
 };

@@ -12,11 +12,12 @@ security::Caller CallerOfRequest(const http::Request& request) {
 
 }  // namespace
 
-absl::Status HttpGuard::Check(const http::Request& request, const operations::Operation& operation,
-                              std::string_view name) const {
+absl::Status HttpGuard::CheckTarget(const http::Request& request,
+                                    const operations::Operation& operation,
+                                    const operations::Target& target) const {
   if (!enforced()) return CheckIdentity(request);
   CAIRN_RETURN_IF_ERROR(CheckPassword(request));
-  return Authorize(access_, CallerOfRequest(request), operation, {.name = name});
+  return Authorize(access_, CallerOfRequest(request), operation, target);
 }
 
 absl::Status HttpGuard::Admit(const http::Request& request,

@@ -28,7 +28,11 @@ class HttpGuard {
   // Checks the caller's right, and audits it like an RPC. Errors: UNAUTHENTICATED,
   // PERMISSION_DENIED.
   absl::Status Check(const http::Request& request, const operations::Operation& operation,
-                     std::string_view name = {}) const;
+                     std::string_view name = {}) const {
+    return CheckTarget(request, operation, {.name = name});
+  }
+  absl::Status CheckTarget(const http::Request& request, const operations::Operation& operation,
+                           const operations::Target& target) const;
   // Checks what the operation requires of the whole request. Errors: as of Check.
   absl::Status Admit(const http::Request& request, const operations::Operation& operation) const;
   // As Check without message and audit, for lists that omit items the caller may not see.
@@ -39,12 +43,12 @@ class HttpGuard {
   // True if the policy lets `user` do this, regardless of who asks. Not audited.
   bool WouldAllow(const std::string& user, const operations::Operation& operation,
                   std::string_view name) const {
-    const bool uses_acls = access_ != nullptr && access_->acl_options() != nullptr;
     return IsPermitted(access_,
-                       uses_acls ? CallerNamed(security::Principal::Parse(user))
-                                 : security::Caller{.subject = user, .address = {}},
+                       uses_acls() ? CallerNamed(security::Principal::Parse(user))
+                                   : security::Caller{.subject = user, .address = {}},
                        operation, {.name = name});
   }
+  bool uses_acls() const { return access_ != nullptr && access_->acl_options() != nullptr; }
   // True if there is a policy.
   bool enforced() const { return access_ != nullptr && access_->enforced(); }
   // True if the caller may describe the cluster. Pages add details to their answer in that case.
