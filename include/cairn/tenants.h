@@ -34,8 +34,8 @@ struct QuotaEntity {
 };
 
 // Keys for users and client ids: producer_byte_rate, consumer_byte_rate, request_percentage and
-// controller_mutation_rate. For users: connections. For topics: stored_bytes and partitions. For
-// groups: group_bytes.
+// controller_mutation_rate. For users: connections. For topics: stored_bytes, schema_bytes and
+// partitions. For groups: group_bytes.
 struct QuotaInfo {
   QuotaEntity entity = {};
   std::string key = {};

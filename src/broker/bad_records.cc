@@ -19,15 +19,23 @@ constexpr size_t kMaxBadRecordsBytes = 1000;
 
 absl::Status WithBadRecords(absl::Status error, std::string_view records, int64_t base_timestamp_ms,
                             absl::FunctionRef<bool(const log::RecordView&)> is_bad) {
+  std::vector<int32_t> bad;
+  log::RecordsReader reader(records, base_timestamp_ms);
+  log::RecordView record;
+  for (int32_t position = 0; bad.size() < kMaxBadRecordsBytes; ++position) {
+    // The batch is rejected anyway, so a second fault only ends the search.
+    if (!reader.NextValue(record.key, record.value, record.timestamp_ms).value_or(false)) break;
+    if (is_bad(record)) bad.push_back(position);
+  }
+  return WithBadRecords(std::move(error), bad);
+}
+
+absl::Status WithBadRecords(absl::Status error, const std::vector<int32_t>& bad) {
   auto info = base::GetErrorInfo(error);
   if (!info) return error;
   std::string& positions = info->metadata[kBadRecordsKey];
-  log::RecordsReader reader(records, base_timestamp_ms);
-  log::RecordView record;
-  for (int32_t position = 0; positions.size() < kMaxBadRecordsBytes; ++position) {
-    // The batch is rejected anyway, so a second fault only ends the search.
-    if (!reader.NextValue(record.key, record.value, record.timestamp_ms).value_or(false)) break;
-    if (is_bad(record)) positions += base::StrCat(positions.empty() ? "" : ",", position);
+  for (size_t i = 0; i < bad.size() && positions.size() < kMaxBadRecordsBytes; ++i) {
+    positions += base::StrCat(i == 0 ? "" : ",", bad[i]);
   }
   return base::WithErrorInfo(std::move(error), *info);
 }

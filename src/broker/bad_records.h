@@ -18,6 +18,9 @@ namespace cairn::broker {
 absl::Status WithBadRecords(absl::Status error, std::string_view records, int64_t base_timestamp_ms,
                             absl::FunctionRef<bool(const log::RecordView&)> is_bad);
 
+// The same for known positions, ascending.
+absl::Status WithBadRecords(absl::Status error, const std::vector<int32_t>& bad);
+
 // The positions in the batch, ascending. Empty for an error about the whole batch.
 std::vector<int32_t> BadRecordsOf(const absl::Status& error);
 

@@ -19,10 +19,7 @@ constexpr std::string_view kDecompressedLimit = "max.decompressed.message.bytes"
 
 // Returns "" if the topic does not have the setting.
 std::string_view KeptText(const TopicSettings& settings, std::string_view name) {
-  for (const auto& [key, text] : settings.kept) {
-    if (key == name) return text;
-  }
-  return {};
+  return ConfigText(settings.kept, name);
 }
 
 // The Kafka protocol has validated these texts.
@@ -196,17 +193,18 @@ BatchRules BatchRulesOf(const TopicSettings& settings) {
       TimestampBound(settings, "message.timestamp.after.max.ms", rules.max_after_ms);
   rules.append_time = UsesAppendTime(settings);
   rules.codec = TopicCodec(settings);
+  rules.schemas = SchemaRulesOf(settings);
   return rules;
 }
 
 absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<int64_t> now_ms,
-                        log::Batch& batch) {
+                        log::Batch& batch, log::RecordObserver* observer) {
   if (rules.is_mirror && !has_offset) return TopicIsMirror();
   log::BatchLimits limits = batch.from_kafka ? rules.kafka_limits : rules.grpc_limits;
   // A restore keeps the offsets of a topic that is or was compacted.
   limits.may_lack_records = limits.may_lack_records || has_offset;
   log::BatchFacts facts;
-  if (absl::Status valid = log::ValidateBatch(batch, limits, &facts); !valid.ok()) {
+  if (absl::Status valid = log::ValidateBatch(batch, limits, &facts, observer); !valid.ok()) {
     return NameRecordsWithoutKey(std::move(valid), batch, limits);
   }
   batch.max_timestamp_ms = facts.max_timestamp_ms;

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "broker/schema_topic.h"
 #include "broker/topic.h"
 #include "log/batch.h"
 #include "log/records.h"
@@ -27,6 +28,7 @@ struct BatchRules {
   bool append_time = false;         // the leader's clock replaces the producer's timestamps
   std::optional<log::Codec> codec;  // nullopt: the producer's
   bool is_mirror = false;           // a read-only mirror topic
+  SchemaRules schemas = {};
 };
 
 // The error for a producer that writes to a read-only mirror topic.
@@ -50,6 +52,6 @@ bool NeedsVersion4(const TopicSettings& settings);
 // log::ValidateBatch; MALFORMED_BATCH with timestamp_ms for a timestamp out of bounds;
 // TOPIC_IS_MIRROR without `has_offset`.
 absl::Status AdmitBatch(const BatchRules& rules, bool has_offset, std::optional<int64_t> now_ms,
-                        log::Batch& batch);
+                        log::Batch& batch, log::RecordObserver* observer = nullptr);
 
 }  // namespace cairn::broker

@@ -29,6 +29,7 @@ absl::Status CheckMayAlter(const TopicInfo& topic, const TopicSettingsChange& ch
     return InternalTopicError(
         topic, base::StrCat(setting.name, " cannot be changed, only the replication factor can"));
   }
+  if (SchemaRulesOf(altered).any()) return InternalTopicError(topic, "it has no schemas");
   const auto effect_of = [](const TopicSettings& settings) {
     const BatchRules rules = BatchRulesOf(settings);
     return std::tuple(rules.max_before_ms, rules.max_after_ms, rules.append_time, rules.codec);

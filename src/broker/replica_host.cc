@@ -158,6 +158,8 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   partition.max_inflight_bytes = options_.max_inflight_bytes;
   partition.producer_state_bytes = options_.producer_state_bytes;
   partition.write_shares = write_shares_.get();
+  partition.schemas = &schemas_;
+  partition.topic = spec.topic.name;
   partition.tracer = dependencies_.tracer;
   partition.deleted_before = spec.deleted_before;
   if (dependencies_.admit_append && !IsInternal(spec.topic)) {

@@ -23,6 +23,7 @@
 #include "broker/node_counters.h"
 #include "broker/replica_store.h"
 #include "broker/replica_table.h"
+#include "broker/schema_checks.h"
 #include "broker/shard_partition.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/group_commit.h"
@@ -140,6 +141,7 @@ class ReplicaHost {
   const std::shared_ptr<base::SharedPool>& write_shares() const { return write_shares_; }
   // Where the group's log is opened, closed and removed.
   env::Executor& opener(GroupId group) const;
+  SchemaAuthoritySlot& schemas() { return schemas_; }
   NodeCounters& counters() { return counters_; }
 
   // A write has found no space, and there is none now.
@@ -196,6 +198,7 @@ class ReplicaHost {
   const std::shared_ptr<base::MemoryPool> replication_memory_;  // shared with its shares
   const std::shared_ptr<base::SharedPool> write_shares_ =
       base::SharedPool::New("bytes of writes in flight", options_.max_inflight_bytes);
+  SchemaAuthoritySlot schemas_;
   NodeCounters counters_;
   ReplicaStore store_;
   consensus::NodeHeartbeats heartbeats_;

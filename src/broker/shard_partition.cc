@@ -174,6 +174,7 @@ void ShardPartition::DropWaiting() {
     arrived.swap(arrived_);
   }
   const auto gathered = std::exchange(gathered_, {});
+  const auto held = std::exchange(held_, {});
   const auto waiters = std::exchange(waiters_, {});
   readers_.Drop();
   committed_readers_.Drop();
@@ -189,6 +190,7 @@ void ShardPartition::Stop(absl::Status reason, absl::AnyInvocable<void(absl::Sta
                             done = std::move(done)]() mutable {
     self->readers_.TellUpTo(self->readers_.NewId(), reason);
     self->committed_readers_.TellUpTo(self->readers_.NewId(), reason);
+    self->ReleaseHeld(reason);
     self->PlaceGathered();
     self->CountProducerBytes(0);
     const bool saves = self->bytes_since_snapshot_ > 0 && self->transactions_.complete();

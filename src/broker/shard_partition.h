@@ -23,6 +23,7 @@
 #include "broker/partition.h"
 #include "broker/producer_snapshot.h"
 #include "broker/producer_states.h"
+#include "broker/schema_checks.h"
 #include "broker/topic.h"
 #include "broker/waiting_readers.h"
 #include "consensus/raft/replica.h"
@@ -52,6 +53,9 @@ class ShardPartition final : public Partition,
     std::function<absl::Status(const log::Batch& batch)> admit_append = {};
     // Divides max_inflight_bytes among named senders. May be null.
     base::SharedPool* write_shares = nullptr;
+    // For a topic that validates schema IDs.
+    const SchemaAuthoritySlot* schemas = nullptr;
+    std::string topic = {};
   };
 
   // `producers` holds the states from the replica's log. Its batches count as committed only when
@@ -158,6 +162,7 @@ class ShardPartition final : public Partition,
     std::optional<Offset> expected_offset;
     Waiter waiter;
     bool needs_append_time = false;  // the batch gets its timestamp with its offset
+    Proof schemas = nullptr;         // the registry's verdict; null: none is needed
   };
 
   // Batches that are proposed in one call, and go to the disks together.
@@ -168,13 +173,16 @@ class ShardPartition final : public Partition,
   };
 
   // Admits the batch of a request (batch_rules.h). Any thread.
-  absl::Status CheckRequest(Request& request, int64_t now_ms) const;
+  absl::Status CheckRequest(Request& request, int64_t now_ms);
+  absl::Status CheckSchemas(std::vector<SchemaUse> uses, Request& request);
   BatchRules batch_rules() const;  // any thread
   TopicSettings settings() const;  // any thread
   // The readable range of the log.
   FetchResult Bounds(Isolation isolation = Isolation::kUncommitted) const;
   absl::Status OffsetOutOfRange(Offset asked) const;
   void TakeArrived();
+  // Gathers the held requests whose verdicts are known. With an error, all others fail.
+  void ReleaseHeld(const absl::Status& give_up);
   void PlaceGathered();
   void PlaceSoon();
   void Settle(Request& request, Wave& wave);
@@ -236,6 +244,7 @@ class ShardPartition final : public Partition,
   Offset snapshot_end_;            // producers.snapshot covers the batches before this offset
   Offset counted_offset_;          // batches from here on are new, for the counters
   std::vector<Request> gathered_;  // not proposed yet, in the order of the calls
+  base::LazyDeque<Request> held_;  // follow those; the first waits for the schema registry
   uint64_t gathered_bytes_ = 0;
   bool placing_soon_ = false;        // PlaceGathered is posted
   base::LazyDeque<Offset> waves_;    // the end offset of each uncommitted wave

@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/shard_partition.h"
+#include "env/scope.h"
 
 namespace cairn::broker {
 namespace {
@@ -22,15 +23,18 @@ constexpr size_t kWaveRequests = 1024;
 
 }  // namespace
 
-absl::Status ShardPartition::CheckRequest(Request& request, int64_t now_ms) const {
+absl::Status ShardPartition::CheckRequest(Request& request, int64_t now_ms) {
   // No limit of the topic or the node may keep a transaction open.
   if (request.batch.transaction.is_marker()) return CheckOpen();
   const BatchRules rules = batch_rules();
   log::Batch& batch = request.batch;
   // A clock that may be wrong must not refuse producers.
   const bool clock_is_right = dependencies_.clock->ExpiryMs().has_value();
+  std::optional<SchemaUseCollector> schemas;
+  if (rules.schemas.any() && !batch.is_copy) schemas.emplace(rules.schemas);
   CAIRN_RETURN_IF_ERROR(AdmitBatch(rules, request.expected_offset.has_value(),
-                                   clock_is_right ? std::optional(now_ms) : std::nullopt, batch));
+                                   clock_is_right ? std::optional(now_ms) : std::nullopt, batch,
+                                   schemas ? &*schemas : nullptr));
   request.needs_append_time = rules.append_time;
   const uint64_t inflight = dependencies_.counters->inflight_bytes.load(std::memory_order_relaxed);
   if (inflight + batch.records.size() > dependencies_.max_inflight_bytes) {
@@ -44,7 +48,44 @@ absl::Status ShardPartition::CheckRequest(Request& request, int64_t now_ms) cons
     CAIRN_ASSIGN_OR_RETURN(request.waiter.share,
                            dependencies_.write_shares->Take(batch.sender, batch.records.size()));
   }
+  if (schemas) {
+    CAIRN_ASSIGN_OR_RETURN(std::vector<SchemaUse> uses, std::move(*schemas).Take());
+    CAIRN_RETURN_IF_ERROR(CheckSchemas(std::move(uses), request));
+  }
   return CheckOpen();
+}
+
+absl::Status ShardPartition::CheckSchemas(std::vector<SchemaUse> uses, Request& request) {
+  const auto registry = dependencies_.schemas != nullptr ? dependencies_.schemas->Get() : nullptr;
+  if (registry == nullptr) {
+    return base::MakeError(absl::StatusCode::kUnavailable,
+                           "the node's schema registry is not running; try again",
+                           base::reason::kNotLeader);
+  }
+  std::erase_if(uses,
+                [&](const SchemaUse& use) { return registry->Allows(dependencies_.topic, use); });
+  if (uses.empty()) return absl::OkStatus();
+  request.schemas = std::make_shared<std::optional<absl::Status>>();
+  const auto resume = [weak = weak_from_this(), verdict = request.schemas](absl::Status status) {
+    *verdict = std::move(status);
+    if (const auto self = weak.lock()) self->TakeArrived();
+  };
+  registry->Confirm(dependencies_.topic, std::move(uses), env::On(*dependencies_.loop, resume));
+  return absl::OkStatus();
+}
+
+void ShardPartition::ReleaseHeld(const absl::Status& give_up) {
+  for (; !held_.empty(); held_.pop_front()) {
+    Request& request = held_.front();
+    if (request.schemas != nullptr && request.waiter.result.ok()) {
+      if (!request.schemas->has_value() && give_up.ok()) return;
+      if (absl::Status verdict = request.schemas->value_or(give_up); !verdict.ok()) {
+        request.waiter.result = std::move(verdict);
+      }
+    }
+    gathered_bytes_ += request.waiter.bytes;
+    gathered_.push_back(std::move(request));
+  }
 }
 
 void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_offset,
@@ -83,9 +124,14 @@ void ShardPartition::TakeArrived() {
     arrived.swap(arrived_);
   }
   for (Request& request : arrived) {
+    if (request.schemas != nullptr || !held_.empty()) {
+      held_.push_back(std::move(request));
+      continue;
+    }
     gathered_bytes_ += request.waiter.bytes;
     gathered_.push_back(std::move(request));
   }
+  if (!held_.empty()) ReleaseHeld(CheckOpen());
   const bool disks_are_busy = waves_.size() >= kWavesUnderWay;
   if (disks_are_busy && gathered_bytes_ < kWaveBytes && gathered_.size() < kWaveRequests) return;
   PlaceGathered();
@@ -148,7 +194,7 @@ void ShardPartition::Settle(Request& request, Wave& wave) {
 // Gives the batch a new offset, or finds the offset of its first try. Returns the offset that must
 // be committed before the answer.
 absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
-  auto& [batch, expected_offset, waiter, needs_append_time] = request;
+  auto& [batch, expected_offset, waiter, needs_append_time, schemas] = request;
   CAIRN_RETURN_IF_ERROR(CheckOpen());
   // Check leadership before sequences and offsets. A follower may know too little of them, and its
   // entries may be replaced while the request waits.
@@ -289,6 +335,7 @@ void ShardPartition::OnAbandoned(const absl::Status& error) {
 
 void ShardPartition::GiveUpWaiting(const absl::Status& why) {
   dependencies_.loop->Post([self = shared_from_this(), error = base::WithUnknownOutcome(why)] {
+    self->ReleaseHeld(error);
     self->gathered_bytes_ = 0;
     for (Request& request : std::exchange(self->gathered_, {})) {
       if (request.waiter.result.ok()) request.waiter.result = error;

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "base/items.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "broker/topic.h"
 
 namespace cairn::broker {
@@ -19,12 +20,26 @@ using kafka::Refusal;
 
 constexpr std::string_view kLargestNumber = "9223372036854775807";
 
+constexpr std::string_view kSubjectStrategies =
+    "TopicNameStrategy,RecordNameStrategy,TopicRecordNameStrategy,"
+    "io.confluent.kafka.serializers.subject.TopicNameStrategy,"
+    "io.confluent.kafka.serializers.subject.RecordNameStrategy,"
+    "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy";
+
 constexpr KeptConfig kKept[] = {
+    {kSchemaGapsConfig, ConfigType::kList, std::nullopt},
+    {kSchemaRegistryConfig, ConfigType::kBool, std::nullopt},
     {"compression.gzip.level", ConfigType::kInt32, "-1", -1, 9},
     {"compression.lz4.level", ConfigType::kInt32, "9", 1, 17},
     {"compression.type", ConfigType::kText, "producer", 0, 0,
      "uncompressed,zstd,lz4,snappy,gzip,producer"},
     {"compression.zstd.level", ConfigType::kInt32, "3", -131072, 22},
+    {"confluent.key.schema.validation", ConfigType::kBool, std::nullopt},
+    {"confluent.key.subject.name.strategy", ConfigType::kText, std::nullopt, 0, 0,
+     kSubjectStrategies},
+    {"confluent.value.schema.validation", ConfigType::kBool, std::nullopt},
+    {"confluent.value.subject.name.strategy", ConfigType::kText, std::nullopt, 0, 0,
+     kSubjectStrategies},
     {"delete.retention.ms", ConfigType::kInt64, "86400000"},
     {"errors.deadletterqueue.group.enable", ConfigType::kBool, "false"},
     {"file.delete.delay.ms", ConfigType::kInt64, "60000"},

@@ -20,7 +20,7 @@ inline constexpr std::string_view kRemoteStorage = "remote.storage.enable";
 struct KeptConfig {
   std::string_view name;
   kafka::ConfigType type;
-  // nullopt: only Kafka 3 has the setting, so it is listed only when it is set.
+  // nullopt: Kafka 4 lacks the setting, so it is listed only when it is set.
   std::optional<std::string_view> default_value;
   double low = 0;
   double high = std::numeric_limits<double>::infinity();

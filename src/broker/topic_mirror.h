@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,9 @@ namespace cairn::broker {
 
 // Limits each text of a TopicMirror, because every node keeps them in its metadata.
 inline constexpr size_t kMaxMirrorTextBytes = 4096;
+
+// The client ID of `cairn mirror` in the Kafka protocol. It grants no permission.
+inline constexpr std::string_view kMirrorClientId = "cairn-mirror";
 
 struct TopicMirror {
   std::string source_address;

@@ -1,6 +1,6 @@
 cairn_layer(cluster
   SOURCES archive/archive_reads.cc archive/archive_service.cc coordination/coordinator_router.cc node/node.cc node/node_core.cc node/node_partition.cc
-          node/partition_routes.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
+          node/partition_routes.cc node/metadata_end.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
           peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
           replicas/entries_codec.cc replicas/repairer.cc quota/client_quotas.cc quota/shared_pools.cc quota/storage_quotas.cc

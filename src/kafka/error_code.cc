@@ -27,6 +27,7 @@ constexpr std::array kReasons = {
     ReasonRow{base::reason::kEmptyBatch, ErrorCode::kInvalidRecord},
     ReasonRow{base::reason::kMalformedBatch, ErrorCode::kInvalidRecord},
     ReasonRow{base::reason::kRecordWithoutKey, ErrorCode::kInvalidRecord},
+    ReasonRow{base::reason::kInvalidSchemaId, ErrorCode::kInvalidRecord},
     ReasonRow{base::reason::kOutOfOrderSequence, ErrorCode::kOutOfOrderSequence},
     ReasonRow{base::reason::kDuplicateSequence, ErrorCode::kDuplicateSequence},
     ReasonRow{base::reason::kStaleProducerEpoch, ErrorCode::kInvalidProducerEpoch},

@@ -87,6 +87,8 @@ struct Batch {
   base::PoolUser sender = {};
   // It has only tombstones, for a compacted topic. Never stored.
   bool deletes_keys = false;
+  // Another topic has accepted the records, so their schema IDs are not validated. Never stored.
+  bool is_copy = false;
 };
 
 }  // namespace cairn::log

@@ -159,7 +159,8 @@ bool HasPaddedVarints(const RawRecord& record, uint64_t payload) {
 
 // One record against the limits; `index` is its place in the batch.
 absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch& batch,
-                            const BatchLimits& limits, BatchFacts& facts) {
+                            const BatchLimits& limits, BatchFacts& facts,
+                            RecordObserver* observer) {
   const auto malformed = [&](std::string_view why) {
     return Refuse(base::StrCat("record ", index, " of the batch: ", why),
                   base::reason::kMalformedBatch);
@@ -202,8 +203,13 @@ absl::Status ValidateRecord(const RawRecord& record, uint32_t index, const Batch
     const size_t before = headers.size();
     if (!TakeHeader(headers, header)) return malformed("a header is truncated");
     facts.has_padded_varints |= before - headers.size() > EncodedHeaderSize(header);
+    if (observer != nullptr) observer->OnHeader(header);
   }
   if (!headers.empty()) return malformed("trailing bytes after the headers");
+  if (observer != nullptr) {
+    observer->OnRecord(record.key.value_or(std::string_view()),
+                       record.value.value_or(std::string_view()));
+  }
   return absl::OkStatus();
 }
 
@@ -329,7 +335,8 @@ absl::StatusOr<bool> RecordsReader::Next(RecordView& record) {
   return true;
 }
 
-absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits, BatchFacts* facts) {
+absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits, BatchFacts* facts,
+                           RecordObserver* observer) {
   if (batch.record_count == 0) {
     return Refuse("the batch has no records; send at least one", base::reason::kEmptyBatch);
   }
@@ -374,7 +381,7 @@ absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits, BatchF
                                  " of the records section"),
                     base::reason::kMalformedBatch);
     }
-    CAIRN_RETURN_IF_ERROR(ValidateRecord(record, next, batch, limits, found));
+    CAIRN_RETURN_IF_ERROR(ValidateRecord(record, next, batch, limits, found, observer));
     next = static_cast<uint32_t>(record.offset_delta) + 1;
   }
   if (!records.empty()) {

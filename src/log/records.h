@@ -122,6 +122,17 @@ struct BatchFacts {
   std::string plain;                // the records section, if the batch is compressed
 };
 
+// Sees the records that ValidateBatch has found well-formed, so that a further check needs no
+// second decompression or pass. The views live until ValidateBatch returns.
+class RecordObserver {
+ public:
+  virtual ~RecordObserver() = default;
+  // The headers of a record come before the record.
+  virtual void OnHeader(const HeaderView& header) = 0;
+  // A null key or value has no data().
+  virtual void OnRecord(std::string_view key, std::string_view value) = 0;
+};
+
 // Whether `batch` may be stored: every byte of the (decompressed) section belongs to one of
 // record_count well-formed records with offset deltas 0, 1, 2, …, of which the removed ones are
 // left out; the timestamps agree with base and max; limits hold; producer fields are all set or
@@ -129,7 +140,7 @@ struct BatchFacts {
 // BATCH_TOO_LARGE or MALFORMED_BATCH, naming limit and size or the position of the first bad byte.
 // With `facts`, the batch's own largest timestamp may be unknown.
 absl::Status ValidateBatch(const Batch& batch, const BatchLimits& limits,
-                           BatchFacts* facts = nullptr);
+                           BatchFacts* facts = nullptr, RecordObserver* observer = nullptr);
 
 enum class TimestampDeltas : uint8_t { kKeep, kZero };
 

@@ -19,6 +19,8 @@ constexpr std::array kAllOperations = {
     &kResetOffsets, &kResetOffsetsOfTopic, &kDeleteOffsets, &kDeleteGroup, &kTransact,
     &kProduceInTransaction,
     &kListTransactions, &kDescribeTransaction, &kFindTransaction, &kWriteTxnMarkers,
+    &kListSchemas, &kReadSchemas, &kRegisterSchema, &kDeleteSchemas, &kConfigureSubject,
+    &kAdministerSchemas, &kReplaceSchemas,
     &kDescribeCluster, &kDescribeNodeConfigs, &kValidateNodeConfigs, &kAlterNodeConfigs,
     &kGetDiagnostics, &kDescribeArchive, &kRepairArchive, &kTransferLeadership, &kMoveReplica,
     &kCancelMove, &kDrainNode, &kResumeNode, &kRemoveNode, &kDemoteNode, &kLeaseStop,

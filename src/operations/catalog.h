@@ -196,6 +196,23 @@ inline constexpr Operation kFindTransaction =
 inline constexpr Operation kWriteTxnMarkers =
     Change("WriteTxnMarkers", needs::OrAcl(needs::Acl::kClusterAction, needs::kAdminister));
 
+// ---- schemas ----
+//
+// The subjects T-key and T-value have the permissions of the topic T, and any other subject those
+// of a topic with its name.
+
+inline constexpr Operation kListSchemas = List("ListSchemas", needs::kSeeTopic);
+inline constexpr Operation kReadSchemas = Use("ReadSchemas", needs::kSeeTopic);
+inline constexpr Operation kRegisterSchema = NamedChange("RegisterSchema", needs::kWriteTopic);
+inline constexpr Operation kDeleteSchemas = NamedChange("DeleteSchemas", kDeleteRecords.permission);
+inline constexpr Operation kConfigureSubject =
+    NamedChange("ConfigureSubject", kAlterConfigs.permission);
+// Global settings, imports, permanent deletions, and changes of the topic _schemas.
+inline constexpr Operation kAdministerSchemas = Change("AdministerSchemas", needs::kAdminister);
+// Taking _schemas from the registry, and deleting it.
+inline constexpr Operation kReplaceSchemas =
+    Change("ReplaceSchemas", needs::Cluster(needs::Action::kCluster, needs::Acl::kUnspecified));
+
 // ---- the cluster ----
 
 inline constexpr Operation kDescribeCluster = Use("DescribeCluster", needs::kSeeCluster);

@@ -9,6 +9,7 @@
 #include "cluster/archive/archive_report.h"
 #include "groups/groups_topic.h"
 #include "operations/catalog.h"
+#include "operations/schema_topic_access.h"
 
 namespace cairn::operations {
 namespace {
@@ -112,13 +113,17 @@ absl::StatusOr<Alteration> PlanAlteration(const Context& context, std::string_vi
   if (parts != Alters::kLayout) CAIRN_RETURN_IF_ERROR(context.guard.Check(kAlterConfigs, target));
   CAIRN_ASSIGN_OR_RETURN(Alteration alteration, decode());
   if (alteration.change.partition_count) CAIRN_RETURN_IF_ERROR(groups::CheckIsNotGroupsTopic(name));
+  CAIRN_RETURN_IF_ERROR(AuthorizeSchemaTopicChange(context, name, alteration.change.settings));
   return alteration;
 }
 
 absl::Status AuthorizeDeletion(const Context& context, std::string_view name) {
   const Target target = TopicTarget(context, name);
   absl::Status permitted = context.guard.Check(kDeleteTopic, target);
-  if (permitted.ok()) return context.guard.Require(kSeeTopicToDelete, target);
+  if (permitted.ok()) {
+    CAIRN_RETURN_IF_ERROR(context.guard.Require(kSeeTopicToDelete, target));
+    return AuthorizeSchemaTopicDeletion(context, name);
+  }
   // Under ACL rules, a client that may see a topic is told that it does not exist.
   if (absl::IsPermissionDenied(permitted) && context.guard.uses_acls() &&
       context.guard.May(kSeeTopicToDelete, name)) {

@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/batch_rules.h"
+#include "operations/schema_topic_access.h"
 #include "rpc/produce_codec.h"
 
 namespace cairn::rpc {
@@ -46,8 +47,14 @@ void WriteMirror(const broker::TopicMirror& mirror, v1::TopicMirror& to) {
 
 absl::Status CheckMirrorAppend(const ServiceContext& context, const CallReport& report,
                                const logapi::v1::ProduceRequest& request) {
-  if (request.mirror().empty() && !request.has_expected_offset()) return absl::OkStatus();
   const std::string_view name = TopicName(request.topic());
+  if (request.mirror().empty()) {
+    using operations::Appender;
+    CAIRN_RETURN_IF_ERROR(AuthorizeSchemaTopicAppend(
+        context.node, report, name,
+        request.has_expected_offset() ? Appender::kCopier : Appender::kProducer));
+    if (!request.has_expected_offset()) return absl::OkStatus();
+  }
   const auto view = context.node.metadata();
   const cluster::Topic* const topic = view->metadata.FindTopic(name);
   if (topic == nullptr) return absl::UnavailableError("the topic has just changed; try again");

@@ -16,7 +16,8 @@ void WriteMirror(const broker::TopicMirror& mirror, v1::TopicMirror& to);
 
 // The leader of a read-only mirror topic rejects every batch without an expected offset. This check
 // covers the other batches. Errors: FAILED_PRECONDITION with TOPIC_IS_MIRROR or NOT_A_MIRROR;
-// PERMISSION_DENIED if the caller sets `mirror` and may not alter the topic.
+// PERMISSION_DENIED if the caller sets `mirror` and may not alter the topic; those of
+// operations::AuthorizeSchemaTopicAppend.
 absl::Status CheckMirrorAppend(const ServiceContext& context, const CallReport& report,
                                const logapi::v1::ProduceRequest& request);
 

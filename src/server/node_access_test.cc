@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/node/metadata_end.h"
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
 #include "consensus/peer/peer_transport.h"
@@ -55,6 +56,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"QuotaUsage", cluster::calls::QuotaUsage::kMethod},
     {"ListEnds", cluster::calls::ListEnds::kMethod},
     {"AcceptEnds", cluster::calls::AcceptEnds::kMethod},
+    {"FindMetadataEnd", cluster::calls::FindMetadataEnd::kMethod},
     {"ReportChanges", cluster::calls::ReportChanges::kMethod},
 };
 

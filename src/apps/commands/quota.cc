@@ -39,7 +39,8 @@ constexpr std::array<QuotaOption, cluster::kQuotaKeyNames.size()> kQuotaOptions 
      {"--connections", "Connections of a user to one node"},
      {"--stored-bytes", "Bytes of the topics on disk, counting one replica"},
      {"--partitions", "Partitions of the topics"},
-     {"--group-bytes", "Bytes of the groups' offsets and members"}}};
+     {"--group-bytes", "Bytes of the groups' offsets and members"},
+     {"--schema-bytes", "Bytes of the schemas whose subjects have the prefix of the topics"}}};
 
 struct QuotaFlags {
   QuotaEntity entity;  // as typed, with *

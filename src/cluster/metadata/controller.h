@@ -109,6 +109,9 @@ class Controller final : public consensus::Replica::Owner,
   // snapshot, and may lack topics and nodes that exist. Any thread.
   bool informed() const { return informed_.load(std::memory_order_acquire); }
 
+  // The end of the committed commands, as this replica knows it.
+  Offset high_watermark() const { return high_watermark_; }
+
   // Calls `done` on the loop once the local metadata includes the commands before `offset`. Any
   // thread.
   void WhenApplied(Offset offset, absl::AnyInvocable<void()> done);

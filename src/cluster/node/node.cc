@@ -12,6 +12,7 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/membership/gossip_membership.h"
+#include "cluster/node/metadata_end.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/replicas/arranger.h"
@@ -43,7 +44,9 @@ Node::Node(Dependencies dependencies, NodeOptions options)
           {.start_transport =
                [this](consensus::PeerIdentity identity) { StartTransport(std::move(identity)); },
            .start_member = [this](NodeId first_voter) { return StartMember(first_voter); }}),
-      repair_desk_(core_, [this] { return StartMember(NodeId()); }) {}
+      repair_desk_(core_, [this] { return StartMember(NodeId()); }) {
+  ServeMetadataEnd(core_);
+}
 
 // No reader waits after a Stop. After a simulated crash, a waiting reader and its partition would
 // keep each other alive.

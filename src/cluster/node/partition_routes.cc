@@ -49,7 +49,7 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
       };
   const bool transactional = batch.transaction.role != log::TransactionRole::kNone;
   ForwardedProduce produce{group, expected_offset, std::move(batch)};
-  if (!produce.batch.sender.name.empty() &&
+  if ((!produce.batch.sender.name.empty() || produce.batch.is_copy) &&
       Supports(core_.metadata()->metadata, leader, feature::kForwardedSenders)) {
     core_.peers.Call<calls::ProduceWithSender>(leader, std::move(produce), std::move(answer));
   } else if (transactional) {

@@ -109,6 +109,7 @@ std::string ShortageTeller::Shortage() const {
   };
   add(TransactionTrouble(core_));
   add(PossibleLoss(core_));
+  if (const auto schemas = core_.host->schemas().Get()) add(schemas->Trouble());
   if (core_.host->disk_full()) {
     add(base::StrCat("its disk is full: ", core_.options.broker.data_dir,
                      " has no space for records"));

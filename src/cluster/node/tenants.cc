@@ -36,8 +36,13 @@ void Tenants::ChangeAcls(cluster::ChangeAcls change, const CommitOptions& option
 
 std::vector<StorageQuotas::Usage> Tenants::Usage() const {
   std::vector<StorageQuotas::Usage> all = storage_quotas_.usage();
+  const auto schemas = core_.host->schemas().Get();
   const auto view = core_.metadata();
   for (const auto& [entity, limits] : view->metadata.quotas) {
+    if (entity.topics && limits.contains(QuotaKey::kSchemaBytes) && schemas != nullptr) {
+      all.push_back({entity, QuotaKey::kSchemaBytes, limits.at(QuotaKey::kSchemaBytes),
+                     schemas->QuotaBytes(*entity.topics)});
+    }
     if (!entity.topics || !limits.contains(QuotaKey::kPartitions)) continue;
     all.push_back({entity, QuotaKey::kPartitions, limits.at(QuotaKey::kPartitions),
                    static_cast<uint64_t>(PartitionsWithPrefix(view->metadata, *entity.topics))});

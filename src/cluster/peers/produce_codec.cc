@@ -39,6 +39,7 @@ constexpr uint8_t kCodecMask = 0x07;
 // Flags after the sender.
 constexpr uint8_t kPrivilegedSender = 0x01;
 constexpr uint8_t kInTransaction = 0x02;
+constexpr uint8_t kIsCopy = 0x04;
 
 enum : size_t { kOffsetAt = 0, kTimestampAt = 8, kDuplicateAt = 16, kResultBytes = 17 };
 
@@ -155,7 +156,8 @@ std::string EncodeWithSender(const ForwardedProduce& produce) {
   bytes += sender.name;
   base::AppendLittleEndian(bytes, static_cast<uint32_t>(sender.name.size()));
   bytes += static_cast<char>((sender.privileged ? kPrivilegedSender : 0) |
-                             (transactional ? kInTransaction : 0));
+                             (transactional ? kInTransaction : 0) |
+                             (produce.batch.is_copy ? kIsCopy : 0));
   return bytes;
 }
 
@@ -171,6 +173,7 @@ absl::StatusOr<ForwardedProduce> DecodeProduceWithSender(std::string_view bytes)
   auto produce = (flags & kInTransaction) != 0 ? DecodeTransactionalProduce(request)
                                                : DecodeForwardedProduce(request);
   if (!produce.ok()) return produce;
+  produce->batch.is_copy = (flags & kIsCopy) != 0;
   produce->batch.sender = {.name = std::string(bytes.substr(name_at, name_end - name_at)),
                            .privileged = (flags & kPrivilegedSender) != 0};
   return produce;

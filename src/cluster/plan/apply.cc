@@ -7,6 +7,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "cluster/plan/command.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/stop_check.h"
@@ -285,6 +286,7 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
   CAIRN_RETURN_IF_ERROR(ValidateFirstOffsets(c.deleted_before, c.partitions.size()));
   CAIRN_RETURN_IF_ERROR(ValidateFactor(metadata, c.replication_factor));
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicSettings(c.settings));
+  CAIRN_RETURN_IF_ERROR(broker::CheckSchemaTopic(c.name, c.partitions.size(), c.settings));
   CAIRN_RETURN_IF_ERROR(CheckCompactable(c.settings, c.restored_from));
   if (metadata.FindTopic(c.name) != nullptr) {
     return base::MakeError(absl::StatusCode::kAlreadyExists,
@@ -338,6 +340,7 @@ absl::Status Grow(const Metadata& metadata, int32_t first, const NewReplicas& pa
     return absl::InvalidArgumentError(base::StrCat(
         "a topic can have at most ", broker::kMaxPartitionsPerTopic, " partitions, not ", count));
   }
+  CAIRN_RETURN_IF_ERROR(broker::CheckSchemaTopic(topic.name, count, topic.settings));
   if (static_cast<size_t>(first) != topic.partitions.size()) {
     return absl::AbortedError(base::StrCat("topic \"", topic.name, "\" now has ",
                                            topic.partitions.size(), " partitions; try again"));
@@ -355,6 +358,8 @@ Result ApplyTo(Metadata& metadata, const AlterTopic& c) {
   if (old == nullptr) return UnknownTopic(c.name);
   broker::TopicSettings settings = broker::Apply(old->settings, c.settings);
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicSettings(settings));
+  CAIRN_RETURN_IF_ERROR(broker::CheckSchemaTopic(c.name, old->partitions.size(), settings));
+  CAIRN_RETURN_IF_ERROR(broker::CheckSchemaTopicChange(c.name, old->settings, settings));
   NotePast(metadata, old->settings, settings);
   CAIRN_RETURN_IF_ERROR(CheckCompactable(settings, old->restored_from));
   if (c.replication_factor) CAIRN_RETURN_IF_ERROR(ValidateFactor(metadata, *c.replication_factor));
@@ -391,6 +396,7 @@ Result ApplyTo(Metadata& metadata, const DeleteRecords& c) {
 Result ApplyTo(Metadata& metadata, const DeleteTopic& c) {
   const Topic* topic = metadata.FindTopic(c.name);
   if (topic == nullptr) return UnknownTopic(c.name);
+  CAIRN_RETURN_IF_ERROR(broker::CheckSchemaTopicDeletion(c.name, topic->settings));
   const TopicNumber number = topic->number;
   metadata.well_protected_topics -= CountsAsWellProtected(*topic);
   metadata.topic_names.erase(topic->name);

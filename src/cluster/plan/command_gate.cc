@@ -19,6 +19,9 @@ Feature FeatureOf(const broker::TopicSettings& settings) {
   Feature needed = feature::kEveryRelease;
   if (settings.mirror) needed = feature::kMirror;
   if (broker::NeedsVersion4(settings)) needed = Newer(needed, feature::kBatchRules);
+  if (broker::HasRegistryConfig(settings) || broker::SchemaRulesOf(settings).any()) {
+    needed = Newer(needed, feature::kSchemaRegistry);
+  }
   const broker::TopicSettings defaults;
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     if (settings.*setting.value != defaults.*setting.value) {

@@ -32,10 +32,12 @@ enum class QuotaKey : uint8_t {
   kStoredBytes,
   kPartitions,
   kGroupBytes,
+  kSchemaBytes,
 };
-inline constexpr std::array<std::string_view, 8> kQuotaKeyNames = {
+inline constexpr std::array<std::string_view, 9> kQuotaKeyNames = {
     "producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate",
-    "connections",        "stored_bytes",       "partitions",         "group_bytes"};
+    "connections",        "stored_bytes",       "partitions",         "group_bytes",
+    "schema_bytes"};
 constexpr bool IsRate(QuotaKey key) { return key <= QuotaKey::kControllerMutationRate; }
 constexpr std::string_view ToString(QuotaKey key) {
   return kQuotaKeyNames[static_cast<size_t>(key)];

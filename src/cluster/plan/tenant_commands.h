@@ -44,7 +44,9 @@ struct SetQuota {
   QuotaChanges limits = {};
 
   static constexpr std::string_view kName = "set_quota";
-  Feature Needs() const { return feature::kTenants; }
+  Feature Needs() const {
+    return limits.contains(QuotaKey::kSchemaBytes) ? feature::kSchemaRegistry : feature::kTenants;
+  }
   static void Fields(auto& self, auto& v) {
     v("user", self.entity.user);
     v("client_id", self.entity.client_id);

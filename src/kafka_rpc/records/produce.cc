@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error_info.h"
 #include "base/strings.h"
 #include "broker/bad_records.h"
 #include "broker/batch_rules.h"
@@ -23,6 +24,7 @@
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/records/target.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
+#include "operations/schema_topic_access.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -182,6 +184,13 @@ class Production : public std::enable_shared_from_this<Production> {
   }
 
   void Store(const Target& target, log::Batch batch, Place place) {
+    const bool is_mirror = call_->header().client_id == broker::kMirrorClientId;
+    const absl::Status permitted = AuthorizeSchemaTopicAppend(
+        services_.node, call_->client(), place.topic,
+        is_mirror ? operations::Appender::kCopier : operations::Appender::kProducer);
+    if (!permitted.ok())
+      return Refuse(place, {CodeOf(permitted), std::string(permitted.message())});
+    batch.is_copy = is_mirror && call_->client().May(operations::kProduceAsMirror, place.topic);
     if (batch.transaction.role != log::TransactionRole::kNone) {
       if (!request_.transaction) {
         return Refuse(place, {ErrorCode::kTransactionNotPermitted,
@@ -237,6 +246,8 @@ class Production : public std::enable_shared_from_this<Production> {
       place.told->bad_records.push_back(
           {position, code == ErrorCode::kInvalidTimestamp
                          ? "the record's timestamp is outside the topic's bounds"
+                     : base::HasReason(why, base::reason::kInvalidSchemaId)
+                         ? "the record lacks a schema ID of the topic's subject"
                          : "the record has no key, which a compacted topic requires"});
     }
     Refuse(place, {code, std::string(base::StdView(why.message()))});

@@ -18,6 +18,7 @@
 #include "groups/group_errors.h"
 #include "groups/groups_topic.h"
 #include "log/records.h"
+#include "operations/schema_topic_access.h"
 #include "rpc/groups/group_codec.h"
 
 namespace cairn::rpc {
@@ -139,6 +140,8 @@ absl::StatusOr<std::vector<TransactionAppend>> ReadAppends(const ServiceContext&
     }
     CAIRN_RETURN_IF_ERROR(report.Check(operations::kProduce, {.name = batch.topic()}));
     CAIRN_RETURN_IF_ERROR(groups::CheckMayWrite(context.broker, batch.topic()));
+    CAIRN_RETURN_IF_ERROR(AuthorizeSchemaTopicAppend(context.node, report, batch.topic(),
+                                                     operations::Appender::kProducer));
     CAIRN_RETURN_IF_ERROR(
         context.broker.FindPartition(batch.topic(), PartitionId(batch.partition())).status());
     const cluster::Topic* const topic = view->metadata.FindTopic(batch.topic());

@@ -1,0 +1,29 @@
+// The call with which a node proves that its metadata is current, without a write to the metadata.
+// A node needs that before it tells a client that something does not exist.
+#pragma once
+
+#include "base/types.h"
+#include "cluster/peers/peer_call.h"
+
+namespace cairn::cluster {
+
+class NodeCore;
+
+struct MetadataEnd {
+  Offset offset;  // compare it with MetadataView::applied
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("offset", self.offset);
+  }
+};
+
+namespace calls {
+// To the controller, which answers once a majority has confirmed it. Requires
+// feature::kSchemaRegistry.
+using FindMetadataEnd = PeerCall<50, NoPayload, MetadataEnd, 2'000>;
+}  // namespace calls
+
+void ServeMetadataEnd(NodeCore& core);
+
+}  // namespace cairn::cluster
