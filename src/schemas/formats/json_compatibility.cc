@@ -1,0 +1,346 @@
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/json.h"
+#include "base/status_macros.h"
+#include "schemas/formats/comparison.h"
+#include "schemas/formats/json_branch.h"
+#include "schemas/formats/json_schema.h"
+
+namespace cairn::schemas {
+namespace {
+
+using Json = nlohmann::json;
+
+// Assertions that the writer must have unchanged, each with the keywords that modify it.
+struct FixedAssertion {
+  std::optional<JsonType> type;
+  std::array<const char*, 3> keywords;
+};
+constexpr FixedAssertion kFixedAssertions[] = {
+    {std::nullopt, {"not"}},
+    {std::nullopt, {"if", "then", "else"}},
+    {std::nullopt, {"$dynamicRef"}},
+    {std::nullopt, {"$recursiveRef"}},
+    {JsonType::kString, {"pattern"}},
+    {JsonType::kArray, {"contains", "minContains", "maxContains"}},
+    {JsonType::kObject, {"propertyNames"}},
+    {JsonType::kObject, {"dependencies"}},
+    {JsonType::kObject, {"dependentRequired"}},
+    {JsonType::kObject, {"dependentSchemas"}}};
+
+const Json& KeywordOrEmpty(const Json& schema, const char* keyword) {
+  static const Json kEmpty = Json::object();
+  const Json* const found = FindKeyword(schema, keyword);
+  return found != nullptr ? *found : kEmpty;
+}
+
+// Whether other subschemas decide what unevaluatedProperties and unevaluatedItems apply to.
+bool IsComposed(const Json& schema) {
+  return std::ranges::any_of(std::array{"$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf",
+                                        "oneOf", "if", "dependentSchemas", "contains"},
+                             [&](const char* keyword) { return schema.contains(keyword); });
+}
+
+// The schema of undeclared properties; null: any value.
+const Json* OtherProperties(const Json& schema) {
+  if (const Json* const others = FindKeyword(schema, "additionalProperties")) return others;
+  return IsComposed(schema) ? nullptr : FindKeyword(schema, "unevaluatedProperties");
+}
+
+const Json& TupleOf(const Json& schema) {
+  const Json& items = KeywordOrEmpty(schema, "items");
+  return items.is_array() ? items : KeywordOrEmpty(schema, "prefixItems");
+}
+
+// Null: any value.
+const Json* ItemAt(const Json& schema, size_t index) {
+  if (index < TupleOf(schema).size()) return &TupleOf(schema)[index];
+  const Json* rest = FindKeyword(schema, "items");
+  if (rest != nullptr && rest->is_array()) rest = FindKeyword(schema, "additionalItems");
+  return rest != nullptr || IsComposed(schema) ? rest : FindKeyword(schema, "unevaluatedItems");
+}
+
+class JsonComparison {
+ public:
+  JsonComparison(const JsonSchemaGraph& reader, const JsonSchemaGraph& writer, Budget& budget)
+      : reader_(reader), writer_(writer), budget_(budget) {}
+
+  // A null schema allows any value.
+  absl::Status Accepts(const Json* reader, Conjunction writer, size_t depth) {
+    CAIRN_RETURN_IF_ERROR(budget_.Spend(1 + writer.size(), depth));
+    if (reader == nullptr) return absl::OkStatus();
+    std::erase(writer, nullptr);
+    return verdicts_.Decide({reader, writer}, [&] {
+      // Unchanged parts are not expanded, because their branches multiply.
+      if (writer.size() == 1 && IsSame(*reader, *writer[0], depth)) return absl::OkStatus();
+      return ForEachBranch(writer_, writer, budget_,
+                           [&](const JsonBranch& branch) { return Fits(*reader, branch, depth); });
+    });
+  }
+
+ private:
+  absl::Status Fits(const Json& reader, const JsonBranch& writer, size_t depth) {
+    CAIRN_RETURN_IF_ERROR(budget_.Spend(1 + writer.schemas.size(), ++depth));
+    if (reader.is_boolean()) {
+      return reader == true ? absl::OkStatus() : Incompatible("the reader allows no value here");
+    }
+    if (std::ranges::any_of(writer.schemas,
+                            [&](const Json* schema) { return IsSame(reader, *schema, depth); })) {
+      return absl::OkStatus();
+    }
+    CAIRN_RETURN_IF_ERROR(CheckTypeAndBounds(reader, writer));
+    CAIRN_RETURN_IF_ERROR(CheckValues(reader, writer));
+    CAIRN_RETURN_IF_ERROR(CheckFixed(reader, writer, depth));
+    if (reader_.targets.contains(&reader)) {
+      CAIRN_RETURN_IF_ERROR(Fits(*reader_.targets.at(&reader), writer, depth));
+    } else if (reader.contains("$ref")) {
+      return Incompatible("a subschema with an unresolved $ref has changed");
+    }
+    for (const Json& part : KeywordOrEmpty(reader, "allOf")) {
+      CAIRN_RETURN_IF_ERROR(Fits(part, writer, depth));
+    }
+    for (const char* keyword : {"anyOf", "oneOf"}) {
+      if (reader.contains(keyword)) CAIRN_RETURN_IF_ERROR(FitsAny(reader[keyword], writer, depth));
+    }
+    if (writer.type == JsonType::kArray) return CheckItems(reader, writer, depth);
+    if (writer.type != JsonType::kObject) return absl::OkStatus();
+    CAIRN_RETURN_IF_ERROR(CheckRequired(reader, writer));
+    CAIRN_RETURN_IF_ERROR(CheckDeclared(reader, writer, depth));
+    return CheckUndeclared(reader, writer, depth);
+  }
+
+  absl::Status FitsAny(const Json& choices, const JsonBranch& writer, size_t depth) {
+    absl::Status nearest = Incompatible("a branch of the writer fits no branch of the reader");
+    for (const Json& choice : choices) {
+      absl::Status verdict = Fits(choice, writer, depth);
+      if (!absl::IsFailedPrecondition(verdict)) return verdict;
+      if (base::StdView(verdict.message()).starts_with('/')) nearest = std::move(verdict);
+    }
+    return nearest;
+  }
+
+  absl::Status CheckValues(const Json& reader, const JsonBranch& writer) {
+    const Json* const only = FindKeyword(reader, "const");
+    const Json* const listed = FindKeyword(reader, "enum");
+    if (only == nullptr && listed == nullptr) return absl::OkStatus();
+    const auto allows = [&](const Json& value) {
+      if (only != nullptr && *only != value) return false;
+      return listed == nullptr || enums_.try_emplace(listed, listed->begin(), listed->end())
+                                      .first->second.contains(value);
+    };
+    if (writer.value != nullptr) {
+      if (allows(*writer.value)) return absl::OkStatus();
+      const std::string shown = base::DumpJson(*writer.value);
+      CAIRN_RETURN_IF_ERROR(budget_.Spend(shown.size() / kBytesPerStep));
+      return Incompatible("the reader does not allow the value ", Quoted(shown));
+    }
+    if ((writer.type == JsonType::kNull && allows(nullptr)) ||
+        (writer.type == JsonType::kBoolean && allows(true) && allows(false))) {
+      return absl::OkStatus();
+    }
+    return Incompatible("only the reader has an enum or a const");
+  }
+
+  absl::Status CheckFixed(const Json& reader, const JsonBranch& writer, size_t depth) {
+    for (const FixedAssertion& fixed : kFixedAssertions) {
+      if (fixed.type.value_or(writer.type) != writer.type || !reader.contains(fixed.keywords[0])) {
+        continue;
+      }
+      const auto has_it = [&](const Json* schema) {
+        return std::ranges::all_of(fixed.keywords, [&](const char* keyword) {
+          return keyword == nullptr || IsSameKeyword(keyword, reader, *schema, depth);
+        });
+      };
+      if (std::ranges::any_of(writer.schemas, has_it)) continue;
+      return Incompatible("the reader has a new or changed \"", fixed.keywords[0], "\"");
+    }
+    const char* const rest =
+        writer.type == JsonType::kArray ? "unevaluatedItems" : "unevaluatedProperties";
+    if (writer.type >= JsonType::kArray && reader.contains(rest) && reader[rest] != true &&
+        IsComposed(reader)) {
+      return Incompatible("a composed schema with \"", rest, "\" has changed");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckItems(const Json& reader, const JsonBranch& writer, size_t depth) {
+    size_t tuple = TupleOf(reader).size();
+    for (const Json* schema : writer.schemas) tuple = std::max(tuple, TupleOf(*schema).size());
+    for (size_t i = 0; i <= tuple; ++i) {
+      Conjunction written;
+      for (const Json* schema : writer.schemas) written.push_back(ItemAt(*schema, i));
+      CAIRN_RETURN_IF_ERROR(
+          Within(i < tuple ? base::StrCat(i) : "*", Accepts(ItemAt(reader, i), written, depth)));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckRequired(const Json& reader, const JsonBranch& writer) {
+    std::set<std::string_view> present;
+    for (const Json* schema : writer.schemas) {
+      const Json& names = KeywordOrEmpty(*schema, "required");
+      CAIRN_RETURN_IF_ERROR(budget_.Spend(names.size()));
+      for (const Json& name : names) present.insert(name.get_ref<const std::string&>());
+    }
+    const Json& properties = KeywordOrEmpty(reader, "properties");
+    for (const Json& required : KeywordOrEmpty(reader, "required")) {
+      CAIRN_RETURN_IF_ERROR(budget_.Spend(1));
+      const auto& name = required.get_ref<const std::string&>();
+      if (present.contains(name)) continue;
+      if (properties.contains(name) && properties[name].contains("default")) continue;
+      return Within(name,
+                    Incompatible("only the reader requires this property, and it has no default"));
+    }
+    return absl::OkStatus();
+  }
+
+  // Adds the subschemas that `schema` has for a property. A pattern that RE2 does not support
+  // matches no declared property.
+  absl::Status AddProperty(const Json& schema, const std::string& name, Conjunction& found) {
+    constexpr size_t kCompilationSteps = 2'000;
+    constexpr int64_t kPatternBytes = 128 << 10;
+    const size_t before = found.size();
+    const Json& properties = KeywordOrEmpty(schema, "properties");
+    if (properties.contains(name)) found.push_back(&properties[name]);
+    for (const auto& pattern : KeywordOrEmpty(schema, "patternProperties").items()) {
+      RE2::Options options(RE2::Quiet);
+      options.set_max_mem(kPatternBytes);
+      const auto [compiled, is_new] =
+          patterns_.try_emplace(&pattern.value(), pattern.key(), options);
+      const auto size = static_cast<size_t>(std::max(compiled->second.ProgramSize(), 0));
+      CAIRN_RETURN_IF_ERROR(
+          budget_.Spend((is_new ? kCompilationSteps : 1) + size * name.size() / kBytesPerStep));
+      if (RE2::PartialMatch(name, compiled->second)) found.push_back(&pattern.value());
+    }
+    if (found.size() == before) found.push_back(OtherProperties(schema));
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckDeclared(const Json& reader, const JsonBranch& writer, size_t depth) {
+    Conjunction all = writer.schemas;
+    all.push_back(&reader);
+    for (const Json* declaring : all) {
+      for (const auto& property : KeywordOrEmpty(*declaring, "properties").items()) {
+        Conjunction read;
+        Conjunction written;
+        CAIRN_RETURN_IF_ERROR(AddProperty(reader, property.key(), read));
+        for (const Json* schema : writer.schemas) {
+          CAIRN_RETURN_IF_ERROR(AddProperty(*schema, property.key(), written));
+        }
+        const bool is_open = std::ranges::all_of(
+            written, [](const Json* schema) { return schema == nullptr || *schema == true; });
+        for (const Json* schema : read) {
+          absl::Status verdict = Accepts(schema, written, depth);
+          if (is_open && absl::IsFailedPrecondition(verdict)) {
+            verdict = Incompatible(
+                "the writer allows any value for this property; a new property "
+                "requires a writer with \"additionalProperties\": false");
+          }
+          CAIRN_RETURN_IF_ERROR(Within(property.key(), verdict));
+        }
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // Different patterns may match the same names.
+  absl::Status CheckUndeclared(const Json& reader, const JsonBranch& writer, size_t depth) {
+    Conjunction others;
+    std::map<std::string, Conjunction> by_pattern;
+    for (const Json* schema : writer.schemas) {
+      others.push_back(OtherProperties(*schema));
+      for (const auto& pattern : KeywordOrEmpty(*schema, "patternProperties").items()) {
+        CAIRN_RETURN_IF_ERROR(budget_.Spend(1 + pattern.key().size() / kBytesPerStep));
+        by_pattern[pattern.key()].push_back(&pattern.value());
+      }
+    }
+    const Json& patterns = KeywordOrEmpty(reader, "patternProperties");
+    for (const auto& pattern : patterns.items()) {
+      const auto same = by_pattern.find(pattern.key());
+      const bool is_new = same == by_pattern.end();
+      absl::Status verdict = Accepts(&pattern.value(), is_new ? others : same->second, depth);
+      for (auto any = by_pattern.begin(); is_new && any != by_pattern.end(); ++any) {
+        verdict.Update(Accepts(&pattern.value(), any->second, depth));
+      }
+      CAIRN_RETURN_IF_ERROR(Within(pattern.key(), verdict));
+    }
+    for (const auto& [pattern, written] : by_pattern) {
+      if (patterns.contains(pattern)) continue;
+      CAIRN_RETURN_IF_ERROR(Within(pattern, Accepts(OtherProperties(reader), written, depth)));
+    }
+    return Within("additionalProperties", Accepts(OtherProperties(reader), others, depth));
+  }
+
+  // Whether two subschemas have the same assertions, also behind their $ref. False once the budget
+  // is spent.
+  bool IsSame(const Json& reader, const Json& writer, size_t depth) {
+    if (!reader.is_object() || !writer.is_object()) return reader == writer;
+    const auto compare = [&]() -> absl::Status {
+      CAIRN_RETURN_IF_ERROR(budget_.Spend(reader.size() + writer.size() + 1, depth));
+      for (const Json* side : {&reader, &writer}) {
+        for (const auto& member : side->items()) {
+          if (side == &writer && reader.contains(member.key())) continue;
+          if (!IsSameKeyword(member.key(), reader, writer, depth + 1)) return Incompatible("");
+        }
+      }
+      return absl::OkStatus();
+    };
+    return same_.Decide({&reader, &writer}, compare).ok();
+  }
+
+  bool IsSameKeyword(const std::string& keyword, const Json& reader, const Json& writer,
+                     size_t depth) {
+    const KeywordValue kind = ValueOfKeyword(keyword);
+    if (kind == KeywordValue::kAnnotation || keyword == "definitions" || keyword == "$defs") {
+      return true;
+    }
+    const Json* const read = FindKeyword(reader, keyword.c_str());
+    const Json* const written = FindKeyword(writer, keyword.c_str());
+    if (read == nullptr || written == nullptr) return read == written;
+    if (keyword == "$ref" && reader_.targets.contains(&reader)) {
+      return writer_.targets.contains(&writer) &&
+             IsSame(*reader_.targets.at(&reader), *writer_.targets.at(&writer), depth);
+    }
+    if (!budget_.Spend(read->size()).ok()) return false;
+    if (kind < KeywordValue::kSchema || kind > KeywordValue::kDependencies)
+      return *read == *written;
+    if (kind <= KeywordValue::kSchemaOrList && !read->is_array()) {
+      return IsSame(*read, *written, depth);
+    }
+    if (read->type() != written->type() || read->size() != written->size()) return false;
+    for (auto a = read->begin(), b = written->begin(); a != read->end(); ++a, ++b) {
+      if ((read->is_object() && a.key() != b.key()) || !IsSame(*a, *b, depth)) return false;
+    }
+    return true;
+  }
+
+  static constexpr size_t kBytesPerStep = 64;
+
+  const JsonSchemaGraph& reader_;
+  const JsonSchemaGraph& writer_;
+  Budget& budget_;
+  Verdicts<std::pair<const Json*, Conjunction>> verdicts_;
+  Verdicts<std::pair<const Json*, const Json*>> same_;
+  std::map<const Json*, std::set<Json>> enums_;
+  std::map<const Json*, RE2> patterns_;  // by their subschemas
+};
+
+}  // namespace
+
+absl::Status JsonSchemaAccepts(const JsonSchemaGraph& reader, const JsonSchemaGraph& writer,
+                               Budget& budget) {
+  absl::Status verdict =
+      JsonComparison(reader, writer, budget).Accepts(reader.root, {writer.root}, 0);
+  CAIRN_RETURN_IF_ERROR(budget.Spend(0));
+  return verdict;
+}
+
+}  // namespace cairn::schemas
