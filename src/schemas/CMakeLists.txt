@@ -3,3 +3,8 @@ cairn_layer(schema_formats
   COLD formats/avro.cc formats/avro_compatibility.cc formats/json_branch.cc formats/json_compatibility.cc formats/json_schema.cc
        formats/parsed_schema.cc formats/protobuf.cc formats/protobuf_compatibility.cc
   DEPENDS cairn::decoding cairn::http PkgConfig::cairn_re2)
+cairn_layer(schemas
+  COLD api/call.cc api/deletion.cc api/reads.cc api/references.cc api/registration.cc api/routes.cc api/settings.cc
+       records.cc schema_table.cc
+  DEPENDS cairn::schema_formats cairn::operations OpenSSL::Crypto)
+cairn_test(schemas SOURCES api/api_test.cc formats/formats_test.cc)

@@ -1,0 +1,245 @@
+#include <gmock/gmock.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
+#include "base/strings.h"
+#include "decoding/protobuf_schema.h"
+#include "schemas/formats/parsed_schema.h"
+
+namespace cairn::schemas {
+namespace {
+
+using testing::AllOf;
+using testing::HasSubstr;
+constexpr SchemaType kAvro = SchemaType::kAvro;
+constexpr SchemaType kProto = SchemaType::kProtobuf;
+constexpr SchemaType kJson = SchemaType::kJson;
+
+// The tests write ' for ".
+Parsed Read(SchemaType type, const std::string& text,
+            const std::vector<NamedSchema>& references = {}) {
+  return ParseSchema(type, absl::StrReplaceAll(text, {{"'", "\""}}), references);
+}
+std::string Fault(SchemaType type, const std::string& text) {
+  const Parsed parsed = Read(type, text);
+  return std::string((parsed.ok() ? (*parsed)->flaw : parsed.status()).message());
+}
+absl::Status Compare(SchemaType type, const std::string& reader, const std::string& writer) {
+  Budget budget;
+  return Read(type, reader).value()->Accepts(*Read(type, writer).value(), budget);
+}
+std::string Times(size_t count, const std::string& text) {
+  std::string all;
+  for (size_t i = 0; i < count; ++i) all += absl::StrReplaceAll(text, {{"@", base::StrCat(i + 1)}});
+  return all;
+}
+std::string AvroRecord(const std::string& fields) {
+  return "{'type':'record','name':'R','fields':[" + fields + "]}";
+}
+std::string Message(const std::string& body) {
+  return "syntax = 'proto3'; message M { " + body + " }";
+}
+
+// '<': only the right schema reads the data of the other; '=': both do; 'x': neither does.
+struct Relation {
+  std::string left;
+  char relation;
+  std::string right;
+};
+void ExpectRelations(SchemaType type, const std::vector<Relation>& relations) {
+  const auto code = [](bool reads) {
+    return reads ? absl::StatusCode::kOk : absl::StatusCode::kFailedPrecondition;
+  };
+  for (const auto& [left, relation, right] : relations) {
+    SCOPED_TRACE(base::StrCat(left, " and ", right));
+    EXPECT_EQ(Compare(type, right, left).code(), code(relation != 'x'));
+    EXPECT_EQ(Compare(type, left, right).code(), code(relation == '='));
+  }
+}
+
+TEST(SchemaFormatsTest, AvroFollowsSchemaResolution) {
+  const std::string next = "{'name':'next','type':['null','R']},";
+  ExpectRelations(kAvro,
+                  {{"'int'", '<', "'double'"},
+                   {"'string'", '=', "'bytes'"},
+                   {"'int'", '<', "['null','long']"},
+                   {"{'type':'map','values':'int'}", 'x', "{'type':'array','items':'int'}"},
+                   {"{'type':'enum','name':'E','symbols':['A']}", '<',
+                    "{'type':'enum','name':'E','symbols':['B'],'default':'B'}"},
+                   {"{'type':'fixed','name':'a.F','size':1}", '<',
+                    "{'type':'fixed','name':'a.G','size':1,'aliases':['F']}"},
+                   {"{'type':'fixed','name':'a.F','size':1}", 'x',
+                    "{'type':'fixed','name':'b.G','size':1,'aliases':['F']}"},
+                   {"{'type':'bytes','logicalType':'decimal','scale':1}", 'x',
+                    "{'type':'bytes','logicalType':'decimal','scale':2}"},
+                   {AvroRecord("{'name':'a','type':'int'}"), '<', AvroRecord("")},
+                   {AvroRecord("{'name':'a','type':'int','default':0}"), '=', AvroRecord("")},
+                   {AvroRecord("{'name':'a','type':'int'}"), '<',
+                    AvroRecord("{'name':'b','type':'int','aliases':['a']}")},
+                   {AvroRecord(next + "{'name':'a','type':'int'}"), '<',
+                    AvroRecord(next + "{'name':'a','type':'long'}")}});
+}
+
+TEST(SchemaFormatsTest, ProtobufKeepsTheMeaningOfFieldNumbers) {
+  ExpectRelations(
+      kProto,
+      {{Message("int32 a = 1;"), '=', Message("optional bool b = 1; string c = 2;")},
+       {Message("int32 a = 1;"), 'x', Message("sint32 a = 1;")},
+       {Message("int32 a = 1;"), 'x', Message("repeated int32 a = 1;")},
+       {Message("string a = 1;"), '=', Message("repeated bytes a = 1;")},
+       {Message("map<string, int32> a = 1;"), '=', Message("map<string, int64> b = 1;")},
+       {Message("map<string, int32> a = 1;"), 'x', Message("map<string, M> a = 1;")},
+       {Message(""), '<', Message("message N {}")},
+       {Message(""), 'x', Message("") + " package p;"},
+       {Message("oneof o { M a = 1; }"), '<', Message("oneof o { M a = 1; M b = 2; }")},
+       {Message("oneof o { M a = 1; M b = 2; }"), '<', Message("M a = 1; M b = 2;")},
+       {"message M { required int32 a = 1; }", 'x', "message M { optional int32 a = 1; }"}});
+}
+
+TEST(SchemaFormatsTest, JsonReadersAcceptEveryBranchOfTheWriter) {
+  const std::string closed = "{'additionalProperties':false,";
+  ExpectRelations(
+      kJson,
+      {{"false", '<', "{'title':'any'}"},
+       {"{'type':'integer'}", '<', "{'type':'number'}"},
+       {"{'type':['string','null']}", '=', "{'oneOf':[{'const':null},{'type':'string'}]}"},
+       {"{'type':'integer','exclusiveMinimum':0}", '=', "{'type':'integer','minimum':1}"},
+       {"{'maximum':1,'exclusiveMaximum':true}", '<', "{'maximum':1}"},
+       {"{'multipleOf':0.3}", '<', "{'multipleOf':0.1}"},
+       {"{'enum':['a',2]}", '<', "{'type':['string','integer']}"},
+       {"{'allOf':[{'minLength':2},{'maxLength':3}]}", '=', "{'minLength':2,'maxLength':3}"},
+       {"{'pattern':'a'}", 'x', "{'pattern':'b'}"},
+       {"{'prefixItems':[{'type':'null'}],'items':false}", '<', "{'items':{'type':'null'}}"},
+       {"{'properties':{'a':{'type':'null'}}}", '<', "{'properties':{}}"},
+       {closed + "'properties':{}}", '<', closed + "'properties':{'a':{'type':'null'}}}"},
+       {closed + "'properties':{'ab':true}}", '<', closed + "'patternProperties':{'^a':true}}"},
+       {"{'required':['a']}", '<', "{}"},
+       {"{'required':['a'],'properties':{'a':{'default':1}}}", '=', "{}"},
+       {"{'items':{'$ref':'#'},'minimum':1}", '<', "{'items':{'$ref':'#'},'minimum':0}"},
+       {"{'not':{'$ref':'#/a'},'a':{'const':1}}", 'x', "{'not':{'$ref':'#/a'},'a':{'const':2}}"}});
+}
+
+TEST(SchemaFormatsTest, ChangesInReferencesCount) {
+  const auto compare = [](SchemaType type, const std::string& text, const std::string& before,
+                          const std::string& after) {
+    Budget budget;
+    const auto with = [&](const std::string& file) {
+      return Read(type, text, {{"dir/a", Read(type, file).value()->text}}).value();
+    };
+    EXPECT_EQ(with(before)->Accepts(*with(before), budget), absl::OkStatus());
+    return std::string(with(after)->Accepts(*with(before), budget).message());
+  };
+  EXPECT_THAT(compare(kAvro, "['R']", AvroRecord(""), AvroRecord("{'name':'a','type':'int'}")),
+              HasSubstr("/a: "));
+  EXPECT_THAT(compare(kProto, "import 'dir/a'; message N { optional M m = 1; }",
+                      Message("bool a = 1;"), Message("bytes a = 1;")),
+              HasSubstr("M.a"));
+  EXPECT_THAT(compare(kJson, "{'$ref':'./dir/a#/a%20b'}", "{'a b':{}}", "{'a b':{'minimum':1}}"),
+              HasSubstr("minimum"));
+}
+
+TEST(SchemaFormatsTest, SpellingsAreEqual) {
+  EXPECT_EQ(
+      Read(kAvro,
+           "\xef\xbb\xbf{'fields':[{'type':{'type':'int'},'name':'a'}, // "
+           "one\r{'name':'b','type':['n.R']}],\r\n'name':'n.R','type':'record'}")
+          .value()
+          ->text,
+      R"({"type":"record","name":"R","namespace":"n","fields":[{"name":"a","type":"int"},{"name":"b","type":["R"]}]})");
+  EXPECT_EQ(Read(kJson, "{'a': 1, 'b': ' '}").value()->Identity(),
+            Read(kJson, "{'b':' ','a':1}").value()->Identity());
+  const auto identity = [](const std::string& body) {
+    return Read(kProto, Message(body) + "import 'confluent/meta.proto';").value()->Identity();
+  };
+  const std::string spelled =
+      identity("M a_b = 1 [(confluent.field_meta) = {doc: 'd', tags: 't'}]; bool c = 2;");
+  EXPECT_EQ(spelled,
+            identity("bool c = 2; .M a_b = 1 [json_name = 'aB', (confluent.field_meta).tags = 't', "
+                     "(confluent.field_meta).doc = 'd'];"));
+  EXPECT_NE(spelled,
+            identity("M a_b = 1 [(confluent.field_meta) = {doc: 'e', tags: 't'}]; bool c = 2;"));
+}
+
+TEST(SchemaFormatsTest, ADescriptorKeepsTheIndexesOfMessagesAfterAMap) {
+  const auto source =
+      Read(
+          kProto,
+          Message(
+              "map<string, bool> tags = 1; message A { int32 a = 1; } message B { int32 b = 1; }") +
+              "service S { rpc R(M) returns (M) {} }")
+          .value();
+  const auto stored = Read(kProto, source->Serialized().value()).value();
+  EXPECT_THAT(stored->text, HasSubstr("message A"));
+  EXPECT_EQ(stored->Identity(), source->Identity());
+  const auto decoder = decoding::ProtobufSchema::ParseSources({{"m", stored->text}}).value();
+  EXPECT_EQ(decoder.Decode("\x08\x07", {0, 1}).json, R"({"a":7})");
+  EXPECT_EQ(decoder.Decode("\x08\x07", {0, 2}).json, R"({"b":7})");
+}
+
+TEST(SchemaFormatsTest, FaultsHaveTheirPositions) {
+  EXPECT_THAT(Fault(kAvro, "/* a\r\nb */\r{'ä': int}"), HasSubstr("line 3, column 7"));
+  EXPECT_THAT(Fault(kAvro, AvroRecord("{'name':'a','type':['null','strng']}")),
+              HasSubstr("#/fields/0/type/1: the type 'strng'"));
+  EXPECT_THAT(Fault(kAvro, AvroRecord("{'name':'a-b','type':'int'}")),
+              HasSubstr("#/fields/0/name"));
+  EXPECT_THAT(Fault(kAvro, AvroRecord("{'name':'a','type':'int','default':'1'}")),
+              HasSubstr("#/fields/0/default"));
+  EXPECT_THAT(Fault(kAvro, AvroRecord("{'name':'a','type':" + AvroRecord("") + "}")),
+              HasSubstr("already defined"));
+  EXPECT_THAT(Fault(kAvro, "['int','int']"), HasSubstr("#/1"));
+  EXPECT_THAT(Fault(kProto, Message("\n  Nope a = 1;")), HasSubstr("line 2, column 3"));
+  EXPECT_THAT(Fault(kProto, "\nimport 'nope.proto';"),
+              AllOf(HasSubstr("line 2"), HasSubstr("nope.proto")));
+  EXPECT_THAT(Fault(kProto, "edition = '2023';"), HasSubstr("editions are not supported"));
+  EXPECT_THAT(Fault(kJson, "{'properties':{'a':{'type':'text'}}}"),
+              HasSubstr("#/properties/a/type"));
+  EXPECT_THAT(Fault(kJson, "{'items':{'$ref':'other.json'}}"), HasSubstr("#/items/$ref"));
+}
+
+TEST(SchemaFormatsTest, LimitsSizeAndDepth) {
+  for (const size_t levels : {64U, 65U, 15'000U}) {
+    for (const auto& [type, leaf] : {std::pair(kAvro, "'int'"), {kJson, "{}"}}) {
+      const std::string fault =
+          Fault(type, Times(levels, "{'type':'array','items':") + leaf + Times(levels, "}"));
+      EXPECT_EQ(fault.empty(), levels == 64) << fault;
+      EXPECT_EQ(fault.find("nested too deeply") == fault.npos, levels == 64) << fault;
+    }
+  }
+  EXPECT_EQ(Fault(kProto, Times(31, "message M {") + Times(31, "}")), "");
+  EXPECT_THAT(Fault(kProto, Times(20'000, "message M {\n")), HasSubstr("line 32, column 11"));
+  EXPECT_THAT(Fault(kProto, "option (a) = {" + Times(20'000, "a <")),
+              HasSubstr("nested too deeply"));
+  EXPECT_THAT(Fault(kProto, Message("reserved " + Times(20'000, "1,") + "1;")),
+              HasSubstr("too many reserved"));
+  EXPECT_THAT(Fault(kProto, "message " + std::string(2'000, 'M') + " {}"),
+              HasSubstr("longer than 1024"));
+  EXPECT_THAT(Fault(kJson, std::string(kMaxSchemaTextBytes, ' ') + "{}"),
+              HasSubstr("exceeds the limit"));
+}
+
+TEST(SchemaFormatsTest, RejectsAGroupThatContainsItself) {
+  google::protobuf::FileDescriptorProto file;
+  std::string bytes;
+  ASSERT_TRUE(absl::Base64Unescape(
+      Read(kProto, "message M { optional M m = 1; }").value()->Serialized().value(), &bytes));
+  ASSERT_TRUE(file.ParseFromString(bytes));
+  file.mutable_message_type(0)->mutable_field(0)->set_type(
+      google::protobuf::FieldDescriptorProto::TYPE_GROUP);
+  EXPECT_THAT(Fault(kProto, absl::Base64Escape(file.SerializeAsString())),
+              HasSubstr("M.m: a group"));
+}
+
+TEST(SchemaFormatsTest, EndlessComparisonsExhaustTheBudget) {
+  const std::string branches =
+      "'allOf':[" + Times(40, "{'anyOf':[{'minimum':@},{'maximum':@}]},") + "true]}";
+  EXPECT_TRUE(absl::IsResourceExhausted(Compare(kJson, "{'minLength':0}", "{" + branches)));
+  EXPECT_EQ(Compare(kJson, "{'title':'new'," + branches, "{" + branches), absl::OkStatus());
+  EXPECT_TRUE(absl::IsResourceExhausted(Compare(kJson, "{'$ref':'#'}", "{}")));
+}
+
+}  // namespace
+}  // namespace cairn::schemas
