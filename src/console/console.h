@@ -56,7 +56,7 @@ class Console {
     std::string node_name;
     // The host names that browsers may use for this node; nullopt when TLS proves its identity.
     std::optional<monitoring::OwnHosts> own_hosts;
-    decoding::SchemaSources record_schemas = {};
+    std::function<decoding::SchemaSources(const http::Request& viewer)> record_schemas = {};
     // Returns nullopt while no issuer has a console client. May be empty. Does not block.
     std::function<std::optional<SingleSignOn>()> single_sign_on = {};
   };

@@ -84,15 +84,15 @@ bool MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
     return std::move(decoded.json);
   };
   if (filter.key() && record.key != *filter.key()) {
-    const std::string json = json_of(decoder.Key(record.key.value_or("")));
+    const std::string json = json_of(decoder.KeyOf(record));
     if (json.empty()) return false;
     const Json key = base::ParseJson(json);
     if (json != *filter.key() && key != Json(*filter.key())) return false;
   }
   if (filter.Matches(record)) return true;
   if (!decoder.may_decode()) return false;
-  const std::string key = json_of(decoder.Key(record.key.value_or("")));
-  const std::string value = json_of(decoder.Value(record.value.value_or("")));
+  const std::string key = json_of(decoder.KeyOf(record));
+  const std::string value = json_of(decoder.ValueOf(record));
   return (!key.empty() || !value.empty()) && filter.Matches({.key = key, .value = value});
 }
 

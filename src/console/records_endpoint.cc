@@ -128,7 +128,7 @@ void RecordsEndpoint::OnRead(const PollPtr& poll,
   absl::Status status = fetched.ok() ? CheckAgain(*poll) : fetched.status();
   const bool is_first = !poll->writer;
   if (status.ok() && is_first) {
-    poll->decoder.emplace(dependencies_.record_schemas, poll->query.topic);
+    poll->decoder.emplace(dependencies_.record_schemas(poll->request), poll->query.topic);
     poll->writer.emplace(poll->query, *poll->decoder, fetched->from);
   }
   if (status.ok()) status = poll->writer->Add(*fetched);

@@ -44,7 +44,7 @@ class RecordsEndpoint : public std::enable_shared_from_this<RecordsEndpoint> {
     rpc::RpcObserver* observer;  // gets each request like an RPC
     monitoring::HttpGuard guard;
     const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
-    decoding::SchemaSources record_schemas;
+    std::function<decoding::SchemaSources(const http::Request& viewer)> record_schemas;
   };
   // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit RecordsEndpoint(Dependencies dependencies);

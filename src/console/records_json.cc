@@ -51,11 +51,11 @@ void AppendRecord(const log::RecordView& record, Offset offset, size_t limit,
   if (record.key) {
     out += ',';
     AppendCut("key", record.key, limit, out);
-    AppendDecoded("key", decoder.Key(*record.key), limit, out);
+    AppendDecoded("key", decoder.KeyOf(record), limit, out);
   }
   out += ',';
   AppendCut("value", record.value, limit, out);
-  if (record.value) AppendDecoded("value", decoder.Value(*record.value), limit, out);
+  if (record.value) AppendDecoded("value", decoder.ValueOf(record), limit, out);
   if (!record.headers.empty()) {
     const size_t shown = std::min(record.headers.size(), kMaxHeadersShown);
     out += ",\"headers\":[";

@@ -83,7 +83,7 @@ http::Response SearchEndpoint::Run(const Search& search) const {
         "the topic has ", topic->partition_count, " partitions, but a search reads at most ",
         kMaxSearchedPartitions, "; select one")));
   }
-  const decoding::RecordDecoder decoder(dependencies_.record_schemas, query.topic);
+  const decoding::RecordDecoder decoder(dependencies_.record_schemas(search.request), query.topic);
   RecordSearch found(query, decoder, *dependencies_.clock,
                      dependencies_.clock->MonotonicNs() + kSearchNs);
   for (int32_t i = 0; i < topic->partition_count; ++i) {

@@ -42,7 +42,7 @@ class SearchEndpoint : public std::enable_shared_from_this<SearchEndpoint> {
     rpc::RpcObserver* observer;
     monitoring::HttpGuard guard;
     const monitoring::OwnHosts* own_hosts;  // nullptr: any host name is accepted
-    decoding::SchemaSources record_schemas;
+    std::function<decoding::SchemaSources(const http::Request& viewer)> record_schemas;
   };
   // All dependencies outlive Stop. The executor and the clock outlive the endpoint.
   explicit SearchEndpoint(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}

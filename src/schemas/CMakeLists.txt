@@ -5,6 +5,6 @@ cairn_layer(schema_formats
   DEPENDS cairn::decoding cairn::http PkgConfig::cairn_re2)
 cairn_layer(schemas
   COLD api/call.cc api/deletion.cc api/reads.cc api/references.cc api/registration.cc api/routes.cc api/settings.cc
-       records.cc schema_table.cc
+       follower.cc records.cc registry.cc schema_table.cc validation.cc writes.cc
   DEPENDS cairn::schema_formats cairn::operations OpenSSL::Crypto)
 cairn_test(schemas SOURCES api/api_test.cc formats/formats_test.cc)

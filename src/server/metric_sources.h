@@ -12,6 +12,7 @@
 #include "monitoring/logger.h"
 #include "monitoring/rpc_metrics.h"
 #include "rpc/services.h"
+#include "schemas/registry.h"
 #include "security/audit_log.h"
 #include "server/memory_metrics.h"
 #include "server/port.h"
@@ -32,6 +33,7 @@ struct MetricSources {
   rpc::Services* services;
   groups::Coordinators* groups;
   const transactions::TransactionCounters* transactions;
+  const schemas::Registry* schemas;
   Port* port;
   telemetry::Counter* tls_refused;  // handshakes that failed
   SecurityFiles* security;

@@ -73,6 +73,7 @@ absl::Status Server::Impl::Start() {
   groups_ = std::make_unique<ServerGroups>(config_, *node_, groups_loop_, coordinators, logger_);
   groups_here_ = groups_.get();
   if (archive_ != nullptr) archive_->StartSnapshots(config_, *node_, groups_->client());
+  schemas_ = std::make_unique<ServerSchemas>(*node_);
   StartServices();
   StartKafka();
   StartHttp();
@@ -115,6 +116,7 @@ void Server::Impl::Stop() {
     if (kafka_ != nullptr) kafka_->Stop(kDrainMs);
     if (services_ != nullptr) services_->Drain();
     if (http2_ != nullptr) http2_->Stop(kDrainMs);
+    StopAndWait(schemas_);
     if (archive_ != nullptr) archive_->Stop();
     if (node_ != nullptr) node_->Stop();
     if (archive_ != nullptr) archive_->Drain();

@@ -50,6 +50,7 @@
 #include "server/server_archive.h"
 #include "server/server_groups.h"
 #include "server/server_logins.h"
+#include "server/server_schemas.h"
 #include "server/server_tokens.h"
 #include "telemetry/registry.h"
 
@@ -173,6 +174,7 @@ class Server::Impl {
   std::vector<std::unique_ptr<env::EventLoop>> coordinator_loops_;  // one for each shard
   std::unique_ptr<ServerGroups> groups_;
   std::atomic<ServerGroups*> groups_here_{nullptr};  // for the node, which is created earlier
+  std::unique_ptr<ServerSchemas> schemas_;
   std::unique_ptr<kafka_rpc::KafkaServer> kafka_;
   std::atomic<kafka_rpc::KafkaServer*> kafka_here_{nullptr};  // for the node, as groups_here_
   std::optional<env::HostPort> gateway_address_;              // that its clients are told

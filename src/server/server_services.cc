@@ -197,11 +197,14 @@ void Server::Impl::StartHttp() {
       .guard = guard,
       .node_name = node_name_,
       .own_hosts = own_hosts,
-      .record_schemas = {.folder = config_.record_schemas,
-                         .registry = decoding::SchemaRegistry::Open(config_.schema_registry)},
+      .record_schemas = schemas_->ForConsole(
+          {.folder = config_.record_schemas,
+           .registry = decoding::SchemaRegistry::Open(config_.schema_registry)},
+          guard),
       .single_sign_on =
           [this] { return tokens_ == nullptr ? std::nullopt : tokens_->SingleSignOn(); }});
   console_->AddTo(guarded);
+  schemas_->AddTo(routes, guard, own_hosts);
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },
       [this, own = own_hosts](const http::Request& request, http::RouteTable::Respond respond) {
@@ -238,6 +241,7 @@ MetricSources Server::Impl::Sources() {
           .services = services_.get(),
           .groups = &groups_->coordinators(),
           .transactions = &groups_->transactions().counters(),
+          .schemas = &schemas_->registry(),
           .port = port_.get(),
           .tls_refused = &tls_refusals_.counter(),
           .security = security_.get(),

@@ -130,6 +130,14 @@ class TeamTest(NodeTest):
         self.assert_one_is_rejected([self.http("/", {"authorization": LOGIN_OF_BULK, "content-length": 2 << 20}) for _ in range(32)])
         self.assert_others_are_served()
 
+    def test_pool_schema_requests(self):
+        self.start()
+        for number in range(20):
+            self.teams.http("bulk", f"subjects/bulk-{number}/versions", {"schema": f'{{"type":"int","doc":"{LARGE * 5}"}}'})
+        connections = [self.bulk_get("/schemas") for _ in range(14)]
+        self.assertEqual({connection.getresponse().status for connection in connections}, {200, 429})
+        self.assertEqual(self.teams.http("shop", "subjects/shop-a/versions", {"schema": "[]"})[0], 200)
+
     def test_pool_console_reads(self):
         self.start()
         self.assert_one_is_rejected([self.bulk_get(f"/records.json?topic={self.bulk_topic}&wait_ms=20000") for _ in range(128)])
