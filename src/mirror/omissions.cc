@@ -7,6 +7,7 @@
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "mirror/group_store.h"
 
 namespace cairn::mirror {
@@ -125,6 +126,13 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
     } else {
       found.missing.push_back(base::StrCat(topic, ": is not ", copied, advice));
     }
+  }
+  const std::string schemas(broker::kSchemasTopic);
+  if (inventory.source_topics.contains(schemas) && !inventory.mirror_topics.contains(schemas) &&
+      !selection.Matches(schemas)) {
+    found.warnings.push_back(base::StrCat(schemas, ": is not ", copied,
+                                          ", and records with schema IDs are unreadable without it",
+                                          advice));
   }
   if (!unselected.empty())
     found.warnings.push_back(base::StrCat("these topics ", goes_back ? "" : "of the source ",

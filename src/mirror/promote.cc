@@ -10,6 +10,7 @@
 #include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "mirror/group_sync.h"
 #include "mirror/log_starts.h"
 #include "mirror/mirrored_configs.h"
@@ -253,6 +254,23 @@ absl::Status AwaitLeaders(const Context& context, const std::string& topic) {
   });
 }
 
+// The source may have handed out schema IDs that were not copied. One command promotes the topic
+// and adds the gap, so that no registration comes between them.
+absl::StatusOr<broker::TopicInfo> PromoteWithIdGap(const Context& context,
+                                                   const broker::TopicInfo& topic,
+                                                   const broker::TopicMirror& mirror) {
+  const Configs gap = {
+      {std::string(broker::kSchemaGapsConfig),
+       broker::WithSchemaIdGap(topic.settings.kept, context.source.clock.WallMs())}};
+  auto promoted = context.target.AlterTopic(topic.name, {.kafka_configs = gap, .mirror = mirror});
+  // Earlier releases do not know the config, and another registry does not read it.
+  if (!absl::IsInvalidArgument(promoted.status()) || broker::HasRegistryConfig(topic.settings))
+    return promoted;
+  context.note(
+      base::StrCat("warning: _schemas gets no gap in its IDs: ", promoted.status().message()));
+  return context.target.AlterTopic(topic.name, {.mirror = mirror});
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
@@ -268,12 +286,18 @@ absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
     ends = CutOver(context, waiting, options.quiet_ms).Await();
   }
   CAIRN_RETURN_IF_ERROR(ends.status());
+  // Records that are still being mirrored may need newer schemas.
+  std::ranges::stable_partition(
+      topics, [](const auto& topic) { return topic.name != broker::kSchemasTopic; });
   for (broker::TopicInfo& topic : topics) {
     if (topic.settings.mirror->is_promoted()) continue;
     broker::TopicMirror mirror = *topic.settings.mirror;
     mirror.promoted_ends = ends->at(topic.name);
     const absl::Status status = context.Retry([&]() -> absl::Status {
-      CAIRN_ASSIGN_OR_RETURN(topic, context.target.AlterTopic(topic.name, {.mirror = mirror}));
+      CAIRN_ASSIGN_OR_RETURN(topic,
+                             options.force && topic.name == broker::kSchemasTopic
+                                 ? PromoteWithIdGap(context, topic, mirror)
+                                 : context.target.AlterTopic(topic.name, {.mirror = mirror}));
       return absl::OkStatus();
     });
     CAIRN_RETURN_IF_ERROR(

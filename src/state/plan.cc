@@ -6,6 +6,7 @@
 #include "base/items.h"
 #include "base/printable.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "security/users/user.h"
 
 namespace cairn::state {
@@ -94,10 +95,22 @@ class Planner {
   }
 
   void Topics() {
-    for (const auto& [name, topic] : *wanted_.topics) Topic(name, topic);
+    // The schema registry creates its topic, and restores and promotions change its gaps.
+    const Configs registry =
+        ValueOrEmpty(*current_.topics, std::string(broker::kSchemasTopic)).configs;
+    const auto writer = registry.find(std::string(broker::kSchemaRegistryConfig));
+    const auto gaps = registry.find(std::string(broker::kSchemaGapsConfig));
+    for (auto [name, topic] : *wanted_.topics) {
+      if (name == broker::kSchemasTopic) {
+        if (writer != registry.end()) topic.configs.insert(*writer);
+        if (gaps != registry.end()) topic.configs[gaps->first] = gaps->second;
+      }
+      Topic(name, topic);
+    }
     if (!options_.deletes_topics) return;
     for (const auto& [name, topic] : *current_.topics) {
       if (wanted_.topics->contains(name) || name == broker::kDefaultTopic) continue;
+      if (name == broker::kSchemasTopic && writer != registry.end()) continue;
       plan_.changes.push_back({Action::kDelete, TopicSubject(name), {}, TopicEdit{name}});
     }
   }

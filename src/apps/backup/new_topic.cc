@@ -8,6 +8,7 @@
 #include "apps/backup/topic_settings.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "broker/topic.h"
 #include "broker/topic_config_table.h"
 #include "broker/topic_setting_table.h"
@@ -51,6 +52,10 @@ Configs TakeClusterConfigs(TopicSettings& settings) {
   for (const std::string_view name : {broker::kMinInsyncReplicas, broker::kRemoteStorage}) {
     taken.insert(settings.kafka_configs.extract(std::string(name)));
   }
+  // An earlier release does not know this one, and only cairn's registry depends on it.
+  if (!settings.kafka_configs.contains(std::string(broker::kSchemaRegistryConfig))) {
+    taken.insert(settings.kafka_configs.extract(std::string(broker::kSchemaGapsConfig)));
+  }
   return taken;
 }
 
@@ -75,7 +80,11 @@ TopicSettings SettingsWhileRestoring(TopicSettings settings) {
   if ((policy & broker::kCleanupDelete) == 0) settings.retention_ms = settings.retention_bytes = -1;
   settings.cleanup_policy = CleanupPolicy::kDelete;
   settings.max_record_bytes = settings.max_batch_bytes = broker::kMaxTopicBatchBytes;
+  const std::string registry(broker::kSchemaRegistryConfig);
+  const bool has_registry = settings.kafka_configs.contains(registry);
   settings.kafka_configs = {{std::string(kFutureLimit), base::StrCat(broker::kNoLimit)}};
+  // The registry must not hand out the IDs that are still to be restored.
+  if (has_registry) settings.kafka_configs[registry] = "false";
   // An existing topic may have these, which reject or rewrite batches.
   settings.use_default = {"compression.type", "max.decompressed.message.bytes",
                           "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms",
@@ -103,6 +112,11 @@ NewTopic NewTopicOf(const archive::ArchivedTopic& archived, const std::string& n
     settings.local_retention_bytes = settings.local_retention_bytes.value_or(-1);
     settings.local_retention_ms = settings.local_retention_ms.value_or(-1);
   }
+  // The backup may lack the newest registrations.
+  if (name == broker::kSchemasTopic) {
+    settings.kafka_configs[std::string(broker::kSchemaGapsConfig)] =
+        broker::WithSchemaIdGap(settings.kafka_configs, absl::ToUnixMillis(absl::Now()));
+  }
   if (keep_all) wanted.settings.retention_ms = wanted.settings.retention_bytes = -1;
   return wanted;
 }
@@ -118,10 +132,12 @@ absl::Status FinishRestoring(Admin& admin, const std::string& topic, TopicSettin
                              std::vector<std::string>& notes) {
   CAIRN_RETURN_IF_ERROR(ApplyClusterConfigs(admin, topic, TakeClusterConfigs(settings), notes));
   // The configs come first, so that a server that ignores them does not begin to compact records
-  // that they protect. The text of a native setting would also change its value.
+  // that they protect. The text of a native setting would also change its value. The registry
+  // requires a compacted topic.
   TopicSettings configs{.kafka_configs = settings.kafka_configs};
   std::erase_if(configs.kafka_configs, [](const auto& config) {
-    return broker::FindByKafkaName(config.first) != nullptr;
+    return broker::FindByKafkaName(config.first) != nullptr ||
+           config.first == broker::kSchemaRegistryConfig;
   });
   if (!configs.kafka_configs.empty()) {
     CAIRN_RETURN_IF_ERROR(AlterWithRetries(admin, topic, configs));
@@ -135,9 +151,12 @@ absl::Status MakeTopicForRestoring(Admin& admin, NewTopic wanted) {
   return UnlessTooOld(CreateWithAvailableReplicas(admin, std::move(wanted)));
 }
 
-absl::Status BeginRestoring(Admin& admin, const NewTopic& wanted) {
-  return UnlessTooOld(
-      admin.AlterTopic(wanted.name, SettingsWhileRestoring(wanted.settings)).status());
+absl::Status BeginRestoring(Admin& admin, const NewTopic& wanted, const TopicSettings& present) {
+  TopicSettings settings = SettingsWhileRestoring(wanted.settings);
+  for (const auto& [config, text] : present.kafka_configs) {
+    if (config.ends_with(".schema.validation")) settings.use_default.push_back(config);
+  }
+  return UnlessTooOld(admin.AlterTopic(wanted.name, settings).status());
 }
 
 bool IsBeingRestored(const TopicSettings& settings) {

@@ -31,7 +31,7 @@ absl::Status FinishRestoring(Admin& admin, const std::string& topic, TopicSettin
 // Creates such a topic. Errors: as MakeTopic.
 absl::Status MakeTopicForRestoring(Admin& admin, NewTopic wanted);
 // Turns an existing topic into one. Errors: as Admin::AlterTopic.
-absl::Status BeginRestoring(Admin& admin, const NewTopic& wanted);
+absl::Status BeginRestoring(Admin& admin, const NewTopic& wanted, const TopicSettings& present);
 // Whether a topic has such settings, as after an interrupted restore.
 bool IsBeingRestored(const TopicSettings& settings);
 

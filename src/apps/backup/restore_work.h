@@ -26,7 +26,7 @@ struct TopicWork {
   enum class How : uint8_t {
     kCopy,
     kLink,
-    kThere,  // was linked by an earlier run
+    kThere,  // was linked by an earlier run, or copied by CopySchemas
   };
   archive::ArchivedTopic archived;
   std::string name;  // in the cluster
@@ -85,6 +85,11 @@ absl::Status PlanPartitions(env::ObjectStore& store, const RestoreChoice& choice
 // switched off.
 absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore& store,
                         bool keep_all, RestoreWork& work);
+
+// Copies _schemas, if it is chosen, before any other topic. Errors: also FAILED_PRECONDITION if the
+// cluster has other schemas.
+absl::Status CopySchemas(const std::shared_ptr<Client>& client, env::ObjectStore& store,
+                         RestoreWork& work);
 
 // Chooses which topics are linked: those that the cluster does not have yet.
 absl::Status ChooseLinked(Admin& admin, RestoreWork& work);

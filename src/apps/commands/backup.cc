@@ -6,6 +6,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +29,7 @@
 #include "base/strings.h"
 #include "broker/compaction_settings.h"
 #include "broker/internal_topic.h"
+#include "broker/schema_topic.h"
 #include "broker/topic.h"
 #include "cairn/admin.h"
 #include "env/posix.h"
@@ -193,12 +195,13 @@ std::vector<PartitionRow> RowsOf(const archive::TopicList& list, const base::Uui
 }
 
 absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::ObjectStore& store,
-                              bool verify, BackupResult& result) {
-  const size_t count = result.partitions.size();
+                              bool verify, std::span<PartitionRow> rows, BackupResult& result) {
+  const size_t count = rows.size();
+  if (count == 0) return absl::OkStatus();
   return CopyPartitions(
       {.count = count,
        .copy = [&](size_t i, backup::CopyProgress& progress) -> absl::Status {
-         PartitionRow& row = result.partitions[i];
+         PartitionRow& row = rows[i];
          RemotePartition source(client, row.topic, row.chain.partition.value());
          CAIRN_ASSIGN_OR_RETURN(
              row.done, backup::BackUpPartition(source,
@@ -337,7 +340,17 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
                                .verify = flags.verify};
     CAIRN_ASSIGN_OR_RETURN(const auto snapshot,
                            BackUpState(*client, store, of_state, result.warnings));
-    CAIRN_RETURN_IF_ERROR(BackUpPartitions(*client, store, flags.verify, result));
+    // The schemas come last, so that the backup has those of all its records.
+    std::vector<PartitionRow>& rows = result.partitions;
+    const auto schemas = std::ranges::stable_partition(
+        rows, [](const PartitionRow& row) { return row.topic != broker::kSchemasTopic; });
+    CAIRN_RETURN_IF_ERROR(
+        BackUpPartitions(*client, store, flags.verify, {rows.begin(), schemas.begin()}, result));
+    CAIRN_RETURN_IF_ERROR(BackUpPartitions(*client, store, flags.verify, schemas, result));
+    if (schemas.empty() && admin.DescribeTopic(std::string(broker::kSchemasTopic)).ok()) {
+      result.warnings.emplace_back(
+          "this run has not copied _schemas, without which records with schema IDs are unreadable");
+    }
     WarnIfBehind(snapshot, result);
     return flags.verify_all ? VerifyAll(store, cluster, flags.topics, result) : absl::OkStatus();
   }();

@@ -167,6 +167,7 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
     CAIRN_RETURN_IF_ERROR(ChooseLinked(admin, work));
   }
   CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
+  CAIRN_RETURN_IF_ERROR(CopySchemas(client, store, work));
   CAIRN_RETURN_IF_ERROR(LinkTopics(admin, store, flags.keep_all, flags.choice.into, work));
   CAIRN_RETURN_IF_ERROR(CopyTopics(client, store, flags.keep_all, work));
   CAIRN_ASSIGN_OR_RETURN(auto state, ChooseState(store, flags.choice, work));

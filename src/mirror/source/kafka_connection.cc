@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "base/items.h"
 #include "base/strings.h"
+#include "broker/topic_mirror.h"
 #include "kafka/big_endian.h"
 #include "security/users/scram_client.h"
 
@@ -13,7 +14,7 @@ namespace {
 
 using kafka::ApiKey;
 
-constexpr std::string_view kClientId = "cairn-mirror";
+constexpr std::string_view kClientId = broker::kMirrorClientId;
 constexpr size_t kNonceBytes = 24;
 // Longer SASL sessions are treated as this long, so that the clock arithmetic cannot overflow.
 constexpr int64_t kMaxSessionMs = int64_t{365} * 24 * 3600 * 1000;

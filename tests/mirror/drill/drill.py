@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 
 from harness import LIMIT_S, Cairn, Kafka, Lab
+from schemas import Schemas
 from team import Team
 
 STEPS = ("cutover", "site_loss", "failback", "rollback", "restore")
@@ -25,6 +26,7 @@ class Drill:
             command = [sys.executable, "-B", str(Path(__file__).resolve().with_name("counter.py"))]
         self.other = None
         self.team = Team(lab, self.chance, command, self.active.address)
+        self.schemas = Schemas(self.active)
         self.team.check()
 
     def new_site(self):
@@ -40,6 +42,7 @@ class Drill:
     def switch(self, after_disaster=False):
         self.active, self.other = self.other, self.active
         self.team.move(self.active.address, after_disaster)
+        self.schemas.move(self.active, after_disaster)
 
     def copy_once(self, *flags):
         return self.other.attempt("mirror", "run", "--once", "--from", self.active.address, *flags)
@@ -54,17 +57,21 @@ class Drill:
         # A topic that is no prefix of its source is deleted, and copied again.
         for topic in set(re.findall(r"(\S+): stopped: cannot adopt", self.copy_once("--adopt", *PATIENT).stderr)):
             print(f"  {topic} is copied again", flush=True)
+            if topic == "_schemas":
+                self.other.run("topic", "alter", topic, "--config", "cairn.schema.registry=false")
             self.other.run("topic", "delete", topic, "--yes")
         self.other.run("mirror", "run", "--once", "--from", self.active.address, *PATIENT)
         for topic in set(re.findall(r"(\S+)/\d+: the mirror has deleted", self.other.attempt("mirror", "verify").stdout)):
             self.other.run("topic", "delete", topic, "--yes")
             self.other.run("mirror", "run", "--once", "--from", self.active.address, *PATIENT)
         self.team.secure()
+        self.schemas.secure()
         return self.other.start_mirror("run", "--from", self.active.address)
 
     def live(self, copier=None, also=()):
         """The time between two switches."""
         self.team.send_some()
+        self.schemas.evolve(self.active)
         if self.maybe("a new partition", 0.25):
             self.team.add_partition(also)
         if copier and self.maybe("the copy is killed"):
@@ -94,6 +101,7 @@ class Drill:
 
     def lose_the_active_site(self):
         self.team.send_some()
+        self.schemas.evolve(self.active)
         for server in self.active.nodes if isinstance(self.active, Cairn) else self.active.brokers:
             server.stop()
         self.team.stop(signal.SIGKILL)
@@ -148,6 +156,7 @@ class Drill:
         backup = tempfile.mkdtemp(dir=self.lab.directory)
         self.active.run("backup", backup)
         self.team.secure()
+        self.schemas.secure()
         self.live()
         self.outrun_the_results()
         self.active.run("backup", backup)
@@ -155,6 +164,7 @@ class Drill:
         self.active = self.new_site()
         self.active.run("restore", "--from", backup, "--copy")
         self.team.move(self.active.address, after_disaster=True)
+        self.schemas.move(self.active, after_disaster=True)
 
 
 def main():

@@ -1,4 +1,4 @@
-"""The team that runs the drill's application. It uses only the Kafka protocol, and its results are the drill's only oracle."""
+"""The team that runs the drill's application. It uses only the Kafka protocol, and its results are the drill's oracle for records."""
 import itertools
 import signal
 from collections import Counter

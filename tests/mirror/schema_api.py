@@ -1,0 +1,46 @@
+"""Plain requests to the schema registry of a cluster of harness.py."""
+import base64
+import json
+import urllib.error
+import urllib.request
+
+from harness import HTTP, LIMIT_S, wait_until
+
+
+def ask(port, method, path, body=None, headers=None):
+    """The status and the decoded body."""
+    data = None if body is None else json.dumps(body).encode()
+    headers = {"content-type": "application/vnd.schemaregistry.v1+json", **(headers or {})}
+    try:
+        response = HTTP.open(urllib.request.Request(f"http://127.0.0.1:{port}{path}", data, headers, method=method), timeout=LIMIT_S)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return response.status, json.load(response)
+
+
+def succeed(port, method, path, body=None, headers=None):
+    """The body. Repeats the request while the registry is unavailable."""
+    answers = []
+    wait_until(lambda: answers.append(ask(port, method, path, body, headers)) or answers[-1][0] != 503, f"{path} is available")
+    assert answers[-1][0] == 200, f"{method} {path}: {answers[-1]}"
+    return answers[-1][1]
+
+
+def avro(doc, name="Order"):
+    """One of many compatible schemas, in the stored form."""
+    return json.dumps({"type": "record", "name": name, "doc": str(doc), "fields": [{"name": "n", "type": "int"}]}, separators=(",", ":"))
+
+
+def register(port, subject, text, headers=None, **more):
+    return succeed(port, "POST", f"/subjects/{subject}/versions", {"schema": text, **more}, headers)["id"]
+
+
+def value_with(schema_id):
+    """The record {"n": 21}."""
+    return schema_id.to_bytes(5, "big") + b"*"
+
+
+def line_with(schema_id):
+    """That record for `cairn produce --jsonl`."""
+    return json.dumps({"value_base64": base64.b64encode(value_with(schema_id)).decode()}) + "\n"
