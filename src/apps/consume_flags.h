@@ -30,6 +30,7 @@ struct ConsumeFlags {
   std::string field;
   std::string format = "value";
   std::string key_separator;
+  bool decode = false;
   std::string record_schemas;
   decoding::RegistryOptions registry;
   std::string traceparent;
@@ -39,7 +40,8 @@ struct ConsumeFlags {
   }
 };
 
-// The schemas that the flags name. Their decoders print each distinct note to stderr once.
+// The schemas that the flags name, or those of the cluster. Their decoders print each distinct note
+// to stderr once.
 decoding::SchemaSources SchemasOf(const ConsumeFlags& flags);
 
 // As a member of flags.group, until its partitions are read, --count records are printed or an

@@ -17,6 +17,7 @@
 #include "absl/time/clock.h"
 #include "apps/command.h"
 #include "apps/consume_flags.h"
+#include "apps/interactive.h"
 #include "apps/interrupt.h"
 #include "apps/number_flag.h"
 #include "apps/records/output_writer.h"
@@ -24,6 +25,7 @@
 #include "apps/records/start_position.h"
 #include "apps/records/wanted_records.h"
 #include "apps/report.h"
+#include "apps/schema/registry_client.h"
 #include "apps/separator_flag.h"
 #include "base/mutex.h"
 #include "base/status_macros.h"
@@ -32,6 +34,7 @@
 #include "cairn/consumer.h"
 #include "client/client_impl.h"
 #include "decoding/schema_registry.h"
+#include "env/posix.h"
 
 namespace cairn::apps {
 namespace {
@@ -243,7 +246,7 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
     base::Mutex mutex;
     std::set<std::string> notes CAIRN_GUARDED_BY(mutex);
   };
-  return {
+  decoding::SchemaSources sources = {
       .folder = flags.record_schemas,
       .registry = decoding::SchemaRegistry::Open(flags.registry),
       .on_note = [printed = std::make_shared<Printed>()](const decoding::DecodedRecord& record) {
@@ -257,6 +260,22 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
         if (printed->notes.size() == kMaxDecodingNotes)
           std::cerr << "further notes are shown only by --format json\n";
       }};
+  // A script gets the same records and bytes with and without schemas, unless it asks. Only JSON
+  // output gains fields.
+  const bool is_wanted = flags.decode || PrintsToTerminal();
+  const bool only_adds = flags.format == "json" && flags.record_schemas.empty() &&
+                         flags.find.empty() && flags.field.empty() && !flags.key;
+  if (sources.registry != nullptr || (!is_wanted && !only_adds)) return sources;
+  ClientFlags client = flags.client;
+  client.timeout_s = decoding::SchemaRegistry::kTimeoutMs / 1000.0;
+  using Role = decoding::SchemaRegistry::Role;
+  sources.registry = std::make_shared<decoding::SchemaRegistry>(
+      [registry = std::make_shared<RegistryClient>(client)](const std::string& path, int64_t) {
+        return registry->Send("GET", path + "?deleted=true");
+      },
+      env::SystemClock(), flags.decode ? Role::kConfigured : Role::kDefault);
+  sources.hides_failures = !is_wanted;
+  return sources;
 }
 
 void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
@@ -306,6 +325,9 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
                    "Print only records whose JSON key or value has this field, such as customer.id "
                    "or items[0].name. With --find, the entire field must match the text")
       ->type_name("FIELD");
+  command->add_flag("--decode", flags->decode,
+                    "Decode records with the cluster's schema registry, for output and filters. "
+                    "This is the default on a terminal");
   command
       ->add_option("--record-schemas", flags->record_schemas,
                    "Decode binary records to JSON, for output and for --field, using the schemas "

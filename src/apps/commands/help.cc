@@ -48,6 +48,9 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
      "cairn acl allow Group:analysts read --topics shop-orders"},
     {"acl deny", "cairn acl deny '*' write --topics shop-ledger --host 10.2.0.0/16"},
     {"acl remove", "cairn acl remove allow shop all --groups 'shop-*'"},
+    {"schema register",
+     "cairn schema register orders-value order.avsc\n"
+     "cairn schema register orders-value order.proto --reference customer.proto=customer:1"},
     {"quota set",
      "cairn quota set --user bulk --produce-rate 10MB --connections 100\n"
      "cairn quota set --topics 'bulk-*' --stored-bytes 500GB --partitions 200\n"

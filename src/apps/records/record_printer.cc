@@ -32,8 +32,8 @@ void RecordPrinter::Append(const ConsumedRecord& record, std::string_view topic,
   decoding::DecodedRecord key;
   decoding::DecodedRecord value;
   if (format_ != Format::kRaw && decoder.may_decode()) {
-    if (record.key) key = decoder.Key(*record.key);
-    if (record.value) value = decoder.Value(*record.value);
+    key = decoder.KeyOf(record);
+    value = decoder.ValueOf(record);
   }
   if (format_ == Format::kJson) {
     const size_t begin = out.size();

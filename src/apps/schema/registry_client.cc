@@ -1,0 +1,93 @@
+#include "apps/schema/registry_client.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/time/clock.h"
+#include "apps/token_source.h"
+#include "base/items.h"
+#include "base/json.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "decoding/registry_http.h"
+#include "decoding/schema_json.h"
+
+namespace cairn::apps {
+
+RegistryClient::RegistryClient(const ClientFlags& flags)
+    : flags_(flags),
+      token_(TokenSourceOf(flags)),
+      http_({.ca_file = flags.tls.ca_file,
+             .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
+             .bypass_proxy = true,
+             .cert_file = flags.tls.cert_file,
+             .key_file = flags.tls.key_file}) {
+  const bool has_tls = !flags.tls.ca_file.empty() || !flags.tls.cert_file.empty();
+  for (const std::string_view address : base::ItemsOf(flags.address, ",")) {
+    urls_.push_back(base::StrCat(has_tls ? "https://" : "http://", address));
+  }
+}
+
+absl::StatusOr<std::string> RegistryClient::Authorization() const {
+  if (token_) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string token, token_());
+    return "Bearer " + token;
+  }
+  CAIRN_ASSIGN_OR_RETURN(const std::string password, PasswordOf(flags_));
+  return flags_.user.empty() ? "" : "Basic " + absl::Base64Escape(flags_.user + ":" + password);
+}
+
+absl::StatusOr<std::string> RegistryClient::Send(const std::string& method,
+                                                 const std::string& target,
+                                                 const std::string& body) {
+  constexpr size_t kMaxResponseBytes = 64 << 20;
+  if (urls_.empty()) return absl::InvalidArgumentError("--addr names no node");
+  // A second DELETE of "latest" would delete another version, so this finds the node for the first.
+  if (method == "DELETE") CAIRN_RETURN_IF_ERROR(Send("GET", "/mode").status());
+  std::vector<env::Slice> content;
+  content.emplace_back(std::string(body));
+  env::HttpRequest request{.method = method,
+                           .url = "",
+                           .headers = {{"content-type", "application/vnd.schemaregistry.v1+json"}},
+                           .content = body.empty() ? nullptr : &content,
+                           .max_answer_bytes = kMaxResponseBytes};
+  // A password file may be a pipe, which can be read only once.
+  if (token_ || authorization_.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(authorization_, Authorization());
+  }
+  if (!authorization_.empty()) request.headers["authorization"] = authorization_;
+  const absl::Time deadline = absl::Now() + absl::Seconds(flags_.timeout_s);
+  for (size_t tries = 1;; ++tries) {
+    const std::string& url = urls_[current_];
+    request.url = url + target;
+    auto answer = http_.Send(request);
+    absl::StatusOr<std::string> result =
+        answer.ok() ? decoding::ReadRegistryResponse(answer->status, std::move(answer->body))
+                    : absl::Status(answer.status().code(),
+                                   base::StrCat(url, ": ", answer.status().message()));
+    if (!absl::IsUnavailable(result.status())) return result;
+    current_ = (current_ + 1) % urls_.size();
+    // A node that responds has already waited for its cluster.
+    if (method == "DELETE" || absl::Now() >= deadline || (answer.ok() && tries >= urls_.size())) {
+      return result;
+    }
+    if (tries >= urls_.size()) absl::SleepFor(absl::Milliseconds(200));
+  }
+}
+
+absl::StatusOr<nlohmann::json> RegistryClient::Call(const std::string& method,
+                                                    const std::string& target,
+                                                    const nlohmann::json& body) {
+  return ParseRegistryJson(Send(method, target, body.is_null() ? "" : base::DumpJson(body)));
+}
+
+absl::StatusOr<nlohmann::json> ParseRegistryJson(const absl::StatusOr<std::string>& body) {
+  CAIRN_RETURN_IF_ERROR(body.status());
+  if (!decoding::CheckSchemaJson(*body).ok()) {
+    return absl::UnavailableError("the response is not JSON; is this a schema registry?");
+  }
+  return absl::StatusOr<nlohmann::json>(absl::in_place, base::ParseJson(*body));
+}
+
+}  // namespace cairn::apps
