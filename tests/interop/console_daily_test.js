@@ -176,7 +176,7 @@ test("a user sees only the topics, groups and buttons that they may use, and cau
   const viewer = await open("viewer", "/");
   await shows(viewer.locator("#topic-rows"), /^orders 3 1 600 .* 599 in sync ?$/);
   assert.equal(await viewer.text("#user"), "viewer");
-  assert.deepEqual(await viewer.locator(".bar nav a:visible").allInnerTexts(), ["Topics", "Groups", "Records"]);
+  assert.deepEqual(await viewer.locator(".bar nav a:visible").allInnerTexts(), ["Topics", "Groups", "Records", "Schemas"]);
   assert.equal(await viewer.locator("#new-topic").isVisible(), false);
   await viewer.shot("viewer");
   await viewer.getByRole("link", { name: "orders" }).click();

@@ -14,6 +14,7 @@ import { largestTopics, setUpSummary, showSummary } from "./summary.js";
 import { loadTenants, setUpTenants } from "./tenants.js";
 import { loadTopic, setUpTopicPage, showTopicPage } from "./topic_page.js";
 import { metricsForOrder, setUpTopics, showTopics, topicQuery } from "./topics.js";
+import { loadSchemas, setUpSchemas } from "./schemas.js";
 import { loadTransactions, setUpTransactions } from "./transactions.js";
 import { loadUsers, setUpUsers } from "./users.js";
 import { currentView, goTo, setUpViews, viewArgument } from "./views.js";
@@ -255,6 +256,7 @@ async function reload() {
 
 async function onViewChange() {
   show();
+  loadSchemas();
   await reload();
   if (currentView() === "users") {
     loadUsers();
@@ -277,6 +279,7 @@ setUpGroups({
 setUpUsers();
 setUpTenants();
 setUpBalance();
+setUpSchemas();
 setUpTransactions();
 setUpViews(onViewChange);
 setUpRecords();

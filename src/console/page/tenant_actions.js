@@ -65,6 +65,7 @@ const kQuotas = {
   request_percentage: { flag: "--request-percentage", of: kClients }, controller_mutation_rate: { flag: "--mutation-rate", of: kClients },
   connections: { flag: "--connections", of: ["user"] }, stored_bytes: { flag: "--stored-bytes", of: ["topics"] },
   partitions: { flag: "--partitions", of: ["topics"] }, group_bytes: { flag: "--group-bytes", of: ["groups"] },
+  schema_bytes: { flag: "--schema-bytes", of: ["topics"] },
 };
 
 /** @param {Record<string, string>} entity */
