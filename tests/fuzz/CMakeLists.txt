@@ -41,12 +41,17 @@ set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
 add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc ${server}/super_user_list.cc
                ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
                ${PROJECT_SOURCE_DIR}/src/otel/options.cc ${decoding}/registry_http.cc)
-target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::security cairn::gossip yaml-cpp cairn::json absl::strings cairn::env_http)
+target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::security cairn::gossip yaml-cpp cairn::json absl::str_format absl::strings cairn::env_http)
 
 # Without Protobuf's part, which is not instrumented either.
 add_executable(fuzz_decoding fuzz_decoding.cc ${decoding}/avro_schema.cc ${decoding}/cbor.cc
-               ${decoding}/json_text.cc ${decoding}/message_pack.cc ${decoding}/value_text.cc)
+               ${decoding}/json_text.cc ${decoding}/message_pack.cc ${decoding}/schema_json.cc ${decoding}/value_text.cc)
 target_link_libraries(fuzz_decoding PRIVATE cairn::base cairn::json absl::str_format absl::strings absl::time)
+
+add_executable(fuzz_schema fuzz_schema.cc)
+target_link_libraries(fuzz_schema PRIVATE cairn::schema_formats)
+add_executable(fuzz_schema_records fuzz_schema_records.cc)
+target_link_libraries(fuzz_schema_records PRIVATE cairn::schemas)
 
 add_executable(fuzz_client_hello fuzz_client_hello.cc)
 target_link_libraries(fuzz_client_hello PRIVATE cairn::port)

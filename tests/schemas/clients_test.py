@@ -1,0 +1,221 @@
+"""Foreign clients, the cairn command and the console's endpoints use the registry of three nodes."""
+import base64
+import importlib
+import itertools
+import json
+import os
+import pkgutil
+import pty
+import random
+import subprocess
+import sysconfig
+import unittest
+
+import google.type
+from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibilityType
+from avro.schema import parse as parse_avro
+from confluent_kafka import KafkaException, Producer
+from confluent_kafka.schema_registry import (
+    Schema,
+    SchemaRegistryClient,
+    ServerConfig,
+    header_schema_id_serializer,
+)
+from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
+from confluent_kafka.schema_registry.common.schema_registry_client import (
+    ConfigCompatibilityLevel,
+)
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
+from confluent_kafka.schema_registry.protobuf import (
+    ProtobufDeserializer,
+    ProtobufSerializer,
+)
+from confluent_kafka.serialization import MessageField, SerializationContext
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
+from harness import ENVIRONMENT, LIMIT_S, Cairn, wait_until
+from jsonschema import Draft202012Validator
+from lab_case import VALIDATED, LabCase, send
+from schema_api import ask, avro, line_with, register, succeed, value_with
+
+GOOGLE_TYPES = [importlib.import_module(f"google.type.{one.name}").DESCRIPTOR for one in pkgutil.iter_modules(google.type.__path__)]
+
+
+def random_avro(chance, path="T"):
+    kind = chance.choice(["int", "long", "string", "enum"] + (["record", "record", "union", "array"] if len(path) < 3 else []))
+    if kind == "record" or path == "T":
+        fields = [{"name": name, "type": random_avro(chance, path + name)} for name in "ab" if chance.random() < 0.7]
+        return {"type": "record", "name": path, "fields": [one | {"default": None} if isinstance(one["type"], list) else one for one in fields]}
+    if kind == "enum":
+        return {"type": kind, "name": path, "symbols": chance.sample("AB", chance.randint(1, 2))}
+    if kind == "array":
+        return {"type": kind, "items": random_avro(chance, path + "i")}
+    return ["null", *chance.sample(["int", "double", "bytes"], chance.randint(1, 2))] if kind == "union" else kind
+
+
+def random_json(chance, depth=2):
+    def inner():
+        return random_json(chance, depth - 1) if depth else chance.random() < 0.7
+
+    keywords = {"type": lambda: chance.sample(["integer", "number", "string", "object", "array"], 2), "enum": lambda: chance.sample([0, 1.5, 2, "a"], 2),
+                "minimum": lambda: chance.randint(0, 2), "maxLength": lambda: chance.randint(0, 1), "required": lambda: ["a"], "not": inner,
+                "properties": lambda: {chance.choice("ab"): inner()}, "patternProperties": lambda: {chance.choice(["a", "."]): inner()},
+                "additionalProperties": inner, "items": inner, "prefixItems": lambda: [inner()],
+                "anyOf": lambda: [inner(), inner()], "allOf": lambda: [inner(), inner()]}
+    return {name: keywords[name]() for name in chance.sample(sorted(keywords), chance.randint(1, 3))}
+
+
+class ClientsTest(LabCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cairn = Cairn(cls.lab, "node", 3)
+        cls.ports = itertools.cycle(cls.cairn.ports)
+
+    def url(self):
+        return f"http://127.0.0.1:{next(self.ports)}"
+
+    def client(self):
+        return self.enterContext(SchemaRegistryClient({"url": self.url()}))
+
+    def decoded(self, topic):
+        printed = [json.loads(line).get("value_json") for line in self.cairn.run("consume", topic, "--format", "json").splitlines()]
+        wait_until(lambda: printed == [one.get("value_json") for one in succeed(next(self.ports), "GET", f"/records.json?topic={topic}")["records"]],
+                   "the console shows the same")
+        return [json.loads(text or "null") for text in printed]
+
+    def protobuf_line(self):
+        self.lab.write("item.proto", 'syntax = "proto3"; package shop; message Item { string name = 1; }')
+        self.lab.write("cart.proto", 'syntax = "proto3"; package shop; import "item.proto"; import "google/type/date.proto";' +
+                       "message Cart { map<string, bool> tags = 1; message Line { Item item = 1; google.type.Date day = 2; } message Other {} }")
+        subprocess.run(["protoc", "-I.", f"-I{sysconfig.get_path('purelib')}", "-oall.desc", "item.proto", "cart.proto"],
+                       cwd=self.lab.directory, check=True, capture_output=True)
+        for file in descriptor_pb2.FileDescriptorSet.FromString((self.lab.directory / "all.desc").read_bytes()).file:
+            descriptor_pool.Default().AddSerializedFile(file.SerializeToString())
+        return message_factory.GetMessageClass(descriptor_pool.Default().FindMessageTypeByName("shop.Cart.Line"))
+
+    def test_python_serializers_with_the_id_as_a_prefix_and_in_a_header(self):
+        line, plain, nested = self.protobuf_line(), {"n": 2**50}, {"item": {"name": "fig"}, "day": {"year": 2026, "month": 1, "day": 2}}
+        formats = {
+            "avro": (lambda conf: AvroSerializer(self.client(), avro("python").replace("int", "long"), conf=conf), AvroDeserializer(self.client()), plain, plain),
+            "json": (lambda conf: JSONSerializer('{"title":"Order"}', self.client(), conf=conf),
+                     JSONDeserializer(None, schema_registry_client=self.client()), plain, plain),
+            "protobuf": (lambda conf: ProtobufSerializer(line, self.client(), conf), ProtobufDeserializer(line, {}, self.client()), line(**nested), nested)}
+        for topic, (serializer, deserializer, value, shown) in formats.items():
+            self.cairn.run("topic", "create", topic, *VALIDATED)
+            for conf in ({}, {"schema.id.serializer": header_schema_id_serializer, "auto.register.schemas": False}):
+                context = SerializationContext(topic, MessageField.VALUE, [])
+                data = serializer(conf)(value, context)
+                self.assertIsNone(send(self.cairn.address, topic, data, headers=context.headers))
+                self.assertEqual(deserializer(data, context), value)
+            self.assertEqual(self.decoded(topic), [shown] * 2)
+
+    def test_all_of_googles_types_are_built_in(self):
+        types = [one.full_name for file in GOOGLE_TYPES for one in (*file.message_types_by_name.values(), *file.enum_types_by_name.values())]
+        text = "".join(f'import "{file.name}";' for file in GOOGLE_TYPES)
+        text += "message All {" + "".join(f"optional {name} f{number} = {number};" for number, name in enumerate(types, 1)) + "}"
+        self.assertGreater(register(next(self.ports), "google", text, schemaType="PROTOBUF"), 0)
+
+    def test_python_administration(self):
+        client = self.client()
+        number = client.register_schema("managed", Schema(avro("managed"), "AVRO"))
+        client.set_config("managed", ServerConfig(compatibility=ConfigCompatibilityLevel.FULL))
+        self.assertEqual(self.client().get_compatibility("managed"), "FULL")
+        self.assertFalse(client.test_compatibility("managed", Schema('"int"', "AVRO")))
+        self.assertEqual(client.delete_subject("managed"), [1])
+        self.assertNotIn("managed", self.client().get_subjects())
+        self.assertEqual(self.client().get_schema(number).schema_str, avro("managed"))
+
+    def test_kafkajs_registry_client(self):
+        lines = subprocess.check_output(["node", f"{os.environ['CLIENTS']}/npm/schemas.js", self.url(), self.url()], text=True)
+        self.cairn.run("topic", "create", "js")
+        self.cairn.run("produce", "js", "--jsonl", stdin=lines)
+        self.assertEqual(self.decoded("js"), [{"n": 21}] * 3)
+
+    def verdicts(self, kind, schemas):
+        for index, old in enumerate(schemas):
+            register(next(self.ports), f"random-{kind}-{index}", json.dumps(old), schemaType=kind)
+            for other, new in enumerate(schemas):
+                body = {"schema": json.dumps(new), "schemaType": kind}
+                yield index, other, succeed(next(self.ports), "POST", f"/compatibility/subjects/random-{kind}-{index}/versions/1", body)["is_compatible"]
+
+    def test_avro_verdicts_are_those_of_the_avro_library(self):
+        schemas = [random_avro(random.Random(seed)) for seed in range(30)]
+        parsed = [parse_avro(json.dumps(one)) for one in schemas]
+        for old, new, verdict in self.verdicts("AVRO", schemas):
+            expected = ReaderWriterCompatibilityChecker().get_compatibility(parsed[new], parsed[old]).compatibility
+            self.assertEqual(verdict, expected == SchemaCompatibilityType.compatible, (schemas[old], schemas[new]))
+
+    def test_a_compatible_json_schema_rejects_no_old_value(self):
+        scalars = [None, -1, 0, 1, 1.5, 2, "", "a", "ab", {}, []]
+        values = scalars + [shape for one in scalars for shape in ([one], [0, one], {"a": one}, {"b": one}, {"a": 2, "c": one})]
+        schemas = [random_json(random.Random(seed)) for seed in range(40)]
+        valid = [{index for index, value in enumerate(values) if Draft202012Validator(one).is_valid(value)} for one in schemas]
+        compatible = [(old, new) for old, new, verdict in self.verdicts("JSON", schemas) if verdict]
+        self.assertGreater(len(compatible), 2 * len(schemas))
+        for old, new in compatible:
+            self.assertLessEqual(valid[old], valid[new], (schemas[old], schemas[new]))
+
+    def test_validation_covers_all_protocols_and_transactions(self):
+        self.cairn.run("topic", "create", "checked", *VALIDATED)
+        good, foreign = (register(next(self.ports), subject, avro(subject)) for subject in ("checked-value", "checked-key"))
+        for bad in (b"", b"text" * 100, value_with(foreign), value_with(999_999)):
+            self.assertEqual(send(self.cairn.address, "checked", bad, {"compression.type": "gzip"}), "INVALID_RECORD")
+        self.cairn.fails("produce", "checked", "--jsonl", stdin=line_with(foreign), saying="not a version of the subject checked-value")
+        for port in self.cairn.ports:  # two of them forward the record
+            request = {"topic": "checked", "expectedOffset": 0, "record": {"value": base64.b64encode(b"text").decode()}}
+            self.assertIn("has no schema ID", ask(port, "POST", "/log.v1.Log/Produce", request, {"content-type": "application/json"})[1]["message"])
+
+        def commit(*values):
+            producer = Producer({"bootstrap.servers": self.cairn.address, "transactional.id": "checked", "log_level": 0})
+            producer.init_transactions(LIMIT_S)
+            producer.begin_transaction()
+            for value in values:
+                producer.produce("checked", value)
+            producer.commit_transaction(LIMIT_S)
+
+        self.assertRaisesRegex(KafkaException, "INVALID_RECORD", commit, value_with(good), value_with(foreign))
+        commit(value_with(good), None)
+        wait_until(lambda: self.cairn.run("consume", "checked", "--decode") == '{"n":21}\n\n', "only the valid records are stored")
+        self.cairn.run("schema", "delete", "checked-value", "--yes")
+        wait_until(lambda: send(self.cairn.address, "checked", value_with(good)) == "INVALID_RECORD", "a deleted version is rejected")
+
+    def test_keys_with_the_record_name_strategies(self):
+        ids = {subject: register(next(self.ports), subject, avro(subject, "Key")) for subject in ("Key", "TopicRecordName-Key", "TopicRecordName-Other")}
+        for topic, allowed in (("RecordName", "Key"), ("TopicRecordName", "TopicRecordName-Key")):
+            self.cairn.run("topic", "create", topic, "--config", "confluent.key.schema.validation=true",
+                           "--config", f"confluent.key.subject.name.strategy=io.confluent.kafka.serializers.subject.{topic}Strategy")
+            self.assertEqual([subject for subject, number in ids.items() if not send(self.cairn.address, topic, b"any", key=value_with(number))], [allowed])
+
+    def test_a_pipe_gets_the_stored_bytes_and_a_terminal_json(self):
+        number = register(next(self.ports), "piped-value", avro("piped"))
+        self.cairn.run("topic", "create", "piped")
+        self.cairn.run("produce", "piped", "--jsonl", stdin=line_with(number) + line_with(70_000))
+        command = self.cairn.command("consume", "piped")
+        self.assertEqual(subprocess.check_output(command, env=ENVIRONMENT), value_with(number) + b"\n" + value_with(70_000) + b"\n")
+        self.assertNotIn("note", self.cairn.run("consume", "piped", "--format", "json"))
+        ours, theirs = pty.openpty()
+        subprocess.run([*command, "-n", "1"], stdout=theirs, env=ENVIRONMENT, check=True)
+        self.assertIn(b'{"n":21}', os.read(ours, 1000))
+
+    def test_the_command_reads_files_as_editors_save_them(self):
+        file, text = self.lab.directory / "Saved.PROTO", 'syntax = "proto3"; // größe\nmessage Saved {}\n'
+        for encoding, end in (("utf-8-sig", "\r\n"), ("utf-16", "\r"), ("utf-8", "\n")):
+            file.write_bytes(text.replace("\n", end).encode(encoding))
+            self.assertEqual(self.cairn.json("schema", "register", "saved/file", str(file))["version"], 1)
+        self.assertEqual(self.cairn.run("schema", "get", "saved/file"), text)
+        self.cairn.run("schema", "register", "saved/user", "-", "--type", "Protobuf", "--reference", "s.proto=saved/file:latest",
+                       stdin='import "s.proto"; message User { optional Saved saved = 1; }')
+        for content, cause in ((text.encode("latin-1"), "line 1, column 25: this is not UTF-8"), (b"\r\nmessage {", "line 2, column 9"),
+                               (b" " * 600_000, "exceeds the limit"), (b"message Other {}", "lacks the message Saved")):
+            file.write_bytes(content)
+            for verb in ("check", "register"):
+                self.cairn.fails("schema", verb, "saved/file", str(file), saying=cause)
+        self.assertEqual(len(self.cairn.json("schema", "versions", "saved/file")["versions"]), 1)
+        self.assertEqual(self.cairn.run("schema", "list", "saved/"), "saved/file\nsaved/user\n")
+
+    def test_pages_of_other_sites_cannot_write(self):
+        for headers, status in (({"content-type": "text/plain"}, 415), ({"host": "other.test", "origin": "http://other.test"}, 403)):
+            self.assertEqual(ask(next(self.ports), "POST", "/subjects/page/versions", {"schema": "[]"}, headers)[0], status)
+
+
+unittest.main()
