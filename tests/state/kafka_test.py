@@ -24,6 +24,7 @@ quotas:
 groups:
   billing:
     consumer.session.timeout.ms: 50000
+    share.auto.offset.reset: earliest
 offsets:
   billing:
     orders:
@@ -52,7 +53,7 @@ class KafkaTest(SitesTest):
         source = ("--from", kafka.address)
         done = cairn.attempt("export", *source)
         self.assertEqual(done.stdout, EXPECTED, done.stderr)
-        self.assertRegex(done.stderr, "(?s)min.insync.replicas of topic orders.*quota of ip 127.0.0.9.*share.auto.offset.reset")
+        self.assertRegex(done.stderr, "(?s)min.insync.replicas of topic orders.*quota of ip 127.0.0.9")
         cairn.fails("export", *source, "--password-verifiers", saying="does not reveal")
         standby = Cairn(self.lab, "standby")
         standby.run("mirror", "run", "--once", *source, "--access")

@@ -1,15 +1,15 @@
-// The settings of consumer groups, their table, and the command that changes them. A part of
+// The settings of groups, their table, and the command that changes them. A part of
 // command.h.
 //
 // They are metadata, so they can be set before a group exists, and they outlive it. A new setting
 // is a row: storage, validation, the gate and Kafka's config requests follow from it.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -19,17 +19,21 @@
 
 namespace cairn::cluster {
 
-// Together these keep the table below 12 MB of each snapshot.
+// Together these keep the table below 25 MB of each snapshot.
 inline constexpr size_t kMaxConfiguredGroups = 10'000;
 inline constexpr size_t kMaxConfiguredGroupBytes = 1024;
 
 struct GroupSetting {
+  enum class Type : uint8_t { kNumber, kBool, kIsolation, kOffsetReset, kTopic };
+
   std::string_view name;  // as in Kafka
   int32_t default_value;
   int32_t low;
   int32_t high;
   Feature feature;
   std::string_view documentation;
+  Type type = Type::kNumber;
+  std::string_view default_text = {};  // of the other types, which ignore the three numbers
 };
 
 inline constexpr GroupSetting kConsumerHeartbeatInterval{
@@ -46,7 +50,8 @@ inline constexpr GroupSetting kConsumerSessionTimeout{
     .high = 1'800'000,
     .feature = feature::kGroupSettings,
     .documentation = "A member with group.protocol=consumer is removed after this much silence."};
-inline constexpr std::array kGroupSettings = {kConsumerHeartbeatInterval, kConsumerSessionTimeout};
+// These, the rows of share_settings.h, and the Kafka settings that are kept without an effect.
+extern const std::span<const GroupSetting> kGroupSettings;
 
 // The values that were set for one group, by name.
 using GroupSettings = std::map<std::string, std::string>;
@@ -55,6 +60,9 @@ using GroupSettingsTable = base::SharedMap<std::string, GroupSettings>;
 
 // The value that was set, or the default.
 int32_t ValueOf(const GroupSettings& settings, const GroupSetting& setting);
+// The same for a setting of any type. Keywords are in lower case.
+std::string TextOf(const GroupSettings& settings, const GroupSetting& setting);
+bool IsSet(const GroupSettings& settings, const GroupSetting& setting);
 // `group` is the id as clients send it. Empty if nothing was set.
 GroupSettings SettingsOfGroup(const GroupSettingsTable& table, std::string_view group);
 

@@ -109,12 +109,15 @@ class ConfigsAnswer {
         cluster::SettingsOfGroup(services_.node.metadata()->metadata.group_settings, resource.name);
     for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
       if (!IsWanted(resource, setting.name)) continue;
-      const bool own = settings.contains(std::string(setting.name));
+      const bool own = IsSet(settings, setting);
+      ConfigType type = ConfigType::kText;
+      if (setting.type == cluster::GroupSetting::Type::kNumber) type = ConfigType::kInt32;
+      if (setting.type == cluster::GroupSetting::Type::kBool) type = ConfigType::kBool;
       Add({.name = setting.name,
-           .value = Keep(base::StrCat(ValueOf(settings, setting))),
+           .value = Keep(cluster::TextOf(settings, setting)),
            .source = static_cast<int8_t>(own ? ConfigSource::kGroup : ConfigSource::kDefault),
-           .type = static_cast<int8_t>(ConfigType::kInt32)},
-          setting.documentation, base::StrCat(setting.default_value), told);
+           .type = static_cast<int8_t>(type)},
+          setting.documentation, cluster::TextOf({}, setting), told);
     }
     return std::nullopt;
   }
