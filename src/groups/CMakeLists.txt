@@ -1,8 +1,11 @@
-cairn_layer(groups JOINS cluster
+cairn_layer(groups
   SOURCES call_desk.cc consumer_group.cc consumer_group_classic.cc coordinator.cc coordinator_members.cc coordinators.cc group.cc group_client.cc group_errors.cc group_records.cc
           group_survey.cc group_table.cc groups_topic.cc member_session.cc shared_topics.cc uniform_assignor.cc
+          share/delivery_state.cc
+          share/share_records.cc
+          share/share_table.cc
   DEPENDS cairn::base cairn::env cairn::log cairn::kafka cairn::broker cairn::cluster)
 cairn_test(groups
   SOURCES consumer_group_test.cc coordinator_test.cc group_calls_test.cc group_records_test.cc group_table_test.cc group_test.cc
-          member_session_test.cc shared_topics_test.cc uniform_assignor_test.cc
+          member_session_test.cc shared_topics_test.cc uniform_assignor_test.cc share/delivery_state_test.cc
   DEPENDS cairn::env_testing)

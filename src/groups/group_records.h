@@ -16,7 +16,7 @@
 
 namespace cairn::groups {
 
-// The first byte of a record.
+// The first byte of a record. share/share_records.h has further kinds.
 enum class RecordKind : uint8_t {
   kGroup = 1,
   kOffsets = 2,
@@ -111,6 +111,8 @@ struct CommittedOffset {
   kafka::Tagged<OffsetOrigin> origin = {};
   // The commit has no effect unless the group has this offset; -1: unless it has none.
   kafka::Tagged<int64_t> replaces = {};
+  // It is the start offset of a share group. Only in calls: such groups have their own records.
+  kafka::Tagged<bool> of_queue = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -122,6 +124,7 @@ struct CommittedOffset {
     v("metadata", self.metadata);
     v("origin", self.origin, kafka::FieldRule().Tag(0));
     v("replaces", self.replaces, kafka::FieldRule().Tag(1));
+    v("of_queue", self.of_queue, kafka::FieldRule().Tag(2));
   }
   friend bool operator==(const CommittedOffset& a, const CommittedOffset& b);
 };

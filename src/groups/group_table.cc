@@ -3,6 +3,7 @@
 #include <type_traits>
 
 #include "base/status_macros.h"
+#include "groups/share/share_table.h"
 
 namespace cairn::groups {
 namespace {
@@ -45,7 +46,55 @@ void GroupTable::ApplyAndCharge(const std::string& group, const Record& record,
   }
 }
 
+template <typename Record>
+void GroupTable::Apply(const Record& of_share_group, std::string_view /*bytes*/) {
+  std::shared_ptr<ShareTable>& share = Open(of_share_group.group).share;
+  if (share != nullptr) size_bytes_ -= share->size_bytes();
+  if (share == nullptr) share = std::make_shared<ShareTable>(of_share_group.group);
+  share->Apply(of_share_group);
+  size_bytes_ += share->size_bytes();
+}
+
+absl::Status GroupTable::ApplyShareRecord(std::string_view record) {
+  const bool is_change = ShareKindOf(record) == ShareRecordKind::kDeliveryChange;
+  if (is_loading_ && is_change) {
+    const auto changes = collected_.find(DeliveriesKeyOf(record));
+    if (changes != collected_.end()) changes->second.emplace_back(record);
+    return absl::OkStatus();
+  }
+  if (is_loading_ && ShareKindOf(record) == ShareRecordKind::kDeliveries) {
+    collected_[std::string(DeliveriesKeyOf(record))].clear();
+  }
+  CAIRN_ASSIGN_OR_RETURN(const ShareRecord decoded, DecodeShareRecord(record));
+  std::visit(
+      [&](const auto& one) {
+        // A collected change must not bring a deleted group back.
+        const Entry* const entry = Find(one.group);
+        if (is_change && (entry == nullptr || entry->share == nullptr)) return;
+        ApplyAndCharge(one.group, one, record);
+      },
+      decoded);
+  return absl::OkStatus();
+}
+
+absl::Status GroupTable::EndLoading() {
+  is_loading_ = false;
+  for (const auto& [key, changes] : std::exchange(collected_, {})) {
+    for (const std::string& change : changes) CAIRN_RETURN_IF_ERROR(ApplyShareRecord(change));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<CommittedOffset> GroupTable::Entry::AllOffsets() const {
+  if (share != nullptr) return share->StartOffsets();
+  std::vector<CommittedOffset> all;
+  all.reserve(offsets.size());
+  for (const auto& [place, offset] : offsets) all.push_back(offset);
+  return all;
+}
+
 absl::Status GroupTable::Apply(std::string_view record) {
+  if (ShareKindOf(record)) return ApplyShareRecord(record);
   CAIRN_ASSIGN_OR_RETURN(const AnyRecord decoded, Decode(record));
   std::visit(
       [&]<typename Record>(const Record& one) {
@@ -143,6 +192,12 @@ bool GroupTable::HasEnded(const std::string& group, int64_t producer, int64_t nu
   return known != entry->producers.end() && known->second.ended >= number;
 }
 
+size_t GroupTable::GrowthByMarker(const std::string& group, int64_t producer) const {
+  const Entry* const entry = Find(group);
+  if (entry == nullptr) return group.size() + kProducerBytes;
+  return entry->producers.contains(producer) ? 0 : kProducerBytes;
+}
+
 void GroupTable::DropPending(Entry& entry, const CommittedOffset& newer, int64_t before_ms) {
   for (auto& [id, producer] : entry.producers) {
     if (producer.pending.empty() || producer.time_ms >= before_ms) continue;
@@ -211,6 +266,11 @@ void GroupTable::Apply(const GoneRecord& record, std::string_view /*bytes*/) {
   if (entry == entries_.end()) return;
   auto& offsets = entry->second.offsets;
   for (const GoneRecord::Offset& gone : record.offsets) {
+    if (const std::shared_ptr<ShareTable>& share = entry->second.share) {
+      size_bytes_ -= share->size_bytes();
+      share->Remove({gone.topic, gone.partition});
+      size_bytes_ += share->size_bytes();
+    }
     if (record.with_pending.value_or(false)) {
       DropPending(entry->second, {.topic = gone.topic, .partition = gone.partition}, INT64_MAX);
     }
@@ -262,6 +322,9 @@ std::vector<std::string> GroupTable::RecordsBehind(std::string& after, size_t ma
     const auto& [group, entry] = *next;
     if (!entry.stored.empty()) add(entry.stored);
     for (const auto& [id, consumer] : entry.consumers) add(consumer);
+    if (entry.share != nullptr) {
+      for (std::string& record : entry.share->Records()) add(std::move(record));
+    }
     OffsetsRecord offsets{.group = group, .committed_ms = entry.committed_ms};
     for (const auto& [place, offset] : entry.offsets) {
       offsets.offsets.push_back(offset);

@@ -19,6 +19,8 @@
 
 namespace cairn::groups {
 
+class ShareTable;
+
 // The topic's retention relies on this limit (groups_topic.h).
 inline constexpr size_t kMaxStateBytes = 32 << 20;
 
@@ -44,9 +46,13 @@ class GroupTable final : public broker::StateLog::State {
     Offsets offsets;
     size_t offset_bytes = 0;  // approximate size of the offsets as records
     std::map<int64_t, Producer> producers;
+    // Only in a share group. A shared_ptr, so that the type may be incomplete.
+    std::shared_ptr<ShareTable> share;
     std::string owner;      // "": none
     size_t size_bytes = 0;  // its part of the table's size
 
+    // The committed offsets, or the start offsets of a share group.
+    std::vector<CommittedOffset> AllOffsets() const;
     // The partitions with offsets in open transactions.
     std::set<std::pair<std::string, int32_t>> Pending() const;
     size_t pending_bytes() const;
@@ -54,11 +60,18 @@ class GroupTable final : public broker::StateLog::State {
 
   // Applies the next record. Errors: those of Decode.
   absl::Status Apply(std::string_view record) override;
+  // Between these calls, changes of deliveries are only collected. Most of a busy log consists of
+  // changes that a later rewrite replaces. Errors: as Apply.
+  void BeginLoading() { is_loading_ = true; }
+  absl::Status EndLoading();
 
   const std::map<std::string, Entry>& entries() const { return entries_; }
   const Entry* Find(const std::string& group) const;
   // Whether the group has the marker of this transaction, or a later one.
   bool HasEnded(const std::string& group, int64_t producer, int64_t number) const;
+
+  // How many bytes a marker of this producer would add, or 0.
+  size_t GrowthByMarker(const std::string& group, int64_t producer) const;
 
   // The approximate size of the whole table as records.
   size_t size_bytes() const override { return size_bytes_; }
@@ -85,6 +98,9 @@ class GroupTable final : public broker::StateLog::State {
   void Apply(const ConsumerGoneRecord& record, std::string_view bytes);
   void Apply(const PendingOffsetsRecord& record, std::string_view bytes);
   void Apply(const TransactionEndRecord& record, std::string_view bytes);
+  template <typename Record>
+  void Apply(const Record& of_share_group, std::string_view bytes);
+  absl::Status ApplyShareRecord(std::string_view record);
   Producer& OpenProducer(Entry& entry, int64_t id, int64_t now_ms);
   void Store(Entry& entry, const CommittedOffset& offset);
   // Of two commits for a partition, the later one wins.
@@ -94,6 +110,8 @@ class GroupTable final : public broker::StateLog::State {
 
   std::map<std::string, Entry> entries_;  // by group
   size_t size_bytes_ = 0;
+  bool is_loading_ = false;
+  std::map<std::string, std::vector<std::string>, std::less<>> collected_;  // by DeliveriesKeyOf
   std::shared_ptr<base::SharedPool> pool_ =
       base::SharedPool::New("bytes of groups", kMaxStateBytes);
 };

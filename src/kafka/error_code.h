@@ -99,6 +99,9 @@ enum class ErrorCode : int16_t {
   kMismatchedEndpointType = 114,
   kUnsupportedEndpointType = 115,
   kTransactionAbortable = 120,
+  kInvalidRecordState = 121,
+  kUnknownShareSession = 122,
+  kInvalidShareSessionEpoch = 123,
   kInvalidRegex = 128,
   kRebootstrapRequired = 129,
 };

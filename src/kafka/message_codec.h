@@ -35,6 +35,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(AlterClientQuotas) \
   PLAIN(AlterConfigs) \
   PLAIN(AlterPartitionReassignments) \
+  PLAIN(AlterShareGroupOffsets) \
   PLAIN(AlterUserScramCredentials) \
   PLAIN(ApiVersions) \
   MERGED(ConsumerGroupDescribe) \
@@ -45,6 +46,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(DeleteAcls) \
   MERGED(DeleteGroups) \
   MERGED(DeleteRecords) \
+  PLAIN(DeleteShareGroupOffsets) \
   PLAIN(DeleteTopics) \
   PLAIN(DescribeAcls) \
   PLAIN(DescribeClientQuotas) \
@@ -54,6 +56,7 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   MERGED(DescribeLogDirs) \
   MERGED(DescribeProducers) \
   PLAIN(DescribeQuorum) \
+  MERGED(DescribeShareGroupOffsets) \
   PLAIN(DescribeTopicPartitions) \
   PLAIN(DescribeTransactions) \
   PLAIN(DescribeUserScramCredentials) \
@@ -79,6 +82,10 @@ void Encode(const Message& message, int16_t version, env::SliceBuffer& out) {
   PLAIN(Produce) \
   PLAIN(SaslAuthenticate) \
   PLAIN(SaslHandshake) \
+  PLAIN(ShareAcknowledge) \
+  PLAIN(ShareFetch) \
+  MERGED(ShareGroupDescribe) \
+  PLAIN(ShareGroupHeartbeat) \
   PLAIN(SyncGroup) \
   PLAIN(TxnOffsetCommit) \
   MERGED(WriteTxnMarkers)

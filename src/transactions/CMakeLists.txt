@@ -1,4 +1,4 @@
-cairn_layer(transactions JOINS cluster
+cairn_layer(transactions JOINS groups
   SOURCES connection_order.cc hanging_transactions.cc state_machine.cc transaction_coordinator.cc transaction_records.cc
           transaction_service.cc transaction_table.cc
   DEPENDS cairn::base cairn::env cairn::kafka cairn::broker cairn::cluster cairn::groups)

@@ -1,0 +1,122 @@
+// The values that workers, agents and the coordinator of a share group exchange, and their limits.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <vector>
+
+#include "base/uuid.h"
+
+namespace cairn::groups {
+
+// A group is rewritten in one batch of `__groups`. Together these limits keep it below 14 MiB.
+inline constexpr size_t kMaxShareNameBytes = 255;  // of a group or a worker
+inline constexpr size_t kMaxShareMembers = 1'000;
+inline constexpr size_t kMaxShareMemberBytes = 2 << 20;  // of all members
+inline constexpr size_t kMaxSharePartitions = 10'000;
+inline constexpr int64_t kMaxUnfinishedRecords = 100'000;
+inline constexpr int64_t kMaxShareHolders = 10'000;  // a worker counts once in each partition
+
+// Of one request. They keep the calls to the coordinator below kafka::kMaxElements.
+inline constexpr int32_t kMaxShareFetchRecords = 10'000;
+inline constexpr size_t kMaxAckRanges = 50'000;
+inline constexpr size_t kMaxShareFetchBytes = 16 << 20;
+inline constexpr int32_t kMaxShareWaitMs = 60'000;
+
+// In the place of the lowest offset that a partition can deliver: it can deliver none.
+inline constexpr int64_t kNoOffer = std::numeric_limits<int64_t>::max();
+
+struct SharePartition {
+  std::string topic;
+  base::Uuid topic_id;
+  int32_t partition = 0;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("topic", self.topic);
+    v("topic_id", self.topic_id);
+    v("partition", self.partition);
+  }
+};
+
+// The numbers are Kafka's.
+enum class AckType : int8_t { kGap = 0, kAccept = 1, kRelease = 2, kReject = 3, kRenew = 4 };
+
+// A worker's verdict on the offsets [first, end).
+struct AckRange {
+  int64_t first = 0;
+  int64_t end = 0;
+  AckType type = AckType::kAccept;
+  int32_t delay_ms = -1;   // of a release; -1: the group's back-off
+  int16_t deliveries = 0;  // the delivery that is meant; 0: the current one
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("first", self.first);
+    v("end", self.end);
+    v("type", self.type);
+    v("delay_ms", self.delay_ms);
+    v("deliveries", self.deliveries);
+  }
+};
+
+// Acknowledgements that succeed or fail together.
+struct AckSet {
+  int32_t partition = 0;  // an index into the partitions of the request
+  std::vector<AckRange> ranges;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("partition", self.partition);
+    v("ranges", self.ranges);
+  }
+};
+
+// The offsets [first, end) are locked for a worker.
+struct ShareGrant {
+  int32_t partition = 0;  // as in AckSet
+  int64_t first = 0;
+  int64_t end = 0;
+  int16_t deliveries = 0;  // including this one
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("partition", self.partition);
+    v("first", self.first);
+    v("end", self.end);
+    v("deliveries", self.deliveries);
+  }
+};
+
+// Why granted offsets did not reach their worker. Applying a note twice changes nothing.
+struct ReadNote {
+  enum class Type : int8_t {
+    kNoRecords = 0,  // markers, aborted or compacted records; may reach beyond the grant
+    kUnsent = 1,
+    kNotDue = 2,   // for another `delay_ms`
+    kRemoved = 3,  // the log starts at `end`
+  };
+  int32_t partition = 0;  // as in AckSet
+  int64_t ticket = 0;     // of the call that got the grant
+  int64_t first = 0;
+  int64_t end = 0;
+  Type type = Type::kUnsent;
+  int64_t delay_ms = 0;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("partition", self.partition);
+    v("ticket", self.ticket);
+    v("first", self.first);
+    v("end", self.end);
+    v("type", self.type);
+    v("delay_ms", self.delay_ms);
+  }
+};
+
+// Which locks of a worker end after its acknowledgements.
+enum class ShareClose : int8_t { kNothing = 0, kSession = 1, kSessionsOfNode = 2 };
+
+}  // namespace cairn::groups

@@ -1,0 +1,171 @@
+// DeliveryState: the delivery of one partition's records to one share group.
+//
+// Offsets from next() on were never delivered. Below it, only unfinished offsets take space, as
+// ranges. Pure: time is an argument, in milliseconds of any one clock. Thread-compatible.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "base/types.h"
+#include "groups/share/acknowledgement.h"
+#include "groups/share/queue_report.h"
+#include "kafka/error_code.h"
+
+namespace cairn::groups {
+
+// A worker, and the way by which it got its records.
+struct LockHolder {
+  std::string worker;
+  NodeId node = {};
+  int64_t run = 0;      // identifies the node's process
+  int64_t session = 0;  // 0: a worker of cairn's own API, which has none
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("worker", self.worker);
+    v("node", self.node);
+    v("run", self.run);
+    v("session", self.session);
+  }
+  friend bool operator<(const LockHolder& a, const LockHolder& b) {
+    return std::tie(a.session, a.run, a.worker) < std::tie(b.session, b.run, b.worker);
+  }
+};
+
+// Both are stored.
+enum class JobState : uint8_t { kAvailable, kAcquired, kDelayed, kFailed, kFinished };
+enum class JobFailure : uint8_t { kRejected, kExhausted, kDelayTooLong };
+
+// The offsets [first, end), which are in the same state.
+struct JobRange {
+  int64_t first = 0;
+  int64_t end = 0;
+  JobState state = JobState::kAvailable;
+  JobFailure failure = JobFailure::kRejected;  // if failed
+  int16_t deliveries = 0;
+  int64_t until_ms = 0;  // the end of the lock or the delay
+  // If acquired. The ranges of one fetch share the holder.
+  int64_t ticket = 0;
+  std::shared_ptr<const LockHolder> holder = nullptr;
+
+  int64_t size() const { return end - first; }
+};
+
+struct OffsetSpan {
+  int64_t first = 0;
+  int64_t end = 0;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("first", self.first);
+    v("end", self.end);
+  }
+};
+
+struct DeliveryRules {
+  int32_t lock_ms = 0;
+  int32_t delivery_limit = 0;
+  int32_t max_unfinished = 0;
+  std::optional<int32_t> retry_delay_ms = {};  // nullopt: the default of the worker's protocol
+  int32_t max_retry_delay_ms = 0;
+  bool allows_renewals = true;
+};
+
+class DeliveryState {
+ public:
+  // What every transition needs.
+  struct Context {
+    const DeliveryRules& rules;
+    int64_t now_ms;
+    JobOutcomes& outcomes;
+  };
+  // One fetch, which may take from several partitions.
+  struct Fetch {
+    std::shared_ptr<const LockHolder> holder;
+    int64_t ticket = 0;
+    int64_t wanted = 0;       // further records
+    int64_t new_offsets = 0;  // how many more may be delivered for the first time
+    std::vector<ShareGrant> grants = {};
+  };
+  // With kRepeated, an earlier attempt may have released the records already.
+  enum class Attempt : uint8_t { kFirst, kRepeated };
+  enum class Delivery : uint8_t { kCounts, kIsUndone };
+
+  explicit DeliveryState(int64_t start = 0) : next_(start) {}
+
+  int64_t next() const { return next_; }
+  int64_t start() const { return ranges_.empty() ? next_ : ranges_.begin()->first; }
+  int64_t count(JobState state) const { return counts_[static_cast<size_t>(state)]; }
+  int64_t unfinished() const { return counts_[0] + counts_[1] + counts_[2] + counts_[3]; }
+  const std::map<int64_t, JobRange>& ranges() const { return ranges_; }
+  // With the number of records that each holds.
+  const std::map<LockHolder, int64_t>& holders() const { return holders_; }
+  size_t holder_name_bytes() const { return holder_name_bytes_; }
+  // The lowest offset that waits for another delivery, or kNoOffer.
+  int64_t first_available() const { return available_.empty() ? kNoOffer : *available_.begin(); }
+  // When Expire has work; INT64_MAX: never.
+  int64_t due_ms() const { return timers_.empty() ? INT64_MAX : timers_.begin()->first; }
+  // The lowest failed offsets, up to `max_records`.
+  std::vector<JobRange> Failed(int64_t max_records) const;
+
+  // Locks the lowest deliverable offsets below `end`, and `spread` new offsets for each wanted
+  // record. A record's last allowed delivery is alone in its fetch.
+  void Acquire(const Context& context, int64_t end, int64_t spread, Fetch& fetch);
+  // Applies all acknowledgements, or none. Errors: kInvalidRequest if they do not ascend, or name
+  // an offset that was never delivered; kInvalidRecordState for an offset that `worker` does not
+  // hold, except that finishing a record again succeeds.
+  kafka::ErrorCode Acknowledge(const Context& context, const std::string& worker,
+                               std::span<const AckRange> acks, Attempt attempt);
+  // Returns the number of offsets that are lost.
+  int64_t Apply(const Context& context, const ReadNote& note);
+  // Ends the selected locks, without a back-off.
+  void Unlock(const Context& context, absl::FunctionRef<bool(const JobRange&)> selects,
+              Delivery delivery);
+  // Ends the locks and delays that are due.
+  void Expire(const Context& context);
+  // Gives each lock a full duration.
+  void RestartLocks(const Context& context);
+  // Finishes the waiting offsets below `log_start`, and returns their number.
+  int64_t Trim(int64_t log_start);
+  void FinishFailed(OffsetSpan span);
+
+  // ---- storage ----
+
+  // The offsets that changed since the last call: ascending, disjoint, and splitting no range.
+  std::vector<OffsetSpan> TakeChanges();
+  // Finishes `cleared`, and then sets `ranges`, which lie below `next`.
+  void Restore(int64_t next, std::span<const OffsetSpan> cleared, std::vector<JobRange> ranges);
+
+ private:
+  // Calls `change` for the unfinished ranges within `span`. It returns whether to store the result.
+  void Change(OffsetSpan span, absl::FunctionRef<bool(JobRange&)> change);
+  void SplitAt(int64_t offset);
+  void Insert(JobRange range);
+  void AddToIndexes(const JobRange& range);
+  void RemoveFromIndexes(const JobRange& range);
+  bool MayAcknowledge(const std::string& worker, const AckRange& ack, Attempt attempt) const;
+
+  int64_t next_;
+  std::map<int64_t, JobRange> ranges_;  // by their first offsets, as in the indexes
+  std::vector<OffsetSpan> changes_;
+
+  std::set<int64_t> available_;
+  std::set<int64_t> failed_;
+  std::set<std::pair<int64_t, int64_t>> timers_;  // until_ms and first
+  std::map<LockHolder, int64_t> holders_;
+  size_t holder_name_bytes_ = 0;
+  std::array<int64_t, 4> counts_ = {};  // by JobState
+};
+
+}  // namespace cairn::groups

@@ -1,0 +1,81 @@
+// QueueReport: a share group's backlog, as the commands, the metrics and the console all show it.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/uuid.h"
+#include "groups/lag.h"
+
+namespace cairn::groups {
+
+// The type and the protocol type of a share group.
+inline constexpr std::string_view kShareProtocol = "share";
+
+// How deliveries have ended since the coordinator started.
+enum class JobOutcome : uint8_t { kAccepted, kReleased, kExpired, kRejected, kExhausted };
+inline constexpr std::array<std::string_view, 5> kJobOutcomeNames = {
+    "accepted", "released", "expired", "rejected", "exhausted"};
+using JobOutcomes = std::array<int64_t, kJobOutcomeNames.size()>;
+
+struct QueuePartition {
+  std::string topic;
+  base::Uuid topic_id;
+  int32_t partition = 0;
+  int64_t start = 0;       // the lowest unfinished offset
+  int64_t next = 0;        // the first offset that was never delivered
+  int64_t unfinished = 0;  // below `next`, including the next three
+  int64_t acquired = 0;
+  int64_t delayed = 0;
+  int64_t failed = 0;  // waiting for their dead letters
+  int64_t lost = 0;    // removed from the log before they were finished
+  // Of the record at `start`.
+  std::string holder = {};
+  int16_t deliveries = 0;
+
+  // The reader of the report adds these, with SetRange and FindOldestJobs. -1: unknown, or none.
+  int64_t lag = -1;
+  int64_t oldest_offset = -1;
+  int64_t oldest_ms = -1;
+
+  void SetRange(const LogRange& range) {
+    lag = LagOf(next, range) + unfinished;
+    if (lag > 0) oldest_offset = std::max(start, range.start);
+  }
+  // Requires a known lag.
+  int64_t available() const { return lag - acquired - delayed - failed; }
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("topic", self.topic);
+    v("topic_id", self.topic_id);
+    v("partition", self.partition);
+    v("start", self.start);
+    v("next", self.next);
+    v("unfinished", self.unfinished);
+    v("acquired", self.acquired);
+    v("delayed", self.delayed);
+    v("failed", self.failed);
+    v("lost", self.lost);
+    v("holder", self.holder);
+    v("deliveries", self.deliveries);
+  }
+};
+
+struct QueueReport {
+  std::vector<QueuePartition> partitions;  // of existing topics, sorted
+  std::string dead_letter_error;           // why failed records wait; "": they do not
+  // Only on the coordinator's node.
+  JobOutcomes outcomes = {};
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("partitions", self.partitions);
+    v("dead_letter_error", self.dead_letter_error);
+  }
+};
+
+}  // namespace cairn::groups

@@ -1,0 +1,148 @@
+// The records of share groups in `__groups`. See docs/formats/groups.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "groups/group_records.h"
+#include "groups/share/delivery_state.h"
+
+namespace cairn::groups {
+
+// Continues RecordKind.
+enum class ShareRecordKind : uint8_t {
+  kGroup = 48,
+  kMember = 49,
+  kMemberGone = 50,
+  kDeliveries = 51,
+  kDeliveryChange = 52,
+};
+
+struct ShareGroupRecord {
+  std::string group;
+  int32_t epoch = 0;
+
+  static ShareRecordKind kind() { return ShareRecordKind::kGroup; }
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("epoch", self.epoch);
+  }
+};
+
+struct ShareMemberRecord {
+  std::string group;
+  std::string id;
+  std::string client_id = {};
+  std::string client_host = {};
+  std::string rack = {};
+  std::vector<std::string> topics = {};  // sorted
+
+  static ShareRecordKind kind() { return ShareRecordKind::kMember; }
+  size_t size_bytes() const;
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("id", self.id);
+    v("client_id", self.client_id);
+    v("client_host", self.client_host);
+    v("rack", self.rack);
+    v("topics", self.topics);
+  }
+  friend bool operator==(const ShareMemberRecord&, const ShareMemberRecord&) = default;
+};
+
+struct ShareMemberGoneRecord {
+  std::string group;
+  std::string id;
+
+  static ShareRecordKind kind() { return ShareRecordKind::kMemberGone; }
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("id", self.id);
+  }
+};
+
+// What a group stores about a partition, apart from its deliveries.
+struct QueueHeader {
+  SharePartition id;
+  int64_t topic_number = 0;  // higher for a topic that was created later
+  int64_t lost = 0;          // as in QueuePartition
+  OffsetOrigin origin = {};  // of the start offset
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("topic", self.id.topic);
+    v("partition", self.id.partition);
+    v("topic_id", self.id.topic_id);
+    v("topic_number", self.topic_number);
+    v("lost", self.lost);
+    v("origin", self.origin);
+  }
+};
+
+// The whole state of a partition, or a change that replaces the offsets in `cleared`.
+struct DeliveriesRecord {
+  struct Range {
+    int64_t first = 0;
+    int32_t size = 0;
+    JobState state = JobState::kAvailable;
+    int16_t deliveries = 0;
+    int16_t holder = -1;  // an index into `holders`
+    int64_t detail = 0;  // by state: the ticket, the end of the delay in Unix ms, or the JobFailure
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("first", self.first);
+      v("size", self.size);
+      v("state", self.state);
+      v("deliveries", self.deliveries);
+      v("holder", self.holder);
+      v("detail", self.detail);
+    }
+  };
+  std::string group;
+  QueueHeader header;
+  int64_t next = 0;
+  std::vector<OffsetSpan> cleared = {};  // empty: this is the whole state
+  std::vector<LockHolder> holders = {};
+  std::vector<Range> ranges = {};
+
+  ShareRecordKind kind() const {
+    return cleared.empty() ? ShareRecordKind::kDeliveries : ShareRecordKind::kDeliveryChange;
+  }
+  // Takes the ranges within `cleared`, or all. `to_wall_ms` converts the state's times.
+  void CopyFrom(const DeliveryState& state, int64_t to_wall_ms);
+  // Delays end at Unix times there.
+  void ApplyTo(DeliveryState& state) const;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("header", self.header);
+    v("next", self.next);
+    v("cleared", self.cleared);
+    v("holders", self.holders);
+    v("ranges", self.ranges);
+  }
+};
+
+using ShareRecord =
+    std::variant<ShareGroupRecord, ShareMemberRecord, ShareMemberGoneRecord, DeliveriesRecord>;
+
+// Nullopt for the records of other groups.
+std::optional<ShareRecordKind> ShareKindOf(std::string_view record);
+std::string EncodeShareRecord(const ShareRecord& record);
+// Errors: DATA_LOSS.
+absl::StatusOr<ShareRecord> DecodeShareRecord(std::string_view record);
+// The bytes of a DeliveriesRecord that name its group, topic and partition.
+std::string_view DeliveriesKeyOf(std::string_view record);
+
+}  // namespace cairn::groups
