@@ -18,6 +18,7 @@
 #include "cluster/peers/peer_call.h"
 #include "groups/any_group.h"
 #include "groups/group_records.h"
+#include "groups/share/queue_report.h"
 #include "kafka/fields.h"
 
 namespace cairn::groups {
@@ -35,6 +36,8 @@ enum class CallKind : uint8_t {
   kFindOffsets = 10,
   kCommitPending = 11,
   kEndTransaction = 12,
+  kShareExchange = 13,
+  kShareWatch = 14,
 };
 
 struct Outcome {
@@ -121,12 +124,14 @@ struct CommitCall {
   std::string group;
   MemberRef who;
   std::vector<CommittedOffset> offsets;
+  kafka::Tagged<bool> resets = {};  // by an operator, so it also applies to a share group
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("group", self.group);
     v("who", self.who);
     v("offsets", self.offsets);
+    v("resets", self.resets, kafka::FieldRule().Tag(0));
   }
 };
 
@@ -149,11 +154,13 @@ struct EndTransactionCall {
   using Answer = Outcome;
   std::string group;
   TransactionEndRecord record;
+  kafka::Tagged<base::PoolUser> user = {};  // the owner of the transactional id
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("group", self.group);
     v("record", self.record);
+    v("user", self.user, kafka::FieldRule().Tag(0));
   }
 };
 
@@ -187,12 +194,14 @@ struct DescribeAnswer {
   ErrorCode error = ErrorCode::kNone;
   std::string state;  // "Dead": there is no such group
   GroupRecord group;
+  kafka::Tagged<QueueReport> queue = {};  // of a share group
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("error", self.error);
     v("state", self.state);
     v("group", self.group);
+    v("queue", self.queue, kafka::FieldRule().Tag(0));
   }
 };
 struct DescribeCall {
@@ -260,6 +269,7 @@ struct FoundOffset {
   // As in broker::LogEnds; absent: `end`.
   kafka::Tagged<int64_t> last_stable = {};
   kafka::Tagged<int64_t> readable_end = {};
+  kafka::Tagged<base::Uuid> topic_id = {};  // of the log that has answered
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -269,6 +279,7 @@ struct FoundOffset {
     v("offset", self.offset);
     v("last_stable", self.last_stable, kafka::FieldRule().Tag(0));
     v("readable_end", self.readable_end, kafka::FieldRule().Tag(1));
+    v("topic_id", self.topic_id, kafka::FieldRule().Tag(2));
   }
 };
 struct FoundOffsets {

@@ -1,0 +1,182 @@
+#include "groups/share/grant_reading.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "base/crc32c.h"
+#include "base/strings.h"
+#include "kafka/record_batch.h"
+#include "log/portable_frames.h"
+
+namespace cairn::groups {
+namespace {
+
+// Smaller batches are copied, so that a response does not keep a whole read alive for them.
+constexpr size_t kSharedBatchBytes = 4096;
+
+// 0 for a record without a valid time.
+int64_t DeliverAtMs(const OpenedBatch& batch, size_t index) {
+  int64_t time_ms = 0;
+  const log::RecordView record = batch.Parse(index).value_or(log::RecordView());
+  for (const log::HeaderView& header : record.headers) {
+    if (header.name != kDeliverAtHeader) continue;
+    if (!absl::SimpleAtoi(base::AbslView(header.value.value_or("")), &time_ms)) time_ms = 0;
+  }
+  return time_ms;
+}
+
+// An uncompressed batch with some records of `whole`, as compaction would leave them.
+log::Entry ExcerptOf(const log::Entry& whole, const std::vector<std::string_view>& records,
+                     size_t bytes) {
+  std::string body;
+  body.reserve(bytes);
+  for (const std::string_view record : records) body += record;
+  log::EntryHeader header = whole.header;
+  header.attributes = static_cast<uint16_t>(header.attributes - static_cast<int>(header.codec()));
+  header.removed = header.record_count - static_cast<uint32_t>(records.size());
+  header.body_bytes = static_cast<uint32_t>(body.size());
+  header.body_crc = base::Crc32c(body);
+  return {.header = header, .buffer = std::make_shared<const std::string>(std::move(body))};
+}
+
+class GrantReading : public std::enable_shared_from_this<GrantReading> {
+ public:
+  GrantReading(GrantsToRead wanted, base::MemoryPool& memory,
+               absl::AnyInvocable<void(ReadGrants)> done)
+      : wanted_(std::move(wanted)), memory_(memory), done_(std::move(done)) {}
+
+  // Each grant shrinks from its front.
+  void Continue() {
+    for (; next_ < wanted_.grants.size(); ++next_) {
+      ShareGrant& grant = wanted_.grants[next_];
+      JobReader& reader = *wanted_.readers.at(grant.partition);
+      absl::Status& status = result_.partitions[grant.partition].status;
+      while (grant.first < grant.end && status.ok() && !is_full_) {
+        const auto found = reader.Find(grant.first);
+        if (found.ok() && found->kind == Kind::kNotLoaded) {
+          return reader.Load(grant.first,
+                             [self = shared_from_this(), &status](const absl::Status& loaded) {
+                               status = loaded;
+                               self->Continue();
+                             });
+        }
+        status = found.status();
+        if (found.ok()) Take(*found, grant);
+      }
+      if (grant.first < grant.end) {
+        Skip(ReadNote::Type::kUnsent, grant.end, grant);
+      } else if (const auto after = reader.Find(grant.end);
+                 grant.first == grant.end && after.ok() && after->kind == Kind::kNoRecords) {
+        Take(*after, grant);  // spares the next worker a grant without records
+      }
+    }
+    EndBatch();
+    std::erase_if(result_.partitions, [](const auto& one) {
+      return one.second.status.ok() && one.second.acquired.empty();
+    });
+    done_(std::move(result_));
+  }
+
+ private:
+  using Kind = JobReader::Found::Kind;
+
+  void Skip(ReadNote::Type type, int64_t end, ShareGrant& grant, int64_t delay_ms = 0) {
+    const int64_t first = std::exchange(grant.first, end);
+    result_.notes.push_back({grant.partition, wanted_.ticket, first, end, type, delay_ms});
+  }
+
+  void Take(const JobReader::Found& found, ShareGrant& grant) {
+    if (found.kind == Kind::kRemoved) {
+      // Other workers of this ticket may have got the records after the grant.
+      Skip(ReadNote::Type::kUnsent, std::min(found.end, grant.end), grant);
+      grant.first = found.end;
+      return Skip(ReadNote::Type::kRemoved, found.end, grant);
+    }
+    if (found.kind == Kind::kNoRecords) return Skip(ReadNote::Type::kNoRecords, found.end, grant);
+    if (batch_ == nullptr || partition_ != grant.partition ||
+        batch_->entry.header.base_offset != found.batch->entry.header.base_offset) {
+      EndBatch();
+      is_full_ = result_.records > 0 && memory_.TakeSome(1, wanted_.user).empty();
+      batch_ = found.batch;
+      partition_ = grant.partition;
+    }
+    // A response has each batch once, so this continues with the first copy of one that was read
+    // again.
+    const auto& records = batch_->records;
+    auto at = std::ranges::lower_bound(records, grant.first, {}, &OpenedBatch::Record::offset);
+    if (at == records.end() || at->offset != grant.first) is_full_ = true;
+    std::vector<ShareGrant>& acquired = result_.partitions[partition_].acquired;
+    for (; !is_full_ && at != records.end() && at->offset == grant.first && at->offset < grant.end;
+         ++at) {
+      TakeRecord(static_cast<size_t>(at - records.begin()), grant, acquired);
+    }
+  }
+
+  void TakeRecord(size_t index, ShareGrant& grant, std::vector<ShareGrant>& acquired) {
+    const int64_t due_ms = batch_->may_have_delays ? DeliverAtMs(*batch_, index) : 0;
+    if (due_ms > wanted_.wall_ms) {
+      return Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, due_ms - wanted_.wall_ms);
+    }
+    const std::string_view bytes = batch_->records[index].bytes;
+    is_full_ = result_.records >= wanted_.max_records ||
+               (result_.records > 0 && !Fits(taken_bytes_ + bytes.size()));
+    if (is_full_) return;
+    taken_.push_back(bytes);
+    taken_bytes_ += bytes.size();
+    ++result_.records;
+    if (acquired.empty() || acquired.back().end != grant.first ||
+        acquired.back().deliveries != grant.deliveries) {
+      acquired.push_back(grant);
+    }
+    acquired.back().end = ++grant.first;
+  }
+
+  bool Fits(size_t body_bytes) const {
+    return result_.bytes + kafka::kBatchHeaderBytes + body_bytes <= wanted_.max_bytes;
+  }
+
+  void EndBatch() {
+    if (taken_.empty()) return;
+    const log::Entry& whole = batch_->entry;
+    const bool as_stored =
+        !wanted_.only_acquired && taken_bytes_ >= kSharedBatchBytes &&
+        2 * taken_.size() >= batch_->records.size() &&
+        (Fits(whole.header.body_bytes) || whole.header.body_bytes <= taken_bytes_) &&
+        log::HasPortableFrames(whole.header.codec(), whole.body());
+    std::vector<log::Entry>& batches = result_.partitions[partition_].batches;
+    log::Entry sent = as_stored ? whole : ExcerptOf(whole, taken_, taken_bytes_);
+    if (batches.empty() || batches.back().buffer != sent.buffer) {
+      const size_t held_bytes = result_.memory.size_bytes() + sent.buffer->size();
+      result_.memory = memory_.Overdraw(held_bytes, wanted_.user);
+    }
+    result_.bytes += kafka::kBatchHeaderBytes + sent.header.body_bytes;
+    wanted_.readers.at(partition_)->log().CountConsumed(taken_.size(), sent.header.body_bytes);
+    batches.push_back(std::move(sent));
+    taken_.clear();
+    taken_bytes_ = 0;
+  }
+
+  GrantsToRead wanted_;
+  base::MemoryPool& memory_;
+  absl::AnyInvocable<void(ReadGrants)> done_;
+  ReadGrants result_;
+  size_t next_ = 0;  // grant
+  bool is_full_ = false;
+
+  // The batch whose records are being taken.
+  std::shared_ptr<const OpenedBatch> batch_;
+  int32_t partition_ = 0;
+  std::vector<std::string_view> taken_;
+  size_t taken_bytes_ = 0;
+};
+
+}  // namespace
+
+void ReadGrantedRecords(GrantsToRead wanted, base::MemoryPool& memory,
+                        absl::AnyInvocable<void(ReadGrants)> done) {
+  std::make_shared<GrantReading>(std::move(wanted), memory, std::move(done))->Continue();
+}
+
+}  // namespace cairn::groups

@@ -1,0 +1,41 @@
+// Turns the offsets that one worker was granted into the batches of its response.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "groups/share/job_reader.h"
+#include "groups/share/share_agents.h"
+
+namespace cairn::groups {
+
+struct GrantsToRead {
+  std::vector<ShareGrant> grants;                         // ascending within each partition
+  std::map<int32_t, std::shared_ptr<JobReader>> readers;  // by partition; shared with the agent
+  int64_t ticket = 0;
+  int32_t max_records = 0;
+  size_t max_bytes = 0;
+  // Otherwise a batch goes out as stored if the worker has acquired at least half of it.
+  bool only_acquired = false;
+  int64_t wall_ms = 0;
+  base::PoolUser user = {};
+};
+
+// Each granted offset is either acquired, or in a note.
+struct ReadGrants {
+  std::map<int32_t, ShareResult::Partition> partitions;
+  std::vector<ReadNote> notes;
+  int64_t records = 0;
+  size_t bytes = 0;
+  base::MemoryPool::Share memory;
+};
+
+// Call it on the readers' executor, where `done` runs, too.
+void ReadGrantedRecords(GrantsToRead wanted, base::MemoryPool& memory,
+                        absl::AnyInvocable<void(ReadGrants)> done);
+
+}  // namespace cairn::groups

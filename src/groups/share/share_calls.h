@@ -1,0 +1,163 @@
+// The calls from a ShareAgent to the coordinator of its group. As group_calls.h.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "groups/group_calls.h"
+#include "groups/share/acknowledgement.h"
+
+namespace cairn::groups {
+
+// One worker's part of an exchange: acknowledge, then close or fetch.
+struct ShareStep {
+  struct Source {
+    int32_t partition = 0;  // as in AckSet
+    int64_t end = 0;        // of the readable records
+    int16_t spread = 1;     // offsets for each record, in a sparse log
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("partition", self.partition);
+      v("end", self.end);
+      v("spread", self.spread);
+    }
+  };
+  std::string worker;
+  int64_t session = 0;  // as in LockHolder
+  std::vector<AckSet> acks = {};
+  bool repeated = false;  // an earlier call with these acknowledgements has failed
+  ShareClose close = ShareClose::kNothing;
+  int32_t max_records = 0;
+  std::vector<Source> sources = {};  // in order of preference
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("worker", self.worker);
+    v("session", self.session);
+    v("acks", self.acks);
+    v("repeated", self.repeated);
+    v("close", self.close);
+    v("max_records", self.max_records);
+    v("sources", self.sources);
+  }
+};
+
+struct ShareExchangeAnswer {
+  struct Step {
+    std::vector<ErrorCode> ack_errors;  // of each AckSet
+    std::vector<ShareGrant> grants;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("ack_errors", self.ack_errors);
+      v("grants", self.grants);
+    }
+  };
+  struct Partition {
+    // Without a start offset: kOffsetNotAvailable for now, or kGroupFull.
+    ErrorCode error = ErrorCode::kNone;
+    int64_t offer = kNoOffer;  // the lowest offset that another fetch could get
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("error", self.error);
+      v("offer", self.offer);
+    }
+  };
+  ErrorCode error = ErrorCode::kNone;
+  int32_t lock_ms = 0;
+  // Both in the order of the call.
+  std::vector<Step> steps = {};
+  std::vector<Partition> partitions = {};
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("error", self.error);
+    v("lock_ms", self.lock_ms);
+    v("steps", self.steps);
+    v("partitions", self.partitions);
+  }
+};
+
+// The waiting requests of one node's workers. It is answered when its effects are committed.
+struct ShareExchangeCall {
+  static constexpr CallKind kKind = CallKind::kShareExchange;
+  using Answer = ShareExchangeAnswer;
+  std::string group;
+  NodeId node = {};
+  int64_t run = 0;  // as in LockHolder
+  // Unique, and rising within a run. A call that a later one has overtaken is rejected.
+  int64_t ticket = 0;
+  base::PoolUser user = {};  // of a fetching worker; owns the group if this call creates it
+  std::vector<SharePartition> partitions = {};
+  std::vector<int64_t> lost_tickets = {};  // of unanswered calls, whose grants nobody got
+  std::vector<ReadNote> notes = {};
+  std::vector<ShareStep> steps = {};
+  bool node_stops = false;  // all its sessions end
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("node", self.node);
+    v("run", self.run);
+    v("ticket", self.ticket);
+    v("user", self.user);
+    v("partitions", self.partitions);
+    v("lost_tickets", self.lost_tickets);
+    v("notes", self.notes);
+    v("steps", self.steps);
+    v("node_stops", self.node_stops);
+  }
+};
+
+struct ShareWatchAnswer {
+  struct Offer {
+    SharePartition id;
+    int64_t offer = 0;
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("id", self.id);
+      v("offer", self.offer);
+    }
+  };
+  ErrorCode error = ErrorCode::kNone;
+  int64_t incarnation = 0;  // if it is not the call's, all earlier offers are void
+  int64_t version = 0;
+  std::vector<Offer> lowered = {};
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("error", self.error);
+    v("incarnation", self.incarnation);
+    v("version", self.version);
+    v("lowered", self.lowered);
+  }
+};
+
+inline constexpr int64_t kShareWatchMs = 2'000;
+
+// Waits until an offer falls, for about kShareWatchMs, or until the node's next watch.
+struct ShareWatchCall {
+  static constexpr CallKind kKind = CallKind::kShareWatch;
+  using Answer = ShareWatchAnswer;
+  std::string group;
+  NodeId node = {};
+  // Of the last answer.
+  int64_t incarnation = 0;
+  int64_t version = 0;
+  bool has_idle_workers = false;  // that are not members; the group is then in use
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("node", self.node);
+    v("incarnation", self.incarnation);
+    v("version", self.version);
+    v("has_idle_workers", self.has_idle_workers);
+  }
+};
+
+}  // namespace cairn::groups

@@ -1,0 +1,103 @@
+// ShareQueue: the live delivery state of all partitions of one share group.
+//
+// It is ahead of the ShareTable by the records that are not committed yet. A partition's *offer* is
+// the lowest offset that a fetch could get. Agents remember offers, so they must learn when one
+// falls. Pure; thread-compatible.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "groups/share/share_calls.h"
+#include "groups/share/share_table.h"
+#include "groups/topic_catalog.h"
+
+namespace cairn::groups {
+
+class ShareQueue {
+ public:
+  // The space that the group's owner has left.
+  enum class Room : uint8_t { kNone, kLittle, kEnough };
+  // The group keeps these current.
+  struct Conditions {
+    DeliveryRules rules;
+    bool has_dead_letter_topic = false;
+    Room room = Room::kEnough;
+    int64_t now_ms = 0;  // monotonic
+    int64_t wall_ms = 0;
+  };
+  struct Partition {
+    QueueHeader header;
+    DeliveryState state{0};
+    bool writes_whole = false;  // in its next record
+    int64_t offer = kNoOffer;
+    int64_t lowered_in = 0;  // the version
+  };
+
+  // The last two outlive the queue. Each stored lock gets a full duration.
+  ShareQueue(const ShareTable& stored, const Conditions& conditions, const TopicCatalog& topics);
+
+  const std::map<QueueKey, Partition>& partitions() const { return partitions_; }
+  // Null also for a partition of another topic with that name.
+  const Partition* Find(const SharePartition& id) const;
+  // The first partition under this name, or null.
+  const Partition* FindTopic(const std::string& name) const;
+  bool has_locks() const { return holders_ > 0; }
+  int64_t unfinished() const { return unfinished_; }
+  int64_t failed() const { return failed_; }
+  const JobOutcomes& outcomes() const { return outcomes_; }
+  // Expire has no work before this time.
+  int64_t due_ms() const { return due_ms_; }
+  // Rises when an offer falls.
+  int64_t version() const { return version_; }
+
+  // Requires valid partition indexes.
+  std::vector<ShareExchangeAnswer::Step> Exchange(const ShareExchangeCall& call);
+  void Expire();
+  void RestartLocks();
+  void EndSessions(absl::FunctionRef<bool(const LockHolder&)> selects,
+                   DeliveryState::Delivery delivery);
+
+  // Drops the partition's deliveries, and starts at `start`.
+  void Reset(QueueHeader header, int64_t start);
+  void Remove(const QueueKey& key);
+  // These ignore an unknown partition.
+  void SetOrigin(const SharePartition& id, OffsetOrigin origin);
+  void Trim(const SharePartition& id, int64_t log_start);
+  void FinishFailed(const SharePartition& id, OffsetSpan span);
+
+  // Appends the records of the changes since the last call, and updates the offers.
+  void TakeRecords(std::vector<std::string>& records);
+
+ private:
+  DeliveryState::Context context() { return {conditions_.rules, conditions_.now_ms, outcomes_}; }
+  Partition* FindMutable(const SharePartition& id);
+  // Every change of a state goes through this, which keeps the totals.
+  void Update(Partition& partition, absl::FunctionRef<void(DeliveryState&)> change);
+  ErrorCode Acknowledge(Partition* partition, const ShareStep& step, const AckSet& acks);
+  void Close(const ShareExchangeCall& call, const ShareStep& step);
+  void Fetch(const ShareStep& step, const std::vector<Partition*>& named,
+             DeliveryState::Fetch& fetch);
+  bool MayLock() const;
+  int64_t RoomForNewOffsets() const;
+  void UpdateOffer(Partition& partition);
+
+  const std::string group_;
+  const Conditions& conditions_;
+  const TopicCatalog& topics_;
+  std::map<QueueKey, Partition> partitions_;
+  std::set<QueueKey> changed_;
+  JobOutcomes outcomes_ = {};
+  int64_t unfinished_ = 0;
+  int64_t failed_ = 0;
+  int64_t holders_ = 0;
+  int64_t due_ms_ = INT64_MAX;
+  int64_t version_ = 0;
+  std::tuple<bool, bool, int32_t> offered_under_;  // the limits that all offers depend on
+};
+
+}  // namespace cairn::groups
