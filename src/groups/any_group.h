@@ -131,6 +131,7 @@ using SyncDone = absl::AnyInvocable<void(const SyncAnswer& answer)>;
 enum class GroupKind : uint8_t {
   kClassic,   // Group
   kConsumer,  // ConsumerGroup
+  kShare,     // ShareGroup
 };
 
 class AnyGroup {

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "groups/group_calls.h"
+#include "groups/share/share_group.h"
 
 namespace cairn::groups {
 namespace {
@@ -17,7 +18,7 @@ auto AsOutcome(absl::AnyInvocable<void(absl::StatusOr<Outcome>)> respond) {
 OffsetsAnswer OffsetsOf(const GroupTable::Entry* entry, ErrorCode error) {
   OffsetsAnswer answer{.error = error};
   if (entry == nullptr) return answer;
-  for (const auto& [place, offset] : entry->offsets) answer.offsets.push_back(offset);
+  answer.offsets = entry->AllOffsets();
   for (const auto& [topic, partition] : entry->Pending()) {
     if (!answer.pending) answer.pending.emplace();
     answer.pending->push_back({.topic = topic, .partition = partition});
@@ -32,16 +33,17 @@ FoundOffset FindOffset(const cluster::Node& node, const FindOffsetsCall::Place& 
     found.error = kafka::CodeOf(why);
     return found;
   };
+  const auto view = node.metadata();
   const auto partition = node.FindPartition(place.topic, PartitionId(place.partition));
   if (!partition.ok()) return fail(partition.status());
   // The caller assumed that this node leads. Only a leader knows the end.
-  const auto view = node.metadata();
   const cluster::Topic* topic = view->metadata.FindTopic(place.topic);
   if (topic == nullptr ||
       !node.LeadershipOf(topic->group(static_cast<size_t>(place.partition))).serves_here) {
     found.error = ErrorCode::kNotLeader;
     return found;
   }
+  found.topic_id.emplace(topic->id);
   const auto start = (*partition)->Find(broker::LogPlace::Start());
   if (!start.ok()) return fail(start.status());
   found.log_start = static_cast<int64_t>(start->value());
@@ -83,7 +85,20 @@ void AnswerCall(Coordinator& coordinator, const LeaveCall& call, AnswerDone<Leav
 }
 
 void AnswerCall(Coordinator& coordinator, CommitCall call, AnswerDone<CommitCall> respond) {
-  coordinator.Commit(call.group, call.who, std::move(call.offsets), AsOutcome(std::move(respond)));
+  const bool is_share_group = coordinator.FindShareGroup(call.group) != nullptr;
+  const bool for_queue =
+      call.resets ? is_share_group : !call.offsets.empty() && call.offsets.front().of_queue;
+  auto done = AsOutcome(std::move(respond));
+  if (!for_queue && is_share_group) return done(ErrorCode::kInconsistentProtocol);
+  if (!for_queue) {
+    return coordinator.Commit(call.group, call.who, std::move(call.offsets), std::move(done));
+  }
+  coordinator.OpenShareGroup(call.group, call.who.sender(),
+                             [offsets = std::move(call.offsets), then = std::move(done)](
+                                 ShareGroup* group, ErrorCode error) mutable {
+                               if (group == nullptr) return then(error);
+                               group->Reset(std::move(offsets), std::move(then));
+                             });
 }
 
 void AnswerCall(Coordinator& coordinator, CommitPendingCall call,
@@ -93,7 +108,8 @@ void AnswerCall(Coordinator& coordinator, CommitPendingCall call,
 
 void AnswerCall(Coordinator& coordinator, EndTransactionCall call,
                 AnswerDone<EndTransactionCall> respond) {
-  coordinator.EndTransaction(std::move(call.record), AsOutcome(std::move(respond)));
+  coordinator.EndTransaction(std::move(call.record), call.user.value_or(base::PoolUser()),
+                             AsOutcome(std::move(respond)));
 }
 
 void AnswerCall(Coordinator& coordinator, const ReadOffsetsCall& call,
@@ -107,12 +123,46 @@ void AnswerCall(Coordinator& coordinator, const ReadOffsetsCall& call,
 void AnswerCall(Coordinator& coordinator, const DescribeCall& call,
                 AnswerDone<DescribeCall> respond) {
   Coordinator::Description description = coordinator.Describe(call.group);
-  respond(
-      DescribeAnswer{.state = std::move(description.state), .group = std::move(description.group)});
+  DescribeAnswer answer{.state = std::move(description.state),
+                        .group = std::move(description.group)};
+  if (const ShareGroup* const group = coordinator.FindShareGroup(call.group)) {
+    answer.queue.emplace(group->Report());
+  }
+  respond(std::move(answer));
 }
 
 void AnswerCall(Coordinator& coordinator, const DeleteCall& call, AnswerDone<DeleteCall> respond) {
   coordinator.Forget(call.group, {}, AsOutcome(std::move(respond)));
+}
+
+void AnswerCall(Coordinator& coordinator, ShareExchangeCall call,
+                AnswerDone<ShareExchangeCall> respond) {
+  if (std::ranges::all_of(call.steps, [](const ShareStep& step) { return step.sources.empty(); })) {
+    // Only a fetch creates a group.
+    ShareGroup* const known = coordinator.FindShareGroup(call.group);
+    if (known != nullptr) return known->Exchange(call, std::move(respond));
+    ShareExchangeAnswer answer;
+    answer.partitions.resize(call.partitions.size(), {ErrorCode::kOffsetNotAvailable});
+    for (const ShareStep& step : call.steps) {
+      answer.steps.emplace_back().ack_errors.assign(step.acks.size(), ErrorCode::kInvalidRequest);
+    }
+    return respond(std::move(answer));
+  }
+  const std::string name = call.group;
+  const base::PoolUser user = call.user;
+  coordinator.OpenShareGroup(name, user,
+                             [asked = std::move(call), then = std::move(respond)](
+                                 ShareGroup* group, ErrorCode error) mutable {
+                               if (group == nullptr) return then(ShareExchangeAnswer{error});
+                               group->Exchange(asked, std::move(then));
+                             });
+}
+
+void AnswerCall(Coordinator& coordinator, const ShareWatchCall& call,
+                AnswerDone<ShareWatchCall> respond) {
+  ShareGroup* const group = coordinator.FindShareGroup(call.group);
+  if (group == nullptr) return respond(ShareWatchAnswer{ErrorCode::kUnknownGroup});
+  group->Watch(call, std::move(respond));
 }
 
 // ---- at the node ----
@@ -174,6 +224,8 @@ void ServeRoutedCalls(cluster::Peers& peers, const std::function<Coordinators*()
 void ServeGroupCalls(cluster::Peers& peers, const std::function<Coordinators*()>& find) {
   ServeRoutedCalls(peers, find, std::type_identity<AnyPendingCall>());
   ServeGroupCall<ListCall>(peers, find);
+  ServeGroupCall<ShareExchangeCall>(peers, find);
+  ServeGroupCall<ShareWatchCall>(peers, find);
   ServeGroupCall<FindOffsetsCall>(peers, find);
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "groups/share/queue_report.h"
+
 namespace cairn::groups {
 namespace {
 
@@ -13,6 +15,9 @@ constexpr int64_t kExpiryNs = 600'000 * kNsPerMs;
 // Limit of one group's offsets, which are rewritten in one batch with the group's record.
 constexpr size_t kMaxOffsetBytes = 8 << 20;
 constexpr size_t kMaxCommitBytes = 4 << 20;
+
+// A late commit follows its marker within seconds. This many markers take about 1 MiB.
+constexpr size_t kMaxUnstoredMarkers = 16'384;
 
 // A topic has a mirror epoch only if every node knows these tags. The node that received a copy has
 // set its origin.
@@ -44,10 +49,12 @@ void Coordinator::Start() {
     for (Task& task : std::exchange(waiting_, {})) task(nullptr, ErrorCode::kCoordinatorLoading);
     return state_ == State::kLoading;
   });
+  table_.BeginLoading();
   log_.Start(weak_from_this(), Encode(leads_), [this] { BecomeReady(); });
 }
 
 void Coordinator::BecomeReady() {
+  if (const absl::Status loaded = table_.EndLoading(); !loaded.ok()) return OnLost(loaded);
   state_ = State::kReady;
   if (cluster::SharedPools* const pools = dependencies_.pools) {
     listed_pools_ = {pools->Add("groups", table_.pool()), pools->Add("new_groups", new_groups_)};
@@ -112,6 +119,7 @@ bool Coordinator::HasRoomForOffsets(const std::string& group, size_t growth,
 
 void Coordinator::Commit(const std::string& group, const MemberRef& who,
                          std::vector<CommittedOffset> offsets, Done done) {
+  if (FindShareGroup(group) != nullptr) return done(ErrorCode::kUnknownGroup);
   // The mirror may mark the offsets of a group with members as copied, because none of them moves.
   const bool only_marks = !offsets.empty() && std::ranges::all_of(offsets, [](const auto& one) {
     return one.replaces && *one.replaces == one.offset;
@@ -131,6 +139,11 @@ void Coordinator::Commit(const std::string& group, const MemberRef& who,
 }
 
 void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done) {
+  if (FindShareGroup(record.group) != nullptr) return done(ErrorCode::kUnknownGroup);
+  if (const auto ended = unstored_markers_.find(record.producer);
+      ended != unstored_markers_.end() && ended->second >= record.number) {
+    return done(ErrorCode::kTransactionAbortable);
+  }
   // Clients from before KIP-447 name no member, nor do applications that know only the group's id.
   const bool anonymous = who.generation < 0 && who.member.empty() && who.instance.empty();
   ErrorCode error = anonymous ? ErrorCode::kNone : MayCommit(record.group, who, record.offsets);
@@ -155,18 +168,39 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
   }
   WriteFor(record.group, who.sender(), size, {std::move(bytes)},
            [this, group = record.group, producer = record.producer, number = record.number,
+            writing = writing_offsets_.emplace(record.producer, record.group),
             done = std::move(done)](ErrorCode written) mutable {
+             writing_offsets_.erase(writing);
              const bool late =
                  written == ErrorCode::kNone && table_.HasEnded(group, producer, number);
              done(late ? ErrorCode::kTransactionAbortable : written);
            });
 }
 
-void Coordinator::EndTransaction(TransactionEndRecord record, Done done) {
+void Coordinator::EndTransaction(TransactionEndRecord record, const base::PoolUser& user,
+                                 Done done) {
   if (table_.HasEnded(record.group, record.producer, record.number)) return done(ErrorCode::kNone);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   record.time_ms = dependencies_.clock.WallMs();
-  Write({Encode(record)}, std::move(done));
+  const size_t growth = table_.GrowthByMarker(record.group, record.producer);
+  if (growth == 0 || writing_offsets_.contains({record.producer, record.group})) {
+    return Write({Encode(record)}, std::move(done));
+  }
+  if (HasRoomFor(record.group, user, growth, base::Claim::kNew)) {
+    return WriteFor(record.group, user, growth, {Encode(record)}, std::move(done));
+  }
+  RememberMarker(record);
+  // This takes no space, and proves that no other coordinator has stored offsets meanwhile.
+  Write({Encode(leads_)}, std::move(done));
+}
+
+void Coordinator::RememberMarker(const TransactionEndRecord& record) {
+  const auto [known, is_new] = unstored_markers_.try_emplace(record.producer, record.number);
+  known->second = std::max(known->second, record.number);
+  if (is_new) unstored_order_.push_back(record.producer);
+  if (unstored_order_.size() <= kMaxUnstoredMarkers) return;
+  unstored_markers_.erase(unstored_order_.front());
+  unstored_order_.pop_front();
 }
 
 void Coordinator::ReadOffsets(const std::string& group, Read read) {
@@ -180,9 +214,11 @@ void Coordinator::ReadOffsets(const std::string& group, Read read) {
 
 Coordinator::Description Coordinator::Describe(const std::string& group) const {
   if (const auto live = FindLive(group); live != nullptr) {
-    return {.state = std::string(live->group->state_name()),
-            .coordinator_assigns = live->group->kind() == GroupKind::kConsumer,
-            .group = live->group->Record(dependencies_.clock.WallMs())};
+    Description known{.state = std::string(live->group->state_name()),
+                      .group = live->group->Record(dependencies_.clock.WallMs())};
+    if (live->group->kind() == GroupKind::kConsumer) known.type = "consumer";
+    if (live->group->kind() == GroupKind::kShare) known.type = kShareProtocol;
+    return known;
   }
   Description description{.group = {.id = group}};
   if (table_.Find(group) != nullptr) description.state = ToString(GroupState::kEmpty);
@@ -210,7 +246,8 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
                          Done done) {
   const std::shared_ptr<Live> live = FindLive(group);
   const bool whole = offsets.empty();
-  if (!Has(group)) return done(ErrorCode::kUnknownGroup);
+  const bool is_share_group = FindShareGroup(group) != nullptr;
+  if (!Has(group) || (is_share_group && !whole)) return done(ErrorCode::kUnknownGroup);
   if (whole && live != nullptr && live->group->has_members())
     return done(ErrorCode::kNonEmptyGroup);
   if (const auto* entry = table_.Find(group); whole && entry && entry->pending_bytes() > 0) {
@@ -219,6 +256,7 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   if (whole && live != nullptr) {
     dependencies_.executor.Cancel(live->timer);
+    if (is_share_group) live->group->Dismiss(ErrorCode::kUnknownGroup);
     live_.erase(group);
   }
   GoneRecord gone{.group = group, .offsets = std::move(offsets)};
@@ -232,7 +270,8 @@ void Coordinator::Expire() {
   std::vector<std::string> gone;
   for (const auto& [id, entry] : table_.entries()) {
     const auto live = FindLive(id);
-    if (live != nullptr && live->group->has_members()) continue;
+    // A share group that started again at `latest` would skip jobs silently.
+    if (entry.share != nullptr || (live != nullptr && live->group->has_members())) continue;
     int64_t used_ms = entry.committed_ms;
     if (const auto stored = Decode(entry.stored); stored.ok()) {
       used_ms = std::max(used_ms, std::get<GroupRecord>(*stored).stored_ms);

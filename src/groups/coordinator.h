@@ -9,9 +9,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,12 +31,16 @@
 
 namespace cairn::groups {
 
+class Coordinators;
+class ShareGroup;
+
 // Groups of which nothing is stored yet.
 inline constexpr size_t kMaxNewGroups = 1000;
 
 struct CoordinatorOptions {
   GroupOptions group;
   int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // after a group's last member has left
+  bool awaits_share_commits = true;  // false is a planted fault for the simulator
 };
 
 class Coordinator final : public GroupStore,
@@ -56,6 +62,7 @@ class Coordinator final : public GroupStore,
     cluster::SharedPools* pools = nullptr;  // lists the coordinator's pools; may be null
     // True if every node knows the tags of release 0.5 in the records. Empty: they do.
     std::function<bool()> may_write_tags = {};
+    Coordinators* coordinators = nullptr;  // of this node; share groups require it
   };
   using Task = absl::AnyInvocable<void(Coordinator* coordinator, ErrorCode error)>;
   using Done = absl::AnyInvocable<void(ErrorCode error)>;
@@ -88,15 +95,16 @@ class Coordinator final : public GroupStore,
               Done done);
   // As Commit, in a transaction. Errors: also kTransactionAbortable when that has ended.
   void CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done);
-  // Stores a transaction's marker, unless the group has it.
-  void EndTransaction(TransactionEndRecord record, Done done);
+  // Stores a transaction's marker, unless the group has it. A marker without offsets that exceeds
+  // the share of `user`, or of the group's owner, is only remembered (docs/adr/0058).
+  void EndTransaction(TransactionEndRecord record, const base::PoolUser& user, Done done);
   // `read` gets the group's latest committed state, or null if there is none.
   using Read = absl::AnyInvocable<void(const GroupTable::Entry* entry, ErrorCode error)>;
   void ReadOffsets(const std::string& group, Read read);
 
   struct Description {
     std::string state = "Dead";
-    bool coordinator_assigns = false;
+    std::string_view type = "classic";  // or "consumer", or "share"
     GroupRecord group;
   };
   Description Describe(const std::string& group) const;
@@ -108,6 +116,13 @@ class Coordinator final : public GroupStore,
   // Deletes the given offsets, also from open transactions, or the whole group if the list is
   // empty.
   void Forget(const std::string& group, std::vector<GoneRecord::Offset> offsets, Done done);
+
+  // Returns null unless this is a share group.
+  ShareGroup* FindShareGroup(const std::string& group) const;
+  // Runs `task` with the share group, which is created if necessary, or with null and an error:
+  // kInconsistentProtocol for a group of another type; kInvalidGroupId; kGroupFull; a passing one.
+  using ShareTask = absl::AnyInvocable<void(ShareGroup* group, ErrorCode error)>;
+  void OpenShareGroup(const std::string& group, const base::PoolUser& user, ShareTask task);
 
   // ---- for groups ----
   void Keep(const Group& group, absl::AnyInvocable<void(ErrorCode error)> done) override;
@@ -137,6 +152,7 @@ class Coordinator final : public GroupStore,
   void DropIfUnused(const Live& live);
   // Replaces any group with the same id.
   std::shared_ptr<Live> Install(std::unique_ptr<AnyGroup> group);
+  std::shared_ptr<Live> InstallShareGroup(const ShareTable& stored);
   // Convert a group that has members. Upgrade returns an error if that is not possible. Downgrade
   // does nothing before the group is ready for it.
   ErrorCode Upgrade(AnyGroup& classic);
@@ -151,6 +167,7 @@ class Coordinator final : public GroupStore,
   ErrorCode MayCommit(const std::string& group, const MemberRef& who,
                       const std::vector<CommittedOffset>& offsets);
   bool MayWriteTags() const;
+  void RememberMarker(const TransactionEndRecord& record);
   // True if the group has room for these offsets, in a record of this size.
   bool HasRoomForOffsets(const std::string& group, size_t growth, size_t record_bytes) const;
   // Whose share the group uses when `sender` changes it.
@@ -187,6 +204,11 @@ class Coordinator final : public GroupStore,
       base::SharedPool::New("new groups", kMaxNewGroups);
   std::vector<std::shared_ptr<void>> listed_pools_;
   std::map<std::string, std::shared_ptr<Live>> live_;  // shared with pending writes
+
+  std::multiset<std::pair<int64_t, std::string>> writing_offsets_;  // producer and group
+  // The last transaction of each producer whose marker was not stored, and the producers by age.
+  std::map<int64_t, int64_t> unstored_markers_;
+  std::deque<int64_t> unstored_order_;
 };
 
 }  // namespace cairn::groups

@@ -22,6 +22,7 @@ ConsumerRecord WithoutNewerTags(ConsumerRecord member) {
 // ---- groups ----
 
 void Coordinator::OpenStored(const std::string& group, const GroupTable::Entry& entry) {
+  if (entry.share != nullptr) return void(InstallShareGroup(*entry.share));
   if (entry.stored.empty() && entry.consumers.empty()) return;
   // They could be read when they were applied.
   GroupRecord stored{.id = group};
@@ -45,7 +46,9 @@ std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, G
   if (known != nullptr) known->user = who.sender();
   if (known != nullptr && known->group->kind() == kind) return known;
   error = ErrorCode::kInconsistentProtocol;
-  if (known != nullptr && known->group->has_members()) return nullptr;
+  if (known != nullptr && (known->group->has_members() || FindShareGroup(group) != nullptr)) {
+    return nullptr;
+  }
   error = ErrorCode::kGroupFull;
   if (known == nullptr) {
     Live first{.group = nullptr, .user = who.sender()};
@@ -219,6 +222,7 @@ void Coordinator::Beat(const std::string& group, ConsumerBeat beat, ConsumerDone
   const auto refuse = [&](ErrorCode error) {
     done({.error = error, .member = beat.who.member, .epoch = beat.who.generation});
   };
+  if (FindShareGroup(group) != nullptr) return refuse(ErrorCode::kUnknownGroup);
   std::shared_ptr<Live> live = FindLive(group);
   if (beat.who.generation == kJoins) {
     if (log_.read_only()) return refuse(ErrorCode::kCoordinatorLoading);

@@ -3,12 +3,17 @@
 #include <memory>
 #include <utility>
 
+#include "base/escaped_name.h"
 #include "cluster/plan/features.h"
+#include "cluster/plan/share_settings.h"
 #include "groups/group_errors.h"
 #include "groups/groups_topic.h"
+#include "groups/share/share_agents.h"
 
 namespace cairn::groups {
 namespace {
+
+constexpr int64_t kDeadLetterCheckNs = 10'000'000'000;
 
 class NodeTopics final : public TopicCatalog {
  public:
@@ -38,11 +43,11 @@ cluster::StorageQuotas::GroupMeter MeterOf(const GroupTable& table) {
 }
 
 Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& from,
-                                           CoordinatorOptions options) {
+                                           CoordinatorOptions options, Coordinators* all) {
   options.group.settings_of = [&node = from.node](const std::string& group) {
     return cluster::SettingsOfGroup(node.metadata()->metadata.group_settings, group);
   };
-  auto create = [from, options, topics = NodeTopics(from.node)](
+  auto create = [from, options, all, topics = NodeTopics(from.node)](
                     std::shared_ptr<broker::Partition> log, Term term,
                     cluster::CoordinatorExecutors on, auto on_failure) {
     const auto may_mix = [&node = from.node] {
@@ -68,7 +73,8 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
                                   .on_failure = std::move(on_failure),
                                   .admit_group = admit_group,
                                   .pools = &tenants.pools(),
-                                  .may_write_tags = may_write_tags},
+                                  .may_write_tags = may_write_tags,
+                                  .coordinators = all},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});
   };
   return {.routing = {.topic = kGroupsTopic,
@@ -84,7 +90,7 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
 }  // namespace
 
 Coordinators::Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options)
-    : CoordinatedTopic(DefineGroupsTopic(dependencies, options)),
+    : CoordinatedTopic(DefineGroupsTopic(dependencies, options, this)),
       options_(options),
       reader_(dependencies.reader) {
   cluster::StorageQuotas& quotas = dependencies.node.tenants().storage_quotas();
@@ -96,6 +102,44 @@ Coordinators::Coordinators(const Dependencies& dependencies, const CoordinatorOp
     }
   });
   dependencies.node.tenants().SetGroupMeasurer(measure_groups_);
+  std::vector<env::Executor*> readers;
+  for (const auto& shard : cluster::ShardsOr(dependencies.shards, {nullptr, &reader_})) {
+    readers.push_back(shard.reader);
+  }
+  share_agents_ = std::make_unique<ShareAgents>(*this, dependencies.executor, readers);
+}
+
+Coordinators::~Coordinators() = default;
+
+void Coordinators::Stop() {
+  share_agents_->Stop();
+  CoordinatedTopic::Stop();
+}
+
+void Coordinators::EnableShareGroups(absl::AnyInvocable<void(absl::Status)> done) {
+  absl::Status possible = Require(node().metadata()->metadata, cluster::feature::kShareGroups);
+  if (!possible.ok()) return done(std::move(possible));
+  node().commands().Run(
+      cluster::SetFeatureLevel{cluster::feature::kShareGroups.level},
+      [then = std::move(done)](const absl::StatusOr<cluster::CommandResult>& result) mutable {
+        then(result.status());
+      });
+}
+
+void Coordinators::WatchDeadLetters() {
+  scope_.Every(kDeadLetterCheckNs, [this] {
+    const auto view = node().metadata();
+    std::set<int32_t> partitions;
+    for (const auto& [group, settings] : view->metadata.group_settings) {
+      if (IsSet(settings, cluster::kDeadLetterTopic)) {
+        partitions.insert(kGroupsTopic.PartitionOf(base::UnescapeName(group)));
+      }
+    }
+    for (const int32_t partition : partitions) {
+      WithPartition(partition, [](Coordinator* /*started*/, ErrorCode /*error*/) {});
+    }
+    return true;
+  });
 }
 
 }  // namespace cairn::groups

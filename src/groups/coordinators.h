@@ -13,6 +13,8 @@ namespace cairn::groups {
 
 using cluster::CoordinatorAddress;
 
+class ShareAgents;
+
 // Thread-safe.
 class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
  public:
@@ -30,6 +32,17 @@ class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
   };
 
   Coordinators(const Dependencies& dependencies, const CoordinatorOptions& options);
+  ~Coordinators();
+
+  // Also stops the agents.
+  void Stop();
+  // Commits the feature level of share groups. After OK, this node has applied all earlier changes
+  // of the metadata. Errors: those of cluster::Require and Commands::Run.
+  void EnableShareGroups(absl::AnyInvocable<void(absl::Status)> done);
+  // Coordinators start with their first request. After this call, they also start for groups that
+  // may have dead letters to write.
+  void WatchDeadLetters();
+  ShareAgents& share_agents() const { return *share_agents_; }
 
   const CoordinatorOptions& options() const { return options_; }
   cluster::Node& node() const { return routing_.node; }
@@ -38,6 +51,7 @@ class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
  private:
   const CoordinatorOptions options_;
   env::Executor& reader_;
+  std::unique_ptr<ShareAgents> share_agents_;
   std::shared_ptr<const std::function<void()>> measure_groups_;  // the node holds it weakly
 };
 

@@ -30,6 +30,8 @@ class GroupClient final : public CallRoute {
   GroupClient(cluster::Node& node, Coordinators& coordinators, env::Executor& executor)
       : node_(node), coordinators_(coordinators), executor_(executor) {}
 
+  Coordinators& coordinators() const { return coordinators_; }
+
   // A member that this node speaks for; to be started.
   std::shared_ptr<MemberSession> NewMember(MemberOptions options);
 

@@ -61,7 +61,9 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
       return absl::FailedPreconditionError(
           base::StrCat("the members of ", name,
                        " use an assignor that this client does not support; configure them to use "
-                       "'range' or 'roundrobin'"));
+                       "'range' or 'roundrobin'; or it is a queue, which consumers cannot join"));
+    case ErrorCode::kInvalidGroupId:
+      return absl::InvalidArgumentError("the name of a queue has at most 255 bytes");
     case ErrorCode::kGroupFull:
       return absl::ResourceExhaustedError(base::StrCat(
           name,
@@ -74,6 +76,13 @@ absl::Status StatusOf(ErrorCode error, std::string_view group) {
       return absl::InternalError(base::StrCat("the coordinator of ", name, " returned error code ",
                                               static_cast<int>(error)));
   }
+}
+
+absl::Status OtherGroupType(std::string_view group) {
+  return absl::FailedPreconditionError(base::StrCat(
+      "group ", base::EscapeName(group),
+      " has another type: a name is either a queue or a consumer group; use another name, or "
+      "delete the group"));
 }
 
 absl::Status Unanswered(std::string_view node, const absl::Status& why) {

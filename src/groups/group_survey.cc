@@ -4,19 +4,21 @@
 #include <utility>
 
 #include "base/gather.h"
+#include "groups/share/share_group.h"
 #include "kafka/subscription.h"
 
 namespace cairn::groups {
 namespace {
 
 std::vector<CommittedOffset> OffsetsOf(const GroupTable::Entry& entry) {
-  std::vector<CommittedOffset> offsets;
-  offsets.reserve(entry.offsets.size());
-  for (const auto& [place, offset] : entry.offsets) {
-    offsets.push_back(offset);
-    offsets.back().metadata.clear();  // a client's own notes
-  }
+  std::vector<CommittedOffset> offsets = entry.AllOffsets();
+  for (CommittedOffset& offset : offsets) offset.metadata = std::string();  // a client's own notes
   return offsets;
+}
+
+std::optional<QueueReport> QueueOf(const Coordinator& coordinator, const std::string& group) {
+  const ShareGroup* const found = coordinator.FindShareGroup(group);
+  return found == nullptr ? std::nullopt : std::optional(found->Report());
 }
 
 void Survey(Coordinator& coordinator, size_t max_offsets,
@@ -38,14 +40,17 @@ void Survey(Coordinator& coordinator, size_t max_offsets,
   const auto room = std::make_shared<size_t>(max_offsets);
   for (GroupSummary& group : survey->groups) {
     coordinator.ReadOffsets(
-        group.id, survey.Part([&group, room](GroupsSurvey& found, const GroupTable::Entry* entry,
-                                             ErrorCode error) {
+        group.id,
+        survey.Part([&coordinator, &group, room](GroupsSurvey& found,
+                                                 const GroupTable::Entry* entry, ErrorCode error) {
           if (error != ErrorCode::kNone) found.error = error;
           if (entry == nullptr) return;
-          group.partitions = entry->offsets.size();
+          group.partitions =
+              entry->share ? entry->share->partitions().size() : entry->offsets.size();
           if (group.partitions > *room) return;
           *room -= group.partitions;
           group.offsets = OffsetsOf(*entry);
+          group.queue = QueueOf(coordinator, group.id);
         }));
   }
 }
@@ -67,7 +72,8 @@ void AskAboutGroup(Coordinators& coordinators, const std::string& group,
                                                            ErrorCode error) mutable {
     if (coordinator == nullptr) return done({.error = error});
     coordinator->ReadOffsets(
-        group, [details = GroupDetails{.description = coordinator->Describe(group)},
+        group, [details = GroupDetails{.description = coordinator->Describe(group),
+                                       .queue = QueueOf(*coordinator, group)},
                 done = std::move(done)](const GroupTable::Entry* entry, ErrorCode failed) mutable {
           details.error = failed;
           if (entry != nullptr) details.offsets = OffsetsOf(*entry);

@@ -6,11 +6,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "groups/coordinators.h"
+#include "groups/share/queue_report.h"
 
 namespace cairn::groups {
 
@@ -22,6 +24,7 @@ struct GroupSummary {
   size_t partitions = 0;                 // whose offsets are committed
   // These, in the order of topic and partition; none when the survey had no room for all of them.
   std::vector<CommittedOffset> offsets;
+  std::optional<QueueReport> queue;  // of a share group with such room
 };
 struct GroupsSurvey {
   // kNotCoordinator when another node has them. Others pass: these groups are not known now.
@@ -38,6 +41,7 @@ struct GroupDetails {
   ErrorCode error = ErrorCode::kNone;  // as above
   Coordinator::Description description;
   std::vector<CommittedOffset> offsets;
+  std::optional<QueueReport> queue;  // of a share group
 };
 // One group; `done` as above.
 void AskAboutGroup(Coordinators& coordinators, const std::string& group,

@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "env/posix.h"
 #include "groups/call_desk.h"
+#include "groups/share/share_agents.h"
 #include "monitoring/node_events.h"
 
 namespace cairn::server {
@@ -42,7 +43,11 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
                          },
                      .shards = shards},
                     {.max_timeout_ms = config.transaction_max_timeout_ms,
-                     .id_retention_ms = config.transactional_id_retention_ms}) {}
+                     .id_retention_ms = config.transactional_id_retention_ms}) {
+  coordinators_.WatchDeadLetters();
+}
+
+ServerGroups::~ServerGroups() { coordinators_.share_agents().EndReads(); }
 
 void ServerGroups::Stop() {
   transactions_.Stop();

@@ -21,6 +21,7 @@ class ServerGroups {
   ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
                const std::vector<cluster::CoordinatorExecutors>& shards,
                monitoring::Logger& logger);
+  ~ServerGroups();
 
   // Adds the calls of other nodes about consumer groups. `here` is null while the server starts.
   static void AddMethods(cluster::Peers& peers, const std::atomic<ServerGroups*>& here);

@@ -1,0 +1,247 @@
+#include "groups/share/share_agent.h"
+
+#include <algorithm>
+
+#include "cluster/plan/share_settings.h"
+#include "groups/coordinators.h"
+
+namespace cairn::groups {
+namespace {
+
+// As many as the coordinator's log appends at a time. Further requests join the next exchange.
+constexpr int kMaxExchanges = 2;
+// How long acknowledgements are retried, which covers a change of the coordinator.
+constexpr int64_t kAckPatienceNs = 10'000 * kNsPerMs;
+// A fetch with a shorter wait gets this long to find out whether there are records.
+constexpr int64_t kUndecidedFetchNs = 3'000 * kNsPerMs;
+constexpr int64_t kWatchRetryNs = 100 * kNsPerMs;
+constexpr int64_t kWatchTimeoutNs = 2 * kShareWatchMs * kNsPerMs;
+// How long an agent without requests keeps unsent notes, and remembers that it has sessions.
+constexpr int64_t kAgentMemoryNs = 120'000 * kNsPerMs;
+
+}  // namespace
+
+ShareAgent::ShareAgent(const Dependencies& dependencies, std::string group)
+    : dependencies_(dependencies),
+      node_(dependencies.coordinators.node()),
+      group_(std::move(group)),
+      watch_{.group = group_} {}
+
+int64_t ShareAgent::now_ns() const { return node_.clock().MonotonicNs(); }
+
+void ShareAgent::RefreshSettings() {
+  const auto view = node_.metadata();
+  const auto version = static_cast<int64_t>(view->applied.value());
+  if (std::exchange(settings_version_, version) == version) return;
+  const auto settings = cluster::SettingsOfGroup(view->metadata.group_settings, group_);
+  isolation_ =
+      IsSet(settings, cluster::kShareIsolation) ? TextOf(settings, cluster::kShareIsolation) : "";
+  lock_ms_ = ValueOf(settings, cluster::kShareLockDuration);
+}
+
+// ---- requests ----
+
+void ShareAgent::Submit(int64_t id, ShareRequest request, ShareDone done) {
+  // A node that has just started may not know the group's isolation level.
+  const bool is_informed = node_.informed();
+  RefreshSettings();
+  Request& added = requests_[id];
+  added.asked = std::move(request);
+  added.done = std::move(done);
+  const ShareRequest& asked = added.asked;
+  added.arrival_ns = used_ns_ = now_ns();
+  added.result.lock_ms = lock_ms_;
+  added.fetches = asked.max_records > 0;
+  added.acknowledges = !asked.acks.empty() || asked.close != ShareClose::kNothing;
+  added.sources.resize(asked.partitions.size());
+  if (!added.fetches || !is_informed) added.asked.fetched.clear();
+  const bool committed = isolation_.empty() ? asked.session == 0 : isolation_ == "read_committed";
+  const auto isolation =
+      committed ? broker::Isolation::kCommitted : broker::Isolation::kUncommitted;
+  for (const int32_t index : asked.fetched) {
+    const SharePartition& named = asked.partitions[static_cast<size_t>(index)];
+    Source& entry = sources_[{{named.topic_id, named.partition}, isolation}];
+    if (entry.source == nullptr) {
+      entry.source = std::make_unique<ShareSource>(
+          ShareSource::Dependencies{node_, dependencies_.executor, dependencies_.reader,
+                                    [this] { AdvanceSoon(); }},
+          named, isolation);
+      entry.source->LowerOffer(ShareSource::kUnknownOffer, dependencies_.last_ticket);
+    }
+    ++entry.requests;
+    entry.was_used = true;
+    added.sources[static_cast<size_t>(index)] = &entry;
+  }
+  if (added.fetches && !is_informed) added.result.error = ErrorCode::kRequestTimedOut;
+  AdvanceSoon();
+}
+
+void ShareAgent::StopFetching(int64_t id) {
+  const auto request = requests_.find(id);
+  if (request == requests_.end()) return;
+  request->second.fetches = false;
+  AdvanceSoon();
+}
+
+int64_t ShareAgent::DeadlineOf(const Request& request, int64_t now) const {
+  if (request.acknowledges) return request.arrival_ns + kAckPatienceNs;
+  if (!request.fetches) return now;
+  const int64_t wanted_ns = request.arrival_ns + request.asked.wait_ms * kNsPerMs;
+  if (now < wanted_ns || request.paused_until_ns > now) return wanted_ns;
+  const bool is_undecided = std::ranges::any_of(request.sources, [](const Source* one) {
+    return one != nullptr && one->source->is_undecided();
+  });
+  return is_undecided ? request.arrival_ns + kUndecidedFetchNs : now;
+}
+
+void ShareAgent::EndWithoutRecords(int64_t id) {
+  Request& request = requests_.at(id);
+  ShareResult& result = request.result;
+  if (request.acknowledges || (request.fetches && is_failing_)) {
+    result.error = ErrorCode::kRequestTimedOut;
+  }
+  for (const int32_t index : request.asked.fetched) {
+    const ShareSource& source = *request.sources[static_cast<size_t>(index)]->source;
+    if (!source.status().ok()) result.partitions[index].status = source.status();
+    if (!request.fetches || source.start_error() == ErrorCode::kNone) continue;
+    const bool is_full = source.start_error() == ErrorCode::kGroupFull;
+    result.error = is_full ? ErrorCode::kGroupFull : ErrorCode::kRequestTimedOut;
+  }
+  Finish(id);
+}
+
+void ShareAgent::Finish(int64_t id) {
+  Request request = std::move(requests_.extract(id).mapped());
+  for (Source* const source : request.sources) {
+    if (source != nullptr) --source->requests;
+  }
+  if (request.acknowledges) {
+    request.result.ack_errors.assign(request.asked.acks.size(), request.result.error);
+  }
+  request.done(std::move(request.result));
+}
+
+// ---- scheduling ----
+
+void ShareAgent::AdvanceSoon() {
+  if (std::exchange(advances_soon_, true)) return;
+  scope_.Post([this] {
+    advances_soon_ = false;
+    Advance();
+  });
+}
+
+void ShareAgent::AdvanceAt(int64_t time_ns) {
+  if (time_ns >= timer_ns_) return;
+  dependencies_.executor.Cancel(timer_);
+  timer_ns_ = time_ns;
+  timer_ = scope_.After(time_ns - now_ns(), [this] {
+    timer_ns_ = kNever;
+    Advance();
+  });
+}
+
+void ShareAgent::Advance() {
+  const auto poll = [this] {
+    for (const auto& [key, entry] : sources_) {
+      if (entry.requests > 0) entry.source->Poll();
+    }
+  };
+  poll();
+  const int64_t now = now_ns();
+  std::vector<int64_t> ended;
+  for (const auto& [id, request] : requests_) {
+    if (!request.is_busy && DeadlineOf(request, now) <= now) ended.push_back(id);
+  }
+  for (const int64_t id : ended) EndWithoutRecords(id);
+  while (flights_ < (is_failing_ ? 1 : kMaxExchanges) && now >= retry_ns_ && SendExchange()) poll();
+
+  int64_t next_ns = now < retry_ns_ ? retry_ns_ : kNever;
+  for (const auto& [id, request] : requests_) {
+    if (request.is_busy) continue;
+    next_ns = std::min(next_ns, DeadlineOf(request, now));
+    if (request.paused_until_ns > now) next_ns = std::min(next_ns, request.paused_until_ns);
+  }
+  AdvanceAt(next_ns);
+  Watch();
+}
+
+// ---- offers that fall ----
+
+void ShareAgent::Watch() {
+  bool has_fetches = false;
+  bool has_idle_workers = false;
+  for (const auto& [id, request] : requests_) {
+    has_fetches = has_fetches || (request.fetches && !request.asked.fetched.empty());
+    // Busy requests do not change the state, which saves calls under load.
+    const bool is_idle = watch_.has_idle_workers || (!request.is_busy && flights_ == 0);
+    if (request.fetches && request.asked.session == 0 && is_idle) has_idle_workers = true;
+  }
+  if (has_idle_workers == watch_.has_idle_workers && (is_watching_ || !has_fetches)) return;
+  if (now_ns() < next_watch_ns_) return AdvanceAt(next_watch_ns_);
+  is_watching_ = true;
+  watch_.node = node_.id();
+  watch_.has_idle_workers = has_idle_workers;
+  dependencies_.coordinators.Call<GroupMethod<ShareWatchCall>>(
+      watch_,
+      scope_.Bind([this, number = ++watches_](const absl::StatusOr<ShareWatchAnswer>& answer) {
+        if (number == watches_) OnWatched(answer);
+      }),
+      kWatchTimeoutNs);
+}
+
+void ShareAgent::OnWatched(const absl::StatusOr<ShareWatchAnswer>& answer) {
+  is_watching_ = false;
+  AdvanceSoon();
+  const bool has_failed = !answer.ok() || answer->error != ErrorCode::kNone;
+  if (has_failed || answer->incarnation != watch_.incarnation) {
+    for (const auto& [key, entry] : sources_) {
+      entry.source->LowerOffer(ShareSource::kUnknownOffer, dependencies_.last_ticket);
+    }
+  }
+  if (has_failed) {
+    next_watch_ns_ = now_ns() + kWatchRetryNs;
+    return;
+  }
+  watch_.incarnation = answer->incarnation;
+  watch_.version = answer->version;
+  for (const ShareWatchAnswer::Offer& one : answer->lowered) {
+    ForEachSourceOf(one.id, [&](ShareSource& source) {
+      source.LowerOffer(one.offer, dependencies_.last_ticket);
+    });
+  }
+}
+
+// ---- the end ----
+
+bool ShareAgent::is_idle() const {
+  return requests_.empty() && flights_ == 0 && notes_.empty() && lost_tickets_.empty() &&
+         !ends_sessions_;
+}
+
+bool ShareAgent::Sweep() {
+  for (auto at = sources_.begin(); at != sources_.end();) {
+    Source& entry = at->second;
+    const bool stays = std::exchange(entry.was_used, false) || entry.requests > 0;
+    // A wait that began before a change of leader may be on a replica that lags now.
+    entry.source->Stop();
+    at = stays ? std::next(at) : sources_.erase(at);
+  }
+  if (!requests_.empty() || !sources_.empty()) return false;
+  return (is_idle() && !has_served_sessions_) || now_ns() - used_ns_ > kAgentMemoryNs;
+}
+
+void ShareAgent::Drain() {
+  for (auto& [id, request] : requests_) {
+    if (std::exchange(request.fetches, false)) request.result.error = ErrorCode::kRequestTimedOut;
+  }
+  ends_sessions_ = has_served_sessions_;
+  AdvanceSoon();
+}
+
+void ShareAgent::Abort() {
+  while (!requests_.empty()) EndWithoutRecords(requests_.begin()->first);
+  for (const auto& [key, entry] : sources_) entry.source->Stop();
+}
+
+}  // namespace cairn::groups

@@ -1,0 +1,337 @@
+#include "groups/share/share_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/plan/share_settings.h"
+#include "groups/coordinators.h"
+#include "kafka/subscription.h"
+
+namespace cairn::groups {
+namespace {
+
+// How often members, nodes and watches are checked.
+constexpr int64_t kShareTickMs = 1'000;
+// Locks and delays that end within this time share a write.
+constexpr int64_t kShareTimerSlackMs = 5;
+// The sessions of a node end when it has not answered for this long.
+constexpr int64_t kSilentNodeMs = 3'000;
+// The heartbeat interval while a member's topics have no start offsets.
+constexpr int32_t kShareHurryMs = 100;
+// The most that the new offsets of one exchange add to the group.
+constexpr size_t kExchangeGrowthBytes = kMaxShareFetchRecords * kUnfinishedRecordBytes;
+
+DeliveryRules DeliveryRulesOf(const cluster::GroupSettings& settings) {
+  DeliveryRules rules{.lock_ms = ValueOf(settings, cluster::kShareLockDuration),
+                      .delivery_limit = ValueOf(settings, cluster::kShareDeliveryLimit),
+                      .max_unfinished = ValueOf(settings, cluster::kShareMaxUnfinished),
+                      .max_retry_delay_ms = ValueOf(settings, cluster::kMaxRetryDelay),
+                      .allows_renewals = TextOf(settings, cluster::kShareRenewals) == "true"};
+  if (IsSet(settings, cluster::kRetryDelay)) {
+    rules.retry_delay_ms = ValueOf(settings, cluster::kRetryDelay);
+  }
+  return rules;
+}
+
+bool HasValidIndexes(const ShareExchangeCall& call) {
+  const auto is_valid = [&call](const auto& item) {
+    return item.partition >= 0 && item.partition < std::ssize(call.partitions);
+  };
+  return std::ranges::all_of(call.notes, is_valid) &&
+         std::ranges::all_of(call.steps, [&](const ShareStep& step) {
+           return std::ranges::all_of(step.acks, is_valid) &&
+                  std::ranges::all_of(step.sources, is_valid);
+         });
+}
+
+}  // namespace
+
+ShareGroup::ShareGroup(Dependencies dependencies, const ShareTable& stored)
+    : dependencies_(std::move(dependencies)),
+      id_(stored.group().group),
+      queue_(stored, Refresh(), dependencies_.topics),
+      members_(stored, conditions_.now_ms),
+      stored_unfinished_(queue_.unfinished()),
+      incarnation_(static_cast<int64_t>(dependencies_.random.Next() >> 2) + 1),
+      is_frozen_(!MayChange()) {}
+
+cluster::Node& ShareGroup::node() const { return dependencies_.coordinators.node(); }
+
+// A node that has just started may have old settings.
+bool ShareGroup::MayChange() const { return !dependencies_.is_read_only() && node().informed(); }
+
+const ShareQueue::Conditions& ShareGroup::Refresh() {
+  conditions_.now_ms = node().clock().MonotonicNs() / kNsPerMs;
+  conditions_.wall_ms = node().clock().WallMs();
+  const bool is_informed = node().informed();
+  const int64_t version = dependencies_.topics.version();
+  if (std::exchange(settings_version_, is_informed ? version : -1) != version) {
+    settings_ = cluster::SettingsOfGroup(node().metadata()->metadata.group_settings, id_);
+    conditions_.rules = DeliveryRulesOf(settings_);
+    conditions_.has_dead_letter_topic =
+        !is_informed || !TextOf(settings_, cluster::kDeadLetterTopic).empty();
+  }
+  return conditions_;
+}
+
+void ShareGroup::MeasureRoom() {
+  conditions_.room = ShareQueue::Room::kEnough;
+  if (dependencies_.has_room(kExchangeGrowthBytes, base::Claim::kNew)) return;
+  const bool has_little = dependencies_.has_room(kUnfinishedRecordBytes, base::Claim::kRunning);
+  conditions_.room = has_little ? ShareQueue::Room::kLittle : ShareQueue::Room::kNone;
+}
+
+// ---- the log ----
+
+bool ShareGroup::Store(std::vector<std::string> records, size_t growth) {
+  std::ranges::move(members_.TakeRecords(), std::back_inserter(records));
+  queue_.TakeRecords(records);
+  const int64_t added =
+      queue_.unfinished() - std::exchange(stored_unfinished_, queue_.unfinished());
+  if (added > 0) growth += static_cast<size_t>(added) * kUnfinishedRecordBytes;
+  const bool has_changes = !records.empty();
+  if (has_changes) {
+    writes_.emplace_back();
+    dependencies_.write(std::move(records), growth, [this](ErrorCode error) {
+      std::vector<Done> waiting = std::move(writes_.front());
+      writes_.pop_front();
+      for (Done& done : waiting) done(error);
+    });
+  }
+  for (auto& [node_id, agent] : agents_) {
+    if (agent.watch.version != queue_.version() || agent.watch.incarnation != incarnation_) {
+      AnswerWatch(agent);
+    }
+  }
+  SendDeadLetters();
+  dependencies_.reschedule();
+  return has_changes;
+}
+
+void ShareGroup::AfterWrites(Done done) {
+  if (writes_.empty()) return done(ErrorCode::kNone);
+  writes_.back().push_back(std::move(done));
+}
+
+// ---- workers ----
+
+void ShareGroup::Beat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAnswer&)> done) {
+  Refresh();
+  int32_t heartbeat_ms = ValueOf(settings_, cluster::kShareHeartbeatInterval);
+  bool is_full = false;
+  size_t added_bytes = 0;
+  const auto find_topic = [&](const std::string& name) {
+    const ErrorCode started = StartTopic(name, DefaultStart::kLatest);
+    if (started == ErrorCode::kUnknownTopicOrPartition) awaited_topics_.insert(name);
+    if (started == ErrorCode::kOffsetNotAvailable && MayChange()) heartbeat_ms = kShareHurryMs;
+    is_full = is_full || (started == ErrorCode::kGroupFull && !HasTopic(name));
+    return HasTopic(name) ? dependencies_.topics.Find(name) : std::nullopt;
+  };
+  const auto admit = [&](size_t growth) {
+    if (!MayChange()) return ErrorCode::kCoordinatorLoading;
+    added_bytes = growth;
+    const bool has_room = dependencies_.has_room(growth, base::Claim::kRunning);
+    return has_room ? ErrorCode::kNone : ErrorCode::kGroupFull;
+  };
+  ShareBeatAnswer answer = members_.Beat(std::move(beat), {find_topic, admit}, conditions_.now_ms);
+  if (is_full) answer = {.error = ErrorCode::kGroupFull};
+  answer.heartbeat_ms = heartbeat_ms;
+  if (!Store({}, added_bytes) || dependencies_.is_read_only()) return done(answer);
+  AfterWrites([stored = std::move(answer), then = std::move(done)](ErrorCode error) mutable {
+    then(error == ErrorCode::kNone ? stored : ShareBeatAnswer{.error = error});
+  });
+}
+
+bool ShareGroup::AdmitCall(const ShareExchangeCall& call) {
+  Agent& agent = agents_[call.node];
+  if (agent.run == call.run && call.ticket <= agent.ticket) return false;
+  if (std::exchange(agent.run, call.run) != call.run) {
+    queue_.EndSessions(
+        [&call](const LockHolder& holder) {
+          return holder.node == call.node && holder.run != call.run;
+        },
+        DeliveryState::Delivery::kCounts);
+  }
+  agent.ticket = call.ticket;
+  agent.silent_since_ms.reset();
+  return true;
+}
+
+void ShareGroup::StartFetchedTopics(const ShareExchangeCall& call, ShareExchangeAnswer& answer) {
+  std::map<std::string_view, ErrorCode> started;
+  for (const ShareStep& step : call.steps) {
+    for (const ShareStep::Source& source : step.sources) {
+      ErrorCode& error = answer.partitions[static_cast<size_t>(source.partition)].error;
+      if (error == ErrorCode::kNone) continue;
+      const std::string& topic = call.partitions[static_cast<size_t>(source.partition)].topic;
+      if (!started.contains(topic)) {
+        started[topic] =
+            StartTopic(topic, step.session == 0 ? DefaultStart::kEarliest : DefaultStart::kLatest);
+      }
+      if (started[topic] == ErrorCode::kGroupFull) error = ErrorCode::kGroupFull;
+    }
+  }
+}
+
+void ShareGroup::Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchangeCall> done) {
+  if (!HasValidIndexes(call)) return done(ShareExchangeAnswer{ErrorCode::kInvalidRequest});
+  Refresh();
+  if (!MayChange() || !AdmitCall(call)) {
+    return done(ShareExchangeAnswer{ErrorCode::kCoordinatorLoading});
+  }
+  MeasureRoom();
+  ShareExchangeAnswer answer{.lock_ms = conditions_.rules.lock_ms, .steps = queue_.Exchange(call)};
+  const bool has_changes = Store();
+  for (const SharePartition& named : call.partitions) {
+    const ShareQueue::Partition* const partition = queue_.Find(named);
+    ShareExchangeAnswer::Partition& row = answer.partitions.emplace_back();
+    if (partition == nullptr) row.error = ErrorCode::kOffsetNotAvailable;
+    if (partition != nullptr) row.offer = partition->offer;
+  }
+  StartFetchedTopics(call, answer);
+
+  Done respond = [result = std::move(answer), then = std::move(done)](ErrorCode error) mutable {
+    then(error == ErrorCode::kNone ? std::move(result) : ShareExchangeAnswer{error});
+  };
+  if (!dependencies_.coordinators.options().awaits_share_commits) return respond(ErrorCode::kNone);
+  if (has_changes) return AfterWrites(std::move(respond));
+  const bool only_fetches = call.notes.empty() && call.lost_tickets.empty() && !call.node_stops &&
+                            std::ranges::all_of(call.steps, [](const ShareStep& step) {
+                              return step.acks.empty() && step.close == ShareClose::kNothing;
+                            });
+  if (only_fetches) return respond(ErrorCode::kNone);
+  // A renewal or a repetition holds only if this node is still the coordinator.
+  AfterWrites([this, then = std::move(respond)](ErrorCode error) mutable {
+    error == ErrorCode::kNone ? dependencies_.confirm(std::move(then)) : then(error);
+  });
+}
+
+void ShareGroup::Watch(const ShareWatchCall& call, AnswerDone<ShareWatchCall> done) {
+  Agent& agent = agents_[call.node];
+  AnswerWatch(agent);
+  agent.watch = call;
+  agent.watched_ms = Refresh().now_ms;
+  agent.respond = std::move(done);
+  if (call.incarnation != incarnation_ || call.version != queue_.version()) AnswerWatch(agent);
+}
+
+void ShareGroup::AnswerWatch(Agent& agent) {
+  if (agent.respond == nullptr) return;
+  ShareWatchAnswer answer{.incarnation = incarnation_, .version = queue_.version()};
+  if (agent.watch.incarnation == incarnation_ && agent.watch.version != answer.version) {
+    for (const auto& [key, partition] : queue_.partitions()) {
+      if (partition.lowered_in <= agent.watch.version) continue;
+      answer.lowered.push_back({partition.header.id, partition.offer});
+    }
+  }
+  std::exchange(agent.respond, nullptr)(std::move(answer));
+}
+
+// ---- time ----
+
+int64_t ShareGroup::next_look_ns() const {
+  const bool waits_for_tick = is_frozen_ || queue_.due_ms() >= next_tick_ms_;
+  return (waits_for_tick ? next_tick_ms_ : queue_.due_ms() + kShareTimerSlackMs) * kNsPerMs;
+}
+
+void ShareGroup::Look(int64_t /*now_ns*/) {
+  const int64_t now_ms = Refresh().now_ms;
+  const bool ticks = now_ms >= next_tick_ms_;
+  if (ticks) next_tick_ms_ = now_ms + kShareTickMs;
+  for (auto& [node_id, agent] : agents_) {
+    if (now_ms - agent.watched_ms < kShareWatchMs) continue;
+    // A node with idle workers has sent its next watch by now.
+    if (ticks && agent.respond == nullptr) agent.watch.has_idle_workers = false;
+    if (ticks) AnswerWatch(agent);
+  }
+  const bool was_frozen = std::exchange(is_frozen_, !MayChange());
+  if (is_frozen_) return;
+  if (was_frozen) queue_.RestartLocks();  // nobody could acknowledge
+  queue_.Expire();
+  if (ticks) {
+    members_.RemoveSilentSince(now_ms - ValueOf(settings_, cluster::kShareSessionTimeout));
+    std::erase_if(awaited_topics_,
+                  [this](const std::string& topic) { return !members_.HasSubscriber(topic); });
+    if (conditions_.room != ShareQueue::Room::kEnough) MeasureRoom();
+    EndSessionsOfSilentNodes();
+    FollowLogStarts();
+  }
+  Store();
+}
+
+void ShareGroup::EndSessionsOfSilentNodes() {
+  for (auto& [node_id, agent] : agents_) {
+    if (node_id == node().id() || node().Hears(node_id)) {
+      agent.silent_since_ms.reset();
+    } else if (!agent.silent_since_ms) {
+      agent.silent_since_ms = conditions_.now_ms;
+    }
+  }
+  // This also adds the nodes of stored locks to agents_.
+  queue_.EndSessions(
+      [this](const LockHolder& holder) {
+        const std::optional<int64_t>& since_ms = agents_[holder.node].silent_since_ms;
+        return since_ms && conditions_.now_ms - *since_ms >= kSilentNodeMs;
+      },
+      DeliveryState::Delivery::kCounts);
+}
+
+void ShareGroup::Dismiss(ErrorCode error) {
+  scope_.Stop();
+  for (auto& [node_id, agent] : std::exchange(agents_, {})) {
+    if (agent.respond != nullptr) agent.respond(ShareWatchAnswer{error});
+  }
+}
+
+// ---- descriptions ----
+
+bool ShareGroup::has_members() const {
+  return !members_.all().empty() || queue_.has_locks() ||
+         std::ranges::any_of(agents_,
+                             [](const auto& one) { return one.second.watch.has_idle_workers; });
+}
+
+GroupRecord ShareGroup::Record(int64_t now_ms) const {
+  GroupRecord record{.id = id_,
+                     .generation = members_.epoch(),
+                     .protocol_type = std::string(kShareProtocol),
+                     .protocol = std::string(members_.all().empty() ? "" : kShareAssignor),
+                     .stored_ms = now_ms};
+  for (const auto& [name, member] : members_.all()) {
+    std::vector<kafka::TopicPartitions> assigned;
+    assigned.reserve(member.assigned.size());
+    for (const AssignedShare& one : member.assigned)
+      assigned.push_back({one.topic, one.partitions});
+    record.members.push_back({.id = name,
+                              .client_id = member.stored.client_id,
+                              .client_host = member.stored.client_host,
+                              .assignment = kafka::EncodeAssignment(assigned)});
+  }
+  return record;
+}
+
+QueueReport ShareGroup::Report() const {
+  QueueReport report{.dead_letter_error = dead_letter_error_, .outcomes = queue_.outcomes()};
+  for (const auto& [key, partition] : queue_.partitions()) {
+    const auto topic = dependencies_.topics.Find(key.first);
+    if (!topic || topic->id != partition.header.id.topic_id) continue;
+    const DeliveryState& state = partition.state;
+    report.partitions.push_back({.topic = key.first,
+                                 .topic_id = topic->id,
+                                 .partition = key.second,
+                                 .start = state.start(),
+                                 .next = state.next(),
+                                 .unfinished = state.unfinished(),
+                                 .acquired = state.count(JobState::kAcquired),
+                                 .delayed = state.count(JobState::kDelayed),
+                                 .failed = state.count(JobState::kFailed),
+                                 .lost = partition.header.lost});
+    if (state.ranges().empty()) continue;
+    const JobRange& oldest = state.ranges().begin()->second;
+    report.partitions.back().deliveries = oldest.deliveries;
+    if (oldest.holder != nullptr) report.partitions.back().holder = oldest.holder->worker;
+  }
+  return report;
+}
+
+}  // namespace cairn::groups

@@ -1,0 +1,153 @@
+// ShareGroup: a share group at its coordinator. It connects the pure ShareMembers and ShareQueue to
+// the coordinator's log and to the cluster. Belongs to the coordinator's executor.
+//
+// Invariant: a grant or an acknowledgement is answered only when all changes so far are committed.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/pool_shares.h"
+#include "cluster/plan/group_settings.h"
+#include "env/random.h"
+#include "env/scope.h"
+#include "groups/any_group.h"
+#include "groups/share/dead_letters.h"
+#include "groups/share/share_members.h"
+#include "groups/share/share_queue.h"
+
+namespace cairn::groups {
+
+class Coordinators;
+
+inline constexpr std::string_view kShareAssignor = "simple";
+
+class ShareGroup final : public AnyGroup {
+ public:
+  using Done = absl::AnyInvocable<void(ErrorCode error)>;
+  // The referents outlive the group.
+  struct Dependencies {
+    Coordinators& coordinators;
+    env::Executor& executor;
+    env::Executor& reader;
+    env::Random& random;
+    const TopicCatalog& topics;
+    // The coordinator's log. The group lives until `done` of a write has run.
+    std::function<void(std::vector<std::string> records, size_t growth, Done done)> write;
+    std::function<void(Done done)> confirm;
+    std::function<bool()> is_read_only;
+    std::function<bool(size_t growth, base::Claim claim)> has_room;
+    std::function<void()> reschedule;  // next_look_ns() may be earlier now
+  };
+
+  ShareGroup(Dependencies dependencies, const ShareTable& stored);
+
+  // ---- workers ----
+  void Beat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAnswer&)> done);
+  void Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchangeCall> done);
+  void Watch(const ShareWatchCall& call, AnswerDone<ShareWatchCall> done);
+
+  // ---- operators. Errors of the changes: kNonEmptyGroup while the group has workers ----
+  // Sets start offsets, and drops the deliveries of those partitions. Errors: also kTooManyOffsets.
+  void Reset(std::vector<CommittedOffset> offsets, Done done);
+  void RemoveTopics(const std::set<std::string>& topics, Done done);
+  bool HasTopic(const std::string& topic) const { return queue_.FindTopic(topic) != nullptr; }
+  const ShareMembers& members() const { return members_; }
+  QueueReport Report() const;
+
+  // ---- AnyGroup ----
+  GroupKind kind() const override { return GroupKind::kShare; }
+  const std::string& id() const override { return id_; }
+  std::string_view state_name() const override { return has_members() ? "Stable" : "Empty"; }
+  // Also true while other workers hold records or wait for some.
+  bool has_members() const override;
+  bool is_unused() const override { return false; }
+  GroupRecord Record(int64_t now_ms) const override;
+  void Sync(const SyncRequest& /*request*/, int64_t /*now_ns*/, SyncDone done) override {
+    done({.error = ErrorCode::kUnknownMember});
+  }
+  ErrorCode Heartbeat(const MemberRef& /*who*/, int64_t /*now_ns*/) override {
+    return ErrorCode::kUnknownMember;
+  }
+  ErrorCode Leave(const MemberRef& /*who*/, int64_t /*now_ns*/) override {
+    return ErrorCode::kUnknownMember;
+  }
+  ErrorCode MayCommit(const MemberRef& /*who*/, int64_t /*now_ns*/) override {
+    return ErrorCode::kUnknownGroup;
+  }
+  void Dismiss(ErrorCode error) override;
+  void Look(int64_t now_ns) override;
+  int64_t next_look_ns() const override;
+
+ private:
+  // What the group knows of a node with workers.
+  struct Agent {
+    int64_t run = 0;
+    int64_t ticket = 0;  // of its last exchange
+    std::optional<int64_t> silent_since_ms;
+    ShareWatchCall watch;
+    int64_t watched_ms = 0;
+    AnswerDone<ShareWatchCall> respond;  // null: no watch waits
+  };
+  // Where the group starts in a topic if no setting says it.
+  enum class DefaultStart : uint8_t { kLatest, kEarliest };
+
+  cluster::Node& node() const;
+  // Updates conditions_. Each event begins with it, and ends with Store.
+  const ShareQueue::Conditions& Refresh();
+  // Writes the changes, and acts on them. Returns false if there were none.
+  bool Store(std::vector<std::string> records = {}, size_t growth = 0);
+  void AfterWrites(Done done);
+  bool MayChange() const;
+  void MeasureRoom();
+  bool AdmitCall(const ShareExchangeCall& call);
+  void StartFetchedTopics(const ShareExchangeCall& call, ShareExchangeAnswer& answer);
+  void AnswerWatch(Agent& agent);
+  void EndSessionsOfSilentNodes();
+
+  // ---- share_group_partitions.cc ----
+  // Returns kNone if all partitions of the topic have start offsets. Otherwise it begins to find
+  // them, and returns kOffsetNotAvailable, kUnknownTopicOrPartition or kGroupFull.
+  ErrorCode StartTopic(const std::string& name, DefaultStart usual);
+  std::vector<QueueHeader> MissingPartitions(const std::string& name) const;
+  // The space for these partitions; nullopt if the group may not have it.
+  std::optional<size_t> GrowthBy(const std::vector<QueueHeader>& added) const;
+  void FindStartOffsets(const std::string& name, DefaultStart usual);
+  void RetryStartLater(const std::string& name);
+  void FollowLogStarts();
+  void TrimTopic(std::vector<SharePartition> partitions);
+  void SendDeadLetters();
+  void OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end);
+
+  const Dependencies dependencies_;
+  const std::string id_;
+  env::Scope scope_{dependencies_.executor};
+  int64_t settings_version_ = -1;  // of the catalog
+  cluster::GroupSettings settings_;
+  ShareQueue::Conditions conditions_;
+  ShareQueue queue_;
+  ShareMembers members_;
+
+  std::deque<std::vector<Done>> writes_;  // who waits for each uncommitted write
+  int64_t stored_unfinished_;             // at the last Store
+  int64_t incarnation_;                   // as in ShareWatchAnswer
+  std::map<NodeId, Agent> agents_;
+  int64_t next_tick_ms_ = 0;
+  int64_t next_trim_ms_ = 0;
+  bool is_frozen_ = false;  // the last Look could change nothing
+
+  std::set<std::string> starting_topics_;
+  std::set<std::string> awaited_topics_;  // they did not exist when a member subscribed
+
+  bool sends_letters_ = false;
+  QueueKey last_letters_;  // partitions take turns
+  std::string dead_letter_error_;
+};
+
+}  // namespace cairn::groups

@@ -1,0 +1,260 @@
+// The parts of ShareGroup that involve the partitions' logs: start offsets, retention and dead
+// letters.
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+#include "cluster/plan/share_settings.h"
+#include "groups/group_client.h"
+#include "groups/share/share_group.h"
+
+namespace cairn::groups {
+namespace {
+
+constexpr int64_t kStartRetryNs = 500 * kNsPerMs;
+// How often a group checks what retention has removed. Workers notice it sooner.
+constexpr int64_t kLogStartCheckMs = 10'000;
+constexpr int64_t kLetterRetryNs = 1'000 * kNsPerMs;
+constexpr int64_t kLettersAtATime = 1'000;
+
+using FoundStarts = absl::StatusOr<std::vector<FoundOffset>>;
+
+QueueHeader QueueHeaderOf(const cluster::Topic& topic, int32_t partition) {
+  return {.id = {topic.name, topic.id, partition},
+          .topic_number = static_cast<int64_t>(topic.number.value())};
+}
+
+// False for a topic that this node does not know yet.
+bool WasDeleted(const cluster::Metadata& metadata, const QueueHeader& header) {
+  const cluster::Topic* const topic = metadata.FindTopic(header.id.topic);
+  return (topic == nullptr || topic->id != header.id.topic_id) &&
+         std::cmp_less(header.topic_number, metadata.next_topic.value());
+}
+
+}  // namespace
+
+// ---- start offsets ----
+
+std::vector<QueueHeader> ShareGroup::MissingPartitions(const std::string& name) const {
+  std::vector<QueueHeader> missing;
+  const auto view = node().metadata();
+  const cluster::Topic* const topic = view->metadata.FindTopic(name);
+  for (QueueKey key(name, 0); topic != nullptr && key.second < std::ssize(topic->partitions);
+       ++key.second) {
+    const auto known = queue_.partitions().find(key);
+    const bool is_missing =
+        known == queue_.partitions().end() || (known->second.header.id.topic_id != topic->id &&
+                                               WasDeleted(view->metadata, known->second.header));
+    if (is_missing) missing.push_back(QueueHeaderOf(*topic, key.second));
+  }
+  return missing;
+}
+
+std::optional<size_t> ShareGroup::GrowthBy(const std::vector<QueueHeader>& added) const {
+  size_t count = queue_.partitions().size();
+  size_t bytes = 0;
+  for (const QueueHeader& header : added) {
+    if (queue_.partitions().contains(QueueKeyOf(header.id))) continue;
+    ++count;
+    bytes += kSharePartitionBytes + id_.size() + header.id.topic.size();
+  }
+  if (count > kMaxSharePartitions || !dependencies_.has_room(bytes, base::Claim::kNew)) {
+    return std::nullopt;
+  }
+  return bytes;
+}
+
+ErrorCode ShareGroup::StartTopic(const std::string& name, DefaultStart usual) {
+  if (starting_topics_.contains(name) || !MayChange()) return ErrorCode::kOffsetNotAvailable;
+  // A queue on `__groups` would feed itself.
+  if (!dependencies_.topics.Find(name) || broker::IsInternalName(name)) {
+    return ErrorCode::kUnknownTopicOrPartition;
+  }
+  const std::vector<QueueHeader> missing = MissingPartitions(name);
+  if (missing.empty()) return ErrorCode::kNone;
+  if (!GrowthBy(missing)) return ErrorCode::kGroupFull;
+  starting_topics_.insert(name);
+  // The client may have changed the settings through another node a moment ago.
+  dependencies_.coordinators.EnableShareGroups(
+      scope_.Bind([this, name, usual](const absl::Status& status) {
+        status.ok() ? FindStartOffsets(name, usual) : RetryStartLater(name);
+      }));
+  return ErrorCode::kOffsetNotAvailable;
+}
+
+void ShareGroup::RetryStartLater(const std::string& name) {
+  scope_.After(kStartRetryNs, [this, name] { starting_topics_.erase(name); });
+}
+
+void ShareGroup::FindStartOffsets(const std::string& name, DefaultStart usual) {
+  Refresh();
+  std::string reset = TextOf(settings_, cluster::kShareOffsetReset);
+  // In the first two cases, all records of the missing partitions are newer than the group.
+  if (HasTopic(name) || awaited_topics_.contains(name) ||
+      (usual == DefaultStart::kEarliest && !IsSet(settings_, cluster::kShareOffsetReset))) {
+    reset = "earliest";
+  }
+  const std::optional<int64_t> back_ms = cluster::ResetDurationMs(reset);
+  const std::vector<QueueHeader> missing = MissingPartitions(name);
+  std::vector<FindOffsetsCall::Place> places;
+  places.reserve(missing.size());
+  for (const QueueHeader& header : missing) places.push_back({name, header.id.partition});
+  const auto start = [this, name, missing, reset](const FoundStarts& found) {
+    const std::optional<size_t> growth = GrowthBy(missing);
+    const auto topic = dependencies_.topics.Find(name);
+    if (!found.ok() || !growth || !topic) return RetryStartLater(name);
+    Refresh();
+    for (size_t i = 0; i < missing.size(); ++i) {
+      const base::Uuid& wanted = missing[i].id.topic_id;
+      if (wanted != topic->id || wanted != (*found)[i].topic_id.value_or(wanted) ||
+          queue_.Find(missing[i].id) != nullptr) {
+        continue;
+      }
+      queue_.Reset(missing[i], reset == "earliest" ? (*found)[i].log_start : (*found)[i].offset);
+    }
+    Store({}, *growth);
+    starting_topics_.erase(name);
+  };
+  GroupClient(node(), dependencies_.coordinators, dependencies_.executor)
+      .FindOffsets(places, back_ms ? std::max<int64_t>(conditions_.wall_ms - *back_ms, 0) : -1,
+                   scope_.Bind(start));
+}
+
+void ShareGroup::Reset(std::vector<CommittedOffset> offsets, Done done) {
+  Refresh();
+  if (!MayChange()) return done(ErrorCode::kCoordinatorLoading);
+  // The mirror marks a start offset as copied without moving it. Deliveries from before an adoption
+  // are dropped even then, because their results may be lost.
+  const auto only_marks = [this](const CommittedOffset& one) {
+    const auto* const known = queue_.Find({one.topic, one.topic_id, one.partition});
+    return known != nullptr && one.origin && one.replaces && *one.replaces == one.offset &&
+           known->header.origin.mirror_epoch == one.origin->mirror_epoch;
+  };
+  if (has_members() && (offsets.empty() || !std::ranges::all_of(offsets, only_marks))) {
+    return done(ErrorCode::kNonEmptyGroup);
+  }
+  std::erase_if(offsets, [this](const CommittedOffset& one) {
+    const auto* const known = queue_.Find({one.topic, one.topic_id, one.partition});
+    return one.replaces && *one.replaces != (known == nullptr ? -1 : known->state.start());
+  });
+  const auto view = node().metadata();
+  std::vector<QueueHeader> headers;
+  for (const CommittedOffset& one : offsets) {
+    const cluster::Topic* const topic = view->metadata.FindTopic(one.topic);
+    // The caller's node has other metadata for a moment.
+    if (topic == nullptr || topic->id != one.topic_id) return done(ErrorCode::kCoordinatorLoading);
+    headers.emplace_back(QueueHeaderOf(*topic, one.partition)).origin =
+        one.origin.value_or(OffsetOrigin{dependencies_.topics.MirrorEpochOf(one.topic)});
+  }
+  const std::optional<size_t> growth = GrowthBy(headers);
+  if (!growth) return done(ErrorCode::kTooManyOffsets);
+  for (size_t i = 0; i < offsets.size(); ++i) {
+    only_marks(offsets[i]) ? queue_.SetOrigin(headers[i].id, headers[i].origin)
+                           : queue_.Reset(headers[i], offsets[i].offset);
+  }
+  Store({}, *growth);
+  AfterWrites(std::move(done));
+}
+
+void ShareGroup::RemoveTopics(const std::set<std::string>& topics, Done done) {
+  Refresh();
+  if (has_members()) return done(ErrorCode::kNonEmptyGroup);
+  if (!MayChange()) return done(ErrorCode::kCoordinatorLoading);
+  GoneRecord gone{.group = id_};
+  for (const auto& [key, partition] : queue_.partitions()) {
+    if (topics.contains(key.first)) gone.offsets.push_back({key.first, key.second});
+  }
+  for (const GoneRecord::Offset& one : gone.offsets) queue_.Remove({one.topic, one.partition});
+  ++incarnation_;
+  // Without offsets, the record would delete the group.
+  if (!gone.offsets.empty()) Store({Encode(gone)});
+  AfterWrites(std::move(done));
+}
+
+// ---- retention ----
+
+void ShareGroup::FollowLogStarts() {
+  if (conditions_.now_ms < next_trim_ms_) return;
+  next_trim_ms_ = conditions_.now_ms + kLogStartCheckMs;
+  const auto view = node().metadata();
+  std::map<std::string, std::vector<SharePartition>> by_topic;
+  for (const auto& [key, partition] : queue_.partitions()) {
+    const QueueHeader& header = partition.header;
+    // The partition stays, so that a topic with the same name starts at its beginning.
+    if (partition.state.unfinished() > 0 && WasDeleted(view->metadata, header)) {
+      queue_.Reset(header, partition.state.next());
+    }
+    const cluster::Topic* const topic = view->metadata.FindTopic(key.first);
+    // A mirror's start offsets follow those of the source.
+    if (topic != nullptr && topic->id == header.id.topic_id &&
+        !topic->settings.mirror.is_read_only()) {
+      by_topic[key.first].push_back(header.id);
+    }
+  }
+  for (auto& [name, partitions] : by_topic) TrimTopic(std::move(partitions));
+}
+
+void ShareGroup::TrimTopic(std::vector<SharePartition> partitions) {
+  std::vector<FindOffsetsCall::Place> places;
+  places.reserve(partitions.size());
+  for (const SharePartition& one : partitions) places.push_back({one.topic, one.partition});
+  const auto trim = [this, asked = std::move(partitions)](const FoundStarts& found) {
+    if (!found.ok()) return;  // the next check asks again
+    Refresh();
+    for (size_t i = 0; i < asked.size(); ++i) {
+      // A leader whose metadata is behind answers for an earlier topic of this name.
+      const FoundOffset& log = (*found)[i];
+      if (log.topic_id && *log.topic_id == asked[i].topic_id) queue_.Trim(asked[i], log.log_start);
+    }
+    Store();
+  };
+  GroupClient(node(), dependencies_.coordinators, dependencies_.executor)
+      .FindOffsets(places, -1, scope_.Bind(trim));
+}
+
+// ---- dead letters ----
+
+void ShareGroup::SendDeadLetters() {
+  if (queue_.failed() == 0) return dead_letter_error_.clear();
+  if (sends_letters_ || !conditions_.has_dead_letter_topic || !MayChange()) return;
+  const auto has_failed = [](const auto& one) {
+    return one.second.state.count(JobState::kFailed) > 0;
+  };
+  const auto& all = queue_.partitions();
+  auto next = std::find_if(all.upper_bound(last_letters_), all.end(), has_failed);
+  if (next == all.end()) next = std::ranges::find_if(all, has_failed);
+  last_letters_ = next->first;
+  sends_letters_ = true;
+  const DeadLetters letters{.group = id_,
+                            .source = next->second.header.id,
+                            .failed = next->second.state.Failed(kLettersAtATime),
+                            .topic = TextOf(settings_, cluster::kDeadLetterTopic),
+                            .copies = TextOf(settings_, cluster::kDeadLetterCopies) == "true"};
+  // Only a committed failure gets a letter. After an error, the next coordinator sends it.
+  AfterWrites(scope_.Guard([this, letters](ErrorCode error) {
+    if (error != ErrorCode::kNone) return;
+    auto then = scope_.Bind(
+        [this, letters](const absl::StatusOr<int64_t>& end) { OnDeadLetters(letters, end); });
+    if (HasTopic(letters.topic)) return then(absl::FailedPreconditionError("the group reads it"));
+    WriteDeadLetters(node(), dependencies_.reader, letters, std::move(then));
+  }));
+}
+
+void ShareGroup::OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end) {
+  if (!end.ok()) {
+    dead_letter_error_ =
+        base::StrCat("cannot write dead letters to ", letters.topic, ": ", end.status().message());
+    scope_.After(kLetterRetryNs, [this] { sends_letters_ = false; });
+    return;
+  }
+  Refresh();
+  for (const JobRange& range : letters.failed) {
+    if (range.first >= *end) break;
+    queue_.FinishFailed(letters.source, {range.first, std::min(range.end, *end)});
+  }
+  dead_letter_error_.clear();
+  sends_letters_ = false;
+  Store();
+}
+
+}  // namespace cairn::groups
