@@ -320,7 +320,8 @@ void TransactionCoordinator::Follow(Slot& slot, const Transaction& state) {
     slot.inherited = false;
     return;
   }
-  const Marker marker{state.marked, state.number, state.ending == Ending::kCommitted, self_.term};
+  const Marker marker{state.marked, state.number, state.ending == Ending::kCommitted, self_.term,
+                      state.owner.value_or("")};
   slot.missing_markers = state.partitions.size() + state.groups.size();
   for (const GroupId partition : state.partitions) {
     WriteMarker(state.id, partition, marker, kMarkerBackoffNs);

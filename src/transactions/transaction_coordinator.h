@@ -47,6 +47,7 @@ struct Marker {
   int64_t number = 0;
   bool commit = false;
   int32_t coordinator_epoch = 0;
+  std::string owner = {};  // of the transactional id; a marker in a group counts for this user
 };
 
 // What a coordinator needs from the cluster. Callbacks run on any thread.

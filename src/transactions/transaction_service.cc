@@ -261,8 +261,10 @@ void TransactionService::WriteMarker(GroupId partition, const Marker& marker, Wr
 }
 
 void TransactionService::WriteMarker(const std::string& group, const Marker& marker, Written done) {
-  const groups::EndTransactionCall call{group,
-                                        {group, marker.producer.id, marker.number, marker.commit}};
+  const groups::EndTransactionCall call{
+      group,
+      {group, marker.producer.id, marker.number, marker.commit},
+      dependencies_.node.tenants().pools().UserOf(marker.owner, nullptr)};
   groups::Ask(dependencies_.groups, call, kGroupCallNs,
               [then = std::move(done)](const absl::StatusOr<groups::Outcome>& stored) mutable {
                 then(stored.ok() && stored->error == ErrorCode::kNone);
