@@ -62,6 +62,13 @@ enum class ApiKey : int16_t {
   kConsumerGroupDescribe = 69,
   kListConfigResources = 74,
   kDescribeTopicPartitions = 75,
+  kShareGroupHeartbeat = 76,
+  kShareGroupDescribe = 77,
+  kShareFetch = 78,
+  kShareAcknowledge = 79,
+  kDescribeShareGroupOffsets = 90,
+  kAlterShareGroupOffsets = 91,
+  kDeleteShareGroupOffsets = 92,
 };
 
 struct Api {
@@ -130,6 +137,13 @@ inline constexpr std::array kApis = {
     Api{ApiKey::kConsumerGroupDescribe, "ConsumerGroupDescribe", 0, 1, 0},
     Api{ApiKey::kListConfigResources, "ListConfigResources", 0, 1, 0},
     Api{ApiKey::kDescribeTopicPartitions, "DescribeTopicPartitions", 0, 0, 0},
+    Api{ApiKey::kShareGroupHeartbeat, "ShareGroupHeartbeat", 1, 1, 0},
+    Api{ApiKey::kShareGroupDescribe, "ShareGroupDescribe", 1, 1, 0},
+    Api{ApiKey::kShareFetch, "ShareFetch", 1, 2, 0},
+    Api{ApiKey::kShareAcknowledge, "ShareAcknowledge", 1, 2, 0},
+    Api{ApiKey::kDescribeShareGroupOffsets, "DescribeShareGroupOffsets", 0, 1, 0},
+    Api{ApiKey::kAlterShareGroupOffsets, "AlterShareGroupOffsets", 0, 0, 0},
+    Api{ApiKey::kDeleteShareGroupOffsets, "DeleteShareGroupOffsets", 0, 0, 0},
 };
 
 // nullptr for a key that is not in the table.

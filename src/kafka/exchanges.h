@@ -62,7 +62,14 @@ using Exchanges = std::tuple<
     Exchange<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
     Exchange<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>,
     Exchange<ListConfigResourcesRequest, ListConfigResourcesResponse>,
-    Exchange<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>>;
+    Exchange<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>,
+    Exchange<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>,
+    Exchange<ShareGroupDescribeRequest, ShareGroupDescribeResponse>,
+    Exchange<ShareFetchRequest, ShareFetchResponse>,
+    Exchange<ShareAcknowledgeRequest, ShareAcknowledgeResponse>,
+    Exchange<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>,
+    Exchange<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>,
+    Exchange<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse>>;
 static_assert(std::tuple_size_v<Exchanges> == kApis.size(), "each call has its messages");
 
 // Calls visitor(Exchange<…>()) for each call.

@@ -26,6 +26,8 @@
 #include "kafka/messages_partitions.h"
 #include "kafka/messages_produce.h"
 #include "kafka/messages_reassignments.h"
+#include "kafka/messages_share.h"
+#include "kafka/messages_share_admin.h"
 #include "kafka/messages_transactions.h"
 #include "kafka/messages_users.h"
 

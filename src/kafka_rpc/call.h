@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,6 +24,7 @@
 #include "kafka_rpc/gateway/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
 #include "kafka_rpc/records/refused_partitions.h"
+#include "kafka_rpc/shares/share_session.h"
 #include "kafka_rpc/transactions/verified_partitions.h"
 #include "operations/catalog.h"
 
@@ -53,6 +55,7 @@ class CallOwner {
   virtual KafkaObserver& observer() = 0;     // any thread
 
   BrokerView broker_view = BrokerView::kEachNode;  // applies to clients of a gateway
+  std::optional<ShareSession> share_session;
   transactions::Origin origin;
   VerifiedPartitions verified;  // any thread
 };
@@ -154,6 +157,7 @@ class Call : public std::enable_shared_from_this<Call> {
   FetchSession& fetch_session() const { return owner_->fetch_session(); }
   FetchedTopics& fetched_topics() const { return owner_->fetched_topics(); }
   BrokerView& broker_view() const { return owner_->broker_view; }
+  std::optional<ShareSession>& share_session() const { return owner_->share_session; }
   SaslLogin& login() const { return owner_->login(); }
   void LogIn(const security::Login& login) const { owner_->LogIn(login); }
   void EndConnection() const { owner_->EndConnection(); }

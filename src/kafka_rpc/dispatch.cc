@@ -106,6 +106,13 @@ constexpr std::array kRows = {
     Serve<kafka::ConsumerGroupDescribeRequest>(operations::kFindGroup, 0, 1, 0),
     Serve<kafka::ListConfigResourcesRequest>(operations::kDescribeNodeConfigs, 0, 1, 0),
     Serve<kafka::DescribeTopicPartitionsRequest>(operations::kDescribeTopic, 0, 0, 0),
+    Serve<kafka::ShareGroupHeartbeatRequest>(operations::kUseGroup, 1, 1, 1),
+    Serve<kafka::ShareGroupDescribeRequest>(operations::kFindGroup, 1, 1, 1),
+    Serve<kafka::ShareFetchRequest>(operations::kUseGroup, 1, 2, 1),
+    Serve<kafka::ShareAcknowledgeRequest>(operations::kUseGroup, 1, 2, 1),
+    Serve<kafka::DescribeShareGroupOffsetsRequest>(operations::kFindGroup, 0, 1, 0),
+    Serve<kafka::AlterShareGroupOffsetsRequest>(operations::kResetOffsets, 0, 0, 0),
+    Serve<kafka::DeleteShareGroupOffsetsRequest>(operations::kDeleteOffsets, 0, 0, 0),
 };
 
 constexpr auto kServed = [] {

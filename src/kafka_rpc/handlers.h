@@ -102,6 +102,22 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::SaslHandshakeRequest& request);
 void Handle(const Services& services, const CallPtr& call,
             const kafka::SaslAuthenticateRequest& request);
+// share_fetch.cc
+void Handle(const Services& services, const CallPtr& call, const kafka::ShareFetchRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ShareAcknowledgeRequest& request);
+// share_members.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ShareGroupHeartbeatRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::ShareGroupDescribeRequest& request);
+// share_offsets.cc
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DescribeShareGroupOffsetsRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::AlterShareGroupOffsetsRequest& request);
+void Handle(const Services& services, const CallPtr& call,
+            const kafka::DeleteShareGroupOffsetsRequest& request);
 // topic_partitions.cc
 void Handle(const Services& services, const CallPtr& call,
             const kafka::DescribeTopicPartitionsRequest& request);

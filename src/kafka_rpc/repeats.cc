@@ -95,4 +95,12 @@ void DropRepeats(kafka::DescribeGroupsRequest& request) { KeepDistinct(request.g
 
 void DropRepeats(kafka::ConsumerGroupDescribeRequest& request) { KeepDistinct(request.groups); }
 
+void DropRepeats(kafka::ShareGroupDescribeRequest& request) { KeepDistinct(request.groups); }
+
+void DropRepeats(kafka::DescribeShareGroupOffsetsRequest& request) {
+  KeepFirstOfEach(
+      request.groups, [](const auto& one) { return one.group; },
+      [](auto& first, const auto& later) { UniteSelections(first.topics, later.topics); });
+}
+
 }  // namespace cairn::kafka_rpc

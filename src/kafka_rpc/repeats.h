@@ -11,6 +11,8 @@ void DropRepeats(kafka::OffsetFetchRequest& request);
 void DropRepeats(kafka::DescribeConfigsRequest& request);
 void DropRepeats(kafka::DescribeGroupsRequest& request);
 void DropRepeats(kafka::ConsumerGroupDescribeRequest& request);
+void DropRepeats(kafka::ShareGroupDescribeRequest& request);
+void DropRepeats(kafka::DescribeShareGroupOffsetsRequest& request);
 
 // The response to any other request is proportional to the request. FetchSession does this for
 // Fetch.

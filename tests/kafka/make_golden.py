@@ -291,8 +291,33 @@ JAR_VERSIONS = {
     "DescribeCluster": (0, 2),
     "ListConfigResources": (0, 1),
     "DescribeTopicPartitions": (0, 0),
+    "ShareGroupHeartbeat": (1, 1),
+    "ShareGroupDescribe": (1, 1),
+    "ShareFetch": (1, 2),
+    "ShareAcknowledge": (1, 2),
+    "DescribeShareGroupOffsets": (0, 1),
+    "AlterShareGroupOffsets": (0, 0),
+    "DeleteShareGroupOffsets": (0, 0),
+}
+SHARE_NAMES = {
+    "AcknowledgeErrorCode": "ack_error",
+    "AcknowledgeErrorMessage": "ack_error_text",
+    "AcknowledgementBatches": "batches",
+    "AcknowledgeTypes": "types",
+    "AcquiredRecords": "acquired",
+    "AcquisitionLockTimeoutMs": "lock_ms",
+    "AssignorName": "assignor",
+    "GroupIds": "groups",
+    "HeartbeatIntervalMs": "heartbeat_ms",
+    "IsRenewAck": "renews",
+    "ShareAcquireMode": "mode",
+    "ShareSessionEpoch": "session_epoch",
+    "SubscribedTopicNames": "topic_names",
+    "TopicName": "name",
+    "TopicPartitions": "topics",
 }
 JAR_NAMES = {
+    **{api: SHARE_NAMES for api in JAR_VERSIONS if "Share" in api},
     "TxnOffsetCommit": {"ProducerId": "producer", "ProducerEpoch": "epoch"},
     "DescribeQuorum": {
         "CurrentVoters": "voters",

@@ -426,6 +426,7 @@ void Connection::Close() {
   context_.loop.Post([socket = std::move(socket_)] {});
   for (const auto& call : std::exchange(unanswered_, {})) call->Abandon();
   fetch_session_->Stop();
+  if (share_session) share_session->Abandon(context_.services.groups.share_agents());
   answers_.clear();
   share_.Release();
   place_.reset();

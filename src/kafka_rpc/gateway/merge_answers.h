@@ -79,6 +79,14 @@ inline void Merge(kafka::ConsumerGroupDescribeResponse& into,
                   kafka::ConsumerGroupDescribeResponse& from) {
   MergeParts(into.groups, from.groups, kIsSameGroup);
 }
+inline void Merge(kafka::ShareGroupDescribeResponse& into,
+                  kafka::ShareGroupDescribeResponse& from) {
+  MergeParts(into.groups, from.groups, kIsSameGroup);
+}
+inline void Merge(kafka::DescribeShareGroupOffsetsResponse& into,
+                  kafka::DescribeShareGroupOffsetsResponse& from) {
+  MergeParts(into.groups, from.groups, kIsSameGroup);
+}
 inline void Merge(kafka::OffsetFetchResponse& into, kafka::OffsetFetchResponse& from) {
   MergeParts(into.groups, from.groups, kIsSameGroup);
 }

@@ -52,6 +52,13 @@ std::set<NodeId> CoordinatorsOf(const Services& services,
   return nodes;
 }
 
+// Older nodes would close the client's connection. This node tells the client to retry instead.
+std::set<NodeId> ShareCoordinatorsOf(const Services& services,
+                                     const std::vector<std::string_view>& groups) {
+  if (!Has(services.node.metadata()->metadata, cluster::feature::kShareGroups)) return {};
+  return CoordinatorsOf(services, groups);
+}
+
 // Members wait for others as long as these say.
 int64_t TimeoutNs(const Call& call) {
   const auto api = static_cast<kafka::ApiKey>(call.header().key);
@@ -153,6 +160,27 @@ Route RouteOf(const Services& services, const kafka::ConsumerGroupDescribeReques
 Route RouteOf(const Services& services, const kafka::ListGroupsRequest& /*request*/) {
   if (!services.groups.exists()) return {};
   return {services.groups.Leaders(), AnswerMerged<kafka::ListGroupsResponse>};
+}
+
+Route RouteOf(const Services& services, const kafka::ShareGroupHeartbeatRequest& request) {
+  return {ShareCoordinatorsOf(services, {request.group})};
+}
+Route RouteOf(const Services& services, const kafka::AlterShareGroupOffsetsRequest& request) {
+  return {ShareCoordinatorsOf(services, {request.group})};
+}
+Route RouteOf(const Services& services, const kafka::DeleteShareGroupOffsetsRequest& request) {
+  return {ShareCoordinatorsOf(services, {request.group})};
+}
+Route RouteOf(const Services& services, const kafka::ShareGroupDescribeRequest& request) {
+  return {ShareCoordinatorsOf(services, request.groups),
+          AnswerMerged<kafka::ShareGroupDescribeResponse>};
+}
+Route RouteOf(const Services& services, const kafka::DescribeShareGroupOffsetsRequest& request) {
+  std::vector<std::string_view> groups;
+  groups.reserve(request.groups.size());
+  for (const auto& group : request.groups) groups.push_back(group.group);
+  return {ShareCoordinatorsOf(services, groups),
+          AnswerMerged<kafka::DescribeShareGroupOffsetsResponse>};
 }
 
 void PassOn(const Services& services, const std::shared_ptr<Call>& call, const Route& route,

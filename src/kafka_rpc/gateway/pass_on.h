@@ -50,6 +50,11 @@ Route RouteOf(const Services& services, const kafka::DescribeGroupsRequest& requ
 Route RouteOf(const Services& services, const kafka::DeleteGroupsRequest& request);
 Route RouteOf(const Services& services, const kafka::ConsumerGroupHeartbeatRequest& request);
 Route RouteOf(const Services& services, const kafka::ConsumerGroupDescribeRequest& request);
+Route RouteOf(const Services& services, const kafka::ShareGroupHeartbeatRequest& request);
+Route RouteOf(const Services& services, const kafka::ShareGroupDescribeRequest& request);
+Route RouteOf(const Services& services, const kafka::DescribeShareGroupOffsetsRequest& request);
+Route RouteOf(const Services& services, const kafka::AlterShareGroupOffsetsRequest& request);
+Route RouteOf(const Services& services, const kafka::DeleteShareGroupOffsetsRequest& request);
 
 // Whether requests of this kind are passed on at all.
 template <typename Request>

@@ -61,11 +61,15 @@ void Handle(const Services& services, const CallPtr& call,
             row = {.error = Code(error), .group = group};
             return;
           }
-          row = Show(draft.Keep(coordinator->Describe(std::string(group))));
+          const bool is_share_group = coordinator->FindShareGroup(std::string(group)) != nullptr;
+          row = {.group = group, .state = "Dead"};
+          if (!is_share_group) row = Show(draft.Keep(coordinator->Describe(std::string(group))));
           // Before version 6, the state Dead says it alone.
-          if (draft.call->header().version >= 6 && !coordinator->Has(std::string(group))) {
+          if (draft.call->header().version >= 6 &&
+              (is_share_group || !coordinator->Has(std::string(group)))) {
             row.error = Code(ErrorCode::kUnknownGroup);
-            row.error_text = draft.Keep(base::StrCat("there is no group ", group));
+            row.error_text = draft.Keep(
+                base::StrCat("there is no ", is_share_group ? "consumer group " : "group ", group));
           } else if (with_operations) {
             row.operations =
                 AuthorizedOperations(draft.call->client(), security::AclResource::kGroup, group);
@@ -81,15 +85,14 @@ void Handle(const Services& services, const CallPtr& call, ListGroupsRequest req
                                                                ErrorCode error) {
     if (coordinator == nullptr) return void(draft.response.error = Code(error));
     for (const Coordinator::Description& one : draft.Keep(coordinator->List())) {
-      const std::string_view type = one.coordinator_assigns ? "consumer" : "classic";
-      if (!IsAmong(one.state, filter.states) || !IsAmong(type, filter.types) ||
+      if (!IsAmong(one.state, filter.states) || !IsAmong(one.type, filter.types) ||
           !draft.call->May(one.group.id)) {
         continue;
       }
       draft.response.groups.push_back({.group = one.group.id,
                                        .protocol_type = one.group.protocol_type,
                                        .state = one.state,
-                                       .type = type});
+                                       .type = one.type});
     }
   };
   for (const int32_t partition : services.groups.LedPartitions()) {
