@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,7 @@ struct GroupSummary {
   std::string group = {};
   std::string state = {};  // "Empty", "PreparingRebalance", "CompletingRebalance", "Stable"
   int32_t members = 0;
+  bool is_queue = false;
 };
 
 struct GroupInfo {
@@ -33,6 +35,21 @@ struct GroupInfo {
     std::string instance = {};
     std::string client_id = {};
     std::string host = {};
+  };
+  // The backlog of a queue in one partition.
+  struct Jobs {
+    uint64_t available = 0;
+    uint64_t acquired = 0;
+    uint64_t delayed = 0;
+    uint64_t failed = 0;  // waiting for their dead letters
+    uint64_t lost = 0;    // removed from the log before they were finished
+    // The unfinished record with the lowest offset. It has no time if it could not be read.
+    std::optional<uint64_t> oldest_offset = {};
+    std::optional<int64_t> oldest_timestamp_ms = {};
+    int32_t oldest_deliveries = 0;
+    std::string oldest_holder = {};  // a worker or member id; "": none
+
+    uint64_t lag() const { return available + acquired + delayed + failed; }
   };
   struct Partition {
     std::string topic = {};
@@ -43,12 +60,15 @@ struct GroupInfo {
     std::string member = {};  // the id of the one that reads it now
     // After the last record that is not in an open or aborted transaction; nullopt: `end`.
     std::optional<uint64_t> readable_end = {};
+    std::optional<Jobs> jobs = {};  // of a queue, whose `committed` is its start offset
   };
   std::string group = {};
   std::string state = {};
   std::string assignor = {};  // how its members share partitions; "" without members
   std::vector<Member> members = {};
   std::vector<Partition> partitions = {};  // sorted; those that are read or were
+  bool is_queue = false;
+  std::string dead_letter_error = {};  // why the failed jobs of a queue wait
 };
 
 // Where to go on in the partitions of a topic.
@@ -83,6 +103,10 @@ class CAIRN_EXPORT GroupAdmin {
   absl::StatusOr<std::vector<PartitionOffset>> ResetOffsets(const GroupReset& reset);
   // Errors: NOT_FOUND (UNKNOWN_GROUP), FAILED_PRECONDITION (GROUP_IN_USE).
   absl::Status DeleteGroup(const std::string& group);
+  // Changes settings by their Kafka names; nullopt restores the default. The group need not exist.
+  // Errors: INVALID_ARGUMENT, which changes nothing.
+  absl::Status Configure(const std::string& group,
+                         const std::map<std::string, std::optional<std::string>>& settings);
 
  private:
   std::shared_ptr<Client> client_;  // shared with the producers and consumers of the program

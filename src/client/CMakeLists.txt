@@ -6,7 +6,8 @@
 set(sources admin.cc admin_access.cc admin_archive.cc admin_balance.cc admin_cluster.cc admin_gossip.cc admin_reports.cc
             any_node_call.cc batch_filler.cc brokers.cc channel.cc client.cc consumer.cc delivery_queue.cc error.cc
             fetch_thread.cc group_admin.cc group_consumer.cc log.cc membership.cc partition_reader.cc partition_sender.cc
-            pending_batch.cc produce_stream.cc producer.cc sender_context.cc topic_queries.cc topic_reader.cc transactions.cc)
+            pending_batch.cc produce_stream.cc producer.cc queue_consumer.cc queue_worker.cc
+            sender_context.cc topic_queries.cc topic_reader.cc transactions.cc)
 
 cairn_layer(client EXCEPTIONS
   SOURCES ${sources}
@@ -61,4 +62,4 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/cairn.pc DESTINATION ${CMAKE_INSTALL_L
 
 cairn_test(client SOURCES any_node_call_test.cc batch_reader_test.cc brokers_test.cc channel_test.cc histogram_test.cc partitioner_test.cc producer_test.cc
   DEPENDS cairn::client_tools)
-cairn_test_with_server(group_consumer_test.cc readers_test.cc transactions_test.cc)
+cairn_test_with_server(group_consumer_test.cc queue_consumer_test.cc readers_test.cc transactions_test.cc)

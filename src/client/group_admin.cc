@@ -24,6 +24,21 @@ std::string GroupField(const std::string& group) {
   return base::IsUtf8(group) ? group : base::EscapeName(group);
 }
 
+constexpr std::string_view kQueueProtocol = "share";
+
+GroupInfo::Jobs ReadBacklog(const v1::DescribeGroupResponse::Jobs& from) {
+  GroupInfo::Jobs jobs{.available = from.available(),
+                       .acquired = from.acquired(),
+                       .delayed = from.delayed(),
+                       .failed = from.failed(),
+                       .lost = from.lost(),
+                       .oldest_deliveries = from.oldest_deliveries(),
+                       .oldest_holder = from.oldest_holder()};
+  if (from.has_oldest_offset()) jobs.oldest_offset = from.oldest_offset();
+  if (from.has_oldest_timestamp_ms()) jobs.oldest_timestamp_ms = from.oldest_timestamp_ms();
+  return jobs;
+}
+
 }  // namespace
 
 GroupAdmin::GroupAdmin(std::shared_ptr<Client> client) : client_(std::move(client)) {}
@@ -34,7 +49,10 @@ absl::StatusOr<std::vector<GroupSummary>> GroupAdmin::ListGroups() {
       client::AskAnyNode(client_->impl(), &GroupsStub::ListGroups, v1::ListGroupsRequest()));
   std::vector<GroupSummary> groups;
   for (const auto& row : response.groups()) {
-    groups.push_back({.group = row.group(), .state = row.state(), .members = row.members()});
+    groups.push_back({.group = row.group(),
+                      .state = row.state(),
+                      .members = row.members(),
+                      .is_queue = row.protocol_type() == kQueueProtocol});
   }
   std::sort(groups.begin(), groups.end(),
             [](const GroupSummary& a, const GroupSummary& b) { return a.group < b.group; });
@@ -46,8 +64,11 @@ absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
   request.set_group(GroupField(group));
   CAIRN_ASSIGN_OR_RETURN(const auto response,
                          client::AskAnyNode(client_->impl(), &GroupsStub::DescribeGroup, request));
-  GroupInfo info{
-      .group = response.group(), .state = response.state(), .assignor = response.assignor()};
+  GroupInfo info{.group = response.group(),
+                 .state = response.state(),
+                 .assignor = response.assignor(),
+                 .is_queue = response.protocol_type() == kQueueProtocol,
+                 .dead_letter_error = response.dead_letter_error()};
   for (const auto& row : response.members()) {
     info.members.push_back({.id = row.id(),
                             .instance = row.instance(),
@@ -63,6 +84,7 @@ absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
                  .member = row.member()};
     if (row.has_committed()) partition.committed = row.committed();
     if (row.has_readable_end()) partition.readable_end = row.readable_end();
+    if (row.has_jobs()) partition.jobs = ReadBacklog(row.jobs());
   }
   return info;
 }
@@ -103,6 +125,20 @@ absl::Status GroupAdmin::DeleteGroup(const std::string& group) {
   v1::DeleteGroupRequest request;
   request.set_group(GroupField(group));
   return client::AskAnyNode(client_->impl(), &GroupsStub::DeleteGroup, request).status();
+}
+
+absl::Status GroupAdmin::Configure(
+    const std::string& group, const std::map<std::string, std::optional<std::string>>& settings) {
+  v1::AlterGroupSettingsRequest request;
+  request.set_group(GroupField(group));
+  for (const auto& [name, value] : settings) {
+    if (value) {
+      (*request.mutable_settings())[name] = *value;
+    } else {
+      request.add_use_default(name);
+    }
+  }
+  return client::AskAnyNode(client_->impl(), &GroupsStub::AlterGroupSettings, request).status();
 }
 
 }  // namespace cairn

@@ -257,7 +257,8 @@ absl::StatusOr<MirrorTarget::GroupOffsets> MirrorTarget::FetchOffsets(
     offsets[{row.topic(), row.partition()}] = {.offset = row.offset(),
                                                .metadata = row.metadata(),
                                                .mirror_epoch = row.mirror_epoch(),
-                                               .copied = row.copied()};
+                                               .copied = row.copied(),
+                                               .of_queue = row.queue()};
   }
   return offsets;
 }
@@ -271,6 +272,7 @@ absl::Status MirrorTarget::CommitOffsets(const std::string& group,
     row.set_topic(place.first);
     row.set_partition(place.second);
     row.set_offset(committed.offset);
+    row.set_queue(committed.of_queue);
     row.set_copied(committed.replaces.has_value());
     if (committed.replaces) row.set_replaces(*committed.replaces);
     if (committed.metadata.size() <= kMaxGroupMetadataBytes && base::IsUtf8(committed.metadata)) {

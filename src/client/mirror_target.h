@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/topic.h"
+#include "cairn/group_admin.h"
 #include "client/client_impl.h"
 #include "log/stored_batch.h"
 
@@ -39,6 +40,7 @@ class MirrorTarget {
     int32_t mirror_epoch = 0;
     bool copied = false;
     std::optional<int64_t> replaces = std::nullopt;
+    bool of_queue = false;  // the start offset of a share group
 
     friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
   };
@@ -76,6 +78,7 @@ class MirrorTarget {
   absl::StatusOr<GroupOffsets> FetchOffsets(const std::string& group) const;
   // Metadata that the API cannot carry is omitted. Errors: also GROUP_IN_USE.
   absl::Status CommitOffsets(const std::string& group, const GroupOffsets& offsets) const;
+  GroupAdmin groups() const { return GroupAdmin(client_); }
 
  private:
   const std::shared_ptr<Client> client_;  // shared with the command

@@ -27,20 +27,6 @@ absl::StatusOr<Listing<SettingsByGroup>> ListGroupSettings(const Client::Impl& c
   return groups;
 }
 
-absl::Status AlterGroupSettings(const Client::Impl& client, const std::string& group,
-                                const std::map<std::string, std::optional<std::string>>& settings) {
-  v1::AlterGroupSettingsRequest request;
-  request.set_group(group);
-  for (const auto& [name, value] : settings) {
-    if (value) {
-      (*request.mutable_settings())[name] = *value;
-    } else {
-      request.add_use_default(name);
-    }
-  }
-  return AskAnyNode(client, &v1::Groups::Stub::AlterGroupSettings, request).status();
-}
-
 absl::StatusOr<UsersInfo> ExportVerifiers(const Client::Impl& client) {
   v1::ListUsersRequest request;
   request.set_with_keys(true);

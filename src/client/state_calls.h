@@ -27,9 +27,6 @@ absl::StatusOr<Listing<std::vector<std::string>>> ListGroupIds(const Client::Imp
 
 using SettingsByGroup = std::map<std::string, std::map<std::string, std::string>>;
 absl::StatusOr<Listing<SettingsByGroup>> ListGroupSettings(const Client::Impl& client);
-// Nullopt resets a setting.
-absl::Status AlterGroupSettings(const Client::Impl& client, const std::string& group,
-                                const std::map<std::string, std::optional<std::string>>& settings);
 
 // As Admin::ListUsers, with the keys in UserInfo::salts.
 absl::StatusOr<UsersInfo> ExportVerifiers(const Client::Impl& client);

@@ -43,6 +43,12 @@ void RouteTable::AddOthers(std::function<bool(const Request&)> serves, SlowHandl
   others_ = std::move(handler);
 }
 
+void RouteTable::AddWaitingOthers(std::function<bool(const Request&)> serves,
+                                  WaitingHandler handler) {
+  serves_waiting_others_ = std::move(serves);
+  waiting_others_ = std::move(handler);
+}
+
 RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
   if (std::find(kMethods.begin(), kMethods.end(), request.method) == kMethods.end()) {
     return {.response = {.status = 501, .body = "Unknown HTTP method.\n"}};
@@ -54,6 +60,9 @@ RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
       trees_.find(std::string_view(request.path).substr(0, request.path.find('/', 1)));
   if (tree != trees_.end()) return {.response = {}, .waiting = &tree->second};
   const auto route = routes_.find(request.path);
+  if (route == routes_.end() && serves_waiting_others_ && serves_waiting_others_(request)) {
+    return {.response = {}, .waiting = &waiting_others_};
+  }
   if (route == routes_.end() && serves_others_ && serves_others_(request)) {
     return {.response = {}, .slow = &others_};
   }

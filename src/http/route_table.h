@@ -38,6 +38,8 @@ class RouteTable {
 
   // For what is no path of the table's.
   void AddOthers(std::function<bool(const Request&)> serves, SlowHandler handler);
+  // As AddOthers, and asked before it.
+  void AddWaitingOthers(std::function<bool(const Request&)> serves, WaitingHandler handler);
 
   struct Outcome {
     Response response;
@@ -61,6 +63,8 @@ class RouteTable {
   std::map<std::string, WaitingHandler, std::less<>> trees_;
   std::function<bool(const Request&)> serves_others_;
   SlowHandler others_;
+  std::function<bool(const Request&)> serves_waiting_others_;
+  WaitingHandler waiting_others_;
 };
 
 }  // namespace cairn::http

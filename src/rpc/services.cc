@@ -7,6 +7,7 @@
 #include "rpc/groups/groups_service.h"
 #include "rpc/limits.h"
 #include "rpc/log_service.h"
+#include "rpc/queues/queues_service.h"
 #include "rpc/service_context.h"
 #include "rpc/standard/health_service.h"
 #include "rpc/standard/reflection_service.h"
@@ -49,6 +50,7 @@ class Services::Impl {
     log_.AddTo(methods);
     admin_.AddTo(methods);
     groups_.AddTo(methods);
+    AddQueueMethods(methods, context_);
     transactions_.AddTo(methods);
     health.AddTo(methods);
     if (options.reflection) AddReflection(methods, security_, readers_);

@@ -65,7 +65,7 @@ class KafkaFiller {
     if constexpr (std::is_same_v<T, std::string_view>) {
       if (name != "member") field = object_;
     } else if constexpr (std::is_same_v<T, std::optional<std::string_view>>) {
-      if (name == "name") field = object_;
+      if (name == "name" || name == "group") field = object_;
     } else if constexpr (std::is_same_v<T, int8_t>) {
       if (name == "kind") field = kTopicKind;
     } else if constexpr (kafka::kIsTagged<T>) {

@@ -205,21 +205,27 @@ void Server::Impl::StartHttp() {
           [this] { return tokens_ == nullptr ? std::nullopt : tokens_->SingleSignOn(); }});
   console_->AddTo(guarded);
   schemas_->AddTo(routes, guard, own_hosts);
+  const auto carry = [this, own = own_hosts](
+                         const http::Request& request,
+                         http::RouteTable::Respond respond) -> http::RouteTable::Abandon {
+    // Browsers name the origin of the page. Pages of other origins must not send such requests.
+    if (const absl::Status meant =
+            own && !request.Header("origin").empty() ? own->Check(request.host) : absl::OkStatus();
+        !meant.ok()) {
+      respond({.status = 403, .body = base::StrCat(base::StdView(meant.message()), "\n")});
+      return [] {};
+    }
+    return services_->connect_calls().Carry(
+        request, [respond = std::make_shared<http::RouteTable::Respond>(std::move(respond))](
+                     http::Response response) { (*respond)(std::move(response)); });
+  };
   routes.AddOthers(
       [this](const http::Request& request) { return services_->connect_calls().IsCall(request); },
-      [this, own = own_hosts](const http::Request& request, http::RouteTable::Respond respond) {
-        // Browsers name the origin of the page. Pages of other origins must not send such requests.
-        if (const absl::Status meant = own && !request.Header("origin").empty()
-                                           ? own->Check(request.host)
-                                           : absl::OkStatus();
-            !meant.ok()) {
-          return respond(
-              {.status = 403, .body = base::StrCat(base::StdView(meant.message()), "\n")});
-        }
-        services_->connect_calls().Carry(
-            request, [respond = std::make_shared<http::RouteTable::Respond>(std::move(respond))](
-                         http::Response response) { (*respond)(std::move(response)); });
-      });
+      carry);
+  // A worker that has gone must not acquire jobs.
+  routes.AddWaitingOthers(
+      [](const http::Request& request) { return request.path == "/cairn.v1.Queues/Receive"; },
+      carry);
   const auto pool_user = [this](const http::Request& request) -> std::optional<base::PoolUser> {
     if (IsProbe(request) || (request.subject.empty() && config_.names_clients()))
       return std::nullopt;

@@ -13,6 +13,7 @@
 
 #include "absl/strings/escaping.h"
 #include "api/stable_bytes.h"
+#include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "http2/grpc_wire.h"
@@ -52,7 +53,19 @@ class Reply {
   }
   bool given() const { return given_; }
 
+  void Cancel() {
+    given_ = true;
+    const base::MutexLock lock(mutex_);
+    if (events_ != nullptr) std::exchange(events_, nullptr)->OnCancel();
+  }
+  void TellCancelTo(CallEvents* events) {
+    const base::MutexLock lock(mutex_);
+    events_ = events;
+  }
+
  private:
+  base::Mutex mutex_;
+  CallEvents* events_ CAIRN_GUARDED_BY(mutex_) = nullptr;
   const std::function<void(http::Response)> respond_;
   std::atomic<bool> given_{false};
 };
@@ -140,7 +153,10 @@ class ConnectCall final : public ServerCall {
   }
 
   // ---- ServerCall ----
-  void TellTo(CallEvents& events) override { events_ = &events; }
+  void TellTo(CallEvents& events) override {
+    events_ = &events;
+    reply_->TellCancelTo(events_);
+  }
   // These are for streams, which this protocol does not serve.
   void Read() override {}
   void Write(Message /*message*/) override {}
@@ -187,6 +203,8 @@ class ConnectCall final : public ServerCall {
 
   int64_t timeout_ns() const override { return timeout_ns_; }
   int64_t admission_wait_ns() const override { return kMaxConnectPauseNs; }
+
+  const std::shared_ptr<Reply>& reply() const { return reply_; }
 
   ~ConnectCall() = default;
 
@@ -265,6 +283,7 @@ class ConnectCall final : public ServerCall {
   void End(http::Response response) {
     Respond(std::move(response));
     const auto end = [this] {
+      reply_->TellCancelTo(nullptr);
       if (events_ != nullptr) events_->OnDone();
       delete this;
     };
@@ -289,11 +308,16 @@ class ConnectCall final : public ServerCall {
 
 }  // namespace
 
-void ConnectCalls::Carry(http::Request request, std::function<void(http::Response)> respond) {
+std::function<void()> ConnectCalls::Carry(http::Request request,
+                                          std::function<void(http::Response)> respond) {
   const auto* method = methods_.Find(request.path);
   auto* call = new ConnectCall(*method, identities_, workers_, timers_, throttle_,
                                std::move(request), std::move(respond));
+  auto cancel = [weak = std::weak_ptr(call->reply())] {
+    if (const auto reply = weak.lock()) reply->Cancel();
+  };
   call->Begin();
+  return cancel;
 }
 
 }  // namespace cairn::rpc

@@ -34,8 +34,9 @@ class ConnectCalls {
   // Whether the request is for a method.
   bool IsCall(const http::Request& request) const { return methods_.Find(request.path) != nullptr; }
 
-  // `respond` is called once, on any thread.
-  void Carry(http::Request request, std::function<void(http::Response)> respond);
+  // `respond` is called once, on any thread, unless the result is called first. That tells the
+  // service that the client has gone.
+  std::function<void()> Carry(http::Request request, std::function<void(http::Response)> respond);
 
  private:
   const MethodTable& methods_;

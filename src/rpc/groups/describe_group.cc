@@ -7,6 +7,7 @@
 #include "base/escaped_name.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
+#include "groups/share/oldest_jobs.h"
 #include "kafka/subscription.h"
 #include "rpc/groups/group_codec.h"
 
@@ -16,6 +17,18 @@ namespace {
 using groups::CommittedOffset;
 using groups::FindOffsetsCall;
 using groups::FoundOffset;
+
+void WriteBacklog(const groups::QueuePartition& from, v1::DescribeGroupResponse::Jobs& jobs) {
+  jobs.set_available(static_cast<uint64_t>(from.available()));
+  jobs.set_acquired(static_cast<uint64_t>(from.acquired));
+  jobs.set_delayed(static_cast<uint64_t>(from.delayed));
+  jobs.set_failed(static_cast<uint64_t>(from.failed));
+  jobs.set_lost(static_cast<uint64_t>(from.lost));
+  if (from.oldest_offset >= 0) jobs.set_oldest_offset(static_cast<uint64_t>(from.oldest_offset));
+  if (from.oldest_ms >= 0) jobs.set_oldest_timestamp_ms(from.oldest_ms);
+  jobs.set_oldest_deliveries(from.deliveries);
+  jobs.set_oldest_holder(AsText(from.holder));
+}
 
 // One description on its way: the members, the offsets, and the ends of the logs.
 class Describing : public std::enable_shared_from_this<Describing> {
@@ -63,6 +76,7 @@ class Describing : public std::enable_shared_from_this<Describing> {
         }
       }
     }
+    if (answer->queue) return TakeQueue(*answer->queue);
     ReadVisibleOffsets(context_, report_, group_, [self = shared_from_this()](const auto& offsets) {
       self->TakeOffsets(offsets);
     });
@@ -74,6 +88,17 @@ class Describing : public std::enable_shared_from_this<Describing> {
     return topic != nullptr && partition >= 0 &&
            static_cast<size_t>(partition) < topic->partitions.size() &&
            report_.May(operations::kDescribeTopic, name);
+  }
+
+  void TakeQueue(const groups::QueueReport& queue) {
+    response_.set_dead_letter_error(AsText(queue.dead_letter_error));
+    std::vector<CommittedOffset> starts;
+    for (const groups::QueuePartition& one : queue.partitions) {
+      if (!IsVisible(one.topic, one.partition)) continue;
+      starts.push_back({one.topic, one.topic_id, one.partition, one.start});
+      queue_.push_back(one);
+    }
+    TakeOffsets(starts);
   }
 
   void TakeOffsets(const absl::StatusOr<std::vector<CommittedOffset>>& offsets) {
@@ -100,6 +125,19 @@ class Describing : public std::enable_shared_from_this<Describing> {
       *response_.add_partitions() = std::move(row);
       ++next;
     }
+    for (size_t i = 0; i < queue_.size(); ++i) {
+      const FoundOffset& log = found->at(i);
+      queue_[i].SetRange({.start = log.log_start, .end = log.readable_end.value_or(log.end)});
+    }
+    groups::FindOldestJobs(
+        context_.groups.coordinators(), std::move(queue_),
+        [self = shared_from_this()](const auto& all) { self->TakeBacklog(all); });
+  }
+
+  void TakeBacklog(const std::vector<groups::QueuePartition>& partitions) {
+    auto row = response_.mutable_partitions()->begin();
+    for (const groups::QueuePartition& one : partitions)
+      WriteBacklog(one, *(row++)->mutable_jobs());
     done_(absl::OkStatus());
   }
 
@@ -109,6 +147,7 @@ class Describing : public std::enable_shared_from_this<Describing> {
   v1::DescribeGroupResponse& response_;
   absl::AnyInvocable<void(absl::Status)> done_;
   std::map<std::pair<std::string, int32_t>, v1::DescribeGroupResponse::Partition> rows_;
+  std::vector<groups::QueuePartition> queue_;  // of a share group: one for each row
 };
 
 }  // namespace

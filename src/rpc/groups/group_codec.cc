@@ -29,6 +29,14 @@ absl::StatusOr<int32_t> ReadMs(std::string_view field, int32_t value, int32_t le
                                                  otherwise));
 }
 
+absl::Status CheckOffsetType(const cluster::Metadata& metadata, const v1::GroupOffset& one,
+                             const v1::GroupOffset& first) {
+  if (one.queue() != first.queue()) {
+    return absl::InvalidArgumentError("start offsets of a queue are mixed with committed offsets");
+  }
+  return one.queue() ? Require(metadata, cluster::feature::kShareGroups) : absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status CheckGroupName(std::string_view group) {
@@ -93,6 +101,8 @@ absl::StatusOr<std::vector<groups::CommittedOffset>> ReadGroupOffsets(const Serv
                     .partition = one.partition(),
                     .offset = static_cast<int64_t>(one.offset()),
                     .metadata = one.metadata()});
+    CAIRN_RETURN_IF_ERROR(CheckOffsetType(view->metadata, one, offsets[0]));
+    if (one.queue()) read.back().of_queue.emplace(true);
     const broker::SharedMirror& mirror = topic->settings.mirror;
     if (!one.copied() || !mirror || mirror->epoch == 0) continue;
     read.back().origin.emplace(groups::OffsetOrigin{.mirror_epoch = mirror->epoch, .copied = true});
@@ -107,6 +117,7 @@ void WriteGroupOffset(const groups::CommittedOffset& from, v1::GroupOffset& to) 
   if (from.offset >= 0) to.set_offset(static_cast<uint64_t>(from.offset));
   to.set_metadata(AsText(from.metadata));
   if (!from.topic_id.is_nil()) to.set_topic_id(from.topic_id.ToString());
+  to.set_queue(from.of_queue.value_or(false));
   if (!from.origin) return;
   to.set_mirror_epoch(from.origin->mirror_epoch);
   to.set_copied(from.origin->copied);

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
+#include "operations/group_changes.h"
 #include "rpc/groups/describe_group.h"
 #include "rpc/groups/group_codec.h"
 #include "rpc/groups/join_stream.h"
@@ -160,6 +161,9 @@ void GroupsService::AlterGroupSettings(UnaryCall* call,
   for (const auto& one : request->settings()) command.settings[one.first] = base::Trim(one.second);
   cluster::GroupSettingsTable table = context_.node.metadata()->metadata.group_settings;
   if (absl::Status valid = Change(table, command); !valid.ok()) return call->End(std::move(valid));
+  if (absl::Status may = operations::CheckDeadLetterTopic(call->report(), command); !may.ok()) {
+    return call->End(std::move(may));
+  }
   context_.node.commands().Run(
       std::move(command), call->report().ForChange().commit,
       [call](const absl::StatusOr<cluster::CommandResult>& result) { call->End(result.status()); });

@@ -20,6 +20,7 @@ using v1::ResetOffsetsRequest;
 
 // A member's commit is refused when its generation is over; this one when there are members at all.
 absl::Status InUse(ErrorCode error, const std::string& group) {
+  if (error == ErrorCode::kInconsistentProtocol) return groups::OtherGroupType(group);
   const bool has_members = error == ErrorCode::kUnknownMember ||
                            error == ErrorCode::kIllegalGeneration ||
                            error == ErrorCode::kRebalanceInProgress;
@@ -42,16 +43,21 @@ int64_t TargetOf(const ResetOffsetsRequest& request, const FoundOffset& found) {
   }
 }
 
+void SendCommit(groups::GroupClient& groups, groups::CommitCall call, GroupsDone done) {
+  const std::string group = call.group;
+  groups::Ask<groups::CommitCall>(
+      groups, std::move(call), groups::kCallNs,
+      [group, done = std::move(done)](const absl::StatusOr<groups::Outcome>& answer) mutable {
+        done(answer.ok() ? InUse(answer->error, group) : answer.status());
+      });
+}
+
 }  // namespace
 
 void StoreOffsets(groups::GroupClient& groups, const base::PoolUser& user, const std::string& group,
                   std::vector<groups::CommittedOffset> offsets, GroupsDone done) {
-  groups::Ask<groups::CommitCall>(
-      groups, {.group = group, .who = {.user = user}, .offsets = std::move(offsets)},
-      groups::kCallNs,
-      [group, done = std::move(done)](const absl::StatusOr<groups::Outcome>& answer) mutable {
-        done(answer.ok() ? InUse(answer->error, group) : answer.status());
-      });
+  SendCommit(groups, {.group = group, .who = {.user = user}, .offsets = std::move(offsets)},
+             std::move(done));
 }
 
 void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user,
@@ -91,8 +97,12 @@ void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user
         }
         // Without offsets only whether the group would take some is asked.
         if (request.dry_run()) offsets.clear();
-        StoreOffsets(context.groups, user, base::UnescapeName(request.group()), std::move(offsets),
-                     std::move(done));
+        SendCommit(context.groups,
+                   {.group = base::UnescapeName(request.group()),
+                    .who = {.user = user},
+                    .offsets = std::move(offsets),
+                    .resets = true},
+                   std::move(done));
       });
 }
 

@@ -1,0 +1,166 @@
+#include "client/queue_worker.h"
+
+#include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <random>
+#include <utility>
+
+#include "base/escaped_name.h"
+#include "base/json_bytes.h"
+#include "base/strings.h"
+#include "cairn/v1/queues.grpc.pb.h"
+#include "client/any_node_call.h"
+
+namespace cairn::client {
+namespace {
+
+// The limits of queues.proto.
+constexpr int64_t kMaxReceiveWaitMs = 20'000;
+constexpr int kMaxAcknowledgements = 10'000;
+// Two renewals may fail before a lock expires.
+constexpr int kRenewalsPerLock = 3;
+
+QueueOptions CompleteQueueOptions(QueueOptions options) {
+  if (!base::IsUtf8(options.group)) options.group = base::EscapeName(options.group);
+  if (!options.worker.empty()) return options;
+  std::array<char, 128> host{};
+  const bool has_name = gethostname(host.data(), host.size() - 1) == 0 && base::IsUtf8(host.data());
+  options.worker = base::StrCat(has_name ? host.data() : "worker", "-", std::random_device()());
+  return options;
+}
+
+}  // namespace
+
+QueueWorker::QueueWorker(std::shared_ptr<Client> client, QueueOptions options)
+    : client_(std::move(client)),
+      options_(CompleteQueueOptions(std::move(options))),
+      thread_([this] { Maintain(); }) {}
+
+QueueWorker::~QueueWorker() {
+  {
+    const base::MutexLock guard(mutex_);
+    ends_ = true;
+    changed_.NotifyAll();
+  }
+  thread_.join();
+}
+
+absl::StatusOr<v1::ReceiveResponse> QueueWorker::Receive(int32_t max_jobs, int64_t wait_ms) const {
+  v1::ReceiveRequest request;
+  request.set_group(options_.group);
+  request.set_worker(options_.worker);
+  request.mutable_topics()->Add(options_.topics.begin(), options_.topics.end());
+  request.set_max_records(max_jobs);
+  const int64_t longest_ms =
+      std::min<int64_t>(kMaxReceiveWaitMs, client_->impl().options().timeout_ms / 2);
+  const Clock::time_point began = Clock::now();
+  for (int64_t left_ms = std::max<int64_t>(wait_ms, 0);;) {
+    request.set_wait_ms(static_cast<int32_t>(std::min(left_ms, longest_ms)));
+    auto response = AskAnyNode(client_->impl(), &v1::Queues::Stub::Receive, request);
+    if (!response.ok() || !response->jobs().empty() || left_ms <= longest_ms) return response;
+    left_ms = std::max<int64_t>(wait_ms - (Clock::now() - began) / std::chrono::milliseconds(1), 0);
+  }
+}
+
+uint64_t QueueWorker::Hold(const v1::Job& job, int32_t lock_ms) {
+  Held held{.since = Clock::now()};
+  held.next.set_topic(job.topic());
+  held.next.set_partition(job.partition());
+  held.next.set_offset(job.offset());
+  held.next.set_delivery_count(job.delivery_count());
+  held.next.set_action(v1::Acknowledgement::RENEW);
+  const base::MutexLock guard(mutex_);
+  held_.emplace(++last_lock_, std::move(held));
+  RenewWithin(lock_ms);
+  return last_lock_;
+}
+
+void QueueWorker::RenewWithin(int32_t lock_ms) {
+  lock_ms_ = lock_ms;
+  const auto due = Clock::now() + std::chrono::milliseconds(lock_ms / kRenewalsPerLock);
+  if (due >= due_) return;
+  due_ = due;
+  changed_.NotifyAll();
+}
+
+absl::Status QueueWorker::Acknowledge(std::span<const uint64_t> locks,
+                                      v1::Acknowledgement::Action action,
+                                      std::optional<int32_t> delay_ms) {
+  v1::AcknowledgeRequest request;
+  for (const uint64_t lock : locks) {
+    const base::MutexLock guard(mutex_);
+    const auto held = held_.find(lock);
+    if (held == held_.end())
+      return absl::FailedPreconditionError("the job is acknowledged already");
+    v1::Acknowledgement& ack = *request.add_acknowledgements() = held->second.next;
+    ack.set_action(action);
+    if (delay_ms) ack.set_delay_ms(*delay_ms);
+  }
+  const auto response = Send(request);
+  if (absl::IsInvalidArgument(response.status())) return response.status();
+  {
+    const base::MutexLock guard(mutex_);
+    for (const uint64_t lock : locks) held_.erase(lock);
+  }
+  if (!response.ok() || response->refused().empty()) return response.status();
+  return absl::AbortedError(
+      "the lock of a job has expired, so it may be delivered again; `cairn group set --lock` sets "
+      "its duration");
+}
+
+void QueueWorker::Drop(uint64_t lock) {
+  const base::MutexLock guard(mutex_);
+  const auto held = held_.find(lock);
+  if (held == held_.end()) return;
+  held->second.next.set_action(v1::Acknowledgement::RELEASE);
+  due_ = Clock::now();
+  changed_.NotifyAll();
+}
+
+absl::StatusOr<v1::AcknowledgeResponse> QueueWorker::Send(v1::AcknowledgeRequest request) const {
+  request.set_group(options_.group);
+  request.set_worker(options_.worker);
+  return AskAnyNode(client_->impl(), &v1::Queues::Stub::Acknowledge, request);
+}
+
+std::optional<std::vector<v1::AcknowledgeRequest>> QueueWorker::AwaitDue() {
+  const base::MutexLock guard(mutex_);
+  while (!ends_ && Clock::now() < due_) {
+    changed_.WaitFor(mutex_, std::min<Clock::duration>(due_ - Clock::now(), std::chrono::hours(1)));
+  }
+  if (ends_ && held_.empty()) return std::nullopt;
+  std::vector<v1::AcknowledgeRequest> requests;
+  const Clock::time_point now = Clock::now();
+  std::erase_if(held_, [&](const auto& one) {
+    const Held& held = one.second;
+    const bool is_dropped = held.next.action() == v1::Acknowledgement::RELEASE;
+    if (is_dropped || (now - held.since) / std::chrono::milliseconds(1) < options_.max_hold_ms) {
+      if (requests.empty() || requests.back().acknowledgements_size() == kMaxAcknowledgements) {
+        requests.emplace_back();
+      }
+      *requests.back().add_acknowledgements() = held.next;
+    }
+    return is_dropped;
+  });
+  if (ends_) held_.clear();
+  due_ = Clock::time_point::max();
+  if (!held_.empty()) RenewWithin(lock_ms_);
+  return requests;
+}
+
+void QueueWorker::Maintain() {
+  while (auto requests = AwaitDue()) {
+    for (v1::AcknowledgeRequest& request : *requests) {
+      // After a failure the locks may expire, which each job's acknowledgement then reports.
+      const auto response = Send(std::move(request));
+      const base::MutexLock guard(mutex_);
+      if (response.ok()) RenewWithin(response->lock_ms());
+    }
+  }
+}
+
+}  // namespace cairn::client
