@@ -16,11 +16,13 @@ namespace cairn::apps {
 
 struct ConsumeFlags {
   ClientFlags client;
-  std::vector<std::string> topics;  // several with a group alone
+  std::vector<std::string> topics;  // several with a group or a queue
   int32_t partition = -1;
   std::string from = "earliest";
   std::string until;
   std::string group;
+  std::string queue;
+  std::string exec;
   uint64_t count = std::numeric_limits<uint64_t>::max();
   bool follow = false;
   bool linearizable = false;
@@ -47,5 +49,9 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags);
 // As a member of flags.group, until its partitions are read, --count records are printed or an
 // interrupt comes; what was printed is then committed.
 absl::Status ConsumeInGroup(const ConsumeFlags& flags);
+
+// As a worker of flags.queue, until no job is available, --count jobs are done or an interrupt
+// comes.
+absl::Status ConsumeQueue(const ConsumeFlags& flags);
 
 }  // namespace cairn::apps

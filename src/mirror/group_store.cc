@@ -7,8 +7,11 @@
 
 #include "absl/strings/match.h"
 #include "base/error_info.h"
+#include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "client/state_calls.h"
+#include "cluster/plan/group_settings.h"
 #include "env/host_port.h"
 #include "kafka/error_code.h"
 #include "mirror/errors.h"
@@ -37,6 +40,29 @@ absl::StatusOr<GroupOffsets> OffsetsOf(const std::vector<kafka::OffsetFetchRespo
   return offsets;
 }
 
+absl::StatusOr<GroupOffsets> StartOffsetsOf(
+    const kafka::DescribeShareGroupOffsetsResponse::Group& group,
+    const GroupStore::PartitionFilter& matters) {
+  GroupOffsets offsets;
+  for (const auto& topic : group.topics) {
+    const std::string name(topic.name);
+    for (const auto& row : topic.partitions) {
+      if (row.error != 0 && matters(name, row.partition)) {
+        return KafkaError(row.error, "read the start offsets of a share group");
+      }
+      if (row.error != 0 || row.start_offset < 0) continue;
+      offsets[{name, row.partition}] = {.offset = static_cast<uint64_t>(row.start_offset),
+                                        .of_queue = true};
+    }
+  }
+  return offsets;
+}
+
+bool IsQueueSetting(std::string_view name) {
+  return !name.starts_with("consumer.") && !name.starts_with("streams.") &&
+         std::ranges::count(cluster::kGroupSettings, name, &cluster::GroupSetting::name) > 0;
+}
+
 class KafkaGroupStore final : public GroupStore {
  public:
   KafkaGroupStore(KafkaClient& kafka, PendingCommits pending) : kafka_(kafka), pending_(pending) {}
@@ -49,6 +75,7 @@ class KafkaGroupStore final : public GroupStore {
     absl::Status status;
     std::vector<std::string> brokers;
     share_groups_.clear();
+    other_groups_.clear();
     for (const kafka::MetadataResponse::Node& node : metadata.body.nodes) {
       brokers.push_back(env::FormatHostPort(node.host, static_cast<uint16_t>(node.port)));
       status.Update(ListAt(brokers.back(), groups));
@@ -57,8 +84,6 @@ class KafkaGroupStore final : public GroupStore {
     std::erase_if(coordinators_, [&](const auto& known) { return !groups.contains(known.first); });
     return status;
   }
-
-  std::set<std::string> share_groups() const override { return share_groups_; }
 
   absl::StatusOr<GroupOffsets> Read(const std::string& group) override {
     return ReadOne(group, [](const std::string& /*topic*/, int32_t /*partition*/) { return true; });
@@ -69,7 +94,8 @@ class KafkaGroupStore final : public GroupStore {
     std::map<std::string, std::vector<std::string_view>> by_coordinator;
     for (const std::string& group : groups) {
       const auto known = coordinators_.find(group);
-      if (known != coordinators_.end()) by_coordinator[known->second].push_back(group);
+      if (known == coordinators_.end() || share_groups_.contains(group)) continue;
+      by_coordinator[known->second].push_back(group);
     }
     OffsetsByGroup all;
     for (const auto& [address, names] : by_coordinator) ReadAt(address, names, matters, all);
@@ -80,6 +106,7 @@ class KafkaGroupStore final : public GroupStore {
   }
 
   absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) override {
+    if (!offsets.empty() && offsets.begin()->second.of_queue) return ResetQueue(group, offsets);
     kafka::OffsetCommitRequest request{.group = group};
     for (const auto& [place, committed] : offsets) {
       if (request.topics.empty() || request.topics.back().name != place.first) {
@@ -104,7 +131,78 @@ class KafkaGroupStore final : public GroupStore {
     return true;
   }
 
+  absl::StatusOr<SettingsByGroup> ReadSettings(const std::set<std::string>& groups) override {
+    SettingsByGroup all;
+    for (auto next = groups.begin(); next != groups.end();) {
+      kafka::DescribeConfigsRequest request;
+      for (; next != groups.end() && request.resources.size() < kGroupsPerRequest; ++next) {
+        request.resources.push_back(
+            {.kind = static_cast<int8_t>(kafka::ResourceKind::kGroup), .name = *next});
+      }
+      CAIRN_ASSIGN_OR_RETURN(const auto reply,
+                             kafka_.CallAny<kafka::DescribeConfigsResponse>(request));
+      for (const auto& result : reply.body.results) CAIRN_RETURN_IF_ERROR(AddSettings(result, all));
+    }
+    return all;
+  }
+
  private:
+  static absl::Status AddSettings(const kafka::DescribeConfigsResponse::Result& result,
+                                  SettingsByGroup& all) {
+    if (static_cast<ErrorCode>(result.error) == ErrorCode::kGroupNotPermitted)
+      return absl::OkStatus();
+    if (result.error != 0) return KafkaError(result.error, "describe group configs");
+    QueueSettings& settings = all[std::string(result.name)];
+    for (const auto& config : result.configs) {
+      if (!IsQueueSetting(config.name)) continue;
+      std::optional<std::string>& value = settings[std::string(config.name)];
+      if (config.source == static_cast<int8_t>(kafka::ConfigSource::kGroup)) value = config.value;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<GroupOffsets> ReadQueue(const std::string& group, const PartitionFilter& matters) {
+    kafka::DescribeShareGroupOffsetsRequest request;
+    request.groups.push_back({.group = group});
+    const auto reply = CallCoordinator<kafka::DescribeShareGroupOffsetsResponse>(group, request);
+    const bool may_lack_queues = !share_groups_.contains(group);
+    if (absl::IsUnimplemented(reply.status()) && may_lack_queues) return GroupOffsets();
+    CAIRN_RETURN_IF_ERROR(reply.status());
+    if (reply->body.groups.size() != 1) {
+      return SourceError(absl::StatusCode::kUnavailable, "the source sent no start offsets");
+    }
+    const auto& row = reply->body.groups[0];
+    const auto error = static_cast<ErrorCode>(row.error);
+    if (error == ErrorCode::kUnknownGroup ||
+        (error == ErrorCode::kUnsupportedVersion && may_lack_queues)) {
+      return GroupOffsets();
+    }
+    if (row.error != 0) return Failed(group, row.error, "read the start offsets of a share group");
+    return StartOffsetsOf(row, matters);
+  }
+
+  absl::StatusOr<bool> ResetQueue(const std::string& group, const GroupOffsets& offsets) {
+    kafka::AlterShareGroupOffsetsRequest request{.group = group};
+    for (const auto& [place, start] : offsets) {
+      // A share group does not expire, and a reset would repeat its finished jobs.
+      if (start.replaces == static_cast<int64_t>(start.offset)) continue;
+      if (request.topics.empty() || request.topics.back().name != place.first) {
+        request.topics.push_back({.name = place.first});
+      }
+      request.topics.back().partitions.push_back(
+          {place.second, static_cast<int64_t>(start.offset)});
+    }
+    if (request.topics.empty()) return true;
+    CAIRN_ASSIGN_OR_RETURN(const auto reply,
+                           CallCoordinator<kafka::AlterShareGroupOffsetsResponse>(group, request));
+    int16_t error = reply.body.error;
+    for (const auto& topic : reply.body.topics) {
+      for (const auto& row : topic.partitions) error = error != 0 ? error : row.error;
+    }
+    if (error == 0 || static_cast<ErrorCode>(error) == ErrorCode::kNonEmptyGroup) return error == 0;
+    return Failed(group, error, "set the start offsets of a share group");
+  }
+
   absl::Status ListAt(const std::string& address, std::set<std::string>& groups) {
     CAIRN_ASSIGN_OR_RETURN(const auto reply, kafka_.Call<kafka::ListGroupsResponse>(
                                                  address, kafka::ListGroupsRequest()));
@@ -112,7 +210,8 @@ class KafkaGroupStore final : public GroupStore {
       if (absl::EqualsIgnoreCase(base::AbslView(row.type), "share") ||
           row.protocol_type == "share") {
         share_groups_.emplace(row.group);
-        continue;
+      } else {
+        other_groups_.emplace(row.group);
       }
       groups.emplace(row.group);
       coordinators_.try_emplace(std::string(row.group), address);
@@ -136,12 +235,22 @@ class KafkaGroupStore final : public GroupStore {
       const auto reply = kafka_.Call<kafka::OffsetFetchResponse>(address, RequestFor(some));
       if (!reply.ok() || reply->version < kFetchesManyGroups) return;
       for (const kafka::OffsetFetchResponse::Group& row : reply->body.groups) {
-        if (row.error == 0) all.emplace(row.group, OffsetsOf(row.topics, matters));
+        const bool may_be_queue =
+            row.topics.empty() && !other_groups_.contains(std::string(row.group));
+        if (row.error == 0 && !may_be_queue) all.emplace(row.group, OffsetsOf(row.topics, matters));
       }
     }
   }
 
   absl::StatusOr<GroupOffsets> ReadOne(const std::string& group, const PartitionFilter& matters) {
+    if (share_groups_.contains(group)) return ReadQueue(group, matters);
+    auto offsets = ReadCommitted(group, matters);
+    if (!offsets.ok() || !offsets->empty() || other_groups_.contains(group)) return offsets;
+    return ReadQueue(group, matters);
+  }
+
+  absl::StatusOr<GroupOffsets> ReadCommitted(const std::string& group,
+                                             const PartitionFilter& matters) {
     const std::array<std::string_view, 1> names = {group};
     const auto reply = CallCoordinator<kafka::OffsetFetchResponse>(group, RequestFor(names));
     CAIRN_RETURN_IF_ERROR(reply.status());
@@ -179,7 +288,9 @@ class KafkaGroupStore final : public GroupStore {
   KafkaClient& kafka_;
   const PendingCommits pending_;
   std::map<std::string, std::string> coordinators_;  // their addresses, by group
+  // As of the last List. The type of any other group is unknown.
   std::set<std::string> share_groups_;
+  std::set<std::string> other_groups_;
 };
 
 class CairnGroupStore final : public GroupStore {
@@ -200,6 +311,21 @@ class CairnGroupStore final : public GroupStore {
     absl::Status status = target_.CommitOffsets(group, offsets);
     if (status.ok() || HasReason(status, base::reason::kGroupInUse)) return status.ok();
     return status;
+  }
+
+  absl::StatusOr<SettingsByGroup> ReadSettings(const std::set<std::string>& groups) override {
+    CAIRN_ASSIGN_OR_RETURN(auto listed, client::ListGroupSettings(target_.client()));
+    SettingsByGroup all;
+    for (const std::string& group : groups) {
+      for (const auto& [name, value] : listed.items[base::EscapeName(group)]) {
+        if (IsQueueSetting(name)) all[group][name] = value;
+      }
+    }
+    return all;
+  }
+
+  absl::Status Configure(const std::string& group, const QueueSettings& changes) override {
+    return target_.groups().Configure(base::EscapeName(group), changes);
   }
 
  private:

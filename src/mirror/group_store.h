@@ -1,4 +1,5 @@
-// GroupStore: the committed offsets of one cluster's consumer groups.
+// GroupStore: the committed offsets of one cluster's consumer groups, and the start offsets and
+// settings of its queues.
 //
 // Owned by one thread, which its calls block.
 #pragma once
@@ -6,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -16,6 +18,9 @@
 namespace cairn::mirror {
 
 using GroupOffsets = client::MirrorTarget::GroupOffsets;
+
+// By name; nullopt: the default applies.
+using QueueSettings = std::map<std::string, std::optional<std::string>>;
 
 class GroupStore {
  public:
@@ -29,11 +34,19 @@ class GroupStore {
   using OffsetsByGroup = std::map<std::string, absl::StatusOr<GroupOffsets>>;
   virtual OffsetsByGroup ReadAll(const std::set<std::string>& groups,
                                  const PartitionFilter& matters);
-  // Those that the last List has left out, because they have no committed offsets.
-  virtual std::set<std::string> share_groups() const { return {}; }
   // Commits without a leader epoch, which has no meaning in another cluster. Returns false, and
   // commits nothing, if the group has members.
   virtual absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) = 0;
+
+  // The settings of queues that this cluster and cairn both know. Leaves out the groups whose
+  // settings the user may not describe.
+  using SettingsByGroup = std::map<std::string, QueueSettings>;
+  virtual absl::StatusOr<SettingsByGroup> ReadSettings(const std::set<std::string>& /*groups*/) {
+    return SettingsByGroup();
+  }
+  virtual absl::Status Configure(const std::string& /*group*/, const QueueSettings& /*changes*/) {
+    return absl::UnimplementedError("settings are copied only to the mirror's cluster");
+  }
 };
 
 // Whether Read fails with UNAVAILABLE while a transaction is about to change the group's offsets.

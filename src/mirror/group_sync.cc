@@ -4,9 +4,12 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "base/escaped_name.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/plan/share_settings.h"
 #include "mirror/errors.h"
 
 namespace cairn::mirror {
@@ -66,6 +69,13 @@ bool SourceShouldFollow(const Disagreement& offset) {
   return offset.wanted > offset.present || (offset.origin == Origin::kClient && !offset.advanced);
 }
 
+// cairn stores keywords in lower case, and Kafka as they were written.
+bool IsSameSetting(const std::string& name, const std::optional<std::string>& a,
+                   const std::optional<std::string>& b) {
+  if (!a || !b || name == cluster::kDeadLetterTopic.name) return a == b;
+  return absl::EqualsIgnoreCase(*a, *b);
+}
+
 }  // namespace
 
 MirrorEpochs EpochsOf(const std::vector<broker::TopicInfo>& topics) {
@@ -93,10 +103,48 @@ GroupSnapshot GroupSync::Take(MirrorEpochs epochs) {
                   [&](const auto& entry) { return !snapshot.epochs.contains(entry.first.first); });
     if (!offsets->empty()) snapshot.groups[group] = *std::move(offsets);
   }
-  if (!goes_back_) ResetInherited(snapshot);
+  if (!goes_back_) {
+    TakeSettings(snapshot);
+    ResetInherited(snapshot);
+  }
   std::erase_if(refreshed_ms_,
                 [&](const auto& one) { return !snapshot.groups.contains(one.first); });
   return snapshot;
+}
+
+void GroupSync::TakeSettings(GroupSnapshot& snapshot) {
+  std::set<std::string> queues;
+  for (const auto& [group, offsets] : snapshot.groups) {
+    if (offsets.begin()->second.of_queue) queues.insert(group);
+  }
+  auto settings = from_.ReadSettings(queues);
+  snapshot.status.Update(settings.status());
+  if (!settings.ok()) return;
+  snapshot.settings = *std::move(settings);
+  for (const std::string& group : queues) {
+    if (snapshot.settings.contains(group)) continue;
+    snapshot.warnings.push_back(
+        base::StrCat(GroupSubject(group),
+                     ": its settings are not copied, because this user may not describe them"));
+  }
+}
+
+absl::Status GroupSync::PlanSettings(const GroupSnapshot& snapshot,
+                                     std::map<std::string, Plan>& plans) {
+  std::set<std::string> queues;
+  for (const auto& [group, plan] : plans) {
+    if (!plan.has_moved && snapshot.settings.contains(group)) queues.insert(group);
+  }
+  if (queues.empty()) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(auto present, to_.ReadSettings(queues));
+  // The snapshot's settings may be older than those that another process has stored.
+  CAIRN_ASSIGN_OR_RETURN(auto latest, from_.ReadSettings(queues));
+  for (const std::string& group : queues) {
+    for (const auto& [name, value] : latest[group]) {
+      if (!IsSameSetting(name, value, present[group][name])) plans[group].settings[name] = value;
+    }
+  }
+  return absl::OkStatus();
 }
 
 // An adopted topic has the offsets of its time as the active site. Where the source has none, the
@@ -128,7 +176,10 @@ void GroupSync::ResetInherited(GroupSnapshot& snapshot) {
     }
     snapshot.status.Update(About(GroupSubject(group), there.status()));
     if (!there.ok()) continue;
-    for (const auto& [place, offset] : *offsets) snapshot.groups[group][place] = (*there)[place];
+    for (const auto& [place, offset] : *offsets) {
+      snapshot.groups[group][place] =
+          there->try_emplace(place, GroupOffset{.of_queue = offset.of_queue}).first->second;
+    }
     has_any = true;
   }
   if (!has_any && snapshot.status.ok()) without_inherited_ = std::move(adopted);
@@ -144,8 +195,8 @@ absl::StatusOr<GroupSync::Plan> GroupSync::PlanGroup(const std::string& group,
                                                      const Readings& readings,
                                                      const MirrorEpochs& epochs,
                                                      const Locate& locate) const {
-  Plan plan;
   const bool has_moved = !goes_back_ && HasMoved(readings.present, epochs);
+  Plan plan{.has_moved = has_moved};
   const bool refresh = IsRefreshDue(group);
   for (const auto& [place, taken] : readings.taken) {
     const auto found = readings.latest.find(place);
@@ -166,10 +217,13 @@ absl::StatusOr<GroupSync::Plan> GroupSync::PlanGroup(const std::string& group,
           {group, place, wanted, present, has_moved ? GroupState::kMoved : GroupState::kNotCopied});
     }
     if (has_moved) continue;
-    if (present != wanted || refresh || old->second.metadata != original.metadata) {
+    // An adopted queue may have finished jobs above its start offset, whose results are lost.
+    const bool restarts = !goes_back_ && original.of_queue && origin == Origin::kInherited;
+    if (present != wanted || refresh || restarts || old->second.metadata != original.metadata) {
       plan.commits[place] = {.offset = wanted,
                              .metadata = original.metadata,
-                             .replaces = present ? static_cast<int64_t>(*present) : -1};
+                             .replaces = present ? static_cast<int64_t>(*present) : -1,
+                             .of_queue = original.of_queue};
     }
     if (goes_back_ && origin == Origin::kClient) {
       (plan.marks[place] = original).replaces = static_cast<int64_t>(original.offset);
@@ -195,6 +249,7 @@ std::map<std::string, GroupSync::Plan> GroupSync::PlanAll(const GroupSnapshot& s
     status.Update(About(GroupSubject(group), plan.status()));
     if (plan.ok()) plans[group] = *std::move(plan);
   }
+  status.Update(PlanSettings(snapshot, plans));
   return plans;
 }
 
@@ -213,6 +268,14 @@ absl::Status GroupSync::CarryOut(const std::string& group, Plan& plan) {
 GroupReport GroupSync::Store(const GroupSnapshot& snapshot, const Locate& locate) {
   GroupReport report{.status = snapshot.status};
   for (auto& [group, plan] : PlanAll(snapshot, locate, report.status)) {
+    const absl::Status configured =
+        plan.settings.empty() ? absl::OkStatus() : to_.Configure(group, plan.settings);
+    if (absl::IsPermissionDenied(configured) || absl::IsInvalidArgument(configured)) {
+      report.warnings.push_back(base::StrCat(
+          GroupSubject(group), ": its settings are not copied: ", configured.message()));
+    } else {
+      report.status.Update(About(GroupSubject(group), configured));
+    }
     report.status.Update(About(GroupSubject(group), CarryOut(group, plan)));
     std::ranges::move(plan.differences, std::back_inserter(report.differences));
   }
@@ -222,6 +285,11 @@ GroupReport GroupSync::Store(const GroupSnapshot& snapshot, const Locate& locate
 GroupReport GroupSync::Compare(const GroupSnapshot& snapshot, const Locate& locate) {
   GroupReport report{.status = snapshot.status};
   for (auto& [group, plan] : PlanAll(snapshot, locate, report.status)) {
+    for (const auto& [name, value] : plan.settings) {
+      report.other_settings.push_back(base::StrCat(GroupSubject(group), ": ", name, " is ",
+                                                   base::Printable(value.value_or("the default")),
+                                                   " at the source, but not here"));
+    }
     std::ranges::move(plan.differences, std::back_inserter(report.differences));
   }
   return report;
@@ -243,7 +311,7 @@ std::string GroupSync::Describe(const GroupDifference& difference) const {
 
 std::set<std::string> GroupSync::Remarks(const GroupReport& report) const {
   const std::string_view destination = goes_back_ ? "at the source" : "here";
-  std::set<std::string> lines;
+  std::set<std::string> lines(report.warnings.begin(), report.warnings.end());
   for (const GroupDifference& one : report.differences) {
     const std::string group = GroupSubject(one.group);
     if (one.state == GroupState::kHasMembers || one.state == GroupState::kMoved) {

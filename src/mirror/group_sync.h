@@ -34,6 +34,7 @@ struct GroupSnapshot {
   std::map<std::string, GroupOffsets> groups = {};
   absl::Status status = {};  // the first error; the snapshot has the other groups
   std::vector<std::string> warnings = {};
+  GroupStore::SettingsByGroup settings = {};  // of the queues; none on the way back
 
   friend bool operator==(const GroupSnapshot&, const GroupSnapshot&) = default;
 };
@@ -59,6 +60,8 @@ struct GroupDifference {
 struct GroupReport {
   absl::Status status = {};  // the first error, including the snapshot's; all groups were tried
   std::vector<GroupDifference> differences = {};
+  std::vector<std::string> other_settings = {};  // a line for each that Compare found to differ
+  std::vector<std::string> warnings = {};        // about settings that Store could not copy
 };
 
 class GroupSync {
@@ -93,6 +96,8 @@ class GroupSync {
     GroupOffsets commits = {};  // at the destination
     GroupOffsets marks = {};    // in the mirror's cluster, after they were copied back
     std::vector<GroupDifference> differences = {};
+    bool has_moved = false;
+    QueueSettings settings = {};  // to change at the destination
   };
   struct Readings {
     const GroupOffsets& taken;
@@ -100,6 +105,8 @@ class GroupSync {
     const GroupOffsets& latest;   // at the origin, read after `present`
   };
 
+  void TakeSettings(GroupSnapshot& snapshot);
+  absl::Status PlanSettings(const GroupSnapshot& snapshot, std::map<std::string, Plan>& plans);
   void ResetInherited(GroupSnapshot& snapshot);
   std::map<std::string, Plan> PlanAll(const GroupSnapshot& snapshot, const Locate& locate,
                                       absl::Status& status);

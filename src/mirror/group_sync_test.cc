@@ -24,8 +24,16 @@ class MemoryGroups final : public GroupStore {
     ++commits;
     for (const auto& [place, committed] : offsets) {
       groups[group][place] = {committed.offset, committed.metadata, epoch, epoch != 0};
+      groups[group][place].of_queue = committed.of_queue;
     }
     return true;
+  }
+  absl::StatusOr<SettingsByGroup> ReadSettings(const std::set<std::string>& /*groups*/) override {
+    return settings;
+  }
+  absl::Status Configure(const std::string& group, const QueueSettings& changes) override {
+    for (const auto& [name, value] : changes) settings[group][name] = value;
+    return absl::OkStatus();
   }
 
   uint64_t offset(const std::string& group) { return groups[group][{"orders", 0}].offset; }
@@ -35,6 +43,7 @@ class MemoryGroups final : public GroupStore {
 
   int32_t epoch = 0;
   std::map<std::string, GroupOffsets> groups;
+  SettingsByGroup settings;
   std::string unreadable;
   bool has_members = false;
   int commits = 0;
@@ -90,6 +99,24 @@ TEST_F(GroupSyncTest, LeavesAGroupAloneWhileItHasMembersAndOnceItHasCommitted) {
   EXPECT_EQ(Follow(60), 70U);
   EXPECT_EQ(Follow(80), 70U);
   EXPECT_EQ(report_.differences.at(0).state, GroupDifference::State::kMoved);
+}
+
+TEST_F(GroupSyncTest, AQueueGetsItsSettingsUntilItHasMoved) {
+  source_.groups["mailers"][{"orders", 0}] = {.offset = 5, .of_queue = true};
+  auto& limit = source_.settings["mailers"]["share.delivery.count.limit"];
+  limit = "7";
+  EXPECT_EQ(forward_.Compare(Take(forward_), UpTo({{{"orders", 0}, 100}})).other_settings.size(),
+            1U);
+  Follow(0);
+  EXPECT_TRUE(mirror_.groups["mailers"].at({"orders", 0}).of_queue);
+  EXPECT_EQ(mirror_.settings, source_.settings);
+  limit.reset();
+  Follow(0);
+  EXPECT_EQ(mirror_.settings, source_.settings);
+  mirror_.CommitAsClient("mailers", 9);
+  limit = "3";
+  Follow(0);
+  EXPECT_NE(mirror_.settings, source_.settings);
 }
 
 TEST_F(GroupSyncTest, AnAdoptionDiscardsWhatWasCommittedBefore) {

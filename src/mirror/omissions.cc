@@ -58,7 +58,6 @@ std::map<std::string, std::set<std::string>> MovingGroups(const Inventory& inven
 absl::Status ReadGroupTopics(GroupStore& store, Inventory& inventory) {
   std::set<std::string> groups;
   absl::Status status = store.List(groups);
-  inventory.share_groups = store.share_groups();
   const auto all = [](const std::string& /*topic*/, int32_t /*partition*/) { return true; };
   for (const auto& [group, offsets] : store.ReadAll(groups, all)) {
     status.Update(About(base::StrCat("group ", base::EscapeName(group)), offsets.status()));
@@ -142,10 +141,6 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
     found.warnings.push_back(base::StrCat("group ", base::EscapeName(group),
                                           " also reads topics that are not ", copied, ": ",
                                           SomeNames(behind)));
-  }
-  if (!inventory.share_groups.empty()) {
-    found.warnings.push_back("the positions of share groups are not mirrored: " +
-                             SomeNames(inventory.share_groups));
   }
   return found;
 }

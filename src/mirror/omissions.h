@@ -24,7 +24,6 @@ struct Omissions {
 struct Inventory {
   std::set<std::string> source_topics;
   std::map<std::string, std::set<std::string>> topics_by_group;  // of the source
-  std::set<std::string> share_groups;
   std::set<std::string> mirror_topics;    // all of the destination, promoted or not
   std::set<std::string> writable_topics;  // its other topics
   Direction direction = Direction::kToMirror;

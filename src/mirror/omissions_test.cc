@@ -33,14 +33,12 @@ TEST(OmissionsTest, AStreamsApplicationNeedsItsOwnInternalTopicsOnly) {
                                               "app-words-repartition", "in", "other"},
                             .topics_by_group = {{"app", {"in", "app-words-repartition", "other"}},
                                                 {"app-two", {"other"}}},
-                            .share_groups = {"mailers"},
                             .mirror_topics = {"in"}};
   const Omissions found = OmissionsFor(inventory, {"in"});
   EXPECT_THAT(found.missing, ElementsAre(StartsWith("app-counts-changelog:"),
                                          StartsWith("app-words-repartition:")));
   EXPECT_THAT(found.warnings,
-              ElementsAre("group app also reads topics that are not mirrored: other",
-                          HasSubstr("mailers")));
+              ElementsAre("group app also reads topics that are not mirrored: other"));
 }
 
 }  // namespace

@@ -284,10 +284,12 @@ class Verifier {
     do {
       CAIRN_RETURN_IF_ERROR(
           context_.Retry([&] { return (report = sync.Compare(snapshot, locate)).status; }));
-    } while (std::ranges::count(report.differences, GroupDifference::State::kNotCopied,
-                                &GroupDifference::state) > 0 &&
+    } while ((!report.other_settings.empty() ||
+              std::ranges::count(report.differences, GroupDifference::State::kNotCopied,
+                                 &GroupDifference::state) > 0) &&
              context_.NowMs() < deadline_ms && context_.stop().Pause(Context::kRetryPauseMs));
     warnings_.merge(sync.Remarks(report));
+    for (const std::string& line : report.other_settings) result_.differences.push_back(line);
     for (const GroupDifference& one : report.differences) {
       // A group that has moved here is ahead of the source.
       if (one.state != GroupDifference::State::kMoved || one.is_behind()) {

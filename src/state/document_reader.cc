@@ -258,7 +258,11 @@ class DocumentReader {
 
   GroupOffset Committed(const YamlNode& node) {
     if (node.kind != Kind::kMap) return {.offset = OffsetOf(node)};
-    Fields fields = FieldsOf(node, {"offset", "metadata"});
+    Fields fields = FieldsOf(node, {"offset", "metadata", "start"});
+    if (const YamlNode* const start = fields["start"]) {
+      if (node.items.size() > 1) Reject(node, "start cannot be combined with offset or metadata");
+      return {.offset = OffsetOf(*start), .of_queue = true};
+    }
     GroupOffset committed{.offset = OffsetOf(Required(node, fields, "offset"))};
     if (const YamlNode* const metadata = fields["metadata"]) {
       committed.metadata = Text(*metadata);
@@ -279,7 +283,11 @@ class DocumentReader {
       for (const YamlNode& item : Items(&topic)) {
         const int32_t partition =
             Number({.line = item.line, .key = "a partition", .text = item.key}, 0, INT32_MAX);
-        if (!offsets.emplace(std::pair(topic.key, partition), Committed(item)).second) {
+        const GroupOffset committed = Committed(item);
+        if (!offsets.empty() && offsets.begin()->second.of_queue != committed.of_queue) {
+          Reject(item, "a group has either start offsets or committed offsets");
+        }
+        if (!offsets.emplace(std::pair(topic.key, partition), committed).second) {
           Reject(item, base::StrCat("partition ", partition, " appears twice"));
         }
       }

@@ -144,6 +144,10 @@ class DocumentWriter {
     std::string_view topic;
     for (const auto& [place, committed] : offsets) {
       if (std::exchange(topic, place.first) != place.first) Entry(2, place.first);
+      if (committed.of_queue) {
+        Line(3, base::StrCat(place.second, ": {start: ", committed.offset, "}"));
+        continue;
+      }
       Line(3, committed.metadata.empty()
                   ? base::StrCat(place.second, ": ", committed.offset)
                   : base::StrCat(place.second, ": {offset: ", committed.offset,

@@ -123,7 +123,8 @@ void SnapshotWriter::TakeOffsets(const std::string& group, const groups::Offsets
       continue;
     }
     (*snapshot_.state.offsets)[group][{one.topic, one.partition}] = {
-        static_cast<uint64_t>(one.offset), base::IsUtf8(one.metadata) ? one.metadata : ""};
+        static_cast<uint64_t>(one.offset), base::IsUtf8(one.metadata) ? one.metadata : "",
+        one.of_queue.value_or(false)};
   }
 }
 

@@ -239,6 +239,38 @@ absl::Status Consume(const ConsumeFlags& flags) {
   return Follow(reader, partitions);
 }
 
+// Call it after the flags that they exclude.
+void AddQueueFlags(CLI::App& command, ConsumeFlags& flags) {
+  // An unset shell variable must not change what happens to the jobs.
+  const CLI::Validator not_empty(
+      [](const std::string& text) { return base::Trim(text).empty() ? "must not be empty" : ""; },
+      "");
+  CLI::Option* const queue =
+      command
+          .add_option("--queue", flags.queue,
+                      "Work on this queue (share group), and accept each record after printing it. "
+                      "Without --follow, stop when no job is available")
+          ->type_name("GROUP")
+          ->check(not_empty);
+  for (const char* other : {"--group", "--partition", "--from", "--until", "--key", "--find",
+                            "--field", "--linearizable", "--isolation"}) {
+    queue->excludes(other);
+  }
+  command
+      .add_option("--exec", flags.exec,
+                  "With --queue, run this shell command for each record, which it gets on stdin in "
+                  "the form of --format. Exit status 0 accepts the job, 65 rejects it, and others "
+                  "release it for a retry")
+      ->type_name("COMMAND")
+      ->check(not_empty)
+      ->needs(queue);
+}
+
+absl::Status ConsumeAsChosen(const ConsumeFlags& flags) {
+  if (!flags.queue.empty()) return ConsumeQueue(flags);
+  return flags.group.empty() ? Consume(flags) : ConsumeInGroup(flags);
+}
+
 }  // namespace
 
 decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
@@ -281,7 +313,9 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
 void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   CLI::App* command = app.add_subcommand("consume", "Print the records of a topic in order");
   auto flags = std::make_shared<ConsumeFlags>();
-  command->add_option("TOPIC", flags->topics, "Topic name; with --group, one or more topics")
+  command
+      ->add_option("TOPIC", flags->topics,
+                   "Topic name; with --group or --queue, one or more topics")
       ->required();
   AddNumber(*command, "-p,--partition", flags->partition,
             "Read only this partition (default: all partitions, sequentially, or concurrently with "
@@ -381,6 +415,7 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
       ->add_option("--rack", flags->client.rack, "Read from replicas in this rack where possible")
       ->envname("CAIRN_RACK")
       ->type_name("NAME");
+  AddQueueFlags(*command, *flags);
   AddTraceparentFlag(*command, flags->traceparent);
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output, [flags, format, &chosen] {
@@ -388,7 +423,7 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
     if (const absl::Status valid = decoding::CheckRegistryOptions(flags->registry); !valid.ok())
       return Fail(chosen, valid);
     CatchInterrupts();
-    const absl::Status status = flags->group.empty() ? Consume(*flags) : ConsumeInGroup(*flags);
+    const absl::Status status = ConsumeAsChosen(*flags);
     // A reader that closed the pipe has read enough.
     if (status.ok() || (absl::IsCancelled(status))) return kDone;
     return Fail(chosen, status);

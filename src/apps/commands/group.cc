@@ -1,4 +1,4 @@
-// cairn group list|describe|reset|delete: consumer groups.
+// cairn group list|describe|reset|delete: consumer groups and queues.
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -14,6 +14,7 @@
 #include "apps/admin_command.h"
 #include "apps/command.h"
 #include "apps/interactive.h"
+#include "apps/queues/queue_admin.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
 #include "base/json.h"
@@ -39,6 +40,7 @@ struct GroupFlags {
 };
 
 uint64_t LagOf(const GroupInfo::Partition& row) {
+  if (row.jobs) return row.jobs->lag();
   return static_cast<uint64_t>(
       groups::LagOf(static_cast<int64_t>(row.committed.value_or(0)),
                     {.start = static_cast<int64_t>(row.log_start),
@@ -59,8 +61,8 @@ absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
     for (const GroupSummary& one : groups) {
       const auto info = failure.ok() ? admin.DescribeGroup(one.group) : failure;
       if (!absl::IsNotFound(info.status())) failure = info.status();
-      rows.push_back({Printable(one.group), one.state, std::to_string(one.members),
-                      info.ok() ? WithCommas(TotalLag(*info)) : "-"});
+      rows.push_back({Printable(one.group), one.state + (one.is_queue ? " queue" : ""),
+                      std::to_string(one.members), info.ok() ? WithCommas(TotalLag(*info)) : "-"});
     }
     std::cout << AlignedTable(rows);
     if (!failure.ok())
@@ -70,7 +72,9 @@ absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
   GroupJson json = GroupJson::array();
   for (const GroupSummary& one : groups) {
     json.push_back({{"group", one.group}, {"state", one.state}});
-    if (!flags.json()) std::cout << Printable(one.group) << "  " << one.state << '\n';
+    if (one.is_queue) json.back()["queue"] = true;
+    if (!flags.json())
+      std::cout << Printable(one.group) << "  " << one.state << (one.is_queue ? " queue\n" : "\n");
   }
   if (flags.json()) std::cout << base::DumpJson(GroupJson{{"groups", json}}) << '\n';
   return absl::OkStatus();
@@ -99,18 +103,21 @@ void PrintGroupJson(const GroupInfo& info,
     one["committed"] = row.committed ? GroupJson(*row.committed) : GroupJson();
     one["end"] = row.end;
     one["lag"] = LagOf(row);
+    if (row.jobs) AddBacklogJson(*row.jobs, one);
     if (const auto member = members.find(row.member); member != members.end()) {
       one["member"] = member->second->client_id;
       one["host"] = member->second->host;
     }
     partitions.push_back(std::move(one));
   }
-  std::cout << base::DumpJson(GroupJson{{"group", info.group},
-                                        {"state", info.state},
-                                        {"assignor", info.assignor},
-                                        {"members", info.members.size()},
-                                        {"partitions", partitions}})
-            << '\n';
+  GroupJson json = {{"group", info.group},
+                    {"state", info.state},
+                    {"assignor", info.assignor},
+                    {"members", info.members.size()},
+                    {"partitions", partitions}};
+  if (info.is_queue) json["queue"] = true;
+  if (!info.dead_letter_error.empty()) json["dead_letter_error"] = info.dead_letter_error;
+  std::cout << base::DumpJson(json) << '\n';
 }
 
 absl::Status DescribeGroup(GroupAdmin& admin, const GroupFlags& flags) {
@@ -119,6 +126,10 @@ absl::Status DescribeGroup(GroupAdmin& admin, const GroupFlags& flags) {
   for (const GroupInfo::Member& member : info.members) members[member.id] = &member;
   if (flags.json()) {
     PrintGroupJson(info, members);
+    return absl::OkStatus();
+  }
+  if (info.is_queue) {
+    PrintQueue(info);
     return absl::OkStatus();
   }
   std::cout << Printable(info.group) << "  " << info.state << ", " << info.members.size()
@@ -218,10 +229,11 @@ absl::Status DeleteGroup(GroupAdmin& admin, const GroupFlags& flags) {
 }  // namespace
 
 void AddGroupCommand(CLI::App& app, Chosen& chosen) {
-  CLI::App* group = app.add_subcommand("group", "Inspect consumer groups and reset their offsets");
+  CLI::App* group =
+      app.add_subcommand("group", "Inspect, configure and reset consumer groups and queues");
   group->require_subcommand(1);
-  AddAdminSubcommand<GroupFlags, GroupAdmin>(*group, chosen, "list", "List consumer groups",
-                                             ListGroups);
+  AddAdminSubcommand<GroupFlags, GroupAdmin>(*group, chosen, "list",
+                                             "List consumer groups and queues", ListGroups);
 
   const auto add = [&](const char* name, const char* what, auto work) {
     auto [command, flags] =
@@ -230,6 +242,7 @@ void AddGroupCommand(CLI::App& app, Chosen& chosen) {
     return std::pair(command, flags);
   };
   add("describe", "Show a group's members, committed offsets and lag", DescribeGroup);
+  AddGroupSetCommand(*group, chosen);
 
   auto [reset, reset_flags] =
       add("reset", "Reset the offsets of a group that has no active members", ResetGroup);

@@ -26,12 +26,14 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
      "cairn consume orders --from -10 -f\n"
      "cairn consume orders --from 2h --until 1h --field customer.id --find 42\n"
      "cairn consume prices -k SKU-1 -o json\n"
-     "cairn consume orders -g billing -n 100"},
+     "cairn consume orders -g billing -n 100\n"
+     "cairn consume mails --queue mailers -f --exec ./send-mail"},
     {"topic create",
      "cairn topic create orders -p 6 --retention-ms 30d\n"
      "cairn topic create prices --cleanup-policy compact -c delete.retention.ms=3600000"},
     {"topic alter", "cairn topic alter orders --retention-bytes 10GB"},
     {"topic delete-records", "cairn topic delete-records orders --before 7d"},
+    {"group set", "cairn group set mailers --lock 5m --deliveries 10 --dead-letters failed-mails"},
     {"group reset",
      "cairn group reset billing --topic orders --to 1h --dry-run\n"
      "cairn group reset billing --topic orders:2 --to 1042"},

@@ -6,6 +6,7 @@
 #include "base/escaped_name.h"
 #include "broker/record_limit.h"
 #include "cairn/admin.h"
+#include "cairn/group_admin.h"
 #include "client/mirror_target.h"
 #include "client/state_calls.h"
 
@@ -71,13 +72,13 @@ class PlanRunner {
   }
 
   absl::Status Apply(state::Action /*action*/, const cluster::ConfigureGroup& edit) {
-    return client::AlterGroupSettings(client_->impl(), edit.group, edit.settings);
+    return GroupAdmin(client_).Configure(edit.group, edit.settings);
   }
 
   absl::Status Apply(state::Action /*action*/, const state::OffsetsEdit& edit) {
     client::MirrorTarget::GroupOffsets offsets;
     for (const auto& [place, one] : edit.offsets) {
-      offsets[place] = {.offset = one.offset, .metadata = one.metadata};
+      offsets[place] = {.offset = one.offset, .metadata = one.metadata, .of_queue = one.of_queue};
     }
     return client::MirrorTarget(client_).CommitOffsets(base::UnescapeName(edit.group), offsets);
   }

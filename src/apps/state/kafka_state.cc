@@ -216,9 +216,6 @@ class KafkaStateReader {
     const auto store = mirror::SourceGroups(kafka_, mirror::PendingCommits::kIgnore);
     std::set<std::string> names;
     CAIRN_RETURN_IF_ERROR(store->List(names));
-    for (const std::string& name : store->share_groups()) {
-      read_.LeaveOut("share group " + name, "it has no committed offsets");
-    }
     auto& groups = read_.state.offsets.emplace();
     const auto all = [](const std::string& /*topic*/, int32_t /*partition*/) { return true; };
     for (const auto& [name, offsets] : store->ReadAll(names, all)) {
@@ -227,7 +224,8 @@ class KafkaStateReader {
           read_.Tolerate("the offsets of " + state::GroupSubject(id), offsets.status()));
       if (!offsets.ok()) continue;
       for (const auto& [place, one] : *offsets) {
-        groups[id][place] = {one.offset, base::IsUtf8(one.metadata) ? one.metadata : ""};
+        groups[id][place] = {one.offset, base::IsUtf8(one.metadata) ? one.metadata : "",
+                             one.of_queue};
       }
     }
     return absl::OkStatus();

@@ -2,10 +2,16 @@
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
+from confluent_kafka.admin import AdminClient
 
 GROUP, INPUT, OUTPUT, CHANGELOG = "counter", "in", "out", "counter-counts-changelog"
 TIMEOUT_S = 120
 QUICK = {"log_level": 0, "retry.backoff.ms": 20, "reconnect.backoff.ms": 20}
+
+
+def administer(address, call):
+    admin = AdminClient(QUICK | {"bootstrap.servers": address})
+    return [future.result(TIMEOUT_S) for future in call(admin).values()]
 
 
 def read_all(address, topic):

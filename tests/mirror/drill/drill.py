@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 
 from harness import LIMIT_S, Cairn, Kafka, Lab
+from mailers import Mailers
 from schemas import Schemas
 from team import Team
 
@@ -19,7 +20,9 @@ class Drill:
     def __init__(self, lab, seed, jars, classes):
         self.lab, self.chance, self.sites = lab, random.Random(seed), 0
         if jars:
-            self.active = Kafka(lab, jars, settings=("transaction.abort.timed.out.transaction.cleanup.interval.ms=500", "log.cleaner.backoff.ms=1000"))
+            self.active = Kafka(lab, jars, settings=("transaction.abort.timed.out.transaction.cleanup.interval.ms=500", "log.cleaner.backoff.ms=1000",
+                                                     "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+                                                     "share.coordinator.state.topic.num.partitions=1"))
             command = ["java", "-XX:TieredStopAtLevel=1", f"-Djava.io.tmpdir={lab.directory}", "-cp", f"{jars}/*:{classes}", "Counter"]
         else:
             self.active = self.new_site()
@@ -28,6 +31,7 @@ class Drill:
         self.team = Team(lab, self.chance, command, self.active.address)
         self.schemas = Schemas(self.active)
         self.team.check()
+        self.mailers = Mailers(self.active.address)
 
     def new_site(self):
         self.sites += 1
@@ -42,6 +46,8 @@ class Drill:
     def switch(self, after_disaster=False):
         self.active, self.other = self.other, self.active
         self.team.move(self.active.address, after_disaster)
+        # Apache Kafka may report an older start offset than it has.
+        self.mailers.work(self.active.address, after_disaster, may_repeat=isinstance(self.other, Kafka))
         self.schemas.move(self.active, after_disaster)
 
     def copy_once(self, *flags):
@@ -70,6 +76,8 @@ class Drill:
 
     def live(self, copier=None, also=()):
         """The time between two switches."""
+        self.mailers.work(self.active.address, after_disaster=False)
+        self.mailers.send(self.active.address)
         self.team.send_some()
         self.schemas.evolve(self.active)
         if self.maybe("a new partition", 0.25):
@@ -164,6 +172,7 @@ class Drill:
         self.active = self.new_site()
         self.active.run("restore", "--from", backup, "--copy")
         self.team.move(self.active.address, after_disaster=True)
+        self.mailers.work(self.active.address, after_disaster=True)
         self.schemas.move(self.active, after_disaster=True)
 
 

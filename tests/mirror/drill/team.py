@@ -3,7 +3,16 @@ import itertools
 import signal
 from collections import Counter
 
-from clients import CHANGELOG, GROUP, INPUT, OUTPUT, QUICK, TIMEOUT_S, read_all
+from clients import (
+    CHANGELOG,
+    GROUP,
+    INPUT,
+    OUTPUT,
+    QUICK,
+    TIMEOUT_S,
+    administer,
+    read_all,
+)
 from confluent_kafka import (
     ConsumerGroupTopicPartitions,
     KafkaException,
@@ -23,11 +32,6 @@ from harness import wait_until
 KEYS = ("ada", "bob", "eve")
 LIMIT = "max.message.bytes"
 MAX_CRASHES = 5  # of the application, which exits when a transaction times out on a busy machine
-
-
-def administer(address, call):
-    admin = AdminClient(QUICK | {"bootstrap.servers": address})
-    return [future.result(TIMEOUT_S) for future in call(admin).values()]
 
 
 def limit_at(address):

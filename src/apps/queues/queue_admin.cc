@@ -1,0 +1,173 @@
+#include "apps/queues/queue_admin.h"
+
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "absl/time/clock.h"
+#include "apps/admin_command.h"
+#include "apps/interactive.h"
+#include "apps/number_flag.h"
+#include "apps/report.h"
+#include "base/json.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "broker/topic_config_table.h"
+#include "cluster/plan/share_settings.h"
+
+namespace cairn::apps {
+namespace {
+
+using GroupChanges = std::map<std::string, std::optional<std::string>>;
+
+struct GroupSetFlags {
+  ClientFlags client;
+  std::string group;
+  std::optional<int32_t> lock_ms;
+  std::optional<int32_t> deliveries;
+  std::optional<int32_t> retry_delay_ms;
+  std::optional<std::string> dead_letters;
+  std::vector<std::string> configs;
+  std::vector<std::string> defaults;
+};
+
+absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
+  GroupChanges changes;
+  const auto set = [&changes](const cluster::GroupSetting& setting, const auto& value) {
+    if (value) changes[std::string(setting.name)] = base::StrCat(*value);
+  };
+  set(cluster::kShareLockDuration, flags.lock_ms);
+  set(cluster::kShareDeliveryLimit, flags.deliveries);
+  set(cluster::kRetryDelay, flags.retry_delay_ms);
+  set(cluster::kDeadLetterTopic, flags.dead_letters);
+  if (flags.dead_letters) changes[std::string(cluster::kDeadLetterCopies.name)] = "true";
+  for (const std::string& config : flags.configs) {
+    const size_t equals = config.find('=');
+    if (equals == std::string::npos) {
+      return absl::InvalidArgumentError(
+          base::StrCat("--config takes NAME=VALUE, not ", Printable(config)));
+    }
+    changes[std::string(base::Trim(config.substr(0, equals)))] = config.substr(equals + 1);
+  }
+  for (const std::string& name : flags.defaults) {
+    if (std::ranges::count(cluster::kGroupSettings, name, &cluster::GroupSetting::name) == 0) {
+      return absl::InvalidArgumentError(base::StrCat("unknown group setting ", Printable(name)));
+    }
+    changes[name].reset();
+  }
+  if (changes.empty()) {
+    return absl::InvalidArgumentError(
+        "specify a setting to change; `cairn export --only groups` shows the current ones");
+  }
+  return changes;
+}
+
+void WarnAboutDeadLetterTopic(const std::shared_ptr<Client>& client, const std::string& name) {
+  auto topic = Admin(client).DescribeTopic(name);
+  if (!topic.ok()) {
+    std::cerr << "warning: failed jobs wait until the dead-letter topic can be used: "
+              << OneLine(base::StdView(topic.status().message())) << '\n';
+  } else if (!broker::IsTrue(
+                 topic->settings.kafka_configs[std::string(cluster::kAcceptsDeadLetters)])) {
+    std::cerr << "warning: failed jobs wait until you run `cairn topic alter " << name
+              << " --config " << cluster::kAcceptsDeadLetters << "=true`\n";
+  }
+}
+
+absl::Status SetGroup(const std::shared_ptr<Client>& client, const GroupSetFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const GroupChanges changes, ReadGroupChanges(flags));
+  CAIRN_RETURN_IF_ERROR(GroupAdmin(client).Configure(flags.group, changes));
+  const bool prints_json = flags.client.output == OutputFormat::kJson;
+  nlohmann::ordered_json json = {{"group", flags.group}};
+  for (const auto& [name, value] : changes) {
+    json["settings"][name] = value ? nlohmann::ordered_json(*value) : nlohmann::ordered_json();
+    if (!prints_json) std::cout << name << (value ? "=" + *value : " has its default") << '\n';
+  }
+  if (prints_json) std::cout << base::DumpJson(json) << '\n';
+  const std::string topic = flags.dead_letters.value_or("");
+  if (!topic.empty()) WarnAboutDeadLetterTopic(client, topic);
+  return absl::OkStatus();
+}
+
+std::string OldestJobText(const GroupInfo& info, const GroupInfo::Jobs& jobs) {
+  if (!jobs.oldest_offset) return "-";
+  std::string text = "offset " + WithCommas(*jobs.oldest_offset);
+  if (jobs.oldest_timestamp_ms) {
+    const absl::Duration age = absl::Now() - absl::FromUnixMillis(*jobs.oldest_timestamp_ms);
+    const int64_t seconds = absl::ToInt64Seconds(age);
+    text += ", " + (seconds > 0 ? absl::FormatDuration(absl::Seconds(seconds)) : "0s") + " old";
+  }
+  if (jobs.oldest_deliveries > 0) text += base::StrCat(", delivery ", jobs.oldest_deliveries);
+  if (jobs.oldest_holder.empty()) return text;
+  const auto member = std::ranges::find(info.members, jobs.oldest_holder, &GroupInfo::Member::id);
+  return text + ", held by " +
+         Printable(member == info.members.end() ? jobs.oldest_holder
+                                                : member->client_id + " at " + member->host);
+}
+
+}  // namespace
+
+void AddGroupSetCommand(CLI::App& group, Chosen& chosen) {
+  auto [command, flags] = AddAdminSubcommand<GroupSetFlags, std::shared_ptr<Client>>(
+      group, chosen, "set", "Change the settings of a queue or consumer group", SetGroup);
+  command->add_option("GROUP", flags->group, "Group name; the group need not exist")->required();
+  AddNumber(*command, "--lock", flags->lock_ms, base::unit::kMilliseconds,
+            "How long a worker may hold a job without renewing its lock");
+  AddNumber(*command, "--deliveries", flags->deliveries, "A job fails after this many deliveries")
+      ->type_name("N");
+  AddNumber(*command, "--retry-delay", flags->retry_delay_ms, base::unit::kMilliseconds,
+            "Delay before a job's second delivery; it doubles with each further one");
+  command
+      ->add_option_function<std::string>(
+          "--dead-letters", [to = flags](const std::string& topic) { to->dead_letters = topic; },
+          "Copy failed jobs to this topic; '' discards them")
+      ->type_name("TOPIC");
+  command
+      ->add_option("--config", flags->configs, "Set a setting by its Kafka name; can be repeated")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--delete-config", flags->defaults,
+                   "Restore a setting's default; can be repeated")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+}
+
+void PrintQueue(const GroupInfo& info) {
+  TextRows rows = {{"TOPIC", "PARTITION", "START", "END", "LAG", "AVAILABLE", "ACQUIRED", "DELAYED",
+                    "FAILED", "LOST", "OLDEST JOB"}};
+  uint64_t lag = 0;
+  for (const GroupInfo::Partition& row : info.partitions) {
+    const GroupInfo::Jobs jobs = row.jobs.value_or(GroupInfo::Jobs());
+    lag += jobs.lag();
+    rows.push_back({row.topic, std::to_string(row.partition), WithCommas(row.committed.value_or(0)),
+                    WithCommas(row.end), WithCommas(jobs.lag()), WithCommas(jobs.available),
+                    WithCommas(jobs.acquired), WithCommas(jobs.delayed), WithCommas(jobs.failed),
+                    WithCommas(jobs.lost), OldestJobText(info, jobs)});
+  }
+  std::cout << Printable(info.group) << "  queue, " << info.state << ", " << info.members.size()
+            << (info.members.size() == 1 ? " Kafka member" : " Kafka members") << ", lag "
+            << WithCommas(lag) << '\n'
+            << AlignedTable(rows);
+  if (!info.dead_letter_error.empty()) std::cout << OneLine(info.dead_letter_error) << '\n';
+}
+
+void AddBacklogJson(const GroupInfo::Jobs& jobs, nlohmann::ordered_json& partition) {
+  partition["available"] = jobs.available;
+  partition["acquired"] = jobs.acquired;
+  partition["delayed"] = jobs.delayed;
+  partition["failed"] = jobs.failed;
+  partition["lost"] = jobs.lost;
+  nlohmann::ordered_json& oldest = partition["oldest"];
+  if (!jobs.oldest_offset) return;
+  oldest = {{"offset", *jobs.oldest_offset},
+            {"timestamp_ms", nullptr},
+            {"deliveries", jobs.oldest_deliveries},
+            {"holder", nullptr}};
+  if (jobs.oldest_timestamp_ms) oldest["timestamp_ms"] = *jobs.oldest_timestamp_ms;
+  if (!jobs.oldest_holder.empty()) oldest["holder"] = jobs.oldest_holder;
+}
+
+}  // namespace cairn::apps
