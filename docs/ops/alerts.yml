@@ -108,9 +108,40 @@ groups:
           summary: "a consumer of {{ $labels.topic }}/{{ $labels.partition }} is {{ $value }} records behind, and its lag is growing"
           runbook: docs/ops/runbook.md#cairnconsumerlags
 
+      - alert: CairnQueueStalled
+        # State 3 means that it has workers. The counters begin again on another coordinator, so the sum is over all nodes.
+        expr: >-
+          sum by (job, namespace, cluster, group) (cairn_queue_records{state=~"available|acquired"}) > 0
+          and max by (job, namespace, cluster, group) (cairn_group_state) == 3
+          unless sum by (job, namespace, cluster, group) (increase(cairn_queue_outcomes_total{outcome=~"accepted|rejected|exhausted"}[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.group }} has workers and {{ $value }} jobs to do, but finishes none"
+          runbook: docs/ops/runbook.md#cairnqueuestalled
+
+      - alert: CairnQueueLosesRecords
+        # The count is stored, so it continues on another coordinator.
+        expr: >-
+          max by (job, namespace, cluster, group) (cairn_queue_outcomes_total{outcome="lost"})
+          - min by (job, namespace, cluster, group) (min_over_time(cairn_queue_outcomes_total{outcome="lost"}[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} jobs of the queue {{ $labels.group }} were deleted before they were finished"
+          runbook: docs/ops/runbook.md#cairnqueuelosesrecords
+
+      - alert: CairnDeadLettersBlocked
+        expr: max by (job, namespace, cluster, group) (cairn_queue_dead_letters_blocked) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.group }} cannot write its dead letters"
+          runbook: docs/ops/runbook.md#cairndeadlettersblocked
+
       - alert: CairnGroupFallsBehind
         # Records come and nothing is committed. The end of a partition is asked of all nodes: who coordinates a group may
         # have no replica. So is what was committed: another node may have begun to coordinate the group.
+        # A queue may finish jobs while a delayed one holds its start offset.
         expr: >-
           sum by (job, namespace, cluster, group, topic) (
             (
@@ -123,6 +154,7 @@ groups:
             unless on (job, namespace, cluster, group, topic, partition)
               max by (job, namespace, cluster, group, topic, partition) (changes(cairn_group_committed_offset[10m])) > 0
           )
+          unless on (job, namespace, cluster, group) increase(cairn_queue_outcomes_total{outcome="accepted"}[10m]) > 0
         for: 10m
         labels: { severity: warning }
         annotations:

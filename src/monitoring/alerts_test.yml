@@ -191,3 +191,29 @@ tests:
             exp_annotations:
               summary: The pool transactional_ids of a, or a user's share of it, is 75% full
               runbook: docs/ops/runbook.md#cairnpoolalmostfull
+
+  # Of three queues with a backlog, one works, one is stuck, and one has no workers.
+  - interval: 1m
+    input_series:
+      - { series: 'cairn_queue_records{group="works", state="available"}', values: '50x30' }
+      - { series: 'cairn_group_state{group="works"}', values: '3x30' }
+      - { series: 'cairn_queue_outcomes_total{group="works", outcome="accepted"}', values: '0+5x30' }
+      - { series: 'cairn_queue_outcomes_total{group="works", outcome="lost"}', values: '7x30' }
+      - { series: 'cairn_queue_dead_letters_blocked{group="works"}', values: '0x30' }
+      - { series: 'cairn_queue_records{group="stuck", state="available"}', values: '50x30' }
+      - { series: 'cairn_group_state{group="stuck"}', values: '3x30' }
+      - { series: 'cairn_queue_outcomes_total{group="stuck", outcome="accepted"}', values: '9x30' }
+      - { series: 'cairn_queue_outcomes_total{group="stuck", outcome="lost"}', values: '0x30' }
+      - { series: 'cairn_queue_dead_letters_blocked{group="stuck"}', values: '1x30' }
+      - { series: 'cairn_queue_records{group="idle", state="available"}', values: '50x30' }
+      - { series: 'cairn_group_state{group="idle"}', values: '0x30' }
+      - { series: 'cairn_queue_outcomes_total{group="idle", outcome="accepted"}', values: '9x30' }
+      - { series: 'cairn_queue_outcomes_total{group="idle", outcome="lost"}', values: '0x9 4x20' }
+      - { series: 'cairn_queue_dead_letters_blocked{group="idle"}', values: '0x30' }
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing", group!=""})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CairnQueueStalled", group="stuck"}', value: 1 }
+          - { labels: '{alertname="CairnDeadLettersBlocked", group="stuck"}', value: 1 }
+          - { labels: '{alertname="CairnQueueLosesRecords", group="idle"}', value: 1 }

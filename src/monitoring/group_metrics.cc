@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_format.h"
@@ -16,6 +17,7 @@
 #include "groups/group.h"
 #include "groups/groups_topic.h"
 #include "groups/lag.h"
+#include "groups/share/oldest_jobs.h"
 #include "monitoring/group_offsets.h"
 #include "rpc/admin/log_ranges.h"
 
@@ -33,26 +35,88 @@ constexpr size_t kMaxLabelBytes = 255;
 constexpr std::array kStates = {GroupState::kEmpty, GroupState::kPreparing, GroupState::kCompleting,
                                 GroupState::kStable};
 
-rpc::LogRanges AwaitLogRanges(cluster::Node& node, const std::set<rpc::TopicPartition>& wanted) {
+// Waits for the result of `start(done)`, which has a timeout of `timeout_ns`. Nullopt: the node is
+// stopping.
+template <typename Value, typename Start>
+std::optional<Value> AwaitResult(int64_t timeout_ns, const Start& start) {
   struct Result {
     base::Mutex mutex;
     base::CondVar changed;
-    std::optional<rpc::LogRanges> ranges CAIRN_GUARDED_BY(mutex);
+    std::optional<Value> value CAIRN_GUARDED_BY(mutex);
   };
   const auto result = std::make_shared<Result>();  // shared, because the response may be late
-  rpc::FetchLogRanges(node, wanted, [result](rpc::LogRanges ranges) {
+  start([result](Value value) {
     const base::MutexLock lock(result->mutex);
-    result->ranges = std::move(ranges);
+    result->value = std::move(value);
     result->changed.NotifyAll();
   });
-  // The requests time out first, unless the node is stopping.
-  const auto until =
-      std::chrono::steady_clock::now() + std::chrono::nanoseconds(2 * rpc::kLogRangesTimeoutNs);
+  const auto until = std::chrono::steady_clock::now() + std::chrono::nanoseconds(2 * timeout_ns);
   const base::MutexLock lock(result->mutex);
-  while (!result->ranges && std::chrono::steady_clock::now() < until) {
+  while (!result->value && std::chrono::steady_clock::now() < until) {
     result->changed.WaitFor(result->mutex, until - std::chrono::steady_clock::now());
   }
-  return std::move(result->ranges).value_or(rpc::LogRanges());
+  return std::move(result->value);
+}
+
+// `partitions` are those of the queue, with their lags and oldest jobs.
+void AddQueueSamples(Samples& samples, const std::string& name, const groups::QueueReport& queue,
+                     std::span<const groups::QueuePartition> partitions, int64_t now_ms) {
+  groups::QueuePartition total{.lag = 0, .oldest_ms = now_ms};
+  bool knows_lag = true;
+  bool knows_age = true;
+  for (const groups::QueuePartition& one : partitions) {
+    total.lag += one.lag;
+    total.acquired += one.acquired;
+    total.delayed += one.delayed;
+    total.failed += one.failed;
+    total.lost += one.lost;
+    if (one.oldest_ms >= 0) total.oldest_ms = std::min(total.oldest_ms, one.oldest_ms);
+    knows_lag = knows_lag && one.lag >= 0;
+    knows_age = knows_age && (one.lag == 0 || one.oldest_ms >= 0);
+    if (one.lag < 0) continue;
+    samples.Add(Metric::kGroupLag, static_cast<double>(one.lag),
+                {name, one.topic, std::to_string(one.partition)});
+  }
+  const auto add = [&](Metric metric, std::string_view label, int64_t records) {
+    samples.Add(metric, static_cast<uint64_t>(records), {name, label});
+  };
+  if (knows_lag) add(Metric::kQueueRecords, "available", total.available());
+  add(Metric::kQueueRecords, "acquired", total.acquired);
+  add(Metric::kQueueRecords, "delayed", total.delayed);
+  add(Metric::kQueueRecords, "failed", total.failed);
+  add(Metric::kQueueOutcomes, "lost", total.lost);
+  for (size_t i = 0; i < queue.outcomes.size(); ++i) {
+    add(Metric::kQueueOutcomes, groups::kJobOutcomeNames[i], queue.outcomes[i]);
+  }
+  if (knows_age) {
+    samples.Add(Metric::kQueueOldest, static_cast<double>(now_ms - total.oldest_ms) / 1000, {name});
+  }
+  samples.Add(Metric::kQueueDeadLettersBlocked, queue.dead_letter_error.empty() ? 0.0 : 1.0,
+              {name});
+}
+
+using ShownGroups = std::vector<std::pair<const GroupSummary*, GroupOffsets>>;
+
+void AddQueues(Samples& samples, groups::Coordinators& coordinators, const ShownGroups& shown,
+               const rpc::LogRanges& ranges) {
+  std::vector<groups::QueuePartition> all;
+  for (const auto& [group, offsets] : shown) {
+    if (const auto& queue = group->queue)
+      std::ranges::copy(queue->partitions, std::back_inserter(all));
+  }
+  SetQueueRanges(ranges, all);
+  all = AwaitResult<std::vector<groups::QueuePartition>>(
+            groups::kOldestJobsTimeoutNs,
+            [&](auto done) { groups::FindOldestJobs(coordinators, all, std::move(done)); })
+            .value_or(all);
+  std::span<const groups::QueuePartition> rest = all;
+  for (const auto& [group, offsets] : shown) {
+    const auto& queue = group->queue;
+    if (!queue) continue;
+    AddQueueSamples(samples, GroupLabel(group->id), *queue, rest.first(queue->partitions.size()),
+                    coordinators.node().clock().WallMs());
+    rest = rest.subspan(queue->partitions.size());
+  }
 }
 
 void AddGroupSamples(Samples& samples, const GroupSummary& group, const GroupOffsets& offsets,
@@ -70,7 +134,7 @@ void AddGroupSamples(Samples& samples, const GroupSummary& group, const GroupOff
       samples.Add(Metric::kGroupCommitted, static_cast<double>(*committed),
                   {name, place.first, partition});
     }
-    if (const auto range = ranges.find(place); range != ranges.end()) {
+    if (const auto range = ranges.find(place); range != ranges.end() && !group.queue) {
       samples.Add(Metric::kGroupLag, static_cast<double>(groups::LagOf(committed, range->second)),
                   {name, place.first, partition});
     }
@@ -151,7 +215,7 @@ void GroupMetrics::AddTo(Samples& samples) {
             [](const GroupSummary& a, const GroupSummary& b) { return a.id < b.id; });
   std::map<std::string_view, uint64_t> counts;
   for (const GroupState state : kStates) counts[ToString(state)] = 0;
-  std::vector<std::pair<const GroupSummary*, GroupOffsets>> shown;
+  ShownGroups shown;
   std::set<rpc::TopicPartition> partitions;
   for (const GroupSummary& group : all) {
     ++counts[group.state];
@@ -164,8 +228,12 @@ void GroupMetrics::AddTo(Samples& samples) {
     shown.emplace_back(&group, std::move(offsets));
   }
   // The ends are read after the offsets, so that no offset is beyond its end.
-  const rpc::LogRanges ranges = AwaitLogRanges(node_, partitions);
+  const rpc::LogRanges ranges =
+      AwaitResult<rpc::LogRanges>(rpc::kLogRangesTimeoutNs, [&](auto done) {
+        rpc::FetchLogRanges(node_, partitions, std::move(done));
+      }).value_or(rpc::LogRanges());
   for (const auto& [group, offsets] : shown) AddGroupSamples(samples, *group, offsets, ranges);
+  AddQueues(samples, coordinators_, shown, ranges);
   if (!complete) return;
   for (const auto& [state, count] : counts) samples.Add(Metric::kGroups, count, {state});
 }

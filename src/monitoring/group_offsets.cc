@@ -30,4 +30,11 @@ GroupOffsets CurrentOffsets(const cluster::Node& node,
   return current;
 }
 
+void SetQueueRanges(const rpc::LogRanges& ranges, std::vector<groups::QueuePartition>& partitions) {
+  for (groups::QueuePartition& one : partitions) {
+    const auto range = ranges.find({one.topic, one.partition});
+    if (range != ranges.end()) one.SetRange(range->second);
+  }
+}
+
 }  // namespace cairn::monitoring

@@ -9,6 +9,7 @@
 
 #include "cluster/node/node.h"
 #include "groups/group_records.h"
+#include "groups/share/queue_report.h"
 #include "rpc/admin/log_ranges.h"
 
 namespace cairn::monitoring {
@@ -21,5 +22,8 @@ using GroupOffsets = std::map<rpc::TopicPartition, std::optional<int64_t>>;
 GroupOffsets CurrentOffsets(const cluster::Node& node,
                             const std::vector<groups::CommittedOffset>& offsets,
                             const std::vector<std::string>& assignments);
+
+// Gives each partition its lag, if its range is known.
+void SetQueueRanges(const rpc::LogRanges& ranges, std::vector<groups::QueuePartition>& partitions);
 
 }  // namespace cairn::monitoring

@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "groups/group_survey.h"
 #include "groups/lag.h"
+#include "groups/share/oldest_jobs.h"
 #include "kafka/subscription.h"
 #include "monitoring/group_offsets.h"
 
@@ -62,7 +63,8 @@ GroupJson DetailsJson(const groups::GroupDetails& details, const GroupOffsets& o
     if (auto* row = partitions.At(place.first, place.second)) row->committed = committed;
   }
   // Other groups, such as Kafka Connect's, assign other things than partitions.
-  const bool consumes = group.protocol_type == kafka::kConsumerProtocol;
+  const bool consumes =
+      group.protocol_type == kafka::kConsumerProtocol || details.queue.has_value();
   GroupJson members = GroupJson::array();
   for (const groups::GroupMember& member : group.members) {
     GroupJson reads = GroupJson::array();
@@ -108,6 +110,47 @@ GroupJson DetailsJson(const groups::GroupDetails& details, const GroupOffsets& o
           {"members", std::move(members)},
           {"partitions", std::move(rows)},
           {"left_out", partitions.left_out()}};
+}
+
+GroupJson QueueRowJson(const groups::QueuePartition& one, const rpc::LogRanges& ranges,
+                       int64_t now_ms) {
+  const auto known = [](bool is_known, int64_t value) {
+    return is_known ? GroupJson(value) : GroupJson();
+  };
+  const auto range = ranges.find({one.topic, one.partition});
+  return {
+      {"topic", one.topic},
+      {"partition", one.partition},
+      {"committed", one.start},
+      {"end", range == ranges.end() ? GroupJson() : GroupJson(range->second.end)},
+      {"lag", known(one.lag >= 0, one.lag)},
+      {"member", one.holder.empty() ? GroupJson() : GroupJson(one.holder)},
+      {"available", known(one.lag >= 0, one.available())},
+      {"acquired", one.acquired},
+      {"delayed", one.delayed},
+      {"failed", one.failed},
+      {"lost", one.lost},
+      {"oldest_offset", known(one.oldest_offset >= 0, one.oldest_offset)},
+      {"oldest_age_ms", known(one.oldest_ms >= 0, std::max<int64_t>(now_ms - one.oldest_ms, 0))},
+      {"oldest_deliveries", one.deliveries}};
+}
+
+// Replaces the partitions of `report` by the backlog of the queue.
+void ReportQueue(groups::Coordinators& coordinators, groups::QueueReport queue,
+                 const rpc::LogRanges& ranges, GroupJson report, cluster::InquiryDone done) {
+  const size_t shown = std::min(queue.partitions.size(), kMaxGroupPartitionsShown);
+  report["left_out"] = queue.partitions.size() - shown;
+  report["queue"] = {{"dead_letter_error", queue.dead_letter_error}};
+  report["partitions"] = GroupJson::array();
+  queue.partitions.resize(shown);
+  SetQueueRanges(ranges, queue.partitions);
+  groups::FindOldestJobs(
+      coordinators, std::move(queue.partitions),
+      [ranges, now_ms = coordinators.node().clock().WallMs(), json = std::move(report),
+       respond = std::move(done)](const std::vector<groups::QueuePartition>& all) mutable {
+        for (const auto& one : all) json["partitions"].push_back(QueueRowJson(one, ranges, now_ms));
+        respond(base::DumpJson(json));
+      });
 }
 
 absl::Status MalformedQuestion() {
@@ -165,7 +208,8 @@ void ReportGroup(groups::Coordinators& coordinators, cluster::Node& node, const 
                  cluster::InquiryDone done) {
   groups::AskAboutGroup(
       coordinators, group,
-      [&node, group, done = std::move(done)](const groups::GroupDetails& details) mutable {
+      [&coordinators, &node, group,
+       done = std::move(done)](const groups::GroupDetails& details) mutable {
         if (details.error != groups::ErrorCode::kNone) {
           return done(base::MakeError(absl::StatusCode::kUnavailable,
                                       base::StrCat("node ", node.id().value(),
@@ -186,9 +230,12 @@ void ReportGroup(groups::Coordinators& coordinators, cluster::Node& node, const 
         for (const auto& [place, committed] : offsets) partitions.insert(place);
         std::erase_if(offsets, [](const auto& one) { return !one.second.has_value(); });
         rpc::FetchLogRanges(node, partitions,
-                            [details, committed = std::move(offsets),
+                            [&coordinators, details, committed = std::move(offsets),
                              respond = std::move(done)](const rpc::LogRanges& ranges) mutable {
-                              respond(base::DumpJson(DetailsJson(details, committed, ranges)));
+                              GroupJson report = DetailsJson(details, committed, ranges);
+                              if (!details.queue) return respond(base::DumpJson(report));
+                              ReportQueue(coordinators, *details.queue, ranges, std::move(report),
+                                          std::move(respond));
                             });
       });
 }

@@ -35,9 +35,11 @@ std::string HideTopics(const std::string& report,
 
 // {"group", "state", "protocol", "generation", "members": [{"id", "instance", "client_id", "host",
 // "reads": [{"topic", "partitions"}]}], "partitions": [{"topic", "partition", "committed", "end",
-// "lag", "member"}], "left_out"}. Unknown and absent values are null. `done` runs on any
-// thread. Errors: NOT_FOUND when there is no such group; UNAVAILABLE (NOT_LEADER)
-// when this node does not coordinate it, or not yet.
+// "lag", "member"}], "left_out"}. A share group also has "queue": {"dead_letter_error"}, and its
+// partitions have the records in each state, "lost", "oldest_offset", "oldest_age_ms" and
+// "oldest_deliveries"; their "member" holds the oldest job. Unknown and absent values are null.
+// `done` runs on any thread. Errors: NOT_FOUND when there is no such group; UNAVAILABLE
+// (NOT_LEADER) when this node does not coordinate it, or not yet.
 void ReportGroup(groups::Coordinators& coordinators, cluster::Node& node, const std::string& group,
                  cluster::InquiryDone done);
 

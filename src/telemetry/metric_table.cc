@@ -37,6 +37,8 @@ constexpr Names<2> kVersionAndCompiler = {"version", "compiler"};
 constexpr Names<2> kPartition = {"topic", "partition"};
 constexpr Names<1> kState = {"state"};
 constexpr Names<1> kGroup = {"group"};
+constexpr Names<2> kGroupAndState = {"group", "state"};
+constexpr Names<2> kGroupAndOutcome = {"group", "outcome"};
 constexpr Names<3> kGroupAndPartition = {"group", "topic", "partition"};
 
 // 1, 2, 5 in each decade: from what a call costs at least to where a client has given up. In ns.
@@ -225,6 +227,20 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "Consumer lag: readable offsets from the committed offset to the leader's high watermark, for "
      "each committed or assigned partition. Absent while the partition has no reachable leader",
      kGroupAndPartition},
+    {Metric::kQueueRecords, "cairn_queue_records", kGauge, "record",
+     "Unfinished records of a queue: available, acquired, delayed or failed. They add up to its "
+     "lag",
+     kGroupAndState},
+    {Metric::kQueueOldest, "cairn_queue_oldest_seconds", kGauge, "seconds",
+     "Age of the oldest unfinished record of a queue; 0 without one. Absent while it cannot be "
+     "read",
+     kGroup},
+    {Metric::kQueueOutcomes, "cairn_queue_outcomes_total", kCounter, "record",
+     "Records of a queue that were accepted, released, rejected, expired, exhausted (the delivery "
+     "limit) or lost (removed from the log while unfinished)",
+     kGroupAndOutcome},
+    {Metric::kQueueDeadLettersBlocked, "cairn_queue_dead_letters_blocked", kGauge, "",
+     "1 while the dead letters of a queue cannot be written", kGroup},
     {Metric::kTransactionsOpen, "cairn_transactions_open", kGauge, "transaction",
      "Open or ending transactions that this node coordinates"},
     {Metric::kTransactionsEnded, "cairn_transactions_ended_total", kCounter, "transaction",

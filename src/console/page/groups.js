@@ -7,6 +7,7 @@ import { count, kNothing, plural, scaled, short, span } from "./format.js";
 import { deleteGroup, resetGroup, skipRecord } from "./group_actions.js";
 import { partitionKey, sumLags } from "./metrics.js";
 import { kPageSize, makePager } from "./pager.js";
+import { makeQueueTable } from "./queue_table.js";
 import { actionsOn } from "./session.js";
 import { makeSortable, sortedBy } from "./sorting.js";
 import { makeTable, stateCell } from "./tables.js";
@@ -128,7 +129,8 @@ export function progressOf(readings, members) {
   return [`caught up in ${span(last.lag / -growth)}`, "ok"];
 }
 
-export const progressOfGroup = (name, members) => progressOf(past.get(name) ?? [], members);
+// A stable group without members is a queue whose workers are no Kafka clients.
+export const progressOfGroup = (name, members) => progressOf(past.get(name) ?? [], listed.get(name)?.state === "Stable" ? members || 1 : members);
 
 const kStateKinds = { Stable: "ok", Empty: "plain", PreparingRebalance: "warn", CompletingRebalance: "warn" };
 const kGroupColumns = ["Members", "Partitions", "Read /s", "Lag"];
@@ -205,6 +207,8 @@ function makeDetails({ name }) {
     { label: "Client", kind: "code foreign", text: (row) => row.client },
     { label: "Next record", kind: "optional", unsorted: true, make: makeSkip },
   ], partitionKey);
+  const backlog = makeQueueTable(name);
+  const blocked = el("p", { class: "alert bad", hidden: true });
   const reset = el("button", { type: "button", class: "small", hidden: true, onclick: () => resetGroup(name, topics, reopen) }, "Reset offsets…");
   const remove = el("button", { type: "button", class: "small", hidden: true, onclick: () => deleteGroup(name, () => {
     open.delete(name);
@@ -226,17 +230,22 @@ function makeDetails({ name }) {
     if (said === null) notes.push("Loading members…");
     else if (answer === undefined) notes.push(said.error);
     else {
-      if (answer.members.length === 0) notes.push("The group has no members.");
+      if (answer.queue) notes.push(answer.state === "Empty" ? "This queue has no workers." : "This group is a queue. Only its Kafka clients are members.");
+      else if (answer.members.length === 0) notes.push("The group has no members.");
       if (rows.length === 0) notes.push("The group has no committed offsets.");
       if (answer.left_out > 0) notes.push(`${plural(answer.left_out, "partition")} more are not shown.`);
     }
     setText(note, notes.join(" "));
     const clients = new Map(answer?.members.map((member) => [member.id, member.client_id]));
     members.update(answer?.members ?? []);
-    partitions.update(rows.map((row) => ({ ...row, client: row.member === null ? kNothing : clients.get(row.member) ?? row.member })));
+    const shown = rows.map((row) => ({ ...row, client: row.member === null ? kNothing : clients.get(row.member) ?? row.member }));
+    partitions.update(answer?.queue ? [] : shown);
+    backlog.update(answer?.queue ? shown : []);
+    blocked.hidden = !answer?.queue?.dead_letter_error;
+    setText(blocked, `Failed jobs wait: ${answer?.queue?.dead_letter_error}`);
   };
   const element = el("tr", { role: "row", class: "detail" }, el("td", { role: "cell", colspan: String(kGroupColumns.length + 3) },
-    el("div", { class: "details" }, note, el("div", { class: "controls" }, reset, remove), failure, chartBox, members.element, partitions.element)));
+    el("div", { class: "details" }, note, el("div", { class: "controls" }, reset, remove), failure, blocked, chartBox, members.element, partitions.element, backlog.element)));
   return { element, update };
 }
 

@@ -79,11 +79,12 @@ const kDiskFree = "cairn_disk_free_bytes";
 const kMemory = "cairn_process_resident_memory_bytes";
 const kCommitted = "cairn_group_committed_offset";
 const kGroupLag = "cairn_group_lag_records";
+const kOutcomes = "cairn_queue_outcomes_total";
 const kGroupGauges = { members: "cairn_group_members", state: "cairn_group_state" };
 const kGroups = "cairn_groups";
 const kGroupStates = ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"];
 const kLeftOut = "cairn_metrics_partitions_left_out_total";
-const kWanted = new Set([kLeftOut, ...Object.values(kGroupGauges), kCommitted, kGroupLag, kGroups, ...kCounters, ...kGauges, ...kHistograms.map((name) => name + "_bucket"), kRequests, kMemory, kDiskFree,
+const kWanted = new Set([kLeftOut, ...Object.values(kGroupGauges), kCommitted, kGroupLag, kOutcomes, kGroups, ...kCounters, ...kGauges, ...kHistograms.map((name) => name + "_bucket"), kRequests, kMemory, kDiskFree,
   "cairn_connections"]);
 
 /** The metrics that a column of the topic list needs from all topics, to sort by it. */
@@ -236,6 +237,12 @@ export class ClusterMetrics {
         const earlier = before.get(key(labels));
         // A group that was reset has read nothing.
         if (earlier !== undefined && node.seconds > 0) group.read = add(group.read, Math.max(0, value - earlier) / node.seconds);
+      }
+      // One slow job holds back the start offset of a queue, so its rate is that of the accepted jobs.
+      const accepted = (metrics) => new Map((metrics?.get(kOutcomes) ?? []).filter(({ labels }) => labels.outcome === "accepted").map(({ labels, value }) => [labels.group, value]));
+      const acceptedBefore = accepted(node.before?.metrics);
+      for (const [name, value] of accepted(node.now.metrics)) {
+        at(name).read = acceptedBefore.has(name) && node.seconds > 0 ? Math.max(0, value - acceptedBefore.get(name)) / node.seconds : null;
       }
       for (const { labels, value } of series(kGroupLag)) {
         at(labels.group).lags.set(partitionKey(labels), { topic: labels.topic, lag: Number.isNaN(value) ? null : value, partitions: Number(labels.partitions ?? 1) });

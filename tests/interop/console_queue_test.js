@@ -1,0 +1,32 @@
+// An operator looks at the backlog of a queue in the console.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { openPage } from "./browser.js";
+import { startNode } from "./cairn_nodes.js";
+import { until } from "./serf_agents.js";
+
+test("a queue shows its backlog, its oldest job and why dead letters wait", async (context) => {
+  const node = await startNode("one", ["--bootstrap"]);
+  context.after(() => node.child.kill("SIGKILL"));
+  const call = async (method, request) =>
+    (await fetch(`http://${node.rpc}/${method}`, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(request) })).json();
+  await until("the topic exists", () => node.ask("topic", "create", "mails"), node.lines);
+  assert.ok(await node.ask("group", "set", "mailers", "--lock", "1h", "--dead-letters", "failed-mails"));
+  for (let i = 0; i < 10; i++) await call("log.v1.Log/Produce", { topic: "mails", record: { value: btoa("mail") } });
+  const worker = { group: "mailers", worker: "<b>mailer-1</b>" };
+  await until("jobs come", async () => (await call("cairn.v1.Queues/Receive", { ...worker, topics: ["mails"], maxRecords: 5 })).jobs?.length > 0, node.lines);
+  await call("cairn.v1.Queues/Acknowledge", { ...worker, acknowledgements: [
+    { topic: "mails", offset: 2, action: "ACCEPT" }, { topic: "mails", offset: 3, action: "REJECT" }, { topic: "mails", offset: 4, action: "RELEASE", delayMs: 3_600_000 }] });
+
+  const page = await openPage(`http://${node.rpc}/#groups`);
+  await page.locator("#group-rows").getByRole("button", { name: "mailers" }).click();
+  await page.getByText("cannot write dead letters to failed-mails").waitFor();
+  const backlog = page.getByRole("region", { name: "Backlog of mailers" });
+  await backlog.getByText(/offset 0, .* old, delivery 1/).waitFor();
+  assert.match(await backlog.innerText(), /mails\s+0\s+9\s+5\s+2\s+1\s+1\s+0\s[^]*<b>mailer-1<\/b>/);
+  assert.doesNotMatch(await page.locator("#group-rows").innerText(), /no consumers|Skip/);
+  await page.shot("queue");
+  assert.deepEqual(page.faults, []);
+  await page.context().close();
+});
