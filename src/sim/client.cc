@@ -26,7 +26,8 @@ bool IsAnswer(const absl::Status& status) {
 }  // namespace
 
 bool HasOwnClients(std::string_view topic) {
-  return broker::IsInternalName(topic) || topic.starts_with(kTableTopic);
+  return broker::IsInternalName(topic) || topic.starts_with(kTableTopic) ||
+         topic == kDeadLettersTopic;
 }
 
 void Client::Again(int64_t low_ms, int64_t high_ms) {

@@ -18,7 +18,9 @@ namespace cairn::sim {
 
 class Workload;
 
-// True for the internal topics, the compacted topic and its restored copies.
+inline constexpr std::string_view kDeadLettersTopic = "dead-letters";
+
+// True for the internal topics, the dead letters, the compacted topic and its restored copies.
 bool HasOwnClients(std::string_view topic);
 
 // One partition, as one machine offers it now.

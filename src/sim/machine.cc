@@ -296,8 +296,9 @@ void Machine::StartGroups() {
         // A disk that fails is not the coordinator's fault.
         absl::IsDataLoss(why) && !rotten() ? world_.Find(text) : world_.Note(text);
       }};
-  boot_->groups =
-      std::make_unique<groups::Coordinators>(dependencies, groups::CoordinatorOptions());
+  boot_->groups = std::make_unique<groups::Coordinators>(
+      dependencies,
+      groups::CoordinatorOptions{.awaits_share_commits = world_.awaits_share_commits});
 }
 
 void Machine::StartTransactions() {

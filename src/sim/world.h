@@ -111,7 +111,8 @@ class World {
   // Of all machines from their next start on; null: the standard steps.
   const cluster::CompactionSteps* compaction_steps = nullptr;
   const cluster::ReplicationSteps* replication_steps = nullptr;
-  bool orders_connections = true;  // as in transactions::TransactionService
+  bool orders_connections = true;    // as in transactions::TransactionService
+  bool awaits_share_commits = true;  // as in groups::CoordinatorOptions
   // May change each Kafka request, with its length, on its way to a node; null: there is no proxy.
   void (*kafka_proxy)(std::string& frame) = nullptr;
   // Gets every event of note; may be empty.

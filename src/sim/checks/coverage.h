@@ -48,6 +48,8 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>({
     "acl-denial",
     "acl-after-restart",
     "quota-rate",
+    "job-delivery",
+    "job-outcome",
 });
 
 // Branches, and checks of situations, that only a long sweep is sure to reach.
@@ -71,6 +73,8 @@ inline constexpr auto kRareNames = std::to_array<std::string_view>({
     "backup-full-copy",
     "restore-refused",
     "throttled",
+    "dead-letter",
+    "job-lost",
 });
 
 // A position in `kNames`. A name that is not listed does not compile.

@@ -184,6 +184,8 @@ inline void HidePartitionEnd(World& world) {
   world.backup_proxy = [](log::StoredBatch& batch) { batch.high_watermark = 0; };
 }
 
+inline void ReplyBeforeCommit(World& world) { world.awaits_share_commits = false; }
+
 struct PlantedFault {
   std::string_view name;
   void (*plant)(World& world);
@@ -203,6 +205,7 @@ inline constexpr std::array kPlantedFaults = {
     PlantedFault{"hidden-end", HidePartitionEnd},
     PlantedFault{"no-gap", PlantInReplication<NoGap>},
     PlantedFault{"lag-by-entries", PlantInReplication<LagByEntries>},
+    PlantedFault{"reply-before-commit", ReplyBeforeCommit},
 };
 
 }  // namespace cairn::sim

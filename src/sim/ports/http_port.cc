@@ -5,13 +5,14 @@
 
 #include "api/status_codec.h"
 #include "base/check.h"
+#include "rpc/queues/queues_service.h"
 
 namespace cairn::sim {
 namespace {
 
-constexpr std::array<std::string_view, 5> kMethods = {
-    "/log.v1.Log/Produce", "/log.v1.Log/ProduceStream", "/log.v1.Log/Consume",
-    "/log.v1.Log/ConsumeStream", "/log.v1.Log/GetServers"};
+constexpr std::array<std::string_view, 6> kMethods = {
+    "/log.v1.Log/Produce",       "/log.v1.Log/ProduceStream", "/log.v1.Log/Consume",
+    "/log.v1.Log/ConsumeStream", "/log.v1.Log/GetServers",    "/cairn.v1.Queues/Receive"};
 // The memory for incoming requests.
 constexpr size_t kMemoryBytes = 64 << 20;
 
@@ -119,6 +120,7 @@ HttpPort::HttpPort(const Dependencies& dependencies)
           .responses = &dependencies.node.response_memory()},
       connections_(loop_, dependencies.clock, application_, base::MemoryPool::New(kMemoryBytes)) {
   log_.AddTo(services_);
+  rpc::AddQueueMethods(services_, context_);
   for (const std::string_view path : kMethods) {
     const http2::Method& method = services_.table().Find(path)->second;
     methods_.Add(path,

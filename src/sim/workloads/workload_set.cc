@@ -10,7 +10,8 @@ namespace cairn::sim {
 namespace {
 
 constexpr std::array<std::string_view, kWorkloadKinds> kWorkloadNames = {
-    "clients", "compaction", "transactions", "backups", "racks", "acls", "quotas", "archive"};
+    "clients", "compaction", "transactions", "backups", "racks",
+    "acls",    "quotas",     "queues",       "archive"};
 
 }  // namespace
 

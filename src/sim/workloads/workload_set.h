@@ -19,9 +19,10 @@ enum class WorkloadKind : uint8_t {
   kRacks,
   kAcls,
   kQuotas,
+  kQueues,
   kArchive,  // the last one, because its check ends the cluster
 };
-inline constexpr size_t kWorkloadKinds = 8;
+inline constexpr size_t kWorkloadKinds = 9;
 
 class WorkloadSet {
  public:

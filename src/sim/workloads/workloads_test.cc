@@ -25,12 +25,13 @@ TEST(WorkloadsTest, AllRunTogetherAndAreJudged) {
   EXPECT_GT(result.coverage.TimesJudged("balance-at-rest"), 0U);
   EXPECT_GT(result.coverage.TimesJudged("acl-denial"), 0U);
   EXPECT_GT(result.coverage.TimesJudged("quota-rate"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("job-outcome"), 0U);
 }
 
 TEST(WorkloadsTest, SeedsChooseEveryCombinationAndKeepWhatIsGiven) {
   std::set<std::string> combinations;
   std::set<size_t> nodes;
-  for (uint64_t seed = 1; seed <= 2'000; ++seed) {
+  for (uint64_t seed = 1; seed <= 10'000; ++seed) {
     const SimOptions chosen = ChooseBySeed({.seed = seed, .nodes = 0, .workloads = {}});
     combinations.insert(chosen.workloads.ToString());
     nodes.insert(chosen.nodes);
@@ -47,6 +48,18 @@ TEST(WorkloadsTest, FindsANodeThatIgnoresAcls) {
   SimOptions options = WithWorkloads("acls");
   options.prepare = [](World& world) { world.uses_acls = false; };
   EXPECT_THAT(RunSim(options).finding, testing::HasSubstr("denied"));
+}
+
+TEST(WorkloadsTest, FindsAQueueThatRepliesBeforeItsCommit) {
+  SimOptions options = WithWorkloads("queues");
+  options.duration_ms = 60'000;
+  options.faults = FaultSet::Parse("crash,cut").value();
+  options.prepare = [](World& world) { world.awaits_share_commits = false; };
+  std::string finding;
+  for (options.seed = 1; options.seed <= 20 && finding.empty(); ++options.seed) {
+    finding = RunSim(options).finding;
+  }
+  EXPECT_THAT(finding, testing::ContainsRegex("delivered|acknowledgement"));
 }
 
 TEST(WorkloadsTest, FindsAClientThatEscapesItsQuota) {
