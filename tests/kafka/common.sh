@@ -69,7 +69,7 @@ install_clients() {
         (cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts)
         ;;
       python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
-      go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance ./copy) ;;
+      go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance ./copy ./queues) ;;
       go-tests)
         cd "$sources/go-tests" && go test -c -vet=off -o "$directory/franz-go" github.com/twmb/franz-go/pkg/kgo &&
           go test -c -vet=off -o "$directory/kafka-go" github.com/segmentio/kafka-go &&

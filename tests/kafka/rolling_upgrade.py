@@ -122,6 +122,15 @@ def check_idle(nodes):
     wait_until(stays_stable, "leaders keep changing")
 
 
+def check_queue(new, node, all_upgraded):
+    """An earlier program cannot read the records of queues, so none may be written while one runs."""
+    done = subprocess.run([new, "consume", TOPIC, "--queue", "workers", "--count", "1", "--addr", node.address],
+                          capture_output=True, text=True, timeout=60, check=False)
+    if (done.returncode == 0) != all_upgraded:
+        sys.exit(f"FAILED: a worker exits with {done.returncode} after the upgrade of {node.name}: {done.stderr}")
+    print(done.stderr.strip() or "a worker gets a job")
+
+
 def main(old, new, directory):
     base_port = random.randrange(20000, 30000, 100)
     check_rollback(old, new, Node(0, base_port + 50, tempfile.mkdtemp(dir=directory)))
@@ -141,6 +150,7 @@ def main(old, new, directory):
             node.start(new)
             print(f"{node.name} runs the new program after {writer.written} records", flush=True)
             check_idle(nodes)
+            check_queue(new, node, node is nodes[-1])
         wait_until(lambda: min(node.removed_records() for node in nodes) >= writer.written / 2,
                    "a node has not removed half of the records")
         writer.ends.set()

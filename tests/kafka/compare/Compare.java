@@ -288,6 +288,47 @@ public class Compare {
     compare(ApiKeys.LIST_OFFSETS, 1, 8, "where nothing is left", v -> list("new-6", 0, -2));
   }
 
+  static ShareGroupHeartbeatRequestData beat(String group, String member, int epoch, List<String> topics) {
+    return new ShareGroupHeartbeatRequestData().setGroupId(group).setMemberId(member).setMemberEpoch(epoch).setSubscribedTopicNames(topics);
+  }
+
+  static IncrementalAlterConfigsRequestData setOfGroup(String name, String value) {
+    var group = new IncrementalAlterConfigsRequestData.AlterConfigsResource().setResourceType((byte) 32).setResourceName("queue");
+    group.configs().add(new IncrementalAlterConfigsRequestData.AlterableConfig().setName(name).setValue(value));
+    var request = new IncrementalAlterConfigsRequestData();
+    request.resources().add(group);
+    return request;
+  }
+
+  static void compareShares() throws Exception {
+    var describe = new ShareGroupDescribeRequestData().setGroupIds(List.of("queue"));
+    for (String name : addresses.keySet()) {
+      for (int i = 0; i < 600 && !"69".equals(ask(name, ApiKeys.SHARE_GROUP_DESCRIBE, (short) 1, describe).get("/groups/0/errorCode")); ++i) {
+        ask(name, ApiKeys.FIND_COORDINATOR, (short) 3, new FindCoordinatorRequestData().setKey("queue"));
+        Thread.sleep(100);
+      }
+    }
+    compare(ApiKeys.SHARE_GROUP_DESCRIBE, 1, 1, "an unknown group", v -> describe);
+    compare(ApiKeys.DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, "an unknown group", v -> new DescribeShareGroupOffsetsRequestData().setGroups(
+        List.of(new DescribeShareGroupOffsetsRequestData.DescribeShareGroupOffsetsRequestGroup().setGroupId("queue").setTopics(null))));
+    compare(ApiKeys.DELETE_SHARE_GROUP_OFFSETS, 0, 0, "an unknown group", v -> new DeleteShareGroupOffsetsRequestData().setGroupId("queue").setTopics(
+        List.of(new DeleteShareGroupOffsetsRequestData.DeleteShareGroupOffsetsRequestTopic().setTopicName("new-6"))));
+    String member = "AAAAAAAAAAAAAAAAAAAAAg";
+    ApiKeys api = ApiKeys.SHARE_GROUP_HEARTBEAT;
+    compare(api, 1, 1, "no group", v -> beat("", member, 0, List.of("new-6")));
+    compare(api, 1, 1, "no member", v -> beat("queue", "", 0, List.of("new-6")));
+    compare(api, 1, 1, "no topics", v -> beat("queue", member, 0, null));
+    compare(api, 1, 1, "a wrong epoch", v -> beat("queue", member, -2, null));
+    compare(ApiKeys.SHARE_FETCH, 1, 2, "no session",
+        v -> new ShareFetchRequestData().setGroupId("queue").setMemberId(member).setShareSessionEpoch(3).setMaxRecords(1));
+    compare(ApiKeys.SHARE_ACKNOWLEDGE, 1, 2, "epoch 0", v -> new ShareAcknowledgeRequestData().setGroupId("queue").setMemberId(member));
+    for (String setting : List.of("share.auto.offset.reset=by_duration:P1DT2.5S", "share.auto.offset.reset=by_duration:1h", "share.auto.offset.reset=none",
+        "share.isolation.level=all", "share.delivery.count.limit=1", "share.record.lock.duration.ms=5", "share.renew.acknowledge.enable=yes",
+        "errors.deadletterqueue.topic.name=__letters", "share.assignment.interval.ms=500", "share.unknown=1")) {
+      compare(ApiKeys.INCREMENTAL_ALTER_CONFIGS, 1, 1, setting, v -> setOfGroup(setting.split("=")[0], setting.split("=")[1]));
+    }
+  }
+
   public static void main(String[] arguments) throws Exception {
     addresses.put("kafka", arguments[0]);
     addresses.put("cairn", arguments[1]);
@@ -295,6 +336,7 @@ public class Compare {
     compareProduce();
     compareReads();
     compareChanges();
+    compareShares();
     List<String[]> known = new ArrayList<>();
     for (String line : Files.readAllLines(Path.of(arguments[2]))) {
       if (!line.isBlank() && !line.startsWith("#")) known.add(line.split(" *\\| *"));
