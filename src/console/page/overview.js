@@ -2,6 +2,7 @@
 import { announce, byId, el, reconcile, setAttribute, setText } from "./dom.js";
 import { bytes, count, kNothing, plural, short, span, time } from "./format.js";
 import { helpAbout } from "./runbook.js";
+import { makeSortable, sortedBy } from "./sorting.js";
 
 const nodeText = (status, id) => {
   const node = status.nodes.find((one) => one.id === id);
@@ -136,6 +137,7 @@ export function showNodes(status, metrics, fullIn) {
   const items = status.nodes.map((node) => ({
     node, status, rates: metrics.ofNode(node.id), fullIn: fullIn(node.id) ?? Infinity,
   }));
+  byId("balance").hidden = status.controller_error !== undefined; // only the controller knows it
   reconcile(byId("node-cards"), items, ({ node }) => node.id, makeNode);
 }
 
@@ -157,6 +159,16 @@ function makeMember() {
   return { element: el("tr", {}, ...cells), update };
 }
 
+let members = [];
+let memberOrder;
+
+function drawMembers() {
+  const field = { Name: "name", Gossip: "status", Kind: "kind", Address: "address" }[memberOrder.label ?? "Name"];
+  reconcile(byId("member-rows"), sortedBy(members, (member) => member[field], memberOrder.descending), ({ name }) => name, makeMember);
+}
+
 export function showMembers(status) {
-  reconcile(byId("member-rows"), status.members, ({ name }) => name, makeMember);
+  memberOrder ??= makeSortable(document.querySelectorAll("#members thead th"), drawMembers);
+  members = status.members;
+  drawMembers();
 }

@@ -30,8 +30,9 @@ export const largestTopics = (metrics) => metrics.topicSizes().slice(0, kMost).m
 export function showSummary(status, metrics) {
   const behind = groupsBehind().map((group) => ({ ...group, text: `${count(group.lag)} records to read` }));
   showLines("behind", "behind-groups", behind, openGroup);
+  const scope = metrics.nodes.size === status.nodes.length ? "across all replicas" : "on the nodes that respond";
   const largest = metrics.topicSizes().filter(({ size }) => size > 0).map(({ topic, size, inBytes }) =>
-    ({ name: topic, text: `${bytes(size)} across all replicas${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
+    ({ name: topic, text: `${bytes(size)} ${scope}${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
   showLines("largest", "largest-topics", largest, (name) => goTo(`topic/${name}`));
   setText(byId("largest-note"), metrics.leavesOutPartitions() ? "The sizes of the partitions beyond --metrics-max-partitions are unknown." : "");
   const alone = status.controller_error !== undefined;
