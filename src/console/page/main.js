@@ -262,6 +262,7 @@ async function onViewChange() {
     loadUsers();
     loadTenants();
   }
+  pollGroups();
   pollBalance();
   pollTransactions();
 }
