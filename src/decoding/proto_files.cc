@@ -7,6 +7,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/escaping.h"
 #include "base/status_macros.h"
@@ -49,8 +50,51 @@ class ProtoErrors final : public pb::io::ErrorCollector, public pb::DescriptorPo
   absl::Status status;
 };
 
+// Ends soon after the first error. The parser would continue, and keep each broken field.
+class ProtoSource final : public pb::io::ZeroCopyInputStream {
+ public:
+  ProtoSource(const std::string& text, const ProtoErrors& errors)
+      : input_(text.data(), static_cast<int>(text.size()), kBlockBytes), errors_(errors) {}
+
+  bool Next(const void** data, int* size) override {
+    return errors_.status.ok() && input_.Next(data, size);
+  }
+  void BackUp(int count) override { input_.BackUp(count); }
+  bool Skip(int count) override { return input_.Skip(count); }
+  int64_t ByteCount() const override { return input_.ByteCount(); }
+
+ private:
+  static constexpr int kBlockBytes = 256;
+
+  pb::io::ArrayInputStream input_;
+  const ProtoErrors& errors_;
+};
+
+// The parser invents a distinct name for each optional field of a message, which takes cubic time
+// if their own names are equal.
+void CheckOptionalFields(const std::string& text, ProtoErrors& errors) {
+  ProtoSource input(text, errors);
+  pb::io::Tokenizer scanner(&input, &errors);
+  std::vector<std::set<std::string>> names(1);  // of each open block
+  const auto ends_statement = [](const std::string& token) {
+    return token == ";" || token == "{" || token == "}";
+  };
+  for (bool awaits_name = false; scanner.Next();) {
+    const std::string& token = scanner.current().text;
+    const auto& previous = scanner.previous();
+    if (token == "{") names.emplace_back();
+    if (token == "}" && names.size() > 1) names.pop_back();
+    if (token == "=" && awaits_name && !names.back().insert(previous.text).second) {
+      errors.AddError(previous.line, previous.column,
+                      "\"" + previous.text + "\" is already defined.");
+    }
+    if (token == "=" || ends_statement(token)) awaits_name = false;
+    if (token == "optional" && ends_statement(previous.text)) awaits_name = true;
+  }
+}
+
 void CheckProtoTokens(const std::string& text, ProtoErrors& errors) {
-  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+  ProtoSource input(text, errors);
   pb::io::Tokenizer scanner(&input, &errors);
   int braces = 0;
   int angles = 0;  // options may nest messages with them
@@ -128,8 +172,9 @@ void ParseProtoFile(const std::string& text, pb::FileDescriptorProto& file, Prot
   const bool is_source = !ParseProtoDescriptor(text, file);
   if (is_source) {
     CheckProtoTokens(text, errors);
+    CheckOptionalFields(text, errors);
     if (!errors.status.ok()) return;
-    pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+    ProtoSource input(text, errors);
     pb::io::Tokenizer tokenizer(&input, &errors);
     pb::compiler::Parser parser;
     parser.RecordErrorsTo(&errors);

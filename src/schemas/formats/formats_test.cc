@@ -221,6 +221,14 @@ TEST(SchemaFormatsTest, LimitsSizeAndDepth) {
               HasSubstr("exceeds the limit"));
 }
 
+// libprotobuf alone would take most of an hour for each.
+TEST(SchemaFormatsTest, RejectsOptionalFieldsWithoutDistinctNames) {
+  EXPECT_THAT(Fault(kProto, Message(Times(30'000, "\noptional M a=1;"))),
+              HasSubstr("line 3, column 12"));
+  EXPECT_THAT(Fault(kProto, Message(Times(30'000, "\noptional;"))), HasSubstr("line 2, column 9"));
+  EXPECT_EQ(Fault(kProto, Message("optional M a = 1; message N { optional M a = 1; }")), "");
+}
+
 TEST(SchemaFormatsTest, RejectsAGroupThatContainsItself) {
   google::protobuf::FileDescriptorProto file;
   std::string bytes;
