@@ -28,8 +28,8 @@ Follower::Follower(cluster::Node& node, env::Executor& executor)
 template <typename Then>
 auto Follower::Step(Then then) {
   step_began_ns_ = NowNs();
-  return scope_.Bind([this, round = round_, next = std::move(then)](auto result) mutable {
-    if (in_round_ && round == round_) next(std::move(result));
+  return scope_.Bind([this, round = round_, next = std::move(then)](const auto& result) {
+    if (in_round_ && round == round_) next(result);
   });
 }
 

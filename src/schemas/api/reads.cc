@@ -86,8 +86,8 @@ absl::StatusOr<const StoredSchema*> RequestedSchema(const Call& call) {
   if (readable == schema->uses.end() && call.may_be_stale) return absl::AbortedError("");
   const std::string& subject =
       (readable != schema->uses.end() ? *readable : schema->uses[0]).first->first;
-  const absl::Status permitted = call.guard.Check(
-      operations::kReadSchemas, {.name = TopicOfSubject(subject), .item = subject});
+  absl::Status permitted = call.guard.Check(operations::kReadSchemas,
+                                            {.name = TopicOfSubject(subject), .item = subject});
   if (permitted.ok()) return schema;
   if (!absl::IsPermissionDenied(permitted)) return permitted;
   // The guard's message would name another team's subject.

@@ -285,7 +285,7 @@ Reply TestCompatibility(Call& call) {
   }
   CAIRN_ASSIGN_OR_RETURN(const Candidate candidate, ReadCandidate(call));
   CAIRN_RETURN_IF_ERROR(InvalidSchema(candidate.parsed.status()));
-  if (const absl::Status fit = CheckIsFitToRegister(call, candidate); !fit.ok()) {
+  if (absl::Status fit = CheckIsFitToRegister(call, candidate); !fit.ok()) {
     CAIRN_ASSIGN_OR_RETURN(const std::optional<Version> equal, FindEqual(call, candidate));
     if (!equal || equal->deleted) return fit;
   }
