@@ -131,6 +131,8 @@ std::string Ledger::CompareReplicas() {
 
 void Ledger::CompareArchive() {
   for (const auto& [place, writes] : writes_) {
+    // Consumers also compare partitions without transactions, whose archive retention may trim.
+    if (writes.empty()) continue;
     std::vector<log::Entry> batches;
     const absl::Status read =
         ReadArchived(cluster_, place.first, place.second,
