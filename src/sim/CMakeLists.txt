@@ -12,8 +12,8 @@ cairn_layer(sim
        operators/operators.cc operators/restored_topic.cc
        ports/http_port.cc ports/kafka_port.cc
        workloads/acl_workload.cc workloads/archive_workload.cc workloads/backup_workload.cc workloads/client_workloads.cc
-       workloads/queue_workload.cc workloads/quota_workload.cc workloads/rack_workload.cc workloads/workload_set.cc
-  DEPENDS cairn::backup cairn::rpc cairn::kafka_rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
+       workloads/queue_workload.cc workloads/quota_workload.cc workloads/rack_workload.cc workloads/schema_workload.cc workloads/workload_set.cc
+  DEPENDS cairn::backup cairn::schemas cairn::rpc cairn::kafka_rpc cairn::archive cairn::cluster cairn::groups cairn::env_sim cairn::base cairn::json absl::flat_hash_map
           absl::str_format)
 add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)

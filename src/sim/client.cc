@@ -27,7 +27,7 @@ bool IsAnswer(const absl::Status& status) {
 
 bool HasOwnClients(std::string_view topic) {
   return broker::IsInternalName(topic) || topic.starts_with(kTableTopic) ||
-         topic == kDeadLettersTopic;
+         topic.starts_with(broker::kSchemasTopic) || topic == kDeadLettersTopic;
 }
 
 void Client::Again(int64_t low_ms, int64_t high_ms) {

@@ -20,7 +20,8 @@ class Workload;
 
 inline constexpr std::string_view kDeadLettersTopic = "dead-letters";
 
-// True for the internal topics, the dead letters, the compacted topic and its restored copies.
+// True for the internal topics, those of the schema workload, the dead letters, the compacted topic
+// and its restored copies.
 bool HasOwnClients(std::string_view topic);
 
 // One partition, as one machine offers it now.

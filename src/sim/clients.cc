@@ -295,6 +295,7 @@ class Administrator final : public Client {
     std::advance(topic, world_.dice.Below(view.metadata.topics.size()));
     const auto partitions = static_cast<int32_t>(topic->second.partitions.size());
     if (topic->second.name.starts_with("table-copy")) return;  // a restore compares and deletes it
+    if (topic->second.name == broker::kSchemasTopic) return;
     if (broker::IsInternalName(topic->second.name) || partitions >= kMostPartitions) return;
     world_.Note("a partition more: " + topic->second.name);
     node.topics().AddPartitions(topic->second.name, partitions + 1, {},

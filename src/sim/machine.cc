@@ -245,6 +245,9 @@ void Machine::Boot() {
                                                                   .loop = boot_->http_loop,
                                                                   .reader = boot_->reader});
   StartTransactions();
+  if (world_.has_registry) {
+    boot_->registry = schemas::Registry::Start(*boot_->node, boot_->reader, boot_->random);
+  }
   boot_->kafka =
       std::make_unique<KafkaPort>(KafkaPort::Dependencies{.world = world_,
                                                           .host = host_,
@@ -391,6 +394,7 @@ void Machine::Bury() {
   boot_->held.clear();
   boot_->store.reset();
   boot_->archive.reset();
+  boot_->registry.reset();
   boot_->transactions.reset();
   boot_->groups.reset();
   boot_->listener.reset();

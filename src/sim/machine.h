@@ -30,6 +30,7 @@
 #include "env/sim/sim_file_system.h"
 #include "env/sim/sim_key_value_store.h"
 #include "groups/coordinators.h"
+#include "schemas/registry.h"
 #include "security/access.h"
 #include "sim/machine_executor.h"
 #include "sim/ports/http_port.h"
@@ -125,6 +126,7 @@ class Machine {
   cluster::Node& node() const { return *boot_->node; }
   groups::Coordinators& groups() const { return *boot_->groups; }
   transactions::TransactionService& transactions() const { return *boot_->transactions; }
+  schemas::Registry& schemas() const { return *boot_->registry; }  // with World::has_registry
   const security::Access& access() const { return boot_->access; }
   // Null: it does not archive.
   const cluster::ArchiveService* archive() const { return boot_->archive.get(); }
@@ -232,6 +234,7 @@ class Machine {
     MachineExecutor http_loop;
     std::unique_ptr<HttpPort> http;
     std::unique_ptr<transactions::TransactionService> transactions;
+    std::shared_ptr<schemas::Registry> registry;  // shared with the partitions
     std::unique_ptr<KafkaPort> kafka;
     MachineExecutor archive_loop;
     std::unique_ptr<archive::StoreGate> store;

@@ -36,9 +36,9 @@ constexpr int64_t kWellMs = 30'000;
 constexpr std::array<size_t, 10> kNodeCounts = {1, 2, 3, 3, 3, 3, 4, 5, 5, 6};
 // By WorkloadKind.
 constexpr std::array kWorkloadFactories = {
-    NewClientWorkload, NewCompactionWorkload, NewTransactionWorkload,
-    NewBackupWorkload, NewRackWorkload,       NewAclWorkload,
-    NewQuotaWorkload,  NewQueueWorkload,      NewArchiveWorkload};
+    NewClientWorkload, NewCompactionWorkload, NewTransactionWorkload, NewBackupWorkload,
+    NewRackWorkload,   NewAclWorkload,        NewQuotaWorkload,       NewQueueWorkload,
+    NewSchemaWorkload, NewArchiveWorkload};
 static_assert(kWorkloadFactories.size() == kWorkloadKinds);
 
 class Run {

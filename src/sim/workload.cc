@@ -192,7 +192,8 @@ void Workload::StartProbes() {
   consumer_probe_ = NewConsumerProbe(cluster_, *this, reader_facts_);
   consumer_probe_->Act();
   for (const auto& [number, topic] : view->metadata.topics) {
-    if (broker::IsInternalName(topic.name)) continue;
+    if (broker::IsInternalName(topic.name) || topic.name.starts_with(broker::kSchemasTopic))
+      continue;
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       probes_.push_back(
           std::make_shared<Probe>(cluster_, *this, topic.name, static_cast<int32_t>(i)));

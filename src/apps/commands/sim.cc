@@ -72,11 +72,10 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
       ->type_name("KIND,...")
       ->capture_default_str();
   command
-      ->add_option(
-          "--workloads", flags->workloads,
-          "Workloads to combine: all, or a comma-separated list of clients, compaction, "
-          "transactions, backups, racks, acls, quotas, queues and archive. By default, the seed "
-          "chooses them")
+      ->add_option("--workloads", flags->workloads,
+                   "Workloads to combine: all, or a comma-separated list of clients, compaction, "
+                   "transactions, backups, racks, acls, quotas, schemas, queues and archive. By "
+                   "default, the seed chooses them")
       ->type_name("NAME,...");
   command->add_flag("--backups", flags->backups, "Add backups to the list of --workloads");
   command->add_flag("--transfers", flags->transfers, "Add transactions to the list of --workloads");

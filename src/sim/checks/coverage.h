@@ -48,6 +48,10 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>({
     "acl-denial",
     "acl-after-restart",
     "quota-rate",
+    "schema-id",
+    "schema-table",
+    "schema-validation",
+    "schema-restore",
     "job-delivery",
     "job-outcome",
 });

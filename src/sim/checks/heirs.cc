@@ -113,7 +113,8 @@ class Restoration {
     CAIRN_RETURN_IF_ERROR(stored.status());
     for (const archive::ArchivedTopic& topic : stored->list.topics) {
       // A compacted topic is restored by a copy, not by a link: CompareArchivedTable.
-      const bool is_copied = topic.name.starts_with(kTableTopic);
+      const bool is_copied =
+          topic.name.starts_with(kTableTopic) || topic.name.starts_with(broker::kSchemasTopic);
       if (topic.deleted_ms || broker::IsInternalName(topic.name) || is_copied) continue;
       CAIRN_RETURN_IF_ERROR(RestoreTopic(old_cluster, topic));
       ++topics_;

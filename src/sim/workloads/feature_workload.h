@@ -70,6 +70,7 @@ std::unique_ptr<FeatureWorkload> NewRackWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewAclWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewQuotaWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewQueueWorkload(const RunParts& run);
+std::unique_ptr<FeatureWorkload> NewSchemaWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewArchiveWorkload(const RunParts& run);
 
 }  // namespace cairn::sim

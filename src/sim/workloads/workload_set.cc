@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::array<std::string_view, kWorkloadKinds> kWorkloadNames = {
     "clients", "compaction", "transactions", "backups", "racks",
-    "acls",    "quotas",     "queues",       "archive"};
+    "acls",    "quotas",     "queues",       "schemas", "archive"};
 
 }  // namespace
 

@@ -20,9 +20,10 @@ enum class WorkloadKind : uint8_t {
   kAcls,
   kQuotas,
   kQueues,
+  kSchemas,
   kArchive,  // the last one, because its check ends the cluster
 };
-inline constexpr size_t kWorkloadKinds = 9;
+inline constexpr size_t kWorkloadKinds = 10;
 
 class WorkloadSet {
  public:

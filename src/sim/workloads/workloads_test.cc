@@ -25,6 +25,8 @@ TEST(WorkloadsTest, AllRunTogetherAndAreJudged) {
   EXPECT_GT(result.coverage.TimesJudged("balance-at-rest"), 0U);
   EXPECT_GT(result.coverage.TimesJudged("acl-denial"), 0U);
   EXPECT_GT(result.coverage.TimesJudged("quota-rate"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("schema-validation"), 0U);
+  EXPECT_GT(result.coverage.TimesJudged("schema-restore"), 0U);
   EXPECT_GT(result.coverage.TimesJudged("job-outcome"), 0U);
 }
 
