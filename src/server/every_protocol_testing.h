@@ -224,8 +224,13 @@ class EveryProtocol {
   Verdict AskHttp(const AccessRow& row, const std::string& object) {
     std::string target = row.name();
     if (target == "/console/") target += "main.js";
-    if (!row.field.empty()) target += "=" + object;
-    return ReadHttp("GET " + target + " HTTP/1.1\r\nHost: x\r\n\r\n");
+    if (const size_t place = target.find("{}"); place != target.npos) {
+      target.replace(place, 2, object);
+    } else if (!row.field.empty()) {
+      target += "=" + object;
+    }
+    target.insert(target.find('/'), target.starts_with('/') ? "GET " : " ");
+    return ReadHttp(target + " HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n\r\n");
   }
   Verdict ReadHttp(const std::string& request) {
     connections_.http->Send(request);
