@@ -76,8 +76,8 @@ def table(lab, options):
           f"the process grew by {grown / 1e6:.1f} MB, {grown / text_bytes:.2f} times the text")
     chance = random.Random(1)
     sites = [(count, socket.create_connection(("127.0.0.1", site.ports[0])), []) for count, site in ((100, small), (options.versions, large))]
-    for count, connection, times in sites * options.runs:
-        for _ in range(1000):
+    for _ in range(1000 * options.runs):
+        for count, connection, times in chance.sample(sites, 2):
             request, response, began = b"GET /schemas/ids/%d HTTP/1.1\r\nHost: localhost\r\n\r\n" % chance.randint(1, count), b"", time.perf_counter()
             connection.sendall(request)
             while not response.endswith(b"}"):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from harness import LIMIT_S, Cairn, Kafka, Lab
 from mailers import Mailers
-from schemas import Schemas
+from schema_ledger import Schemas
 from team import Team
 
 STEPS = ("cutover", "site_loss", "failback", "rollback", "restore")
