@@ -126,11 +126,11 @@ TEST(OpsFilesTest, WhatTheRunbookQuotesIsWhatTheProgramSays) {
 // Each needs a test that checks it from outside, as an operator does.
 TEST(OpsFilesTest, EachMetricIsMovedByATest) {
   std::string tests;
-  for (const char* folder :
-       {SOURCE_DIRECTORY "/src/server", SOURCE_DIRECTORY "/src/monitoring",
-        SOURCE_DIRECTORY "/src/rpc", SOURCE_DIRECTORY "/src/kafka_rpc",
-        SOURCE_DIRECTORY "/src/console", SOURCE_DIRECTORY "/src/client",
-        SOURCE_DIRECTORY "/tests/process", SOURCE_DIRECTORY "/tests/tenants"}) {
+  for (const char* folder : {SOURCE_DIRECTORY "/src/server", SOURCE_DIRECTORY "/src/monitoring",
+                             SOURCE_DIRECTORY "/src/rpc", SOURCE_DIRECTORY "/src/kafka_rpc",
+                             SOURCE_DIRECTORY "/src/console", SOURCE_DIRECTORY "/src/client",
+                             SOURCE_DIRECTORY "/tests/process", SOURCE_DIRECTORY "/tests/schemas",
+                             SOURCE_DIRECTORY "/tests/tenants"}) {
     for (const auto& file : std::filesystem::recursive_directory_iterator(folder)) {
       if (!file.path().stem().string().ends_with("_test")) continue;
       std::ifstream text(file.path());

@@ -67,6 +67,14 @@ void AddQuotaMetrics(telemetry::Samples& samples, cluster::Tenants& tenants) {
   }
 }
 
+void AddSchemaMetrics(telemetry::Samples& samples, const schemas::RegistryStats& stats) {
+  using telemetry::Metric;
+  samples.Add(Metric::kSchemaSubjects, stats.subjects);
+  samples.Add(Metric::kSchemaVersions, stats.versions);
+  samples.Add(Metric::kSchemaBytes, stats.bytes);
+  samples.Add(Metric::kSchemaRejectedBatches, stats.rejected_batches);
+}
+
 void AddTransactionMetrics(telemetry::Samples& samples,
                            const transactions::TransactionCounters& counters) {
   using telemetry::Metric;
@@ -94,6 +102,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
                                          sources.tls_refused->value());
         AddSecurityMetrics(samples, *sources.security, sources.audit);
         AddTransactionMetrics(samples, *sources.transactions);
+        AddSchemaMetrics(samples, sources.schemas->stats());
         AddQuotaMetrics(samples, sources.node->tenants());
         if (sources.logins != nullptr) sources.logins->AddTo(samples);
         AddMemoryMetrics(samples, sources.memory, *sources.node, sources.archive);

@@ -4,9 +4,9 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cairn, wait_until
+from harness import Cairn, free_ports, wait_until
 from lab_case import VALIDATED, LabCase, send
-from schema_api import ask, avro, line_with, register, succeed
+from schema_api import ask, avro, line_with, register, succeed, value_with
 from teams import Teams, password_of
 
 
@@ -62,6 +62,11 @@ class ClusterTest(LabCase):
         teams.bulk.fails("schema", "register", "bulk-b", "-", stdin=avro(3), saying="quota reached: schema_bytes")
         self.assertRegex(teams.manage("quota", "list", "--output", "json"), r'"used":2048')
         register(port, "shop-orders-value", avro(3), shop)
+        teams.shop.run("topic", "create", "shop-orders", *VALIDATED)
+        teams.shop.fails("produce", "shop-orders", stdin="text\n", saying="has no schema ID")
+        metrics = {"cairn_schema_subjects": 2, "cairn_schema_versions": 4, "cairn_schema_rejected_batches_total": 1,
+                   "cairn_schema_bytes": sum(len(avro(doc)) for doc in ("shop", 1, 2, 3))}
+        wait_until(lambda: {name: teams.metric(name) for name in metrics} == metrics, "the metrics have moved")
 
         teams.manage("acl", "allow", "bulk", "all", "--topics", "*")
         teams.bulk.fails("topic", "alter", "_schemas", "--config", "cairn.schema.registry=false", saying="ReplaceSchemas|not permitted")
@@ -72,6 +77,13 @@ class ClusterTest(LabCase):
         expected = {"subject": "shop", "operation": "RegisterSchema", "user": "shop-orders-value", "allowed": True}.items()
         wait_until(lambda: any(expected <= json.loads(line).items() for line in audit.read_text().split("\n")[:-1]), "the change is audited")
 
+    def test_the_gateway_validates(self):
+        gateway = f"127.0.0.1:{free_ports(1)}"
+        cairn = Cairn(self.lab, "gateway", flags=("--kafka-gateway-addr", gateway, "--kafka-gateway-advertise-addr", gateway))
+        cairn.run("topic", "create", "orders", *VALIDATED)
+        number = register(cairn.ports[0], "orders-value", avro(1))
+        self.assertEqual([send(gateway, "orders", value_with(one)) for one in (number, number + 1)], [None, "INVALID_RECORD"])
+
     def test_the_topic_is_protected(self):
         cairn = Cairn(self.lab, "protected")
         self.assertEqual((cairn.run("schema", "list"), cairn.ends("_schemas")), ("", []))
@@ -80,6 +92,7 @@ class ClusterTest(LabCase):
         cairn.fails("produce", "_schemas", "--jsonl", stdin='{"key":"x"}', saying="stores the schema registry")
         for words in (("delete", "--yes"), ("alter", "--partitions", "2"), ("alter", "--config", "cleanup.policy=compact,delete")):
             cairn.fails("topic", words[0], "_schemas", *words[1:], saying="stores the schema registry")
+        cairn.run("apply", self.lab.write("state.yaml", "topics: {}\n"), "--delete-topics", "--yes")
         self.assertEqual(cairn.ends("_schemas"), [1])
 
     def test_another_registry_stays_the_writer_until_the_config_is_set(self):
