@@ -8,5 +8,5 @@ cairn_layer(groups
   DEPENDS cairn::base cairn::env cairn::log cairn::kafka cairn::broker cairn::cluster)
 cairn_test(groups
   SOURCES consumer_group_test.cc coordinator_test.cc group_calls_test.cc group_records_test.cc group_table_test.cc group_test.cc
-          member_session_test.cc shared_topics_test.cc uniform_assignor_test.cc share/delivery_state_test.cc
+          member_session_test.cc shared_topics_test.cc uniform_assignor_test.cc share/delivery_state_test.cc share/grant_reading_test.cc
   DEPENDS cairn::env_testing)

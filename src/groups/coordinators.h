@@ -35,7 +35,7 @@ class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
   ~Coordinators();
 
   // Also stops the agents.
-  void Stop();
+  void Stop();  // NOLINT(bugprone-derived-method-shadowing-base-method)
   // Commits the feature level of share groups. After OK, this node has applied all earlier changes
   // of the metadata. Errors: those of cluster::Require and Commands::Run.
   void EnableShareGroups(absl::AnyInvocable<void(absl::Status)> done);

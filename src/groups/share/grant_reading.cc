@@ -1,6 +1,7 @@
 #include "groups/share/grant_reading.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -56,11 +57,9 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
       while (grant.first < grant.end && status.ok() && !is_full_) {
         const auto found = reader.Find(grant.first);
         if (found.ok() && found->kind == Kind::kNotLoaded) {
-          return reader.Load(grant.first,
-                             [self = shared_from_this(), &status](const absl::Status& loaded) {
-                               status = loaded;
-                               self->Continue();
-                             });
+          if (!is_late_) return Await(reader, grant.first, status);
+          result_.late.try_emplace(grant.partition, grant.first);
+          break;
         }
         status = found.status();
         if (found.ok()) Take(*found, grant);
@@ -72,15 +71,33 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
         Take(*after, grant);  // spares the next worker a grant without records
       }
     }
+    if (timer_ && !is_late_) executor().Cancel(*timer_);
     EndBatch();
     std::erase_if(result_.partitions, [](const auto& one) {
       return one.second.status.ok() && one.second.acquired.empty();
     });
-    done_(std::move(result_));
+    std::exchange(done_, nullptr)(std::move(result_));
   }
 
  private:
   using Kind = JobReader::Found::Kind;
+
+  env::Executor& executor() const { return wanted_.readers.begin()->second->executor(); }
+
+  void Await(JobReader& reader, int64_t offset, absl::Status& status) {
+    if (!timer_) {
+      timer_ = executor().PostAfter(wanted_.patience_ns, [self = shared_from_this()] {
+        if (self->done_ == nullptr) return;
+        self->is_late_ = true;
+        self->Continue();
+      });
+    }
+    reader.Load(offset, [self = shared_from_this(), &status](const absl::Status& loaded) {
+      if (self->is_late_) return;
+      status = loaded;
+      self->Continue();
+    });
+  }
 
   void Skip(ReadNote::Type type, int64_t end, ShareGrant& grant, int64_t delay_ms = 0) {
     const int64_t first = std::exchange(grant.first, end);
@@ -164,6 +181,8 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   ReadGrants result_;
   size_t next_ = 0;  // grant
   bool is_full_ = false;
+  std::optional<env::Executor::TimerId> timer_;
+  bool is_late_ = false;
 
   // The batch whose records are being taken.
   std::shared_ptr<const OpenedBatch> batch_;

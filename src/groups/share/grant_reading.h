@@ -23,12 +23,15 @@ struct GrantsToRead {
   bool only_acquired = false;
   int64_t wall_ms = 0;
   base::PoolUser user = {};
+  // Records that take longer to read are returned, because an expired lock counts as a delivery.
+  int64_t patience_ns = 0;
 };
 
 // Each granted offset is either acquired, or in a note.
 struct ReadGrants {
   std::map<int32_t, ShareResult::Partition> partitions;
   std::vector<ReadNote> notes;
+  std::map<int32_t, int64_t> late;  // by partition: the first offset that was not read in time
   int64_t records = 0;
   size_t bytes = 0;
   base::MemoryPool::Share memory;

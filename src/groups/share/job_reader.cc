@@ -16,6 +16,8 @@ namespace {
 
 // Batches are kept for at most this long, and only while the pool is less than half full.
 constexpr int64_t kKeptBatchesNs = 250'000'000;
+// Preloaded batches stay for this many further periods.
+constexpr int kPreloadPeriods = 12;
 
 int64_t EndOffsetOf(const log::Entry& entry) {
   return static_cast<int64_t>(entry.header.end_offset().value());
@@ -130,6 +132,14 @@ void JobReader::Load(int64_t offset, Loaded done) {
                  }));
 }
 
+void JobReader::Preload(int64_t offset, Loaded done) {
+  Loaded keep = [this, then = std::move(done)](const absl::Status& status) mutable {
+    extra_periods_ = kPreloadPeriods;
+    then(status);
+  };
+  Knows(offset) ? keep(absl::OkStatus()) : Load(offset, std::move(keep));
+}
+
 void JobReader::OnRead(PendingRead& pending, absl::StatusOr<broker::FetchResult> read) {
   std::vector<Waiter> waiters = std::exchange(pending.waiters, {});
   if (waiters.empty()) return;  // they have timed out
@@ -139,12 +149,16 @@ void JobReader::OnRead(PendingRead& pending, absl::StatusOr<broker::FetchResult>
     !status.ok() || Knows(waiter.offset) ? waiter.done(status)
                                          : Load(waiter.offset, std::move(waiter.done));
   }
+  ForgetLater();
+}
+
+void JobReader::ForgetLater() {
   if (memory_.used_bytes() > memory_.limit_bytes() / 2) return Forget();
   if (std::exchange(forgets_soon_, true)) return;
   executor_.PostAfter(kKeptBatchesNs, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) {
       self->forgets_soon_ = false;
-      self->Forget();
+      self->extra_periods_-- > 0 ? self->ForgetLater() : self->Forget();
     }
   });
 }
@@ -168,6 +182,7 @@ absl::Status JobReader::Keep(int64_t from, absl::StatusOr<broker::FetchResult> r
 void JobReader::Forget() {
   entries_ = std::vector<log::Entry>();
   removed_ = first_ = end_ = 0;
+  extra_periods_ = 0;
   opened_ = nullptr;
   entries_memory_.Release();
   opened_memory_.Release();

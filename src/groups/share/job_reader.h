@@ -54,7 +54,7 @@ class JobReader : public std::enable_shared_from_this<JobReader> {
  public:
   struct Options {
     size_t read_bytes = 256 << 10;
-    int64_t timeout_ns = 5'000'000'000;  // of one read
+    int64_t timeout_ns = 15'000'000'000;  // of one read
   };
   // What the log has at an offset.
   struct Found {
@@ -80,6 +80,9 @@ class JobReader : public std::enable_shared_from_this<JobReader> {
   // After OK, and until `done` returns, Find knows `offset`. Errors: those of Partition::Read;
   // DEADLINE_EXCEEDED.
   void Load(int64_t offset, Loaded done);
+  // Like Load, but keeps the batches long enough for their records to be granted first.
+  void Preload(int64_t offset, Loaded done);
+  env::Executor& executor() const { return executor_; }
   // Thread-safe.
   broker::Partition& log() const { return *log_; }
 
@@ -101,6 +104,7 @@ class JobReader : public std::enable_shared_from_this<JobReader> {
   void OnRead(PendingRead& pending, absl::StatusOr<broker::FetchResult> read);
   absl::Status Keep(int64_t from, absl::StatusOr<broker::FetchResult> read);
   absl::Status Open(const log::Entry& entry);
+  void ForgetLater();
   void Forget();
 
   const std::shared_ptr<broker::Partition> log_;  // shared with its reads
@@ -118,6 +122,7 @@ class JobReader : public std::enable_shared_from_this<JobReader> {
   base::MemoryPool::Share entries_memory_;
   base::MemoryPool::Share opened_memory_;
   bool forgets_soon_ = false;
+  int extra_periods_ = 0;  // before it forgets
 };
 
 }  // namespace cairn::groups

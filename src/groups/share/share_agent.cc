@@ -103,6 +103,10 @@ void ShareAgent::EndWithoutRecords(int64_t id) {
   for (const int32_t index : request.asked.fetched) {
     const ShareSource& source = *request.sources[static_cast<size_t>(index)]->source;
     if (!source.status().ok()) result.partitions[index].status = source.status();
+    // An empty response would tell a worker without a session that the queue is drained.
+    if (source.is_loading() && request.fetches && request.asked.session == 0) {
+      result.partitions[index].status = absl::UnavailableError("the records are still being read");
+    }
     if (!request.fetches || source.start_error() == ErrorCode::kNone) continue;
     const bool is_full = source.start_error() == ErrorCode::kGroupFull;
     result.error = is_full ? ErrorCode::kGroupFull : ErrorCode::kRequestTimedOut;

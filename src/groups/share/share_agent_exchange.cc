@@ -12,6 +12,8 @@ namespace {
 constexpr int64_t kExchangeTimeoutNs = 5'000 * kNsPerMs;
 constexpr int64_t kExchangeRetryNs = 50 * kNsPerMs;
 constexpr int64_t kMemoryRetryNs = 20 * kNsPerMs;
+// A fetch waits for its records for a quarter of their lock, and at most this long.
+constexpr int64_t kReadPatienceNs = 2'000 * kNsPerMs;
 // An exchange takes no further request from this size on; see kMaxAckRanges.
 constexpr size_t kExchangeElements = 30'000;
 constexpr size_t kMaxStepSources = 32;
@@ -224,13 +226,15 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
   Request& request = requests_.at(step.request);
   request.is_busy = true;
   has_served_sessions_ = has_served_sessions_ || request.asked.session != 0;
-  GrantsToRead wanted{.grants = std::move(grants),
-                      .ticket = ticket,
-                      .max_records = request.asked.max_records,
-                      .max_bytes = request.allowed_bytes,
-                      .only_acquired = request.asked.session == 0,
-                      .wall_ms = node_.clock().WallMs(),
-                      .user = request.asked.user};
+  GrantsToRead wanted{
+      .grants = std::move(grants),
+      .ticket = ticket,
+      .max_records = request.asked.max_records,
+      .max_bytes = request.allowed_bytes,
+      .only_acquired = request.asked.session == 0,
+      .wall_ms = node_.clock().WallMs(),
+      .user = request.asked.user,
+      .patience_ns = std::min(request.result.lock_ms * kNsPerMs / 4, kReadPatienceNs)};
   for (ShareGrant& grant : wanted.grants) {
     grant.partition = step.fetched.at(grant.partition);
     wanted.readers[grant.partition] =
@@ -264,6 +268,9 @@ void ShareAgent::OnRead(int64_t id, int64_t ticket, ReadGrants read) {
           absl::PermissionDeniedError("the permission was revoked during the wait");
       request.fetches = false;
     }
+  }
+  for (const auto& [own, offset] : read.late) {
+    request.sources[static_cast<size_t>(own)]->source->Preload(offset);
   }
   if (read.records == 0) return;
   // Other workers of the user may have used up the quota since the grant.

@@ -65,6 +65,20 @@ void ShareSource::Fail(absl::Status why) {
   });
 }
 
+void ShareSource::Preload(int64_t offset) {
+  if (!is_open()) return;
+  state_ = State::kLoading;
+  auto resume = scope_.Bind([this](const absl::Status& status) {
+    if (state_ != State::kLoading) return;
+    if (!status.ok()) return Fail(status);
+    state_ = State::kOpen;
+    dependencies_.on_change();
+  });
+  dependencies_.reader.Post([loader = reader_, offset, then = std::move(resume)]() mutable {
+    loader->Preload(offset, std::move(then));
+  });
+}
+
 bool ShareSource::is_undecided() const {
   if (!is_open()) return status_.ok();
   return offer_ < end_ || start_error_ == ErrorCode::kOffsetNotAvailable;

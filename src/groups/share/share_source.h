@@ -31,6 +31,8 @@ class ShareSource {
   void Stop() { wait_.Cancel(); }
   // The source pauses, and then opens the log again.
   void Fail(absl::Status why);
+  // The source pauses until its reader has this offset.
+  void Preload(int64_t offset);
 
   const SharePartition& id() const { return id_; }
   const absl::Status& status() const { return status_; }
@@ -38,6 +40,7 @@ class ShareSource {
   // Not null once the source has been open.
   const std::shared_ptr<JobReader>& reader() const { return reader_; }
   bool is_open() const { return state_ == State::kOpen; }
+  bool is_loading() const { return state_ == State::kLoading; }
   // True if there may be records beyond those that running calls ask for.
   bool has_spare_records() const { return is_open() && offer_ < end_ - asked_; }
   // True if it is too early to say that there are no records.
@@ -56,7 +59,7 @@ class ShareSource {
   static constexpr int64_t kUnknownOffer = -1;
 
  private:
-  enum class State : uint8_t { kClosed, kOpening, kOpen, kPaused };
+  enum class State : uint8_t { kClosed, kOpening, kOpen, kLoading, kPaused };
 
   void Open();
   void AwaitRecords();

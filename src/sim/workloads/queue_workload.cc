@@ -17,6 +17,8 @@ namespace {
 
 constexpr int64_t kQueueStartMs = 30'000;
 constexpr int64_t kQueueDrainMs = 120'000;
+// The simulated cache holds one block of the archive, so readers take turns of five seconds.
+constexpr int64_t kArchivedQueueDrainMs = 600'000;
 constexpr int64_t kQueueLookMs = 200;
 constexpr size_t kQueueScanBytes = 1 << 20;
 
@@ -95,8 +97,13 @@ class QueueWorkload final : public FeatureWorkload {
   void Rest() override {
     queue_->drains = true;
     report_->reset();
+    std::string missing = "its coordinator does not answer";
     world_.Expect(
-        kQueueDrainMs, "the queue has not drained", [this] { return CheckDrained(); },
+        world_.archives ? kArchivedQueueDrainMs : kQueueDrainMs, "the queue has not drained",
+        [&] {
+          if (const auto report = PollReport()) missing = CheckDrained(*report);
+          return missing;
+        },
         kQueueLookMs);
     queue_->drains = false;
   }
@@ -158,22 +165,20 @@ class QueueWorkload final : public FeatureWorkload {
   }
 
   // Returns what is missing, or judges all jobs.
-  std::string CheckDrained() {
-    const std::optional<groups::QueueReport> report = PollReport();
-    if (!report) return "its coordinator does not answer";
-    for (const groups::QueuePartition& one : report->partitions) {
+  std::string CheckDrained(const groups::QueueReport& report) {
+    for (const groups::QueuePartition& one : report.partitions) {
       const auto leader = LeaderOf(one.topic, one.partition);
       if (leader == nullptr || one.unfinished > 0 ||
           std::cmp_less(one.start, leader->partition->ends().readable.value())) {
         return base::StrCat(one.topic, "/", one.partition, " is at ", one.start, " with ",
-                            one.unfinished, " unfinished jobs ", report->dead_letter_error);
+                            one.unfinished, " unfinished jobs ", report.dead_letter_error);
       }
     }
     const auto letters = Scan(kDeadLettersTopic, 0, [this](int64_t, const log::RecordView& letter) {
       if (const auto job = JobOfLetter(letter)) queue_->history.HasDeadLetter(*job);
     });
     if (!letters.ok()) return letters.status().ToString();
-    for (const groups::QueuePartition& one : report->partitions) {
+    for (const groups::QueuePartition& one : report.partitions) {
       std::set<int64_t> offsets;
       const auto start =
           Scan(one.topic, one.partition,
