@@ -78,7 +78,7 @@ class ClientsTest(LabCase):
         return self.enterContext(SchemaRegistryClient({"url": self.url()}))
 
     def decoded(self, topic):
-        printed = [json.loads(line).get("value_json") for line in self.cairn.run("consume", topic, "--format", "json").splitlines()]
+        printed = [json.loads(line).get("value_json") for line in self.cairn.run("consume", topic, "--linearizable", "--format", "json").splitlines()]
         wait_until(lambda: printed == [one.get("value_json") for one in succeed(next(self.ports), "GET", f"/records.json?topic={topic}")["records"]],
                    "the console shows the same")
         return [json.loads(text or "null") for text in printed]
@@ -190,7 +190,7 @@ class ClientsTest(LabCase):
         number = register(next(self.ports), "piped-value", avro("piped"))
         self.cairn.run("topic", "create", "piped")
         self.cairn.run("produce", "piped", "--jsonl", stdin=line_with(number) + line_with(70_000))
-        command = self.cairn.command("consume", "piped")
+        command = self.cairn.command("consume", "piped", "--linearizable")
         self.assertEqual(subprocess.check_output(command, env=ENVIRONMENT), value_with(number) + b"\n" + value_with(70_000) + b"\n")
         self.assertNotIn("note", self.cairn.run("consume", "piped", "--format", "json"))
         ours, theirs = pty.openpty()

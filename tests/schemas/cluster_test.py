@@ -4,7 +4,7 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cairn, free_ports, wait_until
+from harness import Cairn, free_ports, is_listening, wait_until
 from lab_case import VALIDATED, LabCase, send
 from schema_api import ask, avro, line_with, register, succeed, value_with
 from teams import Teams, password_of
@@ -24,14 +24,16 @@ class ClusterTest(LabCase):
                 for text, number in zip(texts, pool.map(lambda port, text: register(port, "orders-value", text), ports * 6, texts), strict=True):
                     self.assertEqual(named.setdefault(number, text), text)
 
+        def is_well():
+            return all(map(is_listening, cairn.ports)) and "all is as it should be" in cairn.attempt("cluster", "why").stdout
+
         register_at(cairn.ports)
         for node, port in zip(cairn.nodes, cairn.ports, strict=True):
-            wait_until(lambda: not cairn.json("cluster", "why")["waits"], "all replicas are in sync")
+            wait_until(is_well, "all replicas are in sync")
             node.stop()
             register_at([other for other in cairn.ports if other != port])
             node.start()
-            cairn.run("schema", "list")
-        wait_until(lambda: not cairn.json("cluster", "why")["waits"], "all nodes are back")
+        wait_until(is_well, "all nodes are back")
         for port in cairn.ports:
             self.assertEqual({one["id"]: one["schema"] for one in succeed(port, "GET", "/schemas")}, named)
         for node in cairn.nodes[1:]:
