@@ -53,7 +53,9 @@ func configure() result {
 }
 
 func newLoadWorker() *worker {
-	return newWorker(kgo.ShareMaxRecords(int32(*batch)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(500*time.Millisecond))
+	// By default, franz-go waits up to 5 s before it looks for a new leader. Java waits 100 ms.
+	return newWorker(kgo.ShareMaxRecords(int32(*batch)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.MetadataMinAge(100*time.Millisecond))
 }
 
 // rate begins to measure when every worker has had a job.
