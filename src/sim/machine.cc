@@ -272,7 +272,7 @@ void Machine::StartArchive() {
       .node = boot_->node.get(),
       .delay_ms = kArchiveDelayMs,
       .least_age_ms = kLeastArchivedMs,
-      .cache_bytes = 256 << 10,
+      .cache_bytes = world_.archive_cache_bytes,
       .trim_every_ms = 1'000,
       .bases =
           {.least_bytes = 64 << 10, .every_ms = 10'000, .history_ms = 20'000, .pause_ms = 2'000},

@@ -109,6 +109,8 @@ class World {
   bool archives = false;                // all machines archive there from their next start on
   telemetry::Tracer* tracer = nullptr;  // of all machines; null: they do not trace
   std::vector<std::string> callers;     // hosts of clients that use the network
+  // Less than a block, so that the readers of the archive must take turns.
+  size_t archive_cache_bytes = 256 << 10;
   // Of all machines from their next start on; null: the standard steps.
   const cluster::CompactionSteps* compaction_steps = nullptr;
   const cluster::ReplicationSteps* replication_steps = nullptr;

@@ -17,8 +17,6 @@ namespace {
 
 constexpr int64_t kQueueStartMs = 30'000;
 constexpr int64_t kQueueDrainMs = 120'000;
-// The simulated cache holds one block of the archive, so readers take turns of five seconds.
-constexpr int64_t kArchivedQueueDrainMs = 600'000;
 constexpr int64_t kQueueLookMs = 200;
 constexpr size_t kQueueScanBytes = 1 << 20;
 
@@ -55,7 +53,9 @@ absl::Status VisitJobRecords(broker::Partition& log, Offset from, const RecordVi
 
 class QueueWorkload final : public FeatureWorkload {
  public:
-  using FeatureWorkload::FeatureWorkload;
+  explicit QueueWorkload(const RunParts& run) : FeatureWorkload(run) {
+    world_.archive_cache_bytes = 32 << 20;  // a queue reads all partitions at once
+  }
 
   void Configure() override {
     cluster::ConfigureGroup command{.group = queue_->group};
@@ -99,7 +99,7 @@ class QueueWorkload final : public FeatureWorkload {
     report_->reset();
     std::string missing = "its coordinator does not answer";
     world_.Expect(
-        world_.archives ? kArchivedQueueDrainMs : kQueueDrainMs, "the queue has not drained",
+        kQueueDrainMs, "the queue has not drained",
         [&] {
           if (const auto report = PollReport()) missing = CheckDrained(*report);
           return missing;
