@@ -173,7 +173,8 @@ class ShareCall : public std::enable_shared_from_this<ShareCall> {
     Row& row = found->second;
     if (!is_new) return row;
     const std::string_view name = names_->Find(place.first);
-    const cluster::Topic* const topic = names_->view()->metadata.FindTopic(name);
+    const auto& view = names_->view();
+    const cluster::Topic* const topic = view->metadata.FindTopic(name);
     if (topic != nullptr && !permitted_.contains(name)) {
       permitted_[name] = call_->Permits(operations::kUseTopicInGroup, name);
     }
