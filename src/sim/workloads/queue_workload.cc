@@ -174,10 +174,17 @@ class QueueWorkload final : public FeatureWorkload {
                             one.unfinished, " unfinished jobs ", report.dead_letter_error);
       }
     }
-    const auto letters = Scan(kDeadLettersTopic, 0, [this](int64_t, const log::RecordView& letter) {
-      if (const auto job = JobOfLetter(letter)) queue_->history.HasDeadLetter(*job);
-    });
-    if (!letters.ok()) return letters.status().ToString();
+    // Other workloads add partitions to any topic.
+    const auto view = cluster_.Metadata();
+    const cluster::Topic* const topic = view->metadata.FindTopic(kDeadLettersTopic);
+    if (topic == nullptr) return "there is no dead-letter topic";
+    for (int32_t number = 0; number < std::ssize(topic->partitions); ++number) {
+      const auto letters =
+          Scan(kDeadLettersTopic, number, [this](int64_t, const log::RecordView& letter) {
+            if (const auto job = JobOfLetter(letter)) queue_->history.HasDeadLetter(*job);
+          });
+      if (!letters.ok()) return letters.status().ToString();
+    }
     for (const groups::QueuePartition& one : report.partitions) {
       std::set<int64_t> offsets;
       const auto start =
