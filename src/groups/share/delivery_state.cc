@@ -38,6 +38,7 @@ void RetryJobs(const DeliveryContext& context, int64_t delay_ms, JobRange& range
     return FailJobs(context, JobFailure::kExhausted, range);
   }
   range.state = delay_ms > 0 ? JobState::kDelayed : JobState::kAvailable;
+  range.delay_ms = static_cast<int32_t>(delay_ms);
   range.until_ms = context.now_ms + delay_ms;
 }
 

@@ -54,6 +54,7 @@ struct JobRange {
   JobState state = JobState::kAvailable;
   JobFailure failure = JobFailure::kRejected;  // if failed
   int16_t deliveries = 0;
+  int32_t delay_ms = 0;  // if delayed: for how long in all
   int64_t until_ms = 0;  // the end of the lock or the delay
   // If acquired. The ranges of one fetch share the holder.
   int64_t ticket = 0;

@@ -4,8 +4,6 @@
 #include <memory>
 #include <utility>
 
-#include "cluster/plan/share_settings.h"
-
 namespace cairn::groups {
 namespace {
 
@@ -22,8 +20,9 @@ ShareQueue::ShareQueue(const ShareTable& stored, const Conditions& conditions,
   for (const auto& [key, from] : stored.partitions()) {
     std::vector<JobRange> ranges;
     for (const auto& [first, range] : from.state.ranges()) {
+      // The previous coordinator's clock may have been ahead.
       const int64_t delay_ms =
-          std::clamp<int64_t>(range.until_ms - conditions.wall_ms, 0, cluster::kMaxShareDelayMs);
+          std::clamp<int64_t>(range.until_ms - conditions.wall_ms, 0, range.delay_ms);
       ranges.emplace_back(range).until_ms =
           conditions.now_ms +
           (range.state == JobState::kAcquired ? conditions.rules.lock_ms : delay_ms);

@@ -18,7 +18,7 @@ bool HasValidRanges(const DeliveriesRecord& record) {
   return record.next >= 0 && std::ranges::all_of(record.ranges, [&](const auto& range) {
            const bool has_holder = range.holder >= 0 && range.holder < std::ssize(record.holders);
            return range.first >= 0 && range.size > 0 && range.first <= record.next - range.size &&
-                  range.state < JobState::kFinished &&
+                  range.state < JobState::kFinished && range.delay_ms >= 0 &&
                   has_holder == (range.state == JobState::kAcquired);
          });
 }
@@ -57,7 +57,10 @@ void DeliveriesRecord::CopyFrom(const DeliveryState& state, int64_t to_wall_ms) 
       const JobRange& range = at->second;
       Range& stored = ranges.emplace_back(
           Range{range.first, static_cast<int32_t>(range.size()), range.state, range.deliveries});
-      if (range.state == JobState::kDelayed) stored.detail = range.until_ms + to_wall_ms;
+      if (range.state == JobState::kDelayed) {
+        stored.detail = range.until_ms + to_wall_ms;
+        stored.delay_ms = range.delay_ms;
+      }
       if (range.state == JobState::kFailed) stored.detail = static_cast<int64_t>(range.failure);
       if (range.state != JobState::kAcquired) continue;
       const auto [index, is_new] =
@@ -81,7 +84,8 @@ void DeliveriesRecord::ApplyTo(DeliveryState& state) const {
     JobRange& range = restored.emplace_back(JobRange{.first = stored.first,
                                                      .end = stored.first + stored.size,
                                                      .state = stored.state,
-                                                     .deliveries = stored.deliveries});
+                                                     .deliveries = stored.deliveries,
+                                                     .delay_ms = stored.delay_ms});
     if (stored.state == JobState::kDelayed) range.until_ms = stored.detail;
     if (stored.state == JobState::kFailed) range.failure = static_cast<JobFailure>(stored.detail);
     if (stored.state != JobState::kAcquired) continue;

@@ -97,6 +97,7 @@ struct DeliveriesRecord {
     int16_t deliveries = 0;
     int16_t holder = -1;  // an index into `holders`
     int64_t detail = 0;  // by state: the ticket, the end of the delay in Unix ms, or the JobFailure
+    int32_t delay_ms = 0;
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
@@ -106,6 +107,7 @@ struct DeliveriesRecord {
       v("deliveries", self.deliveries);
       v("holder", self.holder);
       v("detail", self.detail);
+      v("delay_ms", self.delay_ms);
     }
   };
   std::string group;

@@ -14,7 +14,7 @@ namespace cairn::groups {
 
 // An unfinished record is charged as a range of its own, because acknowledgements, which are never
 // rejected for lack of space, can make it one.
-inline constexpr size_t kUnfinishedRecordBytes = 26;
+inline constexpr size_t kUnfinishedRecordBytes = 30;
 // A share group never expires, and takes memory and a timer even while it is empty.
 inline constexpr size_t kShareGroupBytes = 2048;
 // Without the names.
