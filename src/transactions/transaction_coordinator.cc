@@ -163,9 +163,12 @@ void TransactionCoordinator::Begin(Slot& slot) {
     return Finish(slot, {.answer = {.error = error}});
   }
   // A deposed coordinator may hand out an old number: partitions reject it. Every other answer has
-  // to come from the leader.
-  const bool adds = request.operation == Operation::kAdd || request.operation == Operation::kVerify;
-  if (!step.record && (step.then == Step::Then::kRetryWhenIdle || (adds && accepted))) {
+  // to come from the leader. That includes an addition in a request of its own, which has an
+  // origin: its client gets no number, and a lost addition would fail its next write fatally.
+  const bool gives_number =
+      request.operation == Operation::kVerify ||
+      (request.operation == Operation::kAdd && request.origin.connection == 0);
+  if (!step.record && (step.then == Step::Then::kRetryWhenIdle || (gives_number && accepted))) {
     return Finish(slot, step);
   }
   slot.busy = true;
