@@ -510,10 +510,14 @@ void Machine::SetDiskSize(uint64_t bytes) {
   SetFreeBytes(bytes == UINT64_MAX ? bytes : bytes - std::min(bytes, used_bytes() + other_bytes_));
 }
 
-bool Machine::disk_full() {
+bool Machine::disk_full() { return HasLessFreeThan(kNoRoomBytes); }
+
+bool Machine::disk_at_reserve() { return HasLessFreeThan(consensus::kReservedFreeBytes); }
+
+bool Machine::HasLessFreeThan(uint64_t bytes) {
   const Calm calm(*this);
   const auto free = fs_->FreeBytes(options_.broker.data_dir);
-  return free.ok() && *free < kNoRoomBytes;
+  return free.ok() && *free < bytes;
 }
 
 void Machine::SetStableStoreFails(bool fails) {

@@ -164,6 +164,8 @@ class Machine {
   }
   // It has no room for a single entry.
   bool disk_full();
+  // At most the reserve is free, which takes no records of clients.
+  bool disk_at_reserve();
   void SetStableStoreFails(bool fails);
   // The disk takes no writes, as after the kernel made it read-only; or all its calls hang until
   // the fault ends. Both faults last until the next start at most.
@@ -210,6 +212,8 @@ class Machine {
   };
 
  private:
+  bool HasLessFreeThan(uint64_t bytes);
+
   class MachineClock;
   class BootStore;
 

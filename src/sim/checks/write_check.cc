@@ -46,7 +46,7 @@ void WriteCheck::LookAtMachine(size_t number) {
   const uint64_t interruptions = machine.boot_number() + machine.pauses();
   const bool healthy = machine.is_healthy() && cluster_.Belongs(machine) &&
                        world_.network.whole() && !world_.network.HasSlowLink(machine.host()) &&
-                       (state.overfilled || !machine.disk_full());
+                       (state.overfilled || !machine.disk_at_reserve());
   if (interruptions != state.interruptions || (state.healthy && !healthy)) {
     state.struck_ms = world_.now_ms();
   }
