@@ -51,11 +51,12 @@ class Bench:
         return float(rows[-1][rows[0].index(column)])
 
     def rates(self) -> None:
-        # These warm the brokers up.
         self.run("rate", "jobs", workers=4, batch=500, records=self.options.records)
-        self.run("rate", "jobs", workers=100, seconds=self.options.seconds * (3 if isinstance(self.cluster, Kafka) else 0.2))
+        rounds: list[float] = []  # until three in a row are no faster; these count
+        while len(rounds) <= 3 or max(rounds[-3:]) > 1.05 * max(rounds[:-3]):
+            rounds.append(self.run("rate", "jobs", workers=100)["rate"])
         self.say("kafka-share-consumer-perf-test, 4 consumers", f"{self.perf_test('ShareConsumerPerformance', 'nMsg.sec', '--threads', '4'):,.0f} records/s")
-        self.say("100 workers, one record in each round", f"{self.run('rate', 'jobs', workers=100)['rate']:,.0f} jobs/s")
+        self.say("100 workers, one record in each round", f"{sorted(rounds[-3:])[1]:,.0f} jobs/s; rounds: {list(map(round, rounds))}")
         self.run("fill", "idle", records=0, partitions=1)
         times = self.run("latency", "idle")
         self.say("from the produce response to an idle worker, median", f"{times['delivery_ms']:.2f} ms (a produce takes {times['produce_ms']:.2f} ms)")
