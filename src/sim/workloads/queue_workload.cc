@@ -1,5 +1,6 @@
 // One queue works off the topics of the other workloads. After the faults it must drain, and each
 // job must be accepted, have a dead letter, or be counted as lost.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,8 @@ namespace {
 
 constexpr int64_t kQueueStartMs = 30'000;
 constexpr int64_t kQueueDrainMs = 120'000;
+// A node with 4 KiB for responses delivers one batch at a time, and its reads wait in turn.
+constexpr int64_t kStarvedDrainMs = 1'200'000;
 constexpr int64_t kQueueLookMs = 200;
 constexpr size_t kQueueScanBytes = 1 << 20;
 
@@ -99,7 +102,7 @@ class QueueWorkload final : public FeatureWorkload {
     report_->reset();
     std::string missing = "its coordinator does not answer";
     world_.Expect(
-        kQueueDrainMs, "the queue has not drained",
+        HasStarvedNode() ? kStarvedDrainMs : kQueueDrainMs, "the queue has not drained",
         [&] {
           if (const auto report = PollReport()) missing = CheckDrained(*report);
           return missing;
@@ -109,6 +112,13 @@ class QueueWorkload final : public FeatureWorkload {
   }
 
  private:
+  bool HasStarvedNode() {
+    return std::ranges::any_of(cluster_.InService(), [this](size_t number) {
+      Machine& machine = cluster_.machine(number);
+      return machine.up() && machine.node().response_memory().limit_bytes() < kQueueScanBytes;
+    });
+  }
+
   // Asks for the next report, and returns the last one if it has all topics.
   std::optional<groups::QueueReport> PollReport() {
     if (const auto machine = cluster_.AnyWorking()) {
