@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cairn/queue_consumer.h"
 #include "cairn/transactions.h"
 #include "env/raw_client_testing.h"
 #include "monitoring/group_client_testing.h"
@@ -114,10 +115,10 @@ class MetricsTest : public SecureFixture {
 
 class AllMetricsTest : public MetricsTest {
  protected:
-  void MakeTransaction() {
+  void MakeTransactionAndQueue() {
     SetPolicy(
         "p, alice, *, consume, allow\np, alice, transaction:t, produce, allow\np, alice, default, "
-        "produce, allow\n");
+        "produce, allow\np, alice, default, consume, allow\np, alice, group:q, consume, allow\n");
     server_->Reload(Config());
     const security::TlsFiles alice = Issue(ClientRequest("alice"));
     const auto client = Client::Create(
@@ -126,6 +127,12 @@ class AllMetricsTest : public MetricsTest {
       const auto producer = TransactionalProducer::Create(client.value(), {.id = "t"});
       return producer.ok() && (*producer)->Produce("default", {.value = ""}).ok() &&
              (*producer)->Commit().ok();
+    }));
+    // The job is released, and so stays the oldest one.
+    QueueConsumer queue(client.value(), {.group = "q", .topics = {"default"}});
+    ASSERT_TRUE(Await([&] {
+      const auto job = queue.Next(/*wait_ms=*/1000);
+      return job.ok() && job->has_value();
     }));
   }
 
@@ -141,15 +148,18 @@ TEST_F(AllMetricsTest, ShowsEveryMetricOfTheTable) {
   ASSERT_TRUE(
       Await([&] { return Now()[monitoring::OfPartition("cairn_partition_consumers")] == 1; }));
   MakeGroup();
-  MakeTransaction();
+  MakeTransactionAndQueue();
   server_->node().commands().Run(
       cluster::SetQuota{{.topics = ""}, {{cluster::QuotaKey::kPartitions, 100}}},
       [](const auto&) {});
   EXPECT_TRUE(Await([&] { return Now().Shows(SpecOf(telemetry::Metric::kQuotaUsed)); }));
-  // The store is asked first.
-  const MetricSpec& archived = telemetry::SpecOf(telemetry::Metric::kArchiveBytes);
-  EXPECT_TRUE(Await([&] { return Now().Shows(archived); }));
-  const monitoring::Scrape scrape = Now();
+  // The size of the archive and the age of a job are looked up in the background.
+  monitoring::Scrape scrape = Now();
+  EXPECT_TRUE(Await([&] {
+    scrape = Now();
+    return std::ranges::all_of(telemetry::MetricTable(),
+                               [&](const MetricSpec& metric) { return scrape.Shows(metric); });
+  }));
   EXPECT_THAT(scrape.head(),
               HasSubstr("Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n"));
   for (const MetricSpec& metric : telemetry::MetricTable()) {

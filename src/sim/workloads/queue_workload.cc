@@ -151,7 +151,7 @@ class QueueWorkload final : public FeatureWorkload {
   }
 
   // Visits the records on the leader's disk, and returns the offset below which records may have
-  // been removed for good.
+  // been removed permanently.
   absl::StatusOr<int64_t> Scan(std::string_view topic, int32_t partition,
                                const RecordVisitor& visit) {
     cluster::Node* node = nullptr;
