@@ -34,23 +34,24 @@ def is_listening(port: int) -> bool:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-_taken_ports: set[int] = set()
+# Abstract Unix sockets, named by port. They keep concurrent tests from choosing the same ports.
+_port_claims: list[socket.socket] = []
 
 
 def free_ports(count: int) -> int:
     """The first of `count` free ports. They are below the ephemeral range, so they stay free while a server restarts."""
     while True:
         first = random.SystemRandom().randrange(12_000, 30_000)
-        ports = set(range(first, first + count))
         try:
-            for port in ports:
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
+            for port in range(first, first + count):
+                _port_claims.append(claim := socket.socket(socket.AF_UNIX))
+                claim.bind(f"\0cairn-test-port-{port}")
+                for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
+                    with socket.socket(type=kind) as probe:
+                        probe.bind(("127.0.0.1", port))
         except OSError:
             continue
-        if not ports & _taken_ports:
-            _taken_ports.update(ports)
-            return first
+        return first
 
 
 class Process:
