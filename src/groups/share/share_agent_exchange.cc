@@ -147,8 +147,9 @@ std::vector<int32_t> ShareAgent::ChooseSources(const Request& request) {
   // Steps of the golden ratio: a plain counter could keep time with the workers, so that one of
   // them always begins with the same partition.
   turn_ += 0x9e3779b97f4a7c15;
-  std::ranges::rotate(chosen,
-                      chosen.begin() + static_cast<int64_t>((turn_ >> 32) * chosen.size() >> 32));
+  std::rotate(chosen.begin(),
+              chosen.begin() + static_cast<int64_t>((turn_ >> 32) * chosen.size() >> 32),
+              chosen.end());
   chosen.resize(std::min(chosen.size(), kMaxStepSources));
   return chosen;
 }
