@@ -287,8 +287,8 @@ absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
   }
   CAIRN_RETURN_IF_ERROR(ends.status());
   // Records that are still being mirrored may need newer schemas.
-  std::ranges::stable_partition(
-      topics, [](const auto& topic) { return topic.name != broker::kSchemasTopic; });
+  std::stable_partition(topics.begin(), topics.end(),
+                        [](const auto& topic) { return topic.name != broker::kSchemasTopic; });
   for (broker::TopicInfo& topic : topics) {
     if (topic.settings.mirror->is_promoted()) continue;
     broker::TopicMirror mirror = *topic.settings.mirror;

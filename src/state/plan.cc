@@ -46,7 +46,7 @@ class Planner {
       for (const auto& [group, offsets] : *wanted_.offsets) Offsets(group, offsets);
     }
     if (current_.acls && wanted_.acls) Acls();
-    std::ranges::stable_partition(plan_.changes, [&](const Change& change) {
+    std::stable_partition(plan_.changes.begin(), plan_.changes.end(), [&](const Change& change) {
       const auto* const user = std::get_if<UserEdit>(&change.edit);
       return user == nullptr || user->name != options_.caller;
     });

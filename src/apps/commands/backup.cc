@@ -342,10 +342,12 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
                            BackUpState(*client, store, of_state, result.warnings));
     // The schemas come last, so that the backup has those of all its records.
     std::vector<PartitionRow>& rows = result.partitions;
-    const auto schemas = std::ranges::stable_partition(
-        rows, [](const PartitionRow& row) { return row.topic != broker::kSchemasTopic; });
+    const auto first_schema = std::stable_partition(
+        rows.begin(), rows.end(),
+        [](const PartitionRow& row) { return row.topic != broker::kSchemasTopic; });
+    const std::span schemas(first_schema, rows.end());
     CAIRN_RETURN_IF_ERROR(
-        BackUpPartitions(*client, store, flags.verify, {rows.begin(), schemas.begin()}, result));
+        BackUpPartitions(*client, store, flags.verify, {rows.begin(), first_schema}, result));
     CAIRN_RETURN_IF_ERROR(BackUpPartitions(*client, store, flags.verify, schemas, result));
     if (schemas.empty() && admin.DescribeTopic(std::string(broker::kSchemasTopic)).ok()) {
       result.warnings.emplace_back(
