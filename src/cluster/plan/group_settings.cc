@@ -55,7 +55,7 @@ constexpr std::array kGroupSettingRows = {
 
 // Returns the text to store. Errors: INVALID_ARGUMENT, whose message is the expected form.
 absl::StatusOr<std::string> NormalGroupValue(const GroupSetting& setting, const std::string& text) {
-  const std::string lower = absl::AsciiStrToLower(text);
+  std::string lower = absl::AsciiStrToLower(text);
   switch (setting.type) {
     case GroupSetting::Type::kNumber:
       break;
@@ -108,7 +108,7 @@ absl::Status SetGroupValue(const std::string& name, const std::string& text,
 constinit const std::span<const GroupSetting> kGroupSettings = kGroupSettingRows;
 
 std::optional<int64_t> ResetDurationMs(std::string_view text) {
-  const std::string lower = absl::AsciiStrToLower(std::string(text));
+  std::string lower = absl::AsciiStrToLower(std::string(text));
   if (lower.size() > kMaxOffsetResetBytes || !lower.starts_with(base::StrCat(kByDuration, "p")) ||
       lower.ends_with('p') || lower.ends_with('t')) {
     return std::nullopt;
