@@ -12,6 +12,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr size_t kMaxQuotasNamed = 3;
+constexpr size_t kMaxFindingsNamed = 3;
 
 }  // namespace
 
@@ -101,6 +102,14 @@ void Tenants::MeasureUsage() {
   if (measure_groups != nullptr && storage_quotas_.limits_groups()) (*measure_groups)();
 }
 
+std::shared_ptr<const void> Tenants::AddFinding(std::string line) {
+  auto finding = std::make_shared<const std::string>(std::move(line));
+  const base::MutexLock lock(mutex_);
+  std::erase_if(findings_, [](const auto& one) { return one.expired(); });
+  findings_.push_back(finding);
+  return finding;
+}
+
 std::string Tenants::Trouble() const {
   std::vector<std::string> lines;
   // All nodes know the usage, so only the controller reports it.
@@ -113,6 +122,15 @@ std::string Tenants::Trouble() const {
     }
   }
   lines.insert(lines.end(), full_pools_.begin(), full_pools_.end());
+  size_t findings = 0;
+  const base::MutexLock lock(mutex_);
+  for (const auto& one : findings_) {
+    const auto line = one.lock();
+    if (line != nullptr && ++findings <= kMaxFindingsNamed) lines.push_back(*line);
+  }
+  if (findings > kMaxFindingsNamed) {
+    lines.back() += base::StrCat(" (and ", findings - kMaxFindingsNamed, " more findings)");
+  }
   return base::JoinItems(lines, "\n");
 }
 

@@ -44,11 +44,14 @@ class Tenants {
   // should lead to StorageQuotas::MeasureGroups for each coordinator on this node.
   void SetGroupMeasurer(std::weak_ptr<const std::function<void()>> measure);
 
+  // Shows `line` in `cairn cluster why` until the result is destroyed.
+  [[nodiscard]] std::shared_ptr<const void> AddFinding(std::string line);
+
   // ---- on the controller's loop ----
   void Follow(const Metadata& metadata);
   // Call it every second.
   void Look();
-  // Lines for `cairn cluster why`; "" if no limit is reached.
+  // Lines for `cairn cluster why`; "" if there is no finding, and no limit is reached.
   std::string Trouble() const;
 
  private:
@@ -63,6 +66,7 @@ class Tenants {
   QuotaTable quotas_;                    // as last followed; belongs to the loop
   mutable base::Mutex mutex_;
   std::weak_ptr<const std::function<void()>> measure_groups_ CAIRN_GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<const std::string>> findings_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::cluster

@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -123,6 +124,7 @@ class ShareGroup final : public AnyGroup {
   void FollowLogStarts();
   void TrimTopic(std::vector<SharePartition> partitions);
   void SendDeadLetters();
+  void SetDeadLetterError(std::string error);
   void OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end);
 
   const Dependencies dependencies_;
@@ -148,6 +150,7 @@ class ShareGroup final : public AnyGroup {
   bool sends_letters_ = false;
   QueueKey last_letters_;  // partitions take turns
   std::string dead_letter_error_;
+  std::shared_ptr<const void> dead_letter_finding_;  // in `cairn cluster why`
 };
 
 }  // namespace cairn::groups

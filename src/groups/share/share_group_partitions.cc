@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/escaped_name.h"
 #include "base/strings.h"
+#include "cluster/node/node.h"
 #include "cluster/plan/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/share/share_group.h"
@@ -215,7 +217,7 @@ void ShareGroup::TrimTopic(std::vector<SharePartition> partitions) {
 // ---- dead letters ----
 
 void ShareGroup::SendDeadLetters() {
-  if (queue_.failed() == 0) return dead_letter_error_.clear();
+  if (queue_.failed() == 0) return SetDeadLetterError("");
   if (sends_letters_ || !conditions_.has_dead_letter_topic || !MayChange()) return;
   const auto has_failed = [](const auto& one) {
     return one.second.state.count(JobState::kFailed) > 0;
@@ -240,10 +242,18 @@ void ShareGroup::SendDeadLetters() {
   }));
 }
 
+void ShareGroup::SetDeadLetterError(std::string error) {
+  if (error == dead_letter_error_) return;
+  dead_letter_error_ = std::move(error);
+  if (dead_letter_error_.empty()) return dead_letter_finding_.reset();
+  dead_letter_finding_ = node().tenants().AddFinding(
+      base::StrCat("queue ", base::EscapeName(id_), " ", dead_letter_error_));
+}
+
 void ShareGroup::OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end) {
   if (!end.ok()) {
-    dead_letter_error_ =
-        base::StrCat("cannot write dead letters to ", letters.topic, ": ", end.status().message());
+    SetDeadLetterError(
+        base::StrCat("cannot write dead letters to ", letters.topic, ": ", end.status().message()));
     scope_.After(kLetterRetryNs, [this] { sends_letters_ = false; });
     return;
   }
@@ -252,7 +262,7 @@ void ShareGroup::OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<
     if (range.first >= *end) break;
     queue_.FinishFailed(letters.source, {range.first, std::min(range.end, *end)});
   }
-  dead_letter_error_.clear();
+  SetDeadLetterError("");
   sends_letters_ = false;
   Store();
 }
