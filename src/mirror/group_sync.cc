@@ -69,6 +69,14 @@ bool SourceShouldFollow(const Disagreement& offset) {
   return offset.wanted > offset.present || (offset.origin == Origin::kClient && !offset.advanced);
 }
 
+std::set<std::string> QueuesOf(const GroupSnapshot& snapshot) {
+  std::set<std::string> queues;
+  for (const auto& [group, offsets] : snapshot.groups) {
+    if (offsets.begin()->second.of_queue) queues.insert(group);
+  }
+  return queues;
+}
+
 // cairn stores keywords in lower case, and Kafka as they were written.
 bool IsSameSetting(const std::string& name, const std::optional<std::string>& a,
                    const std::optional<std::string>& b) {
@@ -113,10 +121,7 @@ GroupSnapshot GroupSync::Take(MirrorEpochs epochs) {
 }
 
 void GroupSync::TakeSettings(GroupSnapshot& snapshot) {
-  std::set<std::string> queues;
-  for (const auto& [group, offsets] : snapshot.groups) {
-    if (offsets.begin()->second.of_queue) queues.insert(group);
-  }
+  const std::set<std::string> queues = QueuesOf(snapshot);
   auto settings = from_.ReadSettings(queues);
   snapshot.status.Update(settings.status());
   if (!settings.ok()) return;
@@ -145,6 +150,32 @@ absl::Status GroupSync::PlanSettings(const GroupSnapshot& snapshot,
     }
   }
   return absl::OkStatus();
+}
+
+// Like topic configs, settings are never changed at the old source.
+void GroupSync::CompareSettingsBack(const GroupSnapshot& snapshot,
+                                    std::vector<std::string>& warnings) {
+  const std::set<std::string> queues = QueuesOf(snapshot);
+  if (queues.empty()) return;
+  auto here = from_.ReadSettings(queues);
+  auto there = here.ok() ? to_.ReadSettings(queues) : here.status();
+  for (const std::string& group : queues) {
+    if (!there.ok() || !there->contains(group)) {
+      warnings.push_back(
+          base::StrCat(GroupSubject(group), ": its settings were not compared: ",
+                       there.ok() ? "this user may not describe them" : there.status().message()));
+      continue;
+    }
+    QueueSettings& wanted = (*here)[group];
+    QueueSettings& present = (*there)[group];
+    for (const auto& [name, value] : present) wanted.try_emplace(name);
+    for (const auto& [name, value] : wanted) {
+      if (IsSameSetting(name, value, present[name])) continue;
+      warnings.push_back(base::StrCat(GroupSubject(group), ": ", name, " is ",
+                                      base::Printable(value.value_or("the default")),
+                                      " here, but not at the source"));
+    }
+  }
 }
 
 // An adopted topic has the offsets of its time as the active site. Where the source has none, the
@@ -284,6 +315,7 @@ GroupReport GroupSync::Store(const GroupSnapshot& snapshot, const Locate& locate
 
 GroupReport GroupSync::Compare(const GroupSnapshot& snapshot, const Locate& locate) {
   GroupReport report{.status = snapshot.status};
+  if (goes_back_) CompareSettingsBack(snapshot, report.warnings);
   for (auto& [group, plan] : PlanAll(snapshot, locate, report.status)) {
     for (const auto& [name, value] : plan.settings) {
       report.other_settings.push_back(base::StrCat(GroupSubject(group), ": ", name, " is ",

@@ -61,7 +61,7 @@ struct GroupReport {
   absl::Status status = {};  // the first error, including the snapshot's; all groups were tried
   std::vector<GroupDifference> differences = {};
   std::vector<std::string> other_settings = {};  // a line for each that Compare found to differ
-  std::vector<std::string> warnings = {};        // about settings that Store could not copy
+  std::vector<std::string> warnings = {};        // about settings that are not copied
 };
 
 class GroupSync {
@@ -107,6 +107,7 @@ class GroupSync {
 
   void TakeSettings(GroupSnapshot& snapshot);
   absl::Status PlanSettings(const GroupSnapshot& snapshot, std::map<std::string, Plan>& plans);
+  void CompareSettingsBack(const GroupSnapshot& snapshot, std::vector<std::string>& warnings);
   void ResetInherited(GroupSnapshot& snapshot);
   std::map<std::string, Plan> PlanAll(const GroupSnapshot& snapshot, const Locate& locate,
                                       absl::Status& status);

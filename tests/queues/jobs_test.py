@@ -184,6 +184,26 @@ class JobsTest(unittest.TestCase):
             self.assertEqual(site.run("export", "--only", "groups,offsets"), state)
             self.assertEqual(site.run("consume", "moving", "--queue", "moving", "-f", "-n", "2"), "1\n2\n")
 
+    def test_the_way_back_carries_start_offsets_and_verify_names_changed_settings(self):
+        old, new = Cairn(self.lab, "old"), Cairn(self.lab, "new")
+        queue = self.queue("returning", cluster=old)
+        queue.send(0)
+        queue.acknowledge(queue.take(1))
+        new.run("mirror", "run", "--once", "--from", old.address)
+        new.run("mirror", "promote", "*", "--quiet-ms", "100")
+        moved = Queue(new, queue.name)
+        moved.send(1, 2)
+        moved.acknowledge(moved.take(1))
+        moved.set("--deliveries", "9", "--delete-config", "cairn.retry.delay.ms")
+        new.run("mirror", "back", "--once", queue.name)
+        verified = new.attempt("mirror", "verify", queue.name)
+        output = verified.stdout + verified.stderr
+        self.assertEqual(verified.returncode, 0, output)
+        self.assertIn("share.delivery.count.limit is 9 here, but not at the source", output)
+        self.assertIn("cairn.retry.delay.ms is the default here", output)
+        self.assertNotIn("lock.duration", output)
+        self.assertEqual(old.run("consume", queue.name, "--queue", queue.name, "-f", "-n", "1"), "2\n")
+
     def test_permissions_cover_the_topics_and_a_quota_delays_no_acknowledgement(self):
         teams = Teams(self.lab, "teams")
         self.queue("shop-jobs", cluster=teams.shop).send("x" * 500_000, "next")
