@@ -2,10 +2,13 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <linux/major.h>
 #include <linux/types.h>
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <array>
@@ -60,9 +63,24 @@ void PowerDisk::Unmount() {
   mounted_ = false;
 }
 
-void PowerDisk::CutPower() {
-  ASSERT_TRUE(mounted_) << "this would shut down the file system of the machine";
+// A process in another mount namespace can delete the mount point, which detaches the disk. A node
+// then creates the directory again, on the file system of the machine.
+int PowerDisk::OpenRoot() const {
   const int directory = open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0) return -1;
+  struct stat root = {};
+  struct stat parent = {};
+  if (mounted_ && fstat(directory, &root) == 0 && fstatat(directory, "..", &parent, 0) == 0 &&
+      major(root.st_dev) == LOOP_MAJOR && root.st_dev != parent.st_dev) {
+    return directory;
+  }
+  close(directory);
+  return -1;
+}
+
+void PowerDisk::CutPower() {
+  const int directory = OpenRoot();
+  ASSERT_GE(directory, 0) << "this would shut down the file system of the machine";
   __u32 how = kWithoutFlush;
   EXPECT_EQ(ioctl(directory, kExt4Shutdown, &how), 0);
   close(directory);
@@ -83,8 +101,10 @@ void PowerDisk::Replace() {
 }
 
 void PowerDisk::Fill() {
-  ASSERT_TRUE(mounted_) << "this would fill the disk of the machine";
-  const int file = open((path_ + "/filler").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  const int directory = OpenRoot();
+  ASSERT_GE(directory, 0) << "this would fill the disk of the machine";
+  const int file = openat(directory, "filler", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  close(directory);
   EXPECT_GE(file, 0);
   const std::array<char, kPieceBytes> piece = {};
   for (size_t bytes = kPieceBytes; bytes > 0;) {

@@ -37,6 +37,8 @@ class PowerDisk {
  private:
   void Mount();
   void Unmount();
+  // Returns a descriptor of the mount point, or -1 if the disk is not mounted there.
+  int OpenRoot() const;
 
   const std::string image_;
   const std::string path_;
