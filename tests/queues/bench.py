@@ -13,6 +13,7 @@ from harness import Cairn, Kafka, Lab, Process
 from queue_client import Queue
 
 PARTITIONS = 6
+KAFKA_WARM_UP_S = 200  # its rate can stay level for several rounds while the JIT compiler takes the cores
 KAFKA_SETTINGS = ("default.replication.factor=3", "min.insync.replicas=2", "offsets.topic.replication.factor=3",
                   "share.coordinator.state.topic.num.partitions=3")
 
@@ -41,40 +42,49 @@ class Bench:
     def run(self, mode: str, topic: str, **flags: object) -> Any:
         return self.result(self.start(mode, topic, **flags))
 
-    def perf_test(self, tool: str, column: str, *flags: str) -> float:
+    def perf_tests(self, tool: str, *flags: str) -> str:
+        low, median, high = sorted(self.perf_test(tool, *flags) for _ in range(3))
+        return f"{median:,.0f} records/s ({low:,.0f} to {high:,.0f})"
+
+    def perf_test(self, tool: str, *flags: str) -> float:
         group = next(self.groups)
         self.run("configure", "jobs", group=group)
         done = subprocess.run(["java", "-cp", f"{self.options.clients}/mvn/*", f"org.apache.kafka.tools.{tool}", "--bootstrap-server", self.cluster.address,
                                "--topic", "jobs", "--group", group, "--num-records", str(self.options.records), "--timeout", "60000", *flags],
                               capture_output=True, text=True, check=True)
         rows = [line.split(", ") for line in done.stdout.splitlines() if re.match(r"start\.time|\d{4}-", line)]
-        return float(rows[-1][rows[0].index(column)])
+        return float(rows[-1][rows[0].index("nMsg.sec")])
 
     def rates(self) -> None:
         self.run("rate", "jobs", workers=4, batch=500, records=self.options.records)
+        if isinstance(self.cluster, Kafka):
+            self.run("rate", "jobs", workers=100, seconds=KAFKA_WARM_UP_S)
         rounds: list[float] = []  # until three in a row are no faster; these count
         while len(rounds) <= 3 or max(rounds[-3:]) > 1.05 * max(rounds[:-3]):
             rounds.append(self.run("rate", "jobs", workers=100)["rate"])
-        self.say("kafka-share-consumer-perf-test, 4 consumers", f"{self.perf_test('ShareConsumerPerformance', 'nMsg.sec', '--threads', '4'):,.0f} records/s")
+        self.say("kafka-share-consumer-perf-test, 4 consumers", self.perf_tests("ShareConsumerPerformance", "--threads", "4"))
         self.say("100 workers, one record in each round", f"{sorted(rounds[-3:])[1]:,.0f} jobs/s; rounds: {list(map(round, rounds))}")
         self.run("fill", "idle", records=0, partitions=1)
         times = self.run("latency", "idle")
         self.say("from the produce response to an idle worker, median", f"{times['delivery_ms']:.2f} ms (a produce takes {times['produce_ms']:.2f} ms)")
 
     def neighbours(self, cluster: Cairn) -> None:
-        self.say("kafka-consumer-perf-test, one consumer", f"{self.perf_test('ConsumerPerformance', 'nMsg.sec'):,.0f} records/s")
+        self.say("kafka-consumer-perf-test, one consumer", self.perf_tests("ConsumerPerformance"))
         free = self.run("rate", "jobs", workers=12)["rate"]
         cluster.run("group", "set", "held", "--lock", "1h")
         request = {"group": "held", "topics": ["jobs"], "worker": "slow", "waitMs": 20_000}
         assert cluster.call_until_ok("cairn.v1.Queues/Receive", request)["jobs"]
         self.say("rate of the other jobs while one is held", f"{self.run('rate', 'jobs', workers=12, group='held')['rate'] / free:.0%}")
-        quiet = self.run("commits", "idle")
-        load = self.start("rate", "jobs", workers=12, seconds=3600)
-        load.await_output("measuring")
-        busy = self.run("commits", "idle")
-        load.stop()
-        for kind in ("offset", "transaction"):
-            self.say(f"p99 of {kind} commits without and with a busy queue", f"{quiet[kind]:.1f} ms, {busy[kind]:.1f} ms")
+        self.commits("no queue")
+        for name, job in (("12 workers with jobs of 10 ms", "10ms"), ("12 workers at full speed", "0")):
+            load = self.start("rate", "jobs", workers=12, seconds=3600, job=job)
+            load.await_output("measuring")
+            self.commits(name)
+            load.stop()
+
+    def commits(self, beside: str) -> None:
+        p99 = self.run("commits", "idle")
+        self.say(f"p99 of commits beside {beside}", f"offsets {p99['offset']:.1f} ms, transactions {p99['transaction']:.1f} ms")
 
     def failover(self, cluster: Cairn) -> None:
         def log_mib() -> float:

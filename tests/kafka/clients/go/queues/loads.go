@@ -21,6 +21,7 @@ var (
 	partitions = flag.Int("partitions", 1, "of a new topic")
 	workers    = flag.Int("workers", 1, "share consumers")
 	batch      = flag.Int("batch", 1, "records in each fetch")
+	jobTime    = flag.Duration("job", 0, "how long a worker takes for each fetch")
 	confirms   = flag.Bool("confirm", false, "wait for each acknowledgement, and count repeated jobs")
 )
 
@@ -55,7 +56,8 @@ func configure() result {
 func newLoadWorker() *worker {
 	// By default, franz-go waits up to 5 s before it looks for a new leader. Java waits 100 ms.
 	return newWorker(kgo.ShareMaxRecords(int32(*batch)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.MetadataMinAge(100*time.Millisecond))
+		// With the default of 50 MiB, a fetch from a backlog costs Kafka far more, however few records it takes.
+		kgo.FetchMaxBytes(int32(64<<10+*batch*512)), kgo.MetadataMinAge(100*time.Millisecond))
 }
 
 // rate begins to measure when every worker has had a job.
@@ -73,6 +75,7 @@ func rate() result {
 					begin()
 				}
 				jobs.Add(int64(len(polled)))
+				time.Sleep(*jobTime)
 				for i := 0; *confirms && i < len(polled); i++ {
 					place := [2]int64{int64(polled[i].Partition), polled[i].Offset}
 					if _, again := accepted.Load(place); again {
