@@ -30,6 +30,7 @@ cairn_test(cluster
           plan/placement_test.cc plan/reconcile_test.cc plan/stop_check_test.cc plan/stored_bytes_test.cc plan/user_commands_test.cc
           archive/archive_loader_test.cc plan/drain_warnings_test.cc plan/group_report_test.cc plan/lost_majority_test.cc
           plan/group_settings_test.cc plan/loss_plan_test.cc plan/partition_totals_test.cc plan/recovery_commands_test.cc plan/tenant_commands_test.cc quota/quotas_test.cc
+          node/received_commits_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
 if(TARGET cluster_test) # not in a build without tests
   target_compile_definitions(cluster_test PRIVATE CLUSTER_SOURCE_DIRECTORY="${CMAKE_CURRENT_SOURCE_DIR}")

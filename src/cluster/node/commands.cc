@@ -1,12 +1,14 @@
 #include "cluster/node/commands.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <utility>
 
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/node/received_commits.h"
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/command_gate.h"
@@ -100,11 +102,20 @@ Commands::Commands(NodeCore& core) : core_(core) {
       core.scope, [this](NodeId, Command command, PeerDone<calls::RunCommand> respond) {
         Receive(std::move(command), {}, std::move(respond));
       });
-  core.peers.Serve<calls::Commit>(core.scope, [this](NodeId, CommitRequest request, auto respond) {
-    auto command = DecodeCommand(request.command);
-    if (!command.ok()) return respond(ImpossibleCommand(command.status()));
-    Receive(*std::move(command), {std::move(request.request_id), request.term}, std::move(respond));
-  });
+  const auto received = std::make_shared<ReceivedCommits>();  // also held by calls under way
+  core.peers.Serve<calls::Commit>(
+      core.scope, [this, received](NodeId, CommitRequest request, auto respond) {
+        auto command = DecodeCommand(request.command);
+        if (!command.ok()) return respond(ImpossibleCommand(command.status()));
+        ReceivedCommits::Id id(request.term, request.request_id);
+        if (auto answer = received->Begin(id)) return respond(*std::move(answer));
+        Receive(*std::move(command), {std::move(request.request_id), request.term},
+                [received, call = std::move(id),
+                 then = std::move(respond)](ReceivedCommits::Answer answer) mutable {
+                  received->End(call, answer);
+                  then(std::move(answer));
+                });
+      });
 }
 
 // ---- the sending side ----
