@@ -86,27 +86,29 @@ endfunction()
 set(CAIRN_SLOTS_COMPUTING 5)
 set(CAIRN_SLOTS_WAITING 2)
 
-# Compiling tests takes as long as compiling what they test, and most of their time they run the latter. So they are
-# optimised lightly.
+# Most tests take longer to compile than to run, so only targets with the property CAIRN_OPTIMIZED are optimised.
 add_library(cairn_test_options INTERFACE)
-target_compile_options(cairn_test_options INTERFACE $<$<NOT:$<CONFIG:Debug>>:-O1>)
+target_compile_options(cairn_test_options INTERFACE $<$<NOT:$<CONFIG:Debug>>:-O$<BOOL:$<TARGET_PROPERTY:CAIRN_OPTIMIZED>>>)
 if(CAIRN_SANITIZE)
   # They run 5 to 20 times slower, and have another malloc.
   target_compile_definitions(cairn_test_options INTERFACE CAIRN_SANITIZED)
 endif()
 
-# cairn_test(LAYER [WAITING] SOURCES... DEPENDS...) — one gtest program per folder; its cases are ctest tests
+# cairn_test(LAYER [WAITING] [OPTIMIZED] SOURCES... DEPENDS...) — one gtest program per folder; its cases are ctest tests
 # named LAYER/Suite.Case and labelled with the layer.
+#   WAITING    marks tests that mostly wait.
+#   OPTIMIZED  marks simulations and exhaustive tests, which are compiled with -O1.
 function(cairn_test layer)
   if(NOT BUILD_TESTING)
     return()
   endif()
-  cmake_parse_arguments(A "WAITING" "" "SOURCES;DEPENDS" ${ARGN})
+  cmake_parse_arguments(A "WAITING;OPTIMIZED" "" "SOURCES;DEPENDS" ${ARGN})
   set(slots ${CAIRN_SLOTS_COMPUTING})
   if(A_WAITING)
     set(slots ${CAIRN_SLOTS_WAITING})
   endif()
   add_executable(${layer}_test ${A_SOURCES})
+  set_target_properties(${layer}_test PROPERTIES CAIRN_OPTIMIZED ${A_OPTIMIZED})
   target_link_libraries(${layer}_test PRIVATE cairn::${layer} ${A_DEPENDS} GTest::gmock GTest::gtest_main cairn_test_options)
   gtest_discover_tests(${layer}_test TEST_PREFIX ${layer}/ DISCOVERY_TIMEOUT 60
                        PROPERTIES LABELS ${layer} TIMEOUT 900 PROCESSORS ${slots})

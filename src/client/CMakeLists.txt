@@ -24,6 +24,7 @@ endif()
 add_library(cairn_client_shared SHARED ${sources})
 set_target_properties(cairn_client_shared PROPERTIES
   OUTPUT_NAME cairn_client
+  UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE}
   EXPORT_NAME client
   VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}

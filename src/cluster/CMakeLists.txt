@@ -20,7 +20,7 @@ cairn_layer(cluster
        plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_groups.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
-cairn_test(cluster
+cairn_test(cluster OPTIMIZED
   SOURCES archive/archive_report_test.cc archive/archive_status_test.cc archive/topic_list_writer_test.cc replicas/compaction_marks_test.cc replicas/compaction_state_test.cc replicas/entries_codec_test.cc
           membership/gossip_files_test.cc membership/gossip_loss_test.cc membership/gossip_membership_test.cc membership/join_schedule_test.cc
           metadata/metadata_snapshot_test.cc node/node_crash_test.cc node/node_disk_test.cc node/node_test.cc

@@ -18,7 +18,7 @@ if(BUILD_TESTING)
   target_link_libraries(core_sim PRIVATE cairn_core_sim)
 endif()
 
-cairn_test(consensus
+cairn_test(consensus OPTIMIZED
   SOURCES libraft/guards_group_test.cc libraft/guards_test.cc libraft/libraft_core_test.cc libraft/start_test.cc
           peer/peer_codec_test.cc peer/peer_outbox_test.cc peer/peer_transport_calls_test.cc peer/peer_transport_socket_test.cc
           peer/peer_transport_strangers_test.cc peer/peer_transport_test.cc raft/check_message_test.cc

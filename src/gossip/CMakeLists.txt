@@ -6,7 +6,7 @@ cairn_layer(gossip JOINS s3
        wire/keyring.cc wire/lzw.cc wire/message_codec.cc wire/msgpack.cc wire/packet.cc wire/push_pull.cc wire/serf_decode.cc
        wire/serf_encode.cc wire/stream.cc wire/tags.cc
   DEPENDS cairn::base cairn::env absl::flat_hash_map absl::str_format absl::function_ref OpenSSL::Crypto PkgConfig::isal PkgConfig::cairn_re2)
-cairn_test(gossip
+cairn_test(gossip OPTIMIZED
   SOURCES serf/event_coalescer_test.cc serf/serf_sim_test.cc serf/serf_test.cc swim/swim_test.cc transport/gossip_node_test.cc wire/keyring_test.cc wire/label_test.cc wire/lzw_test.cc wire/messages_test.cc wire/msgpack_test.cc wire/packet_test.cc
           wire/serf_messages_test.cc wire/stream_test.cc
   DEPENDS cairn::env_testing cairn::json)

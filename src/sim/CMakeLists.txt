@@ -18,7 +18,7 @@ cairn_layer(sim
 add_executable(cluster_sim cluster_sim_main.cc)
 target_link_libraries(cluster_sim PRIVATE cairn::sim)
 
-cairn_test(sim
+cairn_test(sim OPTIMIZED
   SOURCES metadata_log_test.cc moving_replica_test.cc producers_test.cc sim_test.cc trace_test.cc
           scenarios/balancing/balance_test.cc scenarios/balancing/kafka_balance_test.cc
           scenarios/disks/damaged_log_test.cc scenarios/disks/failing_disk_test.cc scenarios/disks/full_disk_test.cc

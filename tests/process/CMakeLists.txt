@@ -7,6 +7,7 @@ target_include_directories(cairn_process PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(cairn_process PUBLIC cairn::apps cairn::client cairn::security cairn::env_testing GTest::gtest PkgConfig::rdkafka)
 target_compile_definitions(cairn_process PRIVATE CAIRN_BINARY="$<TARGET_FILE:cairn>")
 target_link_libraries(cairn_process PRIVATE cairn_test_options)
+set_target_properties(cairn_process PROPERTIES CAIRN_OPTIMIZED ON) # it generates the load
 add_dependencies(cairn_process cairn)
 
 # ctest runs each case in its own process. The quick tier builds only the first program.
