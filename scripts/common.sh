@@ -44,6 +44,9 @@ build_jobs() {
   echo $((cores < by_memory ? cores : by_memory))
 }
 
+# Lets malloc use transparent huge pages, which speeds up compilers. Real nodes are tested without it.
+use_huge_pages() { export GLIBC_TUNABLES=${GLIBC_TUNABLES-glibc.malloc.hugetlb=1}; }
+
 # needs_clang_14 PROGRAM — ends with 77 (skipped) if clang's PROGRAM is another version: each judges in its own way.
 needs_clang_14() {
   local version

@@ -120,6 +120,7 @@ def main() -> int:
     options = parse_options(table)
     # RapidCheck would choose a new seed in each run. The suite `properties` tries new ones.
     os.environ.setdefault("RC_PARAMS", "seed=377295005971350834")
+    os.environ.setdefault("MAVEN_OPTS", "-XX:TieredStopAtLevel=1")  # Maven ends before the optimising JIT compiler pays off
     os.environ.update(
         AWS_EC2_METADATA_DISABLED="true",  # no test may use the role of the machine that runs it
         ASAN_OPTIONS="detect_stack_use_after_return=1",
