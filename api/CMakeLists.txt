@@ -6,6 +6,8 @@
 
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated})
+# Keeps the name of the build directory out of __FILE__, so that the presets share these objects through ccache.
+add_compile_options(-ffile-prefix-map=${generated}/=)
 
 # cairn_generate(OUT PROTO [GRPC] [RENAME]) — appends the generated sources of PROTO to the variable OUT.
 function(cairn_generate out proto)
