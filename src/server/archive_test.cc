@@ -38,14 +38,20 @@ class ServerArchiveTest : public ServerFixture {
 };
 
 TEST_F(ServerArchiveTest, RecordsWaitAndAreArchived) {
-  ASSERT_TRUE(ProduceValue("x").ok());
-  EXPECT_TRUE(Await([&] { return Value("cairn_archive_lag_seconds") > 0; }));
+  int records = 0;
+  // A slow scrape can miss the time in which one record waits.
+  EXPECT_TRUE(Await([&] {
+    EXPECT_TRUE(ProduceValue("x").ok());
+    ++records;
+    return Value("cairn_archive_lag_seconds") > 0;
+  }));
+  const std::string end = R"(cairn_partition_archive_end{topic="default",partition="0"})";
+  EXPECT_TRUE(Await([&] { return Value(end) == records; }));
   EXPECT_TRUE(Await([&] { return Value("cairn_archive_written_bytes_total") > 0; }));
   EXPECT_TRUE(Await([&] { return Value("cairn_archive_lag_seconds") == 0; }));
   EXPECT_EQ(Value("cairn_archive_pending_bytes"), 0);
   EXPECT_EQ(Value("cairn_archive_conflicts"), 0);
   EXPECT_EQ(Value("cairn_archive_usable"), 1);
-  EXPECT_EQ(Value(R"(cairn_partition_archive_end{topic="default",partition="0"})"), 1);
   const std::string bytes = R"(cairn_partition_archive_bytes{topic="default",partition="0"})";
   EXPECT_TRUE(Await([&] { return Value(bytes) > 0; }));
   EXPECT_EQ(Value(R"(cairn_partition_archive_start{topic="default",partition="0"})"), 0);

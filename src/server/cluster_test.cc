@@ -104,9 +104,14 @@ TEST_F(ClusterTest, APartitionWithoutALeaderDoesNotReadAsEmpty) {
   EXPECT_EQ(stream->Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
   const auto client = Client::Create({.address = Address(0), .timeout_ms = 300});
   for (const StartAt start : {StartAt::Earliest(), StartAt::Latest()}) {
-    const auto consumer =
-        Consumer::Create(*client, {.topic = "t", .start = start, .stop_at_end = true});
-    EXPECT_TRUE(absl::IsUnavailable(consumer.status())) << consumer.status();
+    absl::Status status;
+    // On a busy machine, the short timeout can end before the first response.
+    EXPECT_TRUE(Await([&] {
+      status =
+          Consumer::Create(*client, {.topic = "t", .start = start, .stop_at_end = true}).status();
+      return !absl::IsDeadlineExceeded(status);
+    }));
+    EXPECT_TRUE(absl::IsUnavailable(status)) << status;
   }
 }
 

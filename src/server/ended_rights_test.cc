@@ -80,12 +80,13 @@ TEST_F(EndedRightsTest, ConnectionsEndWhenTheirCertificateIsRevoked) {
   admin_ = cairn::v1::Admin::NewStub(ChannelOf("alice"));
   ASSERT_TRUE(CreateTopic("orders").ok());
   const security::TlsFiles files = Issue(NodeRequest("alice"));
+  Follower follower(ChannelOf(files));
+  // Silent connections time out, so they are opened last.
+  const auto other = OpenTls(Issue(ClientRequest("alice")), {"http/1.1"});
   const auto http = OpenTls(files, {"http/1.1"});
   const auto http2 = OpenTls(files, {"h2"});
   const auto kafka = OpenTls(files, {});
   const auto peer = OpenTls(files, {}, std::string(1, consensus::kPeerFirstByte));
-  const auto other = OpenTls(Issue(ClientRequest("alice")), {"http/1.1"});
-  Follower follower(ChannelOf(files));
 
   Revoke({SerialOf(files)});
   server_->Reload(Config());
