@@ -137,10 +137,14 @@ TEST(OpsFilesTest, EachMetricIsMovedByATest) {
       tests.append(std::istreambuf_iterator<char>(text), {});
     }
   }
+  const std::regex word("[a-z0-9_]+");
+  const std::set<std::string> words(std::sregex_token_iterator(tests.begin(), tests.end(), word),
+                                    std::sregex_token_iterator{});
   for (const telemetry::MetricSpec& metric : telemetry::MetricTable()) {
-    EXPECT_TRUE(
-        std::regex_search(tests, std::regex(std::string(metric.name) + "(_sum|_count)?[^a-z_]")))
-        << metric.name;
+    const std::string name(metric.name);
+    EXPECT_TRUE(words.contains(name) || words.contains(name + "_sum") ||
+                words.contains(name + "_count"))
+        << name;
   }
 }
 
