@@ -12,6 +12,9 @@ namespace {
 
 // The shard's writes wait while these logs are synced.
 constexpr size_t kReleasesAtOnce = 64;
+// Even if each log needs its own sync, a volume with 3,000 IOPS finishes a group well within
+// CoreOptions::disk_stall_ms.
+constexpr size_t kMaxLogsPerGroup = 512;
 
 absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes) {
   if (!work.entries.empty() && free_bytes < work.keep_free_bytes) {
@@ -63,6 +66,16 @@ GroupCommit::GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Exec
                 loop_.Post([this, log = std::move(log), why] { ReportFailure(*log, why); });
               }) {}
 
+int64_t GroupCommit::progress_ms() const {
+  return awaits_loop_.load(std::memory_order_relaxed)
+             ? clock_.MonotonicNs() / 1'000'000
+             : progress_ms_.load(std::memory_order_relaxed);
+}
+
+void GroupCommit::NoteProgress() {
+  progress_ms_.store(clock_.MonotonicNs() / 1'000'000, std::memory_order_relaxed);
+}
+
 // On the disk executor.
 void GroupCommit::Persist(Group& group) {
   std::vector<std::shared_ptr<log::Log>> written;
@@ -73,6 +86,7 @@ void GroupCommit::Persist(Group& group) {
       fs_.FreeBytes(group.members.front().log->options().directory).value_or(UINT64_MAX);
   for (Group::Member& member : group.members) {
     member.status = Perform(member.work, *member.log, free_bytes);
+    NoteProgress();
     if (!member.status.ok()) continue;
     for (const log::Entry& entry : member.work.entries) {
       free_bytes -= std::min<uint64_t>(free_bytes, entry.size_bytes());
@@ -106,7 +120,9 @@ void GroupCommit::Schedule(std::shared_ptr<Source> source) {
 void GroupCommit::StartIfIdle() {
   if (busy_ || scheduled_.empty()) return;
   auto group = std::make_unique<Group>();
-  for (auto& source : std::exchange(scheduled_, {})) {
+  while (!scheduled_.empty() && group->members.size() < kMaxLogsPerGroup) {
+    std::shared_ptr<Source> source = std::move(scheduled_.front());
+    scheduled_.pop_front();
     LogWork work = source->TakePending();
     if (work.empty()) continue;
     auto log = source->writable_log();
@@ -116,7 +132,9 @@ void GroupCommit::StartIfIdle() {
   if (group->members.empty()) return;
   busy_ = true;
   disk_.Post([this, group = std::move(group)]() mutable {
+    NoteProgress();  // a checkpoint may have run before
     Persist(*group);
+    awaits_loop_.store(true, std::memory_order_relaxed);
     loop_.Relay([this, group = std::move(group)]() mutable { Finish(std::move(group)); });
   });
 }
@@ -125,6 +143,7 @@ void GroupCommit::Finish(std::unique_ptr<Group> group) {
   groups_.fetch_add(1, std::memory_order_relaxed);
   busy_ = false;
   NoteProgress();
+  awaits_loop_.store(false, std::memory_order_relaxed);
   // A source whose entries were not stored withdraws its later entries before they can reach the
   // disk. Then the disk gets its next group, and only then the producers of this group get their
   // answers.

@@ -1,7 +1,8 @@
 // GroupCommit: one round of write + fdatasync for everything of a shard that waits.
 //
 // While the disk executor works on one group, the next one gathers. A log::LogSyncer makes a
-// group durable, and runs its checkpoints between groups.
+// group durable, and runs its checkpoints between groups. The size of a group is limited, so that a
+// busy disk is never mistaken for a hung one.
 //
 // Belongs to a shard's loop thread; the disk work runs on the shard's disk executor.
 #pragma once
@@ -69,7 +70,7 @@ class GroupCommit {
   GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Executor& loop,
               env::Executor& disk, RaftCounters& counters, log::LogSyncer::Options syncing);
 
-  // Makes `source` part of the next group. It stays alive until OnPersisted.
+  // Makes `source` part of the next group that has room. It stays alive until OnPersisted.
   void Schedule(std::shared_ptr<Source> source);
 
   // Runs `work` on the disk executor between groups, then `done` on the loop.
@@ -82,8 +83,9 @@ class GroupCommit {
   // Stops using the journal and the timer, and then calls `done` on the loop.
   void Stop(absl::AnyInvocable<void()> done);
 
-  // When the disk last finished something, on the monotonic clock. On the loop.
-  int64_t progress_ms() const { return progress_ms_; }
+  // When the disk last finished something, on the monotonic clock. It is the present while a
+  // finished group waits for the loop, because that delay is not the disk's. Any thread.
+  int64_t progress_ms() const;
 
   // Rounds so far. Any thread.
   uint64_t groups() const { return groups_.load(std::memory_order_relaxed); }
@@ -100,7 +102,7 @@ class GroupCommit {
   void Persist(Group& group);
   void StartIfIdle();
   void Finish(std::unique_ptr<Group> group);
-  void NoteProgress() { progress_ms_ = clock_.MonotonicNs() / 1'000'000; }
+  void NoteProgress();
 
   env::FileSystem& fs_;
   const env::Clock& clock_;
@@ -113,10 +115,11 @@ class GroupCommit {
   std::deque<PendingRelease> releases_;    // the first ones are at the disk
   env::Executor::TimerId tick_timer_ = 0;  // until the tick has returned
   bool stopped_ = false;
-  std::vector<std::shared_ptr<Source>> scheduled_;
+  std::deque<std::shared_ptr<Source>> scheduled_;
   bool start_posted_ = false;
   bool busy_ = false;
-  int64_t progress_ms_ = 0;
+  std::atomic<int64_t> progress_ms_{0};
+  std::atomic<bool> awaits_loop_{false};  // from the end of Persist until Finish
   std::atomic<uint64_t> groups_{0};
 };
 
