@@ -236,17 +236,21 @@ void ReplicaHost::ChangeSettings(GroupId group, const TopicSettings& settings,
 
 void ReplicaHost::Deliver(std::vector<consensus::ReceivedMessage> messages) {
   struct Delivery {
-    std::shared_ptr<consensus::RaftReplica> replica;  // null for a NodeHeartbeat
+    std::shared_ptr<consensus::RaftReplica> replica;  // null for a NodeHeartbeat or an Echo
     NodeId from;
+    GroupId group;
     consensus::Message message;
   };
   std::vector<std::vector<Delivery>> by_shard(shards_.size());
   for (auto& [from, group, message] : messages) {
     if (std::holds_alternative<consensus::NodeHeartbeat>(message)) {
-      for (auto& deliveries : by_shard) deliveries.push_back({nullptr, from, message});
+      for (auto& deliveries : by_shard) deliveries.push_back({nullptr, from, group, message});
+    } else if (std::holds_alternative<consensus::Echo>(message)) {
+      by_shard[consensus::SpreadOf(group) % shards_.size()].push_back(
+          {nullptr, from, group, message});
     } else if (const auto hosted = Find(group); hosted != nullptr && hosted->replica != nullptr) {
       by_shard[consensus::SpreadOf(group) % shards_.size()].push_back(
-          {hosted->replica, from, std::move(message)});
+          {hosted->replica, from, group, std::move(message)});
     }
   }
   for (size_t i = 0; i < shards_.size(); ++i) {
@@ -256,6 +260,8 @@ void ReplicaHost::Deliver(std::vector<consensus::ReceivedMessage> messages) {
           for (Delivery& one : deliveries) {
             if (one.replica != nullptr) {
               one.replica->Receive(one.from, std::move(one.message));
+            } else if (const auto* echo = std::get_if<consensus::Echo>(&one.message)) {
+              heartbeats->Receive(one.from, one.group, *echo);
             } else {
               heartbeats->Receive(one.from, std::get<consensus::NodeHeartbeat>(one.message));
             }

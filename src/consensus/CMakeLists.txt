@@ -20,7 +20,7 @@ endif()
 
 cairn_test(consensus OPTIMIZED
   SOURCES libraft/guards_group_test.cc libraft/guards_test.cc libraft/libraft_core_test.cc libraft/start_test.cc
-          peer/peer_codec_test.cc peer/peer_outbox_test.cc peer/peer_transport_calls_test.cc peer/peer_transport_socket_test.cc
+          peer/node_heartbeats_test.cc peer/peer_codec_test.cc peer/peer_outbox_test.cc peer/peer_transport_calls_test.cc peer/peer_transport_socket_test.cc
           peer/peer_transport_strangers_test.cc peer/peer_transport_test.cc raft/check_message_test.cc
           raft/configuration_test.cc raft/group_commit_test.cc raft/replica_phase_test.cc raft/write_traces_test.cc simulator/core_sim_test.cc
   DEPENDS cairn::env_testing cairn_core_sim)

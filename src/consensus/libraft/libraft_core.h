@@ -122,6 +122,7 @@ class LibraftCore final : public RaftCore {
   void Take(NodeId from, const Quiesce& message) { Take(from, message.AsHeartbeat()); }
   void Take(NodeId /*from*/, const Wake& /*for the replica*/) {}
   void Take(NodeId /*from*/, const NodeHeartbeat& /*of no group*/) {}
+  void Take(NodeId /*from*/, const Echo& /*for the shard*/) {}
   void TakeAppendPart(NodeId from, const AppendEntries& message, Index prev_index, Term prev_term,
                       std::span<const log::Entry> entries);
   void ReceiveStep(NodeId from, raft_message& message, StepEntries* entries = nullptr);

@@ -49,6 +49,7 @@ struct Describe {
   void operator()(const ProbeResult& each) { out << each.sequence; }
   void operator()(const Quiesce& each) { out << each.last_index; }
   void operator()(const Wake& /*each*/) {}
+  void operator()(const Echo& each) { out << each.sent_ms; }
   void operator()(const NodeHeartbeat& each) { out << each.sequence; }
 };
 

@@ -31,6 +31,51 @@ int64_t ShardHeartbeats::HeardMs(NodeId peer) const {
   return found != peers_.end() ? found->second.heard_ms : 0;
 }
 
+bool ShardHeartbeats::SendEcho(NodeId peer, GroupId group, int64_t now_ms) {
+  return node_.link_.Send(peer, group, Echo{.sent_ms = static_cast<uint64_t>(now_ms)},
+                          Urgency::kSoon);
+}
+
+void ShardHeartbeats::MeasureDelay(NodeId peer, GroupId group) {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || found->second.silent || found->second.echoes) return;
+  const int64_t now_ms = node_.NowMs();
+  if (SendEcho(peer, group, now_ms)) found->second.echoes = Echoes{group, now_ms, now_ms};
+}
+
+void ShardHeartbeats::Receive(NodeId from, GroupId group, const Echo& echo) {
+  if (!echo.is_reply) {
+    // If the link rejects the reply, that of the next Echo replaces it.
+    (void)node_.link_.Send(from, group, Echo{.sent_ms = echo.sent_ms, .is_reply = true},
+                           Urgency::kSoon);
+    return;
+  }
+  const auto found = peers_.find(from);
+  if (found == peers_.end()) return;
+  std::optional<Echoes>& echoes = found->second.echoes;
+  const auto sent_ms = static_cast<int64_t>(echo.sent_ms);
+  if (!echoes || sent_ms < 0 || sent_ms > echoes->last_ms) return;
+  // As for a late heartbeat. A peer with a queue may soon miss one.
+  const RaftTimeouts& timeouts = node_.timeouts_;
+  const int64_t needed_ms = std::min(2 * (node_.NowMs() - sent_ms), timeouts.longest_ms());
+  found->second.slack_ms = std::max(found->second.slack_ms, needed_ms - timeouts.election_ms);
+  if (sent_ms == echoes->last_ms) return echoes.reset();
+  const int64_t next_ms = std::min(sent_ms + timeouts.heartbeat_ms, echoes->last_ms);
+  echoes->first_ms = std::max(echoes->first_ms, next_ms);
+}
+
+int64_t ShardHeartbeats::DelayMs(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || found->second.silent) return 0;
+  const std::optional<Echoes>& echoes = found->second.echoes;
+  return echoes ? node_.NowMs() - echoes->first_ms : 0;
+}
+
+bool ShardHeartbeats::MeasuresDelays() const {
+  return std::ranges::any_of(peers_,
+                             [](const auto& peer) { return peer.second.echoes.has_value(); });
+}
+
 void ShardHeartbeats::Notify(const std::function<void(Listener&)>& call) {
   std::erase_if(listeners_, [&](const auto& entry) {
     const auto listener = entry.second.lock();
@@ -65,7 +110,9 @@ void ShardHeartbeats::Receive(NodeId from, const NodeHeartbeat& heartbeat) {
 
 void ShardHeartbeats::OnDisconnected(NodeId id) {
   const auto peer = peers_.find(id);
-  if (peer == peers_.end() || std::exchange(peer->second.slack_ms, 0) == 0) return;
+  if (peer == peers_.end()) return;
+  peer->second.echoes.reset();
+  if (std::exchange(peer->second.slack_ms, 0) == 0) return;
   if (peer->second.silent) Notify([id](Listener& listener) { listener.OnPeerSilent(id); });
 }
 
@@ -75,6 +122,8 @@ void ShardHeartbeats::Tick() {
   // After a stall of this node, heartbeats may wait to be read. That excuses one tick.
   was_late_ = !was_late_ && now_ms - tick_due_ms_ > interval_ms;
   for (auto& [id, peer] : peers_) {
+    if (peer.echoes && !peer.silent && SendEcho(id, peer.echoes->group, now_ms))
+      peer.echoes->last_ms = now_ms;
     // The last tick before a follower's election timeout can end.
     if (was_late_ || peer.silent ||
         now_ms - peer.heard_ms <= election_ms + peer.slack_ms - interval_ms)

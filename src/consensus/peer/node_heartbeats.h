@@ -7,12 +7,17 @@
 //
 // Heartbeats that arrive late show that a node is overloaded. The timeouts for it then grow for a
 // while, because elections would add to the load (docs/adr/0059).
+//
+// Heartbeats overtake the messages of partitions, so they do not show a queue of those. When an
+// answer is overdue, the shard therefore sends an Echo after the queued messages, and one in each
+// interval until the last has returned.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -57,16 +62,34 @@ class ShardHeartbeats {
   // For a follower of `peer`; with 0, for any other replica.
   int64_t ElectionTimeoutMs(NodeId peer) const;
 
+  // An answer of `peer` in `group` is overdue. Does nothing if the peer is silent, knows no Echo,
+  // or is being measured.
+  void MeasureDelay(NodeId peer, GroupId group);
+  void Receive(NodeId from, GroupId group, const Echo& echo);
+  // The age of the oldest Echo that `peer` has not returned: a later message may still be queued.
+  // It is 0 for a silent peer.
+  int64_t DelayMs(NodeId peer) const;
+  // False if DelayMs is 0 for all peers.
+  bool MeasuresDelays() const;
+
  private:
   friend class NodeHeartbeats;
+  // Those that have not returned.
+  struct Echoes {
+    GroupId group;  // selects the connection
+    int64_t first_ms = 0;
+    int64_t last_ms = 0;
+  };
   struct Peer {
     NodeHeartbeat last;
     int64_t heard_ms = 0;
     bool silent = true;
     int64_t slack_ms = 0;  // added to the election timeout
+    std::optional<Echoes> echoes;
   };
 
   void Tick();
+  bool SendEcho(NodeId peer, GroupId group, int64_t now_ms);
   void OnDisconnected(NodeId id);
   void Notify(const std::function<void(Listener&)>& call);
 

@@ -216,6 +216,7 @@ void PutFields(const Probe& m, Writer& w) { w.Put(m.term).Put(m.sequence); }
 void PutFields(const ProbeResult& m, Writer& w) { w.Put(m.term).Put(m.sequence); }
 void PutFields(const Quiesce& m, Writer& w) { w.Put(m.term).Put(m.last_index); }
 void PutFields(const Wake&, Writer&) {}
+void PutFields(const Echo& m, Writer& w) { w.Put(m.sent_ms).Put(m.is_reply); }
 void PutFields(const NodeHeartbeat& m, Writer& w) { w.Put(m.epoch).Put(m.sequence); }
 
 void TakeFields(Reader& r, RequestVote& m) {
@@ -232,6 +233,7 @@ void TakeFields(Reader& r, Probe& m) { r.Take(m.term).Take(m.sequence); }
 void TakeFields(Reader& r, ProbeResult& m) { r.Take(m.term).Take(m.sequence); }
 void TakeFields(Reader& r, Quiesce& m) { r.Take(m.term).Take(m.last_index); }
 void TakeFields(Reader&, Wake&) {}
+void TakeFields(Reader& r, Echo& m) { r.Take(m.sent_ms).Take(m.is_reply); }
 void TakeFields(Reader& r, NodeHeartbeat& m) { r.Take(m.epoch).Take(m.sequence); }
 
 FrameType TypeOf(const Message& message) {
@@ -239,7 +241,7 @@ FrameType TypeOf(const Message& message) {
 }
 static_assert(std::is_same_v<std::variant_alternative_t<2, Message>, AppendEntries> &&
                   std::is_same_v<std::variant_alternative_t<9, Message>, NodeHeartbeat> &&
-                  std::variant_size_v<Message> == 11,
+                  std::variant_size_v<Message> == 12,
               "frame types follow the order of the variant");
 
 // Which entries are traced, behind all headers: nothing when none is.
@@ -388,10 +390,11 @@ absl::StatusOr<Message> Decode(const Frame& frame) {
 }  // namespace
 
 bool IsRaftMessage(FrameType type) {
-  return type >= FrameType::kRequestVote && type <= FrameType::kWake;
+  return type >= FrameType::kRequestVote && type <= FrameType::kEcho;
 }
 
 uint16_t PeerVersionOf(const Message& message) {
+  if (TypeOf(message) >= FrameType::kEcho) return 5;
   if (TypeOf(message) >= FrameType::kWake) return 4;
   return TypeOf(message) >= FrameType::kQuiesce ? 3 : 2;
 }
@@ -499,6 +502,8 @@ absl::StatusOr<Message> DecodeMessage(Frame frame) {
       return Decode<Quiesce>(frame);
     case FrameType::kWake:
       return Decode<Wake>(frame);
+    case FrameType::kEcho:
+      return Decode<Echo>(frame);
     case FrameType::kNodeHeartbeat:
       return Decode<NodeHeartbeat>(frame);
     default:

@@ -19,7 +19,7 @@ namespace cairn::consensus {
 
 // The versions of the protocol that this program speaks; see docs/formats/peer.md.
 inline constexpr uint16_t kPeerVersionMin = 2;
-inline constexpr uint16_t kPeerVersionMax = 4;
+inline constexpr uint16_t kPeerVersionMax = 5;
 inline constexpr uint16_t kPeerVersionWithLanes = 4;
 // The lowest version that has this message.
 uint16_t PeerVersionOf(const Message& message);

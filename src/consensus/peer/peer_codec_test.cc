@@ -107,7 +107,8 @@ std::vector<Message> SimpleMessages() {
           ProbeResult{Term(3), 1ull << 60},
           Quiesce{Term(3), Index(9)},
           NodeHeartbeat{1ull << 60, 7},
-          Wake{}};
+          Wake{},
+          Echo{1ull << 60, true}};
 }
 
 bool Equal(const Message& a, const Message& b) {

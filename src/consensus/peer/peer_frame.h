@@ -49,6 +49,7 @@ enum class FrameType : uint8_t {
   kQuiesce = 24,
   kNodeHeartbeat = 25,
   kWake = 26,
+  kEcho = 27,
   kRequest = 32,
   kResponse = 33,
 };

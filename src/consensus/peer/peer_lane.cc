@@ -34,7 +34,8 @@ std::optional<bool> PeerLane::Send(NodeId to, GroupId group, const Message& mess
     const base::MutexLock lock(mutex_);
     const auto found = channels_.find(to);
     if (found == channels_.end()) return std::nullopt;
-    channel = found->second;
+    if (found->second.version < PeerVersionOf(message)) return false;
+    channel = found->second.channel;
   }
   return context_->Send(channel.get(), group, message, urgency);
 }
@@ -46,7 +47,8 @@ void PeerLane::Connect(const PeerIdentity& peer, const std::string& address,
     if (!IsSameProcess(peer, found)) return on_state(absl::UnavailableError("it has restarted"));
     {
       const base::MutexLock lock(mutex_);
-      channels_[peer.node] = outgoing_.at(peer.node).link->channel();
+      const PeerOutgoing& link = *outgoing_.at(peer.node).link;
+      channels_[peer.node] = {.channel = link.channel(), .version = link.version()};
     }
     on_state(absl::OkStatus());
   };

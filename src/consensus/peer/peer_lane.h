@@ -48,6 +48,10 @@ class PeerLane final : private PeerIncoming::Owner, private PeerTransport::Handl
   void Stop();
 
  private:
+  struct Channel {
+    std::shared_ptr<FrameChannel> channel;
+    uint16_t version = 0;  // of the peer protocol
+  };
   struct Outgoing {
     std::shared_ptr<PeerOutgoing> link;
     std::vector<absl::AnyInvocable<void()>> waiters;
@@ -70,7 +74,7 @@ class PeerLane final : private PeerIncoming::Owner, private PeerTransport::Handl
   std::vector<ReceivedMessage> received_;  // in the current read
 
   base::Mutex mutex_;
-  std::map<NodeId, std::shared_ptr<FrameChannel>> channels_ CAIRN_GUARDED_BY(mutex_);
+  std::map<NodeId, Channel> channels_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::consensus

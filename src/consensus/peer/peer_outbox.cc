@@ -26,7 +26,7 @@ size_t TotalEntryBytes(const std::vector<log::Entry>& entries) {
 
 // ---- events ----
 
-void PeerOutbox::Push(const AppendEntries& range, Urgency urgency) {
+void PeerOutbox::Push(const AppendEntries& range, Urgency urgency, int64_t delay_ms) {
   if (closed_ || range.term != options_.term) return;
   if (SilentMs() >= kAbandonAfterMs) AbandonWindow();
   MoveCursor(range);
@@ -36,6 +36,7 @@ void PeerOutbox::Push(const AppendEntries& range, Urgency urgency) {
   // While entries wait, the core names a range for each proposal.
   const bool waits = cursor_->sent < cursor_->wanted || blocked_;
   if (waits && sent_ms_ && NowMs() - *sent_ms_ < options_.heartbeat_ms / 2) return;
+  if (delay_ms > options_.heartbeat_ms && sent_ms_ && NowMs() - *sent_ms_ < delay_ms) return;
   const bool was_blocked = blocked_;
   SendHeartbeat(probing_ ? Urgency::kNow : urgency);
   // The link may never call back: it forgets its promise when a peer is removed.

@@ -60,7 +60,9 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
       : dependencies_(dependencies), options_(options) {}
 
   // The core's messages. `urgency` is that of a heartbeat; entries are always urgent.
-  void Push(const AppendEntries& range, Urgency urgency);
+  // Messages to the follower are queued for `delay_ms`, so it gets at most one heartbeat in that
+  // time.
+  void Push(const AppendEntries& range, Urgency urgency, int64_t delay_ms = 0);
   void Push(InstallSnapshot snapshot);
   // Sends the commit index, unless entries will carry it.
   void AnnounceCommit();

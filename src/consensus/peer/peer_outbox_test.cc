@@ -131,6 +131,19 @@ TEST_F(PeerOutboxTest, SendsARepeatedRangeOnce) {
   EXPECT_EQ(counters_.sent_entry_bytes.value(), 4 * kEntryBytes);
 }
 
+TEST_F(PeerOutboxTest, SendsOneHeartbeatPerDelayButEntriesAtOnce) {
+  const auto push_delayed = [this](uint32_t count) {
+    Outbox(1).Push(AppendEntries{kTerm, Index(0), kTerm, commit_, count, {}}, Urgency::kNow, 500);
+    return Sent();
+  };
+  EXPECT_EQ(push_delayed(3), "(0) 1 2 3 ");
+  EXPECT_EQ(Wait(400), "");
+  EXPECT_EQ(push_delayed(3), "");
+  EXPECT_EQ(push_delayed(4), "4 ");
+  EXPECT_EQ(Wait(500), "");
+  EXPECT_EQ(push_delayed(4), "(4) ");
+}
+
 TEST_F(PeerOutboxTest, GoesBackAfterARejectionOnceTheFollowerAcceptsAProbe) {
   EXPECT_EQ(Push(0, 3), "(0) 1 2 3 ");
   EXPECT_EQ(Reject(3, 1), "");

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/error_info.h"
+#include "consensus/peer/peer_lane.h"
 #include "consensus/peer/peer_transport_testing.h"
 
 namespace cairn::consensus {
@@ -139,6 +140,31 @@ TEST_F(PeerTransportTest, ANodeOfVersion2GetsNoNewerMessages) {
   EXPECT_TRUE(a_->transport().Send(old.node, GroupId(7), ProbeOf(1)));
   EXPECT_FALSE(a_->transport().Send(old.node, GroupId(0), NodeHeartbeat{1, 1}));
   EXPECT_FALSE(a_->transport().Send(old.node, GroupId(7), Quiesce{Term(1), Index(1)}));
+}
+
+TEST_F(PeerTransportTest, ALaneOfVersion4GetsNoNewerMessages) {
+  Connect();
+  const PeerIdentity old = HelloToB().from;
+  const auto network = fabric_.AddHost(old.name, executor_);
+  const auto listener = network->Listen(old.address).value();
+  std::unique_ptr<env::Connection> connection;
+  listener->Accept([&](auto accepted) { connection = std::move(accepted).value(); });
+
+  PlainDialer dialer(a_->network(), FirstByteOfLane(0));
+  const auto main = std::make_shared<PeerContext>();
+  main->deps = {&executor_, &clock_, &random_, &dialer, a_.get()};
+  main->options.identity = a_->identity();
+  PeerLane lane(main, {.loop = &executor_, .dialer = &dialer});
+  lane.Connect(old, old.address, [](const absl::Status& state) { EXPECT_TRUE(state.ok()); });
+  executor_.RunFor(100 * kMs);
+  env::SliceBuffer welcome;
+  EncodeWelcome({.version = 4, .from = old}, welcome);
+  connection->Write(Join(welcome.Take()), [](const absl::Status&) {});
+  executor_.RunFor(100 * kMs);
+  EXPECT_EQ(lane.Send(old.node, GroupId(7), Wake(), Urgency::kNow), true);
+  EXPECT_EQ(lane.Send(old.node, GroupId(7), Echo(), Urgency::kNow), false);
+  lane.Stop();
+  executor_.RunFor(100 * kMs);
 }
 
 TEST_F(PeerTransportTest, TheHandlerMayRefuse) {

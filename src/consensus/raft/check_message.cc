@@ -140,6 +140,7 @@ absl::Status Check(const Probe&) { return absl::OkStatus(); }
 absl::Status Check(const ProbeResult&) { return absl::OkStatus(); }
 absl::Status Check(const Quiesce& message) { return Check(message.AsHeartbeat()); }
 absl::Status Check(const Wake&) { return absl::OkStatus(); }
+absl::Status Check(const Echo&) { return absl::OkStatus(); }
 absl::Status Check(const NodeHeartbeat&) { return absl::OkStatus(); }
 
 }  // namespace

@@ -115,8 +115,17 @@ struct Wake {
   friend bool operator==(const Wake&, const Wake&) = default;
 };
 
-using Message =
-    std::variant<RequestVote, RequestVoteResult, AppendEntries, AppendEntriesResult,
-                 InstallSnapshot, TimeoutNow, Probe, ProbeResult, Quiesce, NodeHeartbeat, Wake>;
+// Measures how long the messages of a group are queued. The shard returns it, whether or not it has
+// a replica of the group; see peer/node_heartbeats.h.
+struct Echo {
+  uint64_t sent_ms = 0;  // on the monotonic clock of the node that asks
+  bool is_reply = false;
+
+  friend bool operator==(const Echo&, const Echo&) = default;
+};
+
+using Message = std::variant<RequestVote, RequestVoteResult, AppendEntries, AppendEntriesResult,
+                             InstallSnapshot, TimeoutNow, Probe, ProbeResult, Quiesce,
+                             NodeHeartbeat, Wake, Echo>;
 
 }  // namespace cairn::consensus

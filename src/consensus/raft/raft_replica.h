@@ -277,6 +277,12 @@ class RaftReplica final : public Replica,
   void CreditNodeHeartbeats();
   // Tells the core of a leader when the nodes of a majority were last heard.
   void CreditFollowers();
+  // Lets the shard measure the delay to each peer whose answer is overdue.
+  void MeasureDelays();
+  // As ShardHeartbeats::DelayMs.
+  int64_t DelayMs(NodeId peer) const;
+  // The delay within which a majority of the voters can answer.
+  int64_t QuorumDelayMs() const;
 
   // ---- raft_replica_space.cc ----
   // OK unless full disks keep this leader from committing.

@@ -35,7 +35,8 @@ void RaftReplica::Send(SendMessage send) {
   if (append != nullptr) {
     // So do the heartbeats.
     const bool routine = append->count == 0 && core_->own_term_committed();
-    return OutboxOf(send.to).Push(*append, routine ? Urgency::kSoon : Urgency::kNow);
+    return OutboxOf(send.to).Push(*append, routine ? Urgency::kSoon : Urgency::kNow,
+                                  DelayMs(send.to));
   }
   const log::LogStart first = log_->first();
   // Retention was faster; the core will send it again.

@@ -19,6 +19,8 @@ constexpr int64_t kTimersPerHeartbeat = 4;
 // Up to so many elections in a row have the usual timeout, because a split vote is no overload.
 constexpr int kElectionsWithoutBackoff = 2;
 constexpr int kMaxElectionDoublings = 3;
+// An election takes two round trips, and should end before the next candidate's timeout.
+constexpr int64_t kDelaysPerTimeout = 4;
 
 }  // namespace
 
@@ -45,7 +47,42 @@ int64_t RaftReplica::ElectionTimeoutMs() const {
                                : dependencies_.heartbeats->ElectionTimeoutMs(leader);
   const int doublings =
       std::clamp(failed_elections_ - kElectionsWithoutBackoff, 0, kMaxElectionDoublings);
-  return std::min(usual_ms << doublings, timeouts.longest_ms());
+  const int64_t timeout_ms = std::min(usual_ms << doublings, timeouts.longest_ms());
+  // A follower may find a faster leader, but no election is faster than a majority.
+  if (leader.value() != 0) return timeout_ms;
+  return std::max(timeout_ms, kDelaysPerTimeout * QuorumDelayMs());
+}
+
+// The controller's group never quiesces, and does not use the shard's connections.
+int64_t RaftReplica::DelayMs(NodeId peer) const {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr) return 0;
+  return dependencies_.heartbeats->DelayMs(peer);
+}
+
+int64_t RaftReplica::QuorumDelayMs() const {
+  if (dependencies_.heartbeats == nullptr || !dependencies_.heartbeats->MeasuresDelays()) return 0;
+  const Configuration configuration = core_->configuration();
+  std::vector<int64_t> delays_ms;
+  for (const Member& member : configuration.members()) {
+    if (member.role == MemberRole::kVoter && HearsNodeOf(member.node))
+      delays_ms.push_back(DelayMs(member.node));
+  }
+  const size_t needed = configuration.voter_count() / 2;
+  if (needed == 0 || delays_ms.size() < needed) return 0;
+  std::ranges::sort(delays_ms);
+  return delays_ms[needed - 1];
+}
+
+void RaftReplica::MeasureDelays() {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr) return;
+  for (const auto& [node, outbox] : outboxes_) {
+    if (outbox->SilentMs() > options_.timeouts.heartbeat_ms / 2)
+      dependencies_.heartbeats->MeasureDelay(node, options_.group);
+  }
+  if (!Runs() || core_->state() != RaftState::kCandidate) return;
+  const Configuration configuration = core_->configuration();
+  for (const Member& member : configuration.members())
+    dependencies_.heartbeats->MeasureDelay(member.node, options_.group);
 }
 
 // The group's own messages may wait behind data, but not forever.
@@ -59,15 +96,20 @@ void RaftReplica::CreditNodeHeartbeats() {
 
 void RaftReplica::CreditFollowers() {
   const auto is_late = [this](const auto& outbox) {
-    return outbox.second->SilentMs() > options_.timeouts.heartbeat_ms;
+    return std::max(outbox.second->SilentMs(), DelayMs(outbox.first)) >
+           options_.timeouts.heartbeat_ms;
   };
   if (!Runs() || core_->state() != RaftState::kLeader || std::ranges::none_of(outboxes_, is_late))
     return;
   const Configuration configuration = core_->configuration();
   std::vector<int64_t> heard_ms;
   for (const auto& [node, outbox] : outboxes_) {
-    if (configuration.IsVoter(node) && HearsNodeOf(node) && outbox->answered_since_wake() &&
-        outbox->SilentMs() < options_.timeouts.longest_ms()) {
+    const int64_t silent_ms = outbox->SilentMs();
+    // A delay is measured from two heartbeat intervals after a message at the latest.
+    const bool is_queued = silent_ms <= DelayMs(node) + 2 * options_.timeouts.heartbeat_ms;
+    const bool is_trusted =
+        outbox->answered_since_wake() && silent_ms < options_.timeouts.longest_ms();
+    if (configuration.IsVoter(node) && HearsNodeOf(node) && (is_queued || is_trusted)) {
       heard_ms.push_back(dependencies_.heartbeats->HeardMs(node));
     }
   }
@@ -79,14 +121,18 @@ void RaftReplica::CreditFollowers() {
 
 void RaftReplica::ArmTimer() {
   WakeAsLeader();
-  core_->SetElectionTimeout(ElectionTimeoutMs());
+  const int64_t timeout_ms = ElectionTimeoutMs();
+  core_->SetElectionTimeout(timeout_ms);
   // The core of a woken leader takes its heartbeats for overdue.
   const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), woken_ms_ + 1));
   if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
   dependencies_.loop->Cancel(timer_);
   timer_ms_ = due;
-  // A replica that must not stand for election has an infinite deadline.
-  const int64_t delay_ms = std::clamp<int64_t>(due - NowMs(), 1, kLongestTimerMs);
+  // A replica that must not stand for election has an infinite deadline. A timeout beyond the usual
+  // limit follows a delay, which may end sooner.
+  const int64_t limit_ms = options_.timeouts.longest_ms();
+  const int64_t delay_ms =
+      std::clamp<int64_t>(due - NowMs(), 1, timeout_ms > limit_ms ? limit_ms : kLongestTimerMs);
   timer_ = dependencies_.loop->PostAfter(delay_ms * 1'000'000, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->OnTimer();
   });
@@ -112,6 +158,7 @@ void RaftReplica::OnTimer() {
   core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
   core_->Tick(NowMs());
   Drain();
+  MeasureDelays();
 }
 
 }  // namespace cairn::consensus

@@ -79,6 +79,8 @@ class SimNetwork {
   // The host sends at most this much per second over all its streams, and receives at most as
   // much; 0 ends the limit.
   void SetLinkSpeed(const std::string& host, uint64_t bytes_per_second);
+  // As Options::bytes_per_second. Unlike on a slow link, a busy stream delays no other one.
+  void SetStreamSpeed(uint64_t bytes_per_second) { options_.bytes_per_second = bytes_per_second; }
   void EndLinkSpeeds() { slow_links_.clear(); }
   bool HasSlowLink(const std::string& host) const { return slow_links_.contains(host); }
   // Whether what one of the two sends gets to the other, in both directions.

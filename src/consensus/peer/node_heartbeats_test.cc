@@ -1,0 +1,103 @@
+#include "consensus/peer/node_heartbeats.h"
+
+#include <gtest/gtest.h>
+
+#include <variant>
+#include <vector>
+
+#include "env/sim/sim_clock.h"
+#include "env/sim/sim_executor.h"
+
+namespace cairn::consensus {
+namespace {
+
+class EchoTest : public testing::Test, public PeerLink {
+ protected:
+  static constexpr NodeId kPeer{2};
+  static constexpr GroupId kSomeGroup{7};
+  static constexpr RaftTimeouts kTimeouts{};
+
+  EchoTest() {
+    node_.Start([] { return std::vector{kPeer}; });
+    RunIntervals(2);
+  }
+  ~EchoTest() override { shard_.Stop(); }
+
+  bool Send(NodeId /*to*/, GroupId /*group*/, const Message& message,
+            Urgency /*urgency*/) override {
+    const auto* echo = std::get_if<Echo>(&message);
+    if (echo != nullptr && knows_echo_) echoes_.push_back(*echo);
+    return echo == nullptr || knows_echo_;
+  }
+  void NotifyWritable(NodeId /*to*/, GroupId /*group*/,
+                      absl::AnyInvocable<void()> /*ready*/) override {}
+
+  // The peer's node heartbeats are punctual.
+  void RunIntervals(int count) {
+    for (int i = 0; i < count; ++i) {
+      loop_.RunFor(kTimeouts.heartbeat_ms * 1'000'000);
+      shard_.Receive(kPeer, NodeHeartbeat{.epoch = 1, .sequence = ++sequence_});
+    }
+  }
+  void Return(const Echo& echo) {
+    shard_.Receive(kPeer, kSomeGroup, Echo{.sent_ms = echo.sent_ms, .is_reply = true});
+  }
+
+  env::SimClock clock_;
+  env::SimExecutor loop_{clock_};
+  NodeHeartbeats node_{clock_, *this, kTimeouts, 1};
+  ShardHeartbeats& shard_ = node_.AddShard(loop_);
+  std::vector<Echo> echoes_;
+  bool knows_echo_ = true;
+  uint64_t sequence_ = 0;
+};
+
+TEST_F(EchoTest, AShardReturnsAnEchoWithoutAReplica) {
+  shard_.Receive(kPeer, kSomeGroup, Echo{.sent_ms = 5});
+  EXPECT_EQ(echoes_, std::vector({Echo{.sent_ms = 5, .is_reply = true}}));
+}
+
+TEST_F(EchoTest, APromptReplyEndsTheMeasurementAndChangesNoTimeout) {
+  shard_.MeasureDelay(kPeer, kSomeGroup);
+  shard_.MeasureDelay(kPeer, kSomeGroup);
+  Return(echoes_.at(0));
+  RunIntervals(10);
+  EXPECT_EQ(echoes_.size(), 1u);
+  EXPECT_EQ(shard_.DelayMs(kPeer), 0);
+  EXPECT_EQ(shard_.ElectionTimeoutMs(kPeer), kTimeouts.election_ms);
+}
+
+TEST_F(EchoTest, TheDelayIsTheAgeOfTheOldestEchoThatHasNotReturned) {
+  shard_.MeasureDelay(kPeer, kSomeGroup);
+  RunIntervals(10);
+  EXPECT_EQ(shard_.DelayMs(kPeer), 10 * kTimeouts.heartbeat_ms);
+  Return(echoes_.at(0));
+  EXPECT_EQ(shard_.DelayMs(kPeer), 9 * kTimeouts.heartbeat_ms);
+  EXPECT_EQ(shard_.ElectionTimeoutMs(kPeer), 20 * kTimeouts.heartbeat_ms);
+  Return(echoes_.back());  // the others were lost
+  EXPECT_EQ(shard_.DelayMs(kPeer), 0);
+}
+
+TEST_F(EchoTest, ASilentPeerIsNotMistakenForASlowOne) {
+  shard_.MeasureDelay(kPeer, kSomeGroup);
+  loop_.RunFor(kTimeouts.election_ms * 1'000'000);
+  EXPECT_EQ(shard_.DelayMs(kPeer), 0);
+  EXPECT_EQ(shard_.ElectionTimeoutMs(kPeer), kTimeouts.election_ms);
+}
+
+TEST_F(EchoTest, TheEndOfTheConnectionEndsTheMeasurement) {
+  shard_.MeasureDelay(kPeer, kSomeGroup);
+  node_.NoteDisconnected(kPeer);
+  RunIntervals(10);
+  EXPECT_EQ(shard_.DelayMs(kPeer), 0);
+}
+
+TEST_F(EchoTest, APeerOfAnOlderVersionHasNoDelay) {
+  knows_echo_ = false;
+  shard_.MeasureDelay(kPeer, kSomeGroup);
+  RunIntervals(10);
+  EXPECT_EQ(shard_.DelayMs(kPeer), 0);
+}
+
+}  // namespace
+}  // namespace cairn::consensus
