@@ -112,13 +112,23 @@ class Run {
     if (world_.failed()) return;
     why_.Stop();
     replication_.Stop();
-    writes_.Stop();
     faults_.Heal();
     ReplaceRemovedNodes();
+    LetWriteCheckJudge();
+    writes_.Stop();
     Phase(&FeatureWorkload::Stop);
     Phase(&FeatureWorkload::Finish);
     Settle();
     Phase(&FeatureWorkload::Check);
+  }
+
+  // Faults seldom spare a partition for the check's whole grace time. So in some long runs, the
+  // clients continue after the last fault.
+  void LetWriteCheckJudge() {
+    constexpr uint64_t kEverySeeds = 4;
+    constexpr int64_t kLongRunMs = 60'000;
+    if (options_.seed % kEverySeeds != 0 || options_.duration_ms < kLongRunMs) return;
+    world_.RunUntil(WriteCheck::kGraceMs + 5'000, [] { return std::string("not over"); });
   }
 
   // A drain that began during the faults can finish in any later phase.
