@@ -8,7 +8,7 @@
 // Heartbeats that arrive late show that a node is overloaded. The timeouts for it then grow for a
 // while, because elections would add to the load (docs/adr/0059).
 //
-// Heartbeats overtake the messages of partitions, so they do not show a queue of those. When an
+// Heartbeats overtake the messages of partitions, so they do not reveal their backlog. When an
 // answer is overdue, the shard therefore sends an Echo after the queued messages, and one in each
 // interval until the last has returned.
 #pragma once
@@ -69,12 +69,12 @@ class ShardHeartbeats {
   // The age of the oldest Echo that `peer` has not returned: a later message may still be queued.
   // It is 0 for a silent peer.
   int64_t DelayMs(NodeId peer) const;
-  // False if DelayMs is 0 for all peers.
+  // If this is false, DelayMs is 0 for all peers.
   bool MeasuresDelays() const;
 
  private:
   friend class NodeHeartbeats;
-  // Those that have not returned.
+  // The outstanding echoes to one peer, and when the first and the last were sent.
   struct Echoes {
     GroupId group;  // selects the connection
     int64_t first_ms = 0;

@@ -2,7 +2,7 @@
 //
 // While the disk executor works on one group, the next one gathers. A log::LogSyncer makes a
 // group durable, and runs its checkpoints between groups. The size of a group is limited, so that a
-// busy disk is never mistaken for a hung one.
+// busy disk still shows progress.
 //
 // Belongs to a shard's loop thread; the disk work runs on the shard's disk executor.
 #pragma once

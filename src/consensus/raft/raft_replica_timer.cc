@@ -105,7 +105,7 @@ void RaftReplica::CreditFollowers() {
   std::vector<int64_t> heard_ms;
   for (const auto& [node, outbox] : outboxes_) {
     const int64_t silent_ms = outbox->SilentMs();
-    // A delay is measured from two heartbeat intervals after a message at the latest.
+    // The measurement of a delay begins up to two heartbeat intervals after the message.
     const bool is_queued = silent_ms <= DelayMs(node) + 2 * options_.timeouts.heartbeat_ms;
     const bool is_trusted =
         outbox->answered_since_wake() && silent_ms < options_.timeouts.longest_ms();
