@@ -27,6 +27,7 @@ if(NOT CAIRN_SANITIZE)
     cairn_script_test(house/every-check-belongs-to-a-suite
       COMMAND tests/house/suites_test ${PROJECT_BINARY_DIR} LABELS house TIMEOUT 120)
     cairn_script_test(house/suite-runner COMMAND tests/house/runner_test LABELS house TIMEOUT 300)
+    cairn_script_test(house/concurrent-tests-share-clients COMMAND tests/house/shared_clients_test LABELS house TIMEOUT 300)
     cairn_script_test(house/tidy-joins-batches COMMAND tests/house/tidy_test LABELS house TIMEOUT 120)
   endif()
 endif()

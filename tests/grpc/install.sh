@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2154
 
 set -euo pipefail
+source "$(dirname "${BASH_SOURCE[0]}")/../node_programs.sh"
 sources=$(cd "$(dirname "${BASH_SOURCE[0]}")/clients" && pwd)
 API=$(realpath "$sources/../../../api")
 export API
@@ -37,13 +38,7 @@ install_client() {
         cp "$sources/python/requirements.txt" "$directory/.installed"
         ;;
       go) build_go "$directory" "$2" ;;
-      npm)
-        cp "$sources"/node/* "$directory"
-        cd "$directory"
-        cmp -s package-lock.json .installed && exit
-        npm ci --no-audit --no-fund --ignore-scripts
-        cp package-lock.json .installed
-        ;;
+      npm) install_node_programs "$sources/node" "$directory" ;;
       cargo) cargo build --locked --manifest-path "$sources/rust/Cargo.toml" --target-dir "$directory" ;;
       mvn)
         cat "$sources"/java/* "$API/log/v1/log.proto" | cmp -s - "$directory/.installed" && exit

@@ -3,6 +3,7 @@
 # shellcheck shell=bash
 
 set -euo pipefail
+source "$(dirname "${BASH_SOURCE[0]}")/../node_programs.sh"
 sources=$(cd "$(dirname "${BASH_SOURCE[0]}")/clients" && pwd)
 work=$(mktemp -d)
 servers=()
@@ -61,13 +62,10 @@ install_clients() {
   mkdir -p "$directory"
   (
     flock 9
-    # Go knows itself what is to be built anew.
-    [[ $manager == go ]] || ! cmp -s "$sources/$list" "$directory/.installed" || exit 0
+    # The installers for Go and Node.js detect changes themselves, including those of the programs.
+    [[ $manager == go || $manager == npm ]] || ! cmp -s "$sources/$list" "$directory/.installed" || exit 0
     case $manager in
-      npm)
-        cp "$sources"/node/package*.json "$directory"
-        (cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts)
-        ;;
+      npm) install_node_programs "$sources/node" "$directory" ;;
       python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
       go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance ./copy ./queues) ;;
       go-tests)
@@ -85,6 +83,4 @@ install_clients() {
     esac >"$directory.log" 2>&1 || { tail -n 30 "$directory.log" >&2 && exit 1; }
     cp "$sources/$list" "$directory/.installed"
   ) 9>"$directory.lock"
-  # What programs for Node.js import is looked for beside them.
-  if [[ $manager == npm ]]; then cp "$sources"/node/*.js "$directory"; fi
 }
