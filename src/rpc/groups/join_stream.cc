@@ -159,6 +159,8 @@ class JoinStream final
     report_.Opened();
     {
       const base::MutexLock lock(mutex_);
+      // A shutdown or a disconnect may have finished the stream, and nothing would stop a session.
+      if (finished_) return final_status_;
       open_ = open;
       session_ = context_.groups.NewMember(*std::move(options));
     }
