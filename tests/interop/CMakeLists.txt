@@ -19,7 +19,7 @@ cairn_script_test(interop/traces-and-metrics-arrive-by-otlp
   COMMAND tests/interop/run otlp_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop
           /usr/include/opentelemetry/proto/collector/trace/v1/trace_service.proto LABELS interop TIMEOUT 300)
 
-add_executable(gossip_agent gossip_agent.cc)
+add_executable(gossip_agent EXCLUDE_FROM_ALL gossip_agent.cc)
 target_link_libraries(gossip_agent PRIVATE cairn::gossip)
 cairn_script_test(interop/serf-agents-gossip-with-us
   COMMAND tests/interop/run-serf serf_test.js $<TARGET_FILE:gossip_agent> LABELS interop TIMEOUT 300)
@@ -29,7 +29,7 @@ cairn_script_test(interop/serf-agents-are-members-of-a-cluster-of-nodes
 set_tests_properties(interop/serf-agents-gossip-with-us PROPERTIES COST 100)
 set_tests_properties(interop/serf-agents-are-members-of-a-cluster-of-nodes PROPERTIES COST 70)
 
-add_executable(casbin_agent casbin_agent.cc)
+add_executable(casbin_agent EXCLUDE_FROM_ALL casbin_agent.cc)
 target_link_libraries(casbin_agent PRIVATE cairn::security)
 cairn_script_test(interop/casbin-decides-as-we-do
   COMMAND tests/interop/run-casbin $<TARGET_FILE:casbin_agent> ${CMAKE_BINARY_DIR}/interop-casbin LABELS interop TIMEOUT 300)

@@ -10,11 +10,11 @@ target_link_libraries(cairn_process PRIVATE cairn_test_options)
 set_target_properties(cairn_process PROPERTIES CAIRN_OPTIMIZED ON) # it generates the load
 add_dependencies(cairn_process cairn)
 
-# ctest runs each case in its own process. The quick tier builds only the first program.
+# ctest runs each case in its own process. Only long suites build the second program.
 add_executable(process_quick_test kafka_kill_test.cc stored_formats_test.cc)
 target_compile_definitions(process_quick_test PRIVATE FORMATS_DIRECTORY="${CMAKE_CURRENT_SOURCE_DIR}")
 
-add_executable(process_test)
+add_executable(process_test EXCLUDE_FROM_ALL)
 target_compile_definitions(process_test PRIVATE OPS_DIRECTORY="${PROJECT_SOURCE_DIR}/docs/ops")
 set_target_properties(process_test PROPERTIES UNITY_BUILD_MODE GROUP)
 

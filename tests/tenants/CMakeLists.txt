@@ -12,5 +12,5 @@ cairn_script_test(tenants/aws-identity-and-endpoint
   COMMAND tests/docs/own_network python3 -B tests/tenants/aws_test.py $<TARGET_FILE:cairn>
   LABELS tenants TIMEOUT 600)
 
-add_executable(acl_agent acl_agent.cc)
+add_executable(acl_agent EXCLUDE_FROM_ALL acl_agent.cc)
 target_link_libraries(acl_agent PRIVATE cairn::security)

@@ -3,6 +3,7 @@ import argparse
 import difflib
 import os
 import shutil
+import subprocess
 import sys
 import textwrap
 import time
@@ -24,10 +25,23 @@ def positive_number(text: str) -> str:
     return str(int(text))
 
 
+def files_changed_since(commit: str) -> list[Path]:
+    """A moved file counts at both places."""
+    names = b""
+    for words in (["diff", "-z", "--name-only", "--no-renames", "--end-of-options", commit, "--"], ["ls-files", "-z", "--others", "--exclude-standard"]):
+        done = subprocess.run(["git", *words], capture_output=True, check=False)
+        if done.returncode != 0:
+            raise argparse.ArgumentTypeError(f"expected a commit of this repository, not '{commit}'")
+        names += done.stdout
+    return [Path(os.fsdecode(name)) for name in names.split(b"\0") if name]
+
+
 def parse_options(table: list[Suite]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/test", usage="%(prog)s [OPTION...] [SUITE...]; see --help and --list", allow_abbrev=False)
     for tier in TIERS:
         parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier)
+    parser.add_argument("--since", dest="changed", type=files_changed_since)
+    parser.add_argument("--dry-run", action="store_true")
     parser.add_argument("--again", action="store_true")
     parser.add_argument("--fuzz-seconds", type=positive_number)
     parser.add_argument("--sim-seeds", type=positive_number)
@@ -42,7 +56,11 @@ def parse_options(table: list[Suite]) -> argparse.Namespace:
 
 
 def choose(table: list[Suite], options: argparse.Namespace) -> list[Suite]:
-    names = options.suites or [suite.name for suite in table if suite.tier in (options.tiers or ["quick"])]
+    if options.changed is None:
+        names = options.suites or [suite.name for suite in table if suite.tier in (options.tiers or ["quick"])]
+    else:
+        whole_tiers = set(options.tiers or []) - {"long"}
+        names = options.suites + [suite.name for suite in table if suite.tier in whole_tiers or any(map(suite.covers, options.changed))]
     by_name = {suite.name: suite for suite in table}
     return [by_name[name] for name in dict.fromkeys(names + (["fuzz"] if options.fuzz_seconds else []))]
 
@@ -130,6 +148,9 @@ def main() -> int:
         SIM_SEEDS=options.sim_seeds or "",
     )
     chosen = choose(table, options)
+    if options.dry_run:
+        print("Selected:", " ".join(suite.name for suite in chosen) or "no suite")
+        return 0
     began = time.monotonic()
     passed = failed = 0
     summary = []

@@ -24,6 +24,16 @@ class Suite:
     tier: str
     requirements: list[str]
     steps: list[str] = field(default_factory=list)
+    covered: list[Path] = field(default_factory=list)
+
+    def covers(self, file: Path) -> bool:
+        return any(file.is_relative_to(path) for path in self.covered)
+
+
+def expand_paths(words: list[str]) -> list[Path]:
+    """A word may end with a list, as in `src/{log,env}`."""
+    parts = (word.removesuffix("}").partition("{") for word in words)
+    return [Path(prefix + name) for prefix, _, names in parts for name in names.split(",")]
 
 
 def parse_selection(step: str) -> Selection | None:
@@ -43,7 +53,9 @@ def read_table(path: Path) -> list[Suite]:
         line = " ".join(Template(raw).safe_substitute(variables).split())
         if not line or line.startswith("#"):
             continue
-        if raw[0].isspace() and suites:
+        if raw[0].isspace() and suites and line.startswith("covers "):
+            suites[-1].covered += expand_paths(line.split()[1:])
+        elif raw[0].isspace() and suites:
             suites[-1].steps.append(line)
         elif assignment := re.fullmatch(r"(\w+)=(.*)", line):
             variables[assignment[1]] = assignment[2]
