@@ -1,11 +1,13 @@
 """The three-node clusters of `scripts/bench compare`, with their default settings."""
+import shlex
 import subprocess
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
+from harness import ROOT, Lab, Process
 from machine import DiskLimit, device_of
-from servers import ROOT
+from servers import start_cairn
 
 NODES = range(3)
 TOOLS = ROOT / "build/compare"
@@ -13,11 +15,6 @@ NATS_SERVER = "github.com/nats-io/nats-server/v2@v2.15.3"
 # Those of kafka-server-start.sh.
 JVM_FLAGS = ["-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
              "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
-
-
-def cairn_command(binary: str, port: int, node: int, data: Path) -> list[str]:
-    return [binary, "server", "--data-dir", str(data / "data"), "--node-name", f"node-{node}", "--rpc-port", str(port + node), "--bootstrap-expect", "3",
-            "--bind-addr", f"127.0.0.1:{port + 10 + node}", "--start-join-addrs", ",".join(f"127.0.0.1:{port + 10 + n}" for n in NODES)]
 
 
 def kafka_command(port: int, node: int, data: Path) -> list[str]:
@@ -43,22 +40,24 @@ def nats_command(setting: str, port: int, node: int, data: Path) -> list[str]:
 
 
 class Cluster:
-    def __init__(self, stack: ExitStack, scratch: Path, port: int, command_of: Callable[[int, int, Path], list[str]]) -> None:
-        self.stack = stack
-        self.addresses = [f"127.0.0.1:{port + node}" for node in NODES]
+    """`server` is a cairn binary, whose nodes choose their ports, or a function that gives the command of another system's node."""
+
+    def __init__(self, stack: ExitStack, scratch: Path, port: int, server: str | Callable[[int, int, Path], list[str]]) -> None:
         self.limits = [DiskLimit(stack, port + node, device_of(scratch)) for node in NODES]
         self.log = stack.enter_context((TOOLS / f"{port}.log").open("w"))
-        self.commands = []
-        self.nodes: dict[int, subprocess.Popen[bytes]] = {}
+        lab = stack.enter_context(Lab(server if isinstance(server, str) else "", scratch))
+        self.nodes = lab.processes
+        if isinstance(server, str):
+            self.addresses = start_cairn(lab, shlex.quote(server), len(NODES), prefix_of=lambda node: self.limits[node].prefix).address.split(",")
+            return
+        self.addresses = [f"127.0.0.1:{port + node}" for node in NODES]
         for node in NODES:
-            data = scratch / str(port + node)
+            data, log = scratch / str(port + node), TOOLS / f"server-{port + node}.log"
             data.mkdir()
-            self.commands.append(self.limits[node].prefix + command_of(port, node, data))
-            self.start(node)
-
-    def start(self, node: int) -> None:
-        self.nodes[node] = self.stack.enter_context(subprocess.Popen(self.commands[node], stdout=self.log, stderr=self.log))
-        self.stack.callback(self.nodes[node].kill)
+            log.write_text("")
+            process = Process(self.limits[node].prefix + server(port, node, data), log, lab.environment)
+            process.start()
+            self.nodes.append(process)
 
     def pids(self) -> list[int]:
-        return [process.pid for process in self.nodes.values()]
+        return [process.popen.pid for process in self.nodes]

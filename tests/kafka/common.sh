@@ -5,6 +5,7 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../node_programs.sh"
 sources=$(cd "$(dirname "${BASH_SOURCE[0]}")/clients" && pwd)
+export PYTHONPATH=${sources%/kafka/clients}/lib PYTHONDONTWRITEBYTECODE=1 # the harness
 work=$(mktemp -d)
 servers=()
 stop_servers() {

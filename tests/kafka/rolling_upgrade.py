@@ -1,14 +1,15 @@
 """rolling_upgrade.py OLD NEW DIRECTORY - see tests/kafka/rolling_upgrade_test."""
+import os
 import random
+import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from local_nodes import Node, wait_until
+from harness import Cairn, Lab, Node, wait_until
 
 NODES = 3
 PARTITIONS = 3
@@ -90,24 +91,26 @@ def check_transactions(old, servers, directory):
     print("the earlier program reads, backs up and restores the committed transactions")
 
 
+def restart(node, program):
+    node.stop(signal.SIGTERM)
+    node.program = program
+    node.start_ready()
+
+
 def check_rollback(old, new, node):
     """The earlier program rejects a directory with a journal, and serves it after a clean stop."""
-    node.start(new)
-    try:
-        subprocess.run([new, "produce", "default", "--addr", node.address], input=b"journaled\n", capture_output=True, check=True)
-        node.process.kill()
-        node.process.wait()
-        started = subprocess.run([old, "server", "--data-dir", f"{node.directory}/{node.name}", "--rpc-port", "0", "--bind-addr", "127.0.0.1:0"],
-                                 capture_output=True, text=True, timeout=60, check=False)
-        if "Use the version of cairn that wrote it" not in started.stderr:
-            sys.exit(f"FAILED: the earlier program does not reject the journal: {started.stderr}")
-        node.start(new)
-        node.stop()
-        node.start(old)
-        if subprocess.check_output([old, "consume", "default", "--addr", node.address]) != b"journaled\n":
-            sys.exit("FAILED: the earlier program lacks the record")
-    finally:
-        node.stop()
+    node.program = new
+    node.start_ready()
+    subprocess.run([new, "produce", "default", "--addr", node.address], input=b"journaled\n", capture_output=True, check=True)
+    node.stop()
+    node.program = old
+    if node.try_start() or "Use the version of cairn that wrote it" not in node.output():
+        sys.exit(f"FAILED: the earlier program does not reject the journal: {node.output()[-3000:]}")
+    restart(node, new)
+    restart(node, old)
+    if subprocess.check_output([old, "consume", "default", "--addr", node.address]) != b"journaled\n":
+        sys.exit("FAILED: the earlier program lacks the record")
+    node.stop()
     print("the earlier program rejects the directory after a kill, and serves it after a clean stop")
 
 
@@ -117,9 +120,9 @@ def check_idle(nodes):
         def disturbances():
             return [node.metric(name) for node in nodes for name in ("cairn_raft_leader_changes_total", "cairn_peer_disconnects_total")]
         before, messages = disturbances(), nodes[-1].metric("cairn_peer_messages_received_total")
-        wait_until(lambda: nodes[-1].metric("cairn_peer_messages_received_total") > messages + 3000, "the last node gets no messages")
+        wait_until(lambda: nodes[-1].metric("cairn_peer_messages_received_total") > messages + 3000, "the last node gets messages", 300)
         return disturbances() == before
-    wait_until(stays_stable, "leaders keep changing")
+    wait_until(stays_stable, "leaders are stable", 300)
 
 
 def check_queue(new, node, all_upgraded):
@@ -132,27 +135,23 @@ def check_queue(new, node, all_upgraded):
 
 
 def main(old, new, directory):
-    base_port = random.randrange(20000, 30000, 100)
-    check_rollback(old, new, Node(0, base_port + 50, tempfile.mkdtemp(dir=directory)))
-    nodes = [Node(number, base_port, directory) for number in range(NODES)]
-    servers = ",".join(node.address for node in nodes)
-    try:
-        for node in nodes:
-            node.start(old)
+    with Lab(old, directory) as lab:
+        check_rollback(old, new, Node(lab, "alone"))
+        cluster = Cairn(lab, "node", NODES, without=["secured"])  # these clients do not log in
+        nodes, servers = cluster.nodes, cluster.address
         admin = AdminClient({"bootstrap.servers": servers, "log_level": 2})
         admin.create_topics([NewTopic(TOPIC, PARTITIONS, NODES, config=SETTINGS)])[TOPIC].result()
         admin.create_topics([NewTopic("idle", 12, NODES)])["idle"].result()
         writer = Writer(servers)
         writer.start()
-        wait_until(lambda: len(writer.table) > KEYS / 2, "half of the keys are not written")
+        wait_until(lambda: len(writer.table) > KEYS / 2, "half of the keys are written")
         for node in nodes:
-            node.stop()
-            node.start(new)
+            restart(node, new)
             print(f"{node.name} runs the new program after {writer.written} records", flush=True)
             check_idle(nodes)
             check_queue(new, node, node is nodes[-1])
-        wait_until(lambda: min(node.removed_records() for node in nodes) >= writer.written / 2,
-                   "a node has not removed half of the records")
+        wait_until(lambda: min(node.metric("cairn_compaction_removed_records_total") for node in nodes) >= writer.written / 2,
+                   "each node has removed half of the records", 300)
         writer.ends.set()
         writer.join()
         table, records = read(servers)
@@ -161,10 +160,6 @@ def main(old, new, directory):
         if wrong or writer.errors:
             sys.exit(f"FAILED: {sorted(wrong)[:5]} {writer.errors[:3]}")
         check_transactions(old, servers, directory)
-    finally:
-        for node in nodes:
-            if node.process is not None and node.process.poll() is None:
-                node.stop()
 
 
-main(*sys.argv[1:])
+main(*map(os.path.abspath, sys.argv[1:]))

@@ -24,6 +24,7 @@ from google.protobuf import (
     message_factory,
     timestamp_pb2,
 )
+from harness import Cairn, Lab
 
 CAIRN, WORK = sys.argv[1], Path(sys.argv[2])
 schemas = []  # the ID is the index plus 1, and so is the version
@@ -139,13 +140,12 @@ def main():
     url = f"https://127.0.0.1:{registry.server_port}"
     (WORK / "credentials").write_text("reader:secret\n")
     flags = ["--schema-registry-url", url, "--schema-registry-credentials-file", WORK / "credentials", "--schema-registry-ca-file", WORK / "ca.pem"]
-    with subprocess.Popen([CAIRN, "server", "--data-dir", WORK / "data", "--rpc-port", "0", "--bind-addr", "127.0.0.1:0", *flags],
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as node:
+    with Lab(CAIRN, WORK) as lab:
+        node = Cairn(lab, "node", flags=tuple(map(str, flags)), without=["secured"])  # these clients do not log in
         try:
-            check(node.stdout.readline().split()[-1], url, flags)
+            check(node.address, url, flags)
         finally:
             release.set()
-            node.kill()
 
 
 main()

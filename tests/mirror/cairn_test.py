@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 
+from access import kcat_command
 from harness import ROOT, Cairn, Lab, free_ports, read_metrics, read_records, wait_until
 
 lab: Lab
@@ -62,7 +63,7 @@ class MirrorTest(unittest.TestCase):
     def test_copies_all_codecs_headers_and_tombstones(self) -> None:
         self.create("--partitions", "3", "--retention-ms", "9d", "-c", "delete.retention.ms=1234")
         for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
-            subprocess.run(["kcat", "-P", "-b", self.source.address, "-t", self.topic, "-K", ":", "-Z", "-z", codec, "-H", "a=b"],
+            subprocess.run([*kcat_command(self.source.address, "producer"), "-P", "-t", self.topic, "-K", ":", "-Z", "-z", codec, "-H", "a=b"],
                            input=lines(0, 200).encode() + b"gone:\n\xff\x00:\x01\xfe\n", check=True)
         self.assertIn("would be created with 3 partitions", self.target.attempt(*self.once, "--dry-run").stderr)
         self.assertEqual(self.target.ends(self.topic), [])
@@ -167,7 +168,7 @@ class MirrorTest(unittest.TestCase):
         self.create()
         self.target.run(*self.once)
         self.target.fails("produce", self.topic, stdin="foreign", saying="read-only mirror")
-        kcat = subprocess.run(["kcat", "-P", "-b", self.target.address, "-t", self.topic], input=b"foreign", capture_output=True, check=False)
+        kcat = subprocess.run([*kcat_command(self.target.address, "producer"), "-P", "-t", self.topic], input=b"foreign", capture_output=True, check=False)
         self.assertIn(b"Policy violation", kcat.stderr)
         request = {"topic": self.topic, "expectedOffset": 10, "record": record("foreign")}
         self.assertIn("read-only mirror", self.target.call("log.v1.Log/Produce", request)["message"])
@@ -306,7 +307,7 @@ class MirrorTest(unittest.TestCase):
         self.create("--cleanup-policy", "compact", "--segment-ms", "100", "-c", "delete.retention.ms=1", "-c", "min.cleanable.dirty.ratio=0",
                     "-c", "max.compaction.lag.ms=100", records=7)
         self.target.run(*self.once)
-        subprocess.run(["kcat", "-P", "-b", self.source.address, "-t", self.topic, "-K", ":", "-Z"], input=b"key-3:\n", check=True)
+        subprocess.run([*kcat_command(self.source.address, "producer"), "-P", "-t", self.topic, "-K", ":", "-Z"], input=b"key-3:\n", check=True)
 
         def is_forgotten() -> bool:
             self.source.run("produce", self.topic, "--key", "other", stdin="later")

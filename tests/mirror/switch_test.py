@@ -11,6 +11,7 @@ import tempfile
 import threading
 import unittest
 
+from access import kcat_command
 from cairn_test import commit, committed, produce
 from harness import Cairn, Lab, read_records, wait_until
 
@@ -56,7 +57,7 @@ class SwitchTest(unittest.TestCase):
         return committed(cluster, self.topic)[0][0]
 
     def kcat(self, cluster, text, *flags):
-        subprocess.run(["kcat", "-P", "-b", cluster.address, "-t", self.topic, *flags], input=text.encode(), check=True)
+        subprocess.run([*kcat_command(cluster.address, "producer"), "-P", "-t", self.topic, *flags], input=text.encode(), check=True)
 
     def test_promote_brings_configs_and_deletions(self):
         self.west.run(*self.once)

@@ -46,10 +46,11 @@ class ClientsTest(unittest.TestCase):
 
     def test_no_job_is_lost_or_finished_twice_when_the_coordinator_is_killed(self):
         lab = self.enterContext(Lab(os.environ["CAIRN"], self.enterContext(tempfile.TemporaryDirectory())))
-        cluster, gateways = Cairn(lab, "node", 3), [f"127.0.0.1:{free_ports(1)}" for _ in range(3)]
+        cluster = Cairn(lab, "node", 3, without=["secured"])  # the workers do not log in
+        gateways = [f"127.0.0.1:{free_ports(1)}" for _ in range(3)]
         for node, gateway in zip(cluster.nodes, gateways, strict=True):
             node.stop()
-            node.command += ["--kafka-gateway-addr", gateway]
+            node.flags += ["--kafka-gateway-addr", gateway]
             node.start()
         for topic in ("jobs", "letters"):
             command = ("topic", "create", topic, "--partitions", "3", "--replication-factor", "3", "--config", "errors.deadletterqueue.group.enable=true")

@@ -3,8 +3,9 @@ import base64
 import re
 from typing import Any
 
+from access import kafka_settings, open_http
 from confluent_kafka import Producer
-from harness import HTTP, LIMIT_S, Cairn, wait_until
+from harness import LIMIT_S, Cairn, wait_until
 
 Job = dict[str, Any]
 
@@ -18,7 +19,7 @@ def acknowledgement(job: Job, action: str, **more: int) -> Job:
 
 
 def get(port: int, path: str) -> str:
-    with HTTP.open(f"http://127.0.0.1:{port}{path}", timeout=LIMIT_S) as response:
+    with open_http(port, path, "observer") as response:
         return str(response.read().decode())
 
 
@@ -29,7 +30,7 @@ class Queue:
         self.cluster, self.name = cluster, name
 
     def producer(self, **settings: object) -> Producer:
-        producer = Producer({"bootstrap.servers": self.cluster.address, "log_level": 0, "retry.backoff.ms": 20}
+        producer = Producer(kafka_settings(self.cluster.address, "producer") | {"log_level": 0, "retry.backoff.ms": 20}
                             | {name.replace("_", "."): value for name, value in settings.items()})
         producer.list_topics(self.name, LIMIT_S)
         return producer

@@ -3,6 +3,7 @@ import os
 import tempfile
 import unittest
 
+from access import kafka_settings
 from confluent_kafka import Producer
 from harness import LIMIT_S, Lab
 
@@ -19,7 +20,7 @@ class LabCase(unittest.TestCase):
 
 def send(address, topic, value, settings=None, **record):
     """Returns the name of the Kafka error, or None."""
-    producer, errors = Producer({"bootstrap.servers": address, "log_level": 0, **(settings or {})}), []
+    producer, errors = Producer({**kafka_settings(address, "producer"), "log_level": 0, **(settings or {})}), []
     producer.list_topics(topic, LIMIT_S)
     producer.produce(topic, value, on_delivery=lambda error, _: errors.append(error), **record)
     assert producer.flush(LIMIT_S) == 0

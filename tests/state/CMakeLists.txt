@@ -1,6 +1,6 @@
 # tests/mirror/run has kafka_test.py, which needs Apache Kafka.
 foreach(name apply restore standby)
   cairn_script_test(state/${name}-with-real-nodes
-    COMMAND env PYTHONPATH=tests/mirror tests/docs/own_network python3 -B tests/state/${name}_test.py $<TARGET_FILE:cairn>
+    COMMAND tests/lib/own_network python3 -B tests/state/${name}_test.py $<TARGET_FILE:cairn>
     LABELS state TIMEOUT 600)
 endforeach()

@@ -212,7 +212,7 @@ class QuotaTest(unittest.TestCase):
     def test_rules_and_quotas_hold_through_a_gateway(self):
         node, gateway = teams.admin.nodes[2], f"127.0.0.1:{free_ports(1)}"
         node.stop(signal.SIGTERM)
-        node.command += ["--kafka-gateway-addr", gateway]
+        node.flags += ["--kafka-gateway-addr", gateway]
         node.start()
         await_decision(True, "bulk", "bulk-far", "produce")
         self.set("--user", "bulk", produce_rate="50kB")

@@ -5,6 +5,7 @@ a value to a column, or a column.
 """
 import json
 import re
+import signal
 import sys
 import tarfile
 import tempfile
@@ -12,7 +13,7 @@ import time
 from pathlib import Path
 
 from clients import CAIRN_CODECS, Clients, run
-from local_nodes import Node, free_base_port, wait_until
+from harness import Cairn, Lab, Node, wait_until
 from pairs import covering_rows
 
 COLUMNS = {
@@ -34,28 +35,18 @@ WRITTEN = [(f"key-{i % (RECORDS - 100)}", f"value {i} " + " ".join(str(i * n * 7
 
 
 class Run:
-    def __init__(self, cairn, clients, work):
-        self.program, self.clients, self.work = cairn, clients, work
-        base = free_base_port()
-        self.nodes = [Node(number, base, work) for number in range(4)]
-        self.ids = {}
+    def __init__(self, lab, clients):
+        self.program, self.clients, self.work = lab.cairn, clients, lab.directory
+        flags = ("--archive-url", f"file://{self.work}/archive", "--archive-delay-ms", "200", "--retention-interval-ms", "300")
+        self.cluster = Cairn(lab, "node", 4, flags, without=["secured"],  # the Java and Go clients do not log in
+                             prepare=lambda node: node.flags.extend(["--kafka-gateway-addr", node.gateway_address]))
+        self.cluster.await_settled()
+        self.nodes, ids = self.cluster.nodes, self.cluster.node_ids()
+        self.ids = {ids[node.name]: node for node in self.nodes}
         self.began_ms = int(time.time() * 1000)
 
     def cairn(self, *arguments, text=None):
         return run(self.program, *arguments, "--addr", self.nodes[0].address, text=text)
-
-    def start(self, node):
-        node.start(self.program, "--kafka-gateway-addr", f"127.0.0.1:{node.port + 2}", "--archive-url", f"file://{self.work}/archive",
-                   "--archive-delay-ms", "200", "--retention-interval-ms", "300")
-
-    def await_settled(self):
-        wait_until(lambda: "all is as it should be" in self.cairn("cluster", "why"), "the cluster has not settled")
-
-    def start_cluster(self):
-        for number, node in enumerate(self.nodes, 1):
-            self.start(node)
-            self.ids[number] = node
-        self.await_settled()
 
     def partition(self, topic):
         described = json.loads(self.cairn("topic", "describe", topic, "--output", "json"))
@@ -72,7 +63,7 @@ class Run:
         others = [number for number in self.ids if number != partition["leader"]]
         wanted = [number for number in others if (number in partition["replicas"]) == (row["route"] == "gateway")]
         node = self.ids[(wanted or others)[0]]
-        return node.address if client == "cairn" else f"127.0.0.1:{node.port + 2}"
+        return node.address if client == "cairn" else node.gateway_address
 
     def write(self, rows):
         (self.work / "input").write_text("".join(f"{key}\t{value}\n" for key, value in WRITTEN))
@@ -88,7 +79,7 @@ class Run:
             jobs.append(["create", self.nodes[0].address, row["topic"], 2 if row["event"] == "new_replica" else 3,
                          *(f"{name}={value}" for name, value in settings.items())])
         self.clients.work("java", jobs)
-        self.await_settled()
+        self.cluster.await_settled()
         # The aborted records have the keys of the committed ones.
         aborts = [["abort", self.address(row, "java"), row["topic"], self.work / "input"] for row in rows if row["transactions"]]
         self.clients.work("java", aborts)
@@ -116,7 +107,7 @@ class Run:
     def compaction(self, rows):
         for row in rows:
             row["left"] = range(100, RECORDS)
-            wait_until(lambda row=row: self.cairn("consume", row["topic"]).count("\n") == RECORDS - 100, f"{row} is not compacted")
+            wait_until(lambda row=row: self.cairn("consume", row["topic"]).count("\n") == RECORDS - 100, f"{row} is compacted")
 
     def delete_records(self, rows):
         for row in rows:
@@ -127,7 +118,7 @@ class Run:
         for row in rows:
             self.cairn("topic", "alter", row["topic"], "--local-retention-ms", 1)
         for row in rows:
-            wait_until(lambda row=row: all(int(file.stem) == row["log_end"] for file in self.files(row["topic"])), f"{row} is still on disk")
+            wait_until(lambda row=row: all(int(file.stem) == row["log_end"] for file in self.files(row["topic"])), f"{row} has left the disks")
 
     def restore(self, rows, source, *flags):
         for row in rows:
@@ -144,11 +135,11 @@ class Run:
 
     def repair(self, rows):
         """Corrupts the first entry on one node, which then leads, so that readers get its repaired log."""
-        for number in (4, 3):
+        for number in sorted(self.ids, reverse=True)[:2]:
             node = self.ids[number]
             ours = [row for row in rows if "leader" not in row and number in self.partition(row["topic"])["replicas"]]
-            self.await_settled()
-            node.stop()
+            self.cluster.await_settled()
+            node.stop(signal.SIGTERM)
             for row in ours:
                 with self.files(row["topic"], node.name)[0].open("r+b") as file:
                     file.seek(1024 + 30)
@@ -156,15 +147,15 @@ class Run:
                     file.seek(1024 + 30)
                     file.write(bytes([byte ^ 0xFF]))
                 row["leader"] = number
-            self.start(node)
+            node.start_ready()
             log = self.work / f"{node.name}.log"
-            wait_until(lambda log=log, ours=ours: log.read_text().count("damaged log repaired") >= len(ours), f"{node.name} is not repaired")
+            wait_until(lambda log=log, ours=ours: log.read_text().count("damaged log repaired") >= len(ours), f"{node.name} is repaired")
 
     def new_replica(self, rows):
         for row in rows:
             before = self.partition(row["topic"])["replicas"]
             self.cairn("topic", "alter", row["topic"], "--replication-factor", 3)
-            wait_until(lambda row=row: len(self.partition(row["topic"])["replicas"]) == 3, f"{row} has no new replica")
+            wait_until(lambda row=row: len(self.partition(row["topic"])["replicas"]) == 3, f"{row} has a new replica")
             [row["leader"]] = set(self.partition(row["topic"])["replicas"]) - set(before)
 
     def cross(self, rows):
@@ -177,7 +168,7 @@ class Run:
                 return [f"java read other offsets from {row}"]
         for event in COLUMNS["event"]:
             getattr(self, event)([row for row in rows if row["event"] == event])
-        self.await_settled()
+        self.cluster.await_settled()
         failures = []
         for reader in READERS:
             for row in rows:
@@ -195,14 +186,12 @@ def linked_lz4_of_release(cairn, clients, work):
     """Release 0.3 stored LZ4 frames with linked blocks: in `disk`, in the archive only for `archived`, and in a backup."""
     with tarfile.open(Path(__file__).with_name("linked-lz4-0f2ad7f.tar.xz")) as sample:
         sample.extractall(work)
-    node = Node(0, free_base_port(), work)
-    try:
-        node.start(cairn, "--archive-url", f"file://{work}/archive")
+    with Lab(cairn, work) as lab:
+        node = Node(lab, "node-0", "--archive-url", f"file://{work}/archive")
+        node.start_ready()
         run(cairn, "restore", "--copy", "--from", work / "backup", "--topic", "disk", "--as", "restored", "--addr", node.address)
         topics = ["disk", "archived", "restored"]
         clients.work("java", [["read", node.address, topic, work / topic, RECORDS] for topic in topics])
-    finally:
-        node.process.kill()
     expected = [f"line {i} of a batch that is larger than one block of an LZ4 frame" for i in range(RECORDS)]
     return [f"Java read other records from `{topic}` of release 0.3" for topic in topics
             if [line.split("\t")[3] for line in (work / topic).read_text().splitlines()] != expected]
@@ -213,20 +202,13 @@ def main(cairn, installed, seed):
     rows = [row | {"topic": f"row-{number}"} for number, row in enumerate(covering_rows(COLUMNS, int(seed)))]
     with tempfile.TemporaryDirectory() as work:
         failures = linked_lz4_of_release(cairn, clients, Path(work))
-    with tempfile.TemporaryDirectory() as work:
-        test = Run(cairn, clients, Path(work))
+    with Lab(cairn) as lab:
         try:
-            test.start_cluster()
-            failures += test.cross(rows)
-        except SystemExit:
-            for log in Path(work).glob("*.log"):
+            failures += Run(lab, clients).cross(rows)
+        except (AssertionError, SystemExit):
+            for log in lab.directory.glob("*.log"):
                 print(log.name, *re.findall(r".*(?i:warn|error).*", log.read_text())[-5:], sep="\n")
             raise
-        finally:
-            for node in test.nodes:
-                if node.process:
-                    node.process.kill()
-                    node.process.wait()
     print(*failures, f"seed {seed}: {len(rows)} rows, {len(READERS)} readers, {len(failures)} failures", sep="\n")
     sys.exit(bool(failures))
 

@@ -4,7 +4,7 @@ from collections import Counter
 from pathlib import Path
 
 from clients import run
-from local_nodes import wait_until
+from harness import Lab, wait_until
 
 from cluster import JAVA, Cluster
 
@@ -20,7 +20,7 @@ class Copier:
         cluster.cairn("topic", "create", self.topic, "--partitions", 2)
 
     def keep_running(self):
-        if self.process is None or self.process.poll() is not None:
+        if self.process is None or not self.process.is_running():
             self.starts += 1
             self.process = self.cluster.spawn(self.topic, *self.command)
 
@@ -35,9 +35,9 @@ def await_copies(copiers, count):
                 each.keep_running()
             return len(set(copier.copied())) >= count
         try:
-            wait_until(has_copied, f"{copier.topic} has not copied {count} records")
-        except SystemExit:
-            print(copier.cluster.log(copier.topic)[-3000:])
+            wait_until(has_copied, f"{copier.topic} has copied {count} records", 300)
+        except AssertionError:
+            print(copier.process.output()[-3000:])
             raise
 
 
@@ -54,8 +54,8 @@ def main(cairn, installed, work):
     programs = {"java": [*JAVA, "Copy"], "franz-go": [f"{installed}/go/copy", "franz-go"], "sarama": [f"{installed}/go/copy", "sarama"],
                 "confluent": [f"{installed}/python3/bin/python", Path(__file__).parent.parent / "clients/python/copy_topic.py"],
                 "kafkajs": ["node", f"{installed}/npm/copy.js"]}
-    with Cluster(cairn, work) as cluster:
-        cluster.form()
+    with Lab(cairn, work) as lab:
+        cluster = Cluster(lab)
         cluster.cairn("topic", "create", "input", "--partitions", 2)
         copiers = [Copier(cluster, client, command, route) for client, command in programs.items() for route in cluster.routes]
         written = []
@@ -64,10 +64,10 @@ def main(cairn, installed, work):
             cluster.cairn("produce", "input", "--key-separator", ":", text="".join(f"{value}:{value}\n" for value in values))
             written += values
             if victim:  # the copiers are at work now
-                cluster.kill_node(victim)
+                victim.stop()
             await_copies(copiers, len(written))
             if victim:
-                cluster.start(victim)
+                victim.start_ready()
             assert victim or all(copier.starts == 1 for copier in copiers), "a client has failed in a healthy cluster"
         for copier in copiers:
             by_kcat = run("kcat", "-C", "-q", "-e", "-b", cluster.routes["gateway"], "-t", copier.topic, "-X", "fetch.wait.max.ms=20").split()

@@ -3,12 +3,14 @@ import contextlib
 import http.server
 import os
 import re
+import signal
 import subprocess
 import tempfile
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+from harness import Lab, Node, wait_until
 
 CAIRN = os.environ["CAIRN"]
 SCRATCH, WORK, LOGS = (Path(os.environ[name]) for name in ("SCRATCH", "WORK", "LOGS"))
@@ -32,33 +34,24 @@ def cluster(count, first_port, *flags, obeys_deny_rules=False, has_racks=False):
         return subprocess.run([CAIRN, *words, "--addr", f"127.0.0.1:{first_port}"], capture_output=True, text=True, check=check).stdout
 
     def start(i, super_user):
-        join = ["--start-join-addrs", "127.0.0.1:7000"] if i else []
-        join += ["--rack", f"RACK{i + 1}"] if has_racks else []
-        with open(LOGS / "nodes.log", "a") as log:
-            node = subprocess.Popen(
-                [CAIRN, "server", "--data-dir", f"{directory}/{i}", "--node-name", f"n{i + 1}", "--rpc-port", str(first_port + i),
-                 "--advertise-addr", f"localhost:{first_port + i}", "--bind-addr", f"127.0.0.1:{7000 + i}", "--group-initial-delay-ms", "0",
-                 "--journal-bytes", "8388608", "--acl-rules", "--super-users", super_user, *join, *flags], stdout=log, stderr=log)
-        while cairn("cluster", "status", check=False).count(" active") <= i:
-            assert node.poll() is None, "a node did not start; see nodes.log"
-            time.sleep(0.2)
+        node = Node(lab, f"n{i + 1}", "--advertise-addr", f"localhost:{first_port + i}", "--group-initial-delay-ms", "0",
+                    "--journal-bytes", "8388608", "--acl-rules", "--super-users", super_user, *flags, port=first_port + i)
+        node.gossip_address, node.log = f"127.0.0.1:{7000 + i}", LOGS / "nodes.log"
+        node.flags += ["--start-join-addrs", "127.0.0.1:7000"] if i else []
+        node.flags += ["--rack", f"RACK{i + 1}"] if has_racks else []
+        node.start_listening()
+        wait_until(lambda: cairn("cluster", "status", check=False).count(" active") > i, f"{node.name} has joined")
         return node
 
-    directory = tempfile.mkdtemp(dir=WORK)
-    if obeys_deny_rules:  # a super user does not, so one only adds the rules that allow the rest
-        first = start(0, "ANONYMOUS")
-        cairn("acl", "allow", "ANONYMOUS", "all", "--topics", "*", "--groups", "*", "--transactions", "*", "--cluster", check=True)
-        first.terminate()
-        first.wait()
-    nodes = [start(i, "nobody" if obeys_deny_rules else "ANONYMOUS") for i in range(count)]
-    yield
-    assert all(node.poll() is None for node in nodes), "a node has exited; see nodes.log"
-    for node in nodes:
-        node.kill()
-        node.wait()
+    with Lab(CAIRN, tempfile.mkdtemp(dir=WORK)) as lab:
+        if obeys_deny_rules:  # a super user does not, so one only adds the rules that allow the rest
+            first = start(0, "ANONYMOUS")
+            cairn("acl", "allow", "ANONYMOUS", "all", "--topics", "*", "--groups", "*", "--transactions", "*", "--cluster", check=True)
+            first.stop(signal.SIGTERM)
+        nodes = [start(i, "nobody" if obeys_deny_rules else "ANONYMOUS") for i in range(count)]
+        yield
+        assert all(node.is_running() for node in nodes), "a node has exited; see nodes.log"
 
-
-# ---- Java ----
 
 def run_junit(tests, class_path):
     results = WORK / "junit.tsv"

@@ -1,10 +1,11 @@
 """Single Kafka requests, for loads that no client library would send. The methods return the error code."""
 import itertools
 import socket
+import ssl
 import struct
 from collections.abc import Iterator
 
-from teams import password_of
+from access import password_of, tls_context
 
 
 def _crc_of_byte(value: int) -> int:
@@ -53,13 +54,15 @@ def batch_of(value: bytes) -> bytes:
 class KafkaClient:
     """Raises ConnectionError when the node closes the connection."""
 
-    def __init__(self, port: int, user: str | None) -> None:
+    def __init__(self, port: int, user: str | None, password: str = "", tls: ssl.SSLContext | None = None) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), 120)
+        if context := tls or tls_context(port):
+            self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.producers: dict[str, bytes] = {}
         try:
             if user:
                 self.ask(17, 1, text("PLAIN"))
-                assert self.ask(36, 0, sized(f"\0{user}\0{password_of(user)}".encode()))[:2] == b"\0\0"
+                assert self.ask(36, 0, sized(f"\0{user}\0{password or password_of(user)}".encode()))[:2] == b"\0\0"
             self.ask(3, 1, array())
         except ConnectionError:
             self.close()

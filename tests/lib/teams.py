@@ -1,4 +1,4 @@
-"""A cluster with passwords, ACL rules and two teams, for the tests of this folder. It uses ../mirror/harness.py."""
+"""A cluster with passwords, ACL rules and two teams."""
 import base64
 import copy
 import json
@@ -7,13 +7,10 @@ import subprocess
 import urllib.error
 import urllib.request
 
+from access import password_of
 from harness import HTTP, LIMIT_S, Cairn, wait_until
 
 TEAMS = ("shop", "bulk")
-
-
-def password_of(user):
-    return f"password-of-{user}"
 
 
 class Teams:
@@ -50,13 +47,10 @@ class Teams:
         return one
 
     def manage(self, *words):
-        """Runs a command as admin. In `quota set` and `acl list`, --user names the subject, so the login has another flag."""
-        admin = copy.copy(self.admin)
-        if words[:2] in (("quota", "set"), ("quota", "remove"), ("acl", "list")):
-            admin.login = ("--login-user", *admin.login[1:])
+        """Runs a command as admin."""
         # The cluster enables the feature shortly after its last node has joined.
         done = []
-        wait_until(lambda: done.append(admin.attempt(*words)) or "too old" not in done[-1].stderr, "all nodes have the feature")
+        wait_until(lambda: done.append(self.admin.attempt(*words)) or "too old" not in done[-1].stderr, "all nodes have the feature")
         assert done[-1].returncode == 0, done[-1].stderr
         return done[-1].stdout
 

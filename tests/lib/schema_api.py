@@ -2,9 +2,10 @@
 import base64
 import json
 import urllib.error
-import urllib.request
 
-from harness import HTTP, LIMIT_S, wait_until
+from access import open_http
+from harness import wait_until
+from secured import user_for
 
 
 def ask(port, method, path, body=None, headers=None):
@@ -12,7 +13,7 @@ def ask(port, method, path, body=None, headers=None):
     data = None if body is None else json.dumps(body).encode()
     headers = {"content-type": "application/vnd.schemaregistry.v1+json", **(headers or {})}
     try:
-        response = HTTP.open(urllib.request.Request(f"http://127.0.0.1:{port}{path}", data, headers, method=method), timeout=LIMIT_S)
+        response = open_http(port, path, user_for(f"{method} {path}"), data, headers=headers, method=method)
     except urllib.error.HTTPError as error:
         response = error
     with response:
