@@ -4,7 +4,7 @@ The functions find the cluster by its port, so a test that uses them runs unchan
 import base64
 import ssl
 import urllib.request
-from http.client import HTTPResponse
+from http.client import HTTPConnection, HTTPResponse, HTTPSConnection
 from pathlib import Path
 
 from processes import LIMIT_S
@@ -19,7 +19,7 @@ def password_of(user: str) -> str:
 
 
 def authority_of(address: str) -> Path | None:
-    port = address.rpartition(":")[2]
+    port = address.partition(",")[0].rpartition(":")[2]
     return AUTHORITIES.get(int(port)) if port.isdecimal() else None
 
 
@@ -54,13 +54,21 @@ def registry_settings(address: str, user: str) -> dict[str, str]:
     return settings | ({"ssl.ca.location": str(authority), "basic.auth.user.info": f"{user}:{password_of(user)}"} if authority else {})
 
 
+def http_login(port: int, user: str) -> dict[str, str]:
+    return {"authorization": "Basic " + base64.b64encode(f"{user}:{password_of(user)}".encode()).decode()} if port in AUTHORITIES else {}
+
+
+def http_connection(port: int) -> HTTPConnection:
+    context = tls_context(port)
+    return HTTPSConnection("127.0.0.1", port, context=context) if context else HTTPConnection("127.0.0.1", port)
+
+
 def open_http(port: int, path: str, user: str, body: bytes | None = None, *, headers: dict[str, str] | None = None,
               method: str | None = None) -> HTTPResponse:
     """Raises HTTPError for a status of 400 or more."""
-    opener, scheme, login = HTTP, "http", {}
+    opener, scheme = HTTP, "http"
     if context := tls_context(port):
         opener, scheme = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)), "https"
-        login = {"authorization": "Basic " + base64.b64encode(f"{user}:{password_of(user)}".encode()).decode()}
-    request = urllib.request.Request(f"{scheme}://127.0.0.1:{port}{path}", body, login | (headers or {}), method=method)
+    request = urllib.request.Request(f"{scheme}://127.0.0.1:{port}{path}", body, http_login(port, user) | (headers or {}), method=method)
     response: HTTPResponse = opener.open(request, timeout=LIMIT_S)
     return response

@@ -124,10 +124,11 @@ class Cairn:
         """A login at a secured source requires --from, so a mirror command without it gets the last one."""
         if words[0] != "mirror":
             return ()
-        if "--from" in words:
-            self.mirror_source = words[words.index("--from") + 1]
-        login = login_flags(self.mirror_source, "operator", "--from-")
-        return login if "--from" in words or not login else ("--from", self.mirror_source, *login)
+        source = words[words.index("--from") + 1] if "--from" in words else self.mirror_source
+        if not (login := login_flags(source, "operator", "--from-")):
+            return ()
+        self.mirror_source = source
+        return login if "--from" in words else ("--from", source, *login)
 
     def attempt(self, *words: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
         return subprocess.run(self.command(*words), input=stdin, capture_output=True, text=True, env=self.lab.environment, check=False)
@@ -169,8 +170,9 @@ class Cairn:
 
     def call(self, method: str, request: dict[str, Any]) -> Any:
         """Calls a gRPC method over plain HTTP, and returns the response or the error."""
+        user = "operator" if "mirror" in request else secured.user_for(method)
         try:
-            return json.load(open_http(self.ports[0], f"/{method}", secured.user_for(method), json.dumps(request).encode(),
+            return json.load(open_http(self.ports[0], f"/{method}", user, json.dumps(request).encode(),
                                        headers={"content-type": "application/json"}))
         except urllib.error.HTTPError as error:
             return json.load(error)

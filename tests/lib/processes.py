@@ -1,4 +1,5 @@
 """Waiting for a condition, free ports, and child processes."""
+import atexit
 import os
 import random
 import re
@@ -32,17 +33,15 @@ def is_listening(port: int) -> bool:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-# Abstract Unix sockets, named by port. They keep concurrent tests from choosing the same ports.
-_port_claims: list[socket.socket] = []
-
-
 def free_ports(count: int) -> int:
     """The first of `count` free ports. They are below the ephemeral range, so they stay free while a server restarts."""
     while True:
         first = random.SystemRandom().randrange(12_000, 30_000)
         try:
             for port in range(first, first + count):
-                _port_claims.append(claim := socket.socket(socket.AF_UNIX))
+                # An abstract Unix socket keeps concurrent tests from choosing the same port.
+                claim = socket.socket(socket.AF_UNIX)
+                atexit.register(claim.close)
                 claim.bind(f"\0cairn-test-port-{port}")
                 for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
                     with socket.socket(type=kind) as probe:

@@ -266,6 +266,7 @@ class MirrorTest(unittest.TestCase):
                           "e = some(where (p.eft == allow))\n[matchers]\nm = r.sub == p.sub && keyMatch(r.obj, p.obj) && r.act == p.act\n")
         policy = lab.write("policy.csv", "".join(f"p, admin, *, {action}\n" for action in ("create", "describe", "produce", "consume")))
         target = Cairn(lab, "guarded", flags=("--passwords", "--admin-password-file", password, "--acl-model-file", model, "--acl-policy-file", policy),
+                       without=["aged"],  # the policy lets nobody set quotas
                        login=("--user", "admin", "--password-file", password))
         target.fails(*self.once, "--timeout", "5", saying="not permitted to alter")
         self.assertEqual(target.ends(self.topic), [0])

@@ -1,11 +1,11 @@
 """The life of jobs on one node. See tests/queues/run."""
-import http.client
 import json
 import os
 import tempfile
 import time
 import unittest
 
+from access import http_connection, http_login
 from harness import LIMIT_S, Cairn, Lab, read_records, wait_until
 from queue_client import Queue, acknowledgement, get, value_of
 from teams import Teams
@@ -119,9 +119,9 @@ class JobsTest(unittest.TestCase):
         queue = self.queue("awaited")
         self.assertEqual(queue.receive(), [])
         wait_until(lambda: queue.describe()["state"] == "Empty", "nobody waits")
-        connection = http.client.HTTPConnection(self.node.address)
+        connection = http_connection(self.node.ports[0])
         connection.request("POST", "/cairn.v1.Queues/Receive", json.dumps({"group": "awaited", "topics": ["awaited"], "worker": "gone", "waitMs": 20_000}),
-                           {"content-type": "application/json"})
+                           {"content-type": "application/json"} | http_login(self.node.ports[0], "consumer"))
         wait_until(lambda: queue.describe()["state"] == "Stable", "the worker waits")
         self.node.fails("group", "delete", "awaited", "--yes", saying="has members")
         connection.close()

@@ -12,6 +12,7 @@ import sysconfig
 import unittest
 
 import google.type
+from access import kafka_settings, registry_settings
 from avro.compatibility import ReaderWriterCompatibilityChecker, SchemaCompatibilityType
 from avro.schema import parse as parse_avro
 from confluent_kafka import KafkaException, Producer
@@ -71,11 +72,11 @@ class ClientsTest(LabCase):
         cls.cairn = Cairn(cls.lab, "node", 3)
         cls.ports = itertools.cycle(cls.cairn.ports)
 
-    def url(self):
-        return f"http://127.0.0.1:{next(self.ports)}"
+    def settings(self):
+        return registry_settings(f"127.0.0.1:{next(self.ports)}", "operator")
 
     def client(self):
-        return self.enterContext(SchemaRegistryClient({"url": self.url()}))
+        return self.enterContext(SchemaRegistryClient(self.settings()))
 
     def decoded(self, topic):
         printed = [json.loads(line).get("value_json") for line in self.cairn.run("consume", topic, "--linearizable", "--format", "json").splitlines()]
@@ -126,7 +127,7 @@ class ClientsTest(LabCase):
         self.assertEqual(self.client().get_schema(number).schema_str, avro("managed"))
 
     def test_kafkajs_registry_client(self):
-        lines = subprocess.check_output(["node", f"{os.environ['CLIENTS']}/npm/schemas.js", self.url(), self.url()], text=True)
+        lines = subprocess.check_output(["node", f"{os.environ['CLIENTS']}/npm/schemas.js", json.dumps(self.settings()), json.dumps(self.settings())], text=True)
         self.cairn.run("topic", "create", "js")
         self.cairn.run("produce", "js", "--jsonl", stdin=lines)
         self.assertEqual(self.decoded("js"), [{"n": 21}] * 3)
@@ -166,7 +167,7 @@ class ClientsTest(LabCase):
             self.assertIn("has no schema ID", ask(port, "POST", "/log.v1.Log/Produce", request, {"content-type": "application/json"})[1]["message"])
 
         def commit(*values):
-            producer = Producer({"bootstrap.servers": self.cairn.address, "transactional.id": "checked", "log_level": 0})
+            producer = Producer(kafka_settings(self.cairn.address, "producer") | {"transactional.id": "checked", "log_level": 0})
             producer.init_transactions(LIMIT_S)
             producer.begin_transaction()
             for value in values:
@@ -214,7 +215,9 @@ class ClientsTest(LabCase):
         self.assertEqual(self.cairn.run("schema", "list", "saved/"), "saved/file\nsaved/user\n")
 
     def test_pages_of_other_sites_cannot_write(self):
-        for headers, status in (({"content-type": "text/plain"}, 415), ({"host": "other.test", "origin": "http://other.test"}, 403)):
+        # With TLS, the certificate prevents DNS rebinding, so the node accepts any host name.
+        rebound = {} if "secured" in self.cairn.conditions else {"host": "other.test"}
+        for headers, status in (({"content-type": "text/plain"}, 415), (rebound | {"origin": "http://other.test"}, 403)):
             self.assertEqual(ask(next(self.ports), "POST", "/subjects/page/versions", {"schema": "[]"}, headers)[0], status)
 
 

@@ -4,7 +4,7 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cairn, free_ports, is_listening, wait_until
+from harness import Cairn, is_listening, wait_until
 from lab_case import VALIDATED, LabCase, send
 from schema_api import ask, avro, line_with, register, succeed, value_with
 from teams import Teams, password_of
@@ -80,8 +80,8 @@ class ClusterTest(LabCase):
         wait_until(lambda: any(expected <= json.loads(line).items() for line in audit.read_text().split("\n")[:-1]), "the change is audited")
 
     def test_the_gateway_validates(self):
-        gateway = f"127.0.0.1:{free_ports(1)}"
-        cairn = Cairn(self.lab, "gateway", flags=("--kafka-gateway-addr", gateway, "--kafka-gateway-advertise-addr", gateway))
+        cairn = Cairn(self.lab, "gateway", prepare=lambda node: node.flags.extend(["--kafka-gateway-addr", node.gateway_address]))
+        gateway = cairn.nodes[0].gateway_address
         cairn.run("topic", "create", "orders", *VALIDATED)
         number = register(cairn.ports[0], "orders-value", avro(1))
         self.assertEqual([send(gateway, "orders", value_with(one)) for one in (number, number + 1)], [None, "INVALID_RECORD"])

@@ -1,7 +1,9 @@
 """An ID names one schema across backups, the archive, the mirror and an import."""
 import unittest
 
-from harness import Cairn, wait_until
+import aged
+from access import registry_settings
+from harness import Cairn
 from lab_case import VALIDATED, LabCase
 from schema_api import ask, avro, line_with, register, succeed
 
@@ -16,6 +18,15 @@ def evolve(site, doc):
 
 def everything(site):
     return succeed(site.ports[0], "GET", "/schemas?deleted=true")
+
+
+def registry_of(site, path=""):
+    """The arguments of `cairn schema import`."""
+    settings = registry_settings(site.address, "operator")
+    if "secured" not in site.conditions:
+        return [settings["url"] + path]
+    return [settings["url"] + path, "--schema-registry-ca-file", settings["ssl.ca.location"],
+            "--schema-registry-credentials-file", site.lab.write("credentials", settings["basic.auth.user.info"])]
 
 
 class SitesTest(LabCase):
@@ -54,7 +65,8 @@ class SitesTest(LabCase):
         flags = ("--archive-url", f"file://{archive}", "--archive-delay-ms", "100")
         lost = self.site("archived", *flags)
         saved = everything(lost)
-        wait_until(lambda: "would restore 3 records" in lost.attempt("restore", "--from", str(archive), "--dry-run").stdout, "all is archived")
+        records = 3 + (aged.KEPT if "aged" in lost.conditions else 0)
+        lost.run_until_ok("restore", "--from", str(archive), "--dry-run", saying=f"would restore {records} records")
         lost.nodes[0].stop()
         heir = Cairn(self.lab, "heir", flags=flags)
         heir.run("restore", "--from", str(archive))
@@ -74,8 +86,8 @@ class SitesTest(LabCase):
         self.assertEqual(evolve(west, "west"), GAP + 2)
 
         east.fails("mirror", "run", "--once", "--adopt", "--from", west.address, saying="_schemas: stopped: cannot adopt")
-        west.fails("schema", "import", f"http://{east.address}", saying="NOT IMPORTED  orders-value version 2")
-        west.run("schema", "import", f"http://{east.address}", "--conflict-suffix", ".east")
+        west.fails("schema", "import", *registry_of(east), saying="NOT IMPORTED  orders-value version 2")
+        west.run("schema", "import", *registry_of(east), "--conflict-suffix", ".east")
         east.run("topic", "alter", "_schemas", "--config", "cairn.schema.registry=false")
         east.run("topic", "delete", "_schemas", "--yes")
         east.run("mirror", "run", "--once", "--adopt", "--from", west.address)
@@ -97,7 +109,7 @@ class SitesTest(LabCase):
         old.run("schema", "delete", "orders-value", "2", "--yes")
         old.run("schema", "compatibility", "a/b", "--set", "NONE")
         for _ in range(2):
-            self.assertEqual(new.run("schema", "import", f"http://{old.address}/"), "imported 3 versions\n")
+            self.assertEqual(new.run("schema", "import", *registry_of(old, "/")), "imported 3 versions\n")
         self.assertEqual(everything(new), everything(old))
         self.assertEqual(ask(new.ports[0], "GET", "/config/a%2Fb"), (200, {"compatibilityLevel": "NONE"}))
         self.assertEqual(register(new.ports[0], "next", avro("next")), 4)
