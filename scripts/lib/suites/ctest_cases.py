@@ -25,7 +25,8 @@ def run_ctest(run: SuiteRun, build: Path, numbers: list[int], environment: dict[
     """Returns the names of the tests that passed."""
     with tempfile.TemporaryDirectory() as scratch:
         report = Path(scratch) / "report.xml"
-        _, output = run.execute(["ctest", "--test-dir", str(build), "--output-on-failure", "--output-junit", str(report),
+        under = ["tests/lib/under", environment["CAIRN_CONDITIONS"]] if "CAIRN_CONDITIONS" in environment else []
+        _, output = run.execute([*under, "ctest", "--test-dir", str(build), "--output-on-failure", "--output-junit", str(report),
                                  "--test-output-truncation", "head", "--parallel", str(len(os.sched_getaffinity(0)) * SLOTS_PER_CORE),
                                  "-I", ",".join(map(str, [0, 0, 0, *numbers]))], environment)
         cases = ElementTree.parse(report).findall("testcase") if report.exists() else []
