@@ -18,7 +18,6 @@ CONNECTIONS = 60  # their changes share syncs
 MAX_ROUNDS = 300  # a node writes a snapshot after 4,096 changes
 RECORDS = [f"{number:01000}" for number in range(300)]
 TRIMMED = 150
-KEPT = 2 * len(RECORDS) - TRIMMED  # in both topics
 
 
 def connect(port: int, login: Sequence[str]) -> KafkaClient:

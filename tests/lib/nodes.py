@@ -1,4 +1,5 @@
 """A lab, which owns a test's processes, and the one way in which Python tests and benchmarks start a node."""
+import atexit
 import re
 import signal
 import tempfile
@@ -31,11 +32,15 @@ class Lab:
     def __enter__(self) -> Self:
         # A timeout must end the servers, too.
         signal.signal(signal.SIGTERM, signal.default_int_handler)
+        atexit.register(self.stop_all)  # unittest skips its cleanups after an interrupt
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def stop_all(self) -> None:
         for process in self.processes:
             process.stop()
+
+    def __exit__(self, *_: object) -> None:
+        self.stop_all()
         crashes = [report for process in self.processes if isinstance(process, Node) for report in process.crashes.values()]
         if self.temporary:
             self.temporary.cleanup()

@@ -1,7 +1,6 @@
 """An ID names one schema across backups, the archive, the mirror and an import."""
 import unittest
 
-import aged
 from access import registry_settings
 from harness import Cairn
 from lab_case import VALIDATED, LabCase
@@ -65,8 +64,8 @@ class SitesTest(LabCase):
         flags = ("--archive-url", f"file://{archive}", "--archive-delay-ms", "100")
         lost = self.site("archived", *flags)
         saved = everything(lost)
-        records = 3 + (aged.KEPT if "aged" in lost.conditions else 0)
-        lost.run_until_ok("restore", "--from", str(archive), "--dry-run", saying=f"would restore {records} records")
+        for archived in (r"orders/0 +offsets \[0, 2\)", r"_schemas/0 +offsets \[0, 1\)"):
+            lost.run_until_ok("restore", "--from", str(archive), "--dry-run", saying=archived)
         lost.nodes[0].stop()
         heir = Cairn(self.lab, "heir", flags=flags)
         heir.run("restore", "--from", str(archive))

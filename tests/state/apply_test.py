@@ -2,12 +2,13 @@
 import unittest
 
 from harness import Cairn
-from sites import SitesTest, apply, commit, fill, offsets
+from sites import SitesTest, apply, commit, delete_topics, fill, offsets
 
 
 class ApplyTest(SitesTest):
     def test_an_export_gives_another_cluster_the_same_state(self):
         east, west = self.secure("east"), self.secure("west")
+        delete_topics(west)
         self.add_shop(east)
         east.run("topic", "create", "table", "-p", "3", "--cleanup-policy", "compact", "--max-record-bytes", "16MiB",
                  "-c", "delete.retention.ms=5000")
@@ -41,6 +42,7 @@ class ApplyTest(SitesTest):
 
     def test_deletes_only_when_asked(self):
         east = self.secure("east")
+        delete_topics(east)
         self.add_shop(east)
         nothing = "format: 1\nusers: {}\nacls: []\nquotas: []\ngroups: {}\n"
         self.assertEqual(apply(east, nothing + "topics: {}"), "no changes\n")

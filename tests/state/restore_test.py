@@ -3,7 +3,7 @@ import unittest
 from datetime import UTC, datetime
 
 from harness import Cairn, wait_until
-from sites import SitesTest, commit, fill, offsets
+from sites import SitesTest, commit, delete_topics, fill, offsets
 
 
 def begin_transaction(site, topic):
@@ -120,6 +120,7 @@ class OffsetsTest(StoreTest):
 class AccessTest(StoreTest):
     def test_restores_access_rules_only_on_request(self):
         east, west = self.secure("east"), self.secure("west")
+        delete_topics(west)
         self.add_shop(east)
         east.run(*self.backup)
         west.run(*self.restore)

@@ -45,6 +45,11 @@ def apply(site: Cairn, text: str, *flags: str) -> str:
     return site.run("apply", "-", *flags, stdin=text)
 
 
+def delete_topics(site: Cairn) -> None:
+    """An aged cluster starts with topics, which a test of the whole state does not expect."""
+    apply(site, "topics: {}", "--delete-topics")
+
+
 def fill(site: Cairn, topic: str) -> None:
     """Appends ten records, and creates the topic if necessary."""
     apply(site, f"topics: {{{topic}: {{partitions: 1}}}}")

@@ -2,13 +2,14 @@
 import unittest
 
 from harness import Cairn
-from sites import SitesTest, apply, fill
+from sites import SitesTest, apply, delete_topics, fill
 
 
 class AccessTest(SitesTest):
     def setUp(self):
         super().setUp()
         self.east, self.west = self.secure("east"), self.secure("west")
+        delete_topics(self.east)
         self.add_shop(self.east)
         self.once = ("mirror", "run", "--once", *self.source("admin"))
         self.verify = ("mirror", "verify", *self.source("admin"))

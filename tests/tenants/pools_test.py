@@ -262,7 +262,7 @@ class TeamTest(NodeTest):
 class AnonymousTest(NodeTest):
     def setUp(self):
         super().setUp()
-        self.port = Cairn(self.lab, "node").ports[0]
+        self.port = Cairn(self.lab, "node", without=["secured"]).ports[0]
 
     def test_a_known_id_commits_when_no_new_id_fits(self):
         client = self.kafka(None)
