@@ -46,7 +46,7 @@ class Application(threading.Thread):
     def note(self, error):
         self.errors[error.name()] += 1
         # librdkafka also reports a connection that breaks during a login as a failed authentication.
-        if error.fatal() or (error.code() in REFUSALS and "transport failure" not in error.str()):
+        if error.fatal() or (error.code() in REFUSALS and ": Local: " not in error.str()):
             self.faults.append(str(error))
 
     def records(self, messages):
@@ -106,8 +106,10 @@ class Writer(Application):
         self.producer.produce(self.topic, value, str(number), number % PARTITIONS, on_delivery=delivered)
         self.sent += 1
         if self.sent % PARTITIONS == 0:
-            self.producer.poll(0)
-            time.sleep(0.1)  # the rate of the load
+            # This sets the rate of the load. A sleep would count as latency, which ends with the callback.
+            due = time.monotonic() + 0.1
+            while (left := due - time.monotonic()) > 0:
+                self.producer.poll(max(left, 0.001))
 
     def close(self):
         assert self.producer.flush(LIMIT_S) == 0

@@ -1,6 +1,7 @@
 """What the nodes hold, and how much of it a deleted topic leaves behind."""
 import os
 import re
+import signal
 import statistics
 from pathlib import Path
 
@@ -11,13 +12,15 @@ from harness import LIMIT_S, wait_until
 
 TOPICS_AT_ONCE = 20
 WARM_UP_TOPICS = 200
-UNPOOLED = "memory outside the pools (kB)"
+UNCACHED = "memory outside the caches (kB)"
 
 
 def usage(node):
     process = Path(f"/proc/{node.popen.pid}")
     memory = int(re.search(r"RssAnon:\s*(\d+)", (process / "status").read_text())[1]) * 1024
-    return {"memory (kB)": memory / 1000, UNPOOLED: (memory - node.metric("cairn_memory_pool_used_bytes")) / 1000,
+    # The other pools count reservations, which need not be resident.
+    cached = sum(map(float, re.findall(r'^cairn_memory_pool_used_bytes{pool="\w*cache"} (\S+)', node.get("/metrics"), re.MULTILINE)))
+    return {"memory (kB)": memory / 1000, UNCACHED: (memory - cached) / 1000,
             "descriptors": len(os.listdir(process / "fd")), "files": sum(len(files) for _, _, files in os.walk(node.data))}
 
 
@@ -51,6 +54,10 @@ def churn(cluster, numbers):
 
 
 def report_deleted_topics(cluster, count):
+    """Restarts the nodes first, because a leak would hide in the free heap that earlier loads have left."""
+    for node in cluster.nodes:
+        assert node.stop(signal.SIGTERM) == 0, node.exit_report()
+    cluster.start_all()
     churn(cluster, range(WARM_UP_TOPICS))
     growth = report(f"{count:,} deleted topics", cluster, lambda: churn(cluster, range(WARM_UP_TOPICS, WARM_UP_TOPICS + count)))
-    print(f"The median node keeps {growth[UNPOOLED] / count:.1f} kB outside its pools for each deleted topic.")
+    print(f"The median node keeps {growth[UNCACHED] / count:.1f} kB outside its caches for each deleted topic.")
