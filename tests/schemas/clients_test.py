@@ -215,10 +215,10 @@ class ClientsTest(LabCase):
         self.assertEqual(self.cairn.run("schema", "list", "saved/"), "saved/file\nsaved/user\n")
 
     def test_pages_of_other_sites_cannot_write(self):
-        # With TLS, the certificate prevents DNS rebinding, so the node accepts any host name.
-        rebound = {} if "secured" in self.cairn.conditions else {"host": "other.test"}
-        for headers, status in (({"content-type": "text/plain"}, 415), (rebound | {"origin": "http://other.test"}, 403)):
-            self.assertEqual(ask(next(self.ports), "POST", "/subjects/page/versions", {"schema": "[]"}, headers)[0], status)
+        # With TLS, the certificate prevents DNS rebinding, so only a plain node checks the host name.
+        plain = Cairn(self.lab, "plain", without=["secured"])
+        for site, headers, status in ((self.cairn, {"content-type": "text/plain"}, 415), (plain, {"host": "other.test", "origin": "http://other.test"}, 403)):
+            self.assertEqual(ask(site.ports[0], "POST", "/subjects/page/versions", {"schema": "[]"}, headers)[0], status)
 
 
 unittest.main()
