@@ -9,6 +9,7 @@
 #include "broker/internal_topic.h"
 #include "broker/producer_snapshot.h"
 #include "broker/wait_group.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
 #include "env/files.h"
 #include "env/scope.h"
@@ -41,6 +42,14 @@ void PassThrough(const std::vector<env::Executor*>& executors) {
 }
 
 }  // namespace
+
+bool HostedReplica::damaged() const {
+  return damaged_log != nullptr || (replica != nullptr && replica->log()->damaged());
+}
+
+std::shared_ptr<const log::Log> HostedReplica::log() const { return replica->log(); }
+NodeId HostedReplica::leader() const { return replica->leader(); }
+bool HostedReplica::serves() const { return replica->serves(); }
 
 ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options,
                          consensus::RaftTimeouts timeouts)

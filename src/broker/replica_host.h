@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -25,10 +26,11 @@
 #include "broker/replica_table.h"
 #include "broker/schema_checks.h"
 #include "broker/shard_partition.h"
+#include "consensus/peer/node_heartbeats.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/group_commit.h"
-#include "consensus/raft/raft_replica.h"
 #include "consensus/raft/raft_timeouts.h"
+#include "consensus/raft/replica_status.h"
 #include "consensus/raft/stable_store.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -36,6 +38,11 @@
 #include "env/random.h"
 #include "log/index_cache.h"
 #include "log/tail_cache.h"
+
+namespace cairn::consensus {
+class ArchiveLink;
+class CopyBudget;
+}  // namespace cairn::consensus
 
 namespace cairn::broker {
 
@@ -58,9 +65,12 @@ struct HostedReplica {
   std::shared_ptr<consensus::RaftReplica> replica;
 
   // Whether its log is, also where that leaves the replica serving.
-  bool damaged() const {
-    return damaged_log != nullptr || (replica != nullptr && replica->log()->damaged());
-  }
+  bool damaged() const;
+
+  // These require `replica`, and are as its functions.
+  std::shared_ptr<const log::Log> log() const;
+  NodeId leader() const;
+  bool serves() const;
 };
 
 struct ReplicaReport {

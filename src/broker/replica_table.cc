@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/replica_host.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::broker {
 namespace {

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "consensus/raft/raft_replica.h"
+
 namespace cairn::monitoring {
 namespace {
 

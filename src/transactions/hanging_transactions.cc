@@ -26,7 +26,7 @@ void HangingTransactions::Check() {
   std::map<GroupId, std::pair<Offset, int>> seen;
   std::vector<Suspect> suspects;
   for (const auto& hosted : node_.host().All()) {
-    if (hosted->replica == nullptr || !hosted->replica->serves()) continue;
+    if (hosted->replica == nullptr || !hosted->serves()) continue;
     const auto open = hosted->partition->oldest_transaction();
     if (!open) continue;
     const GroupId group = hosted->spec.group;

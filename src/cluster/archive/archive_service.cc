@@ -10,6 +10,7 @@
 #include "broker/producer_trail.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
 #include "env/random_uuid.h"
 

@@ -5,6 +5,7 @@
 #include "archive/log_match.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

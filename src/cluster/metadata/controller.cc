@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/group_id.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/files.h"
 #include "log/records.h"
 

@@ -11,6 +11,7 @@
 #include "cluster/plan/features.h"
 #include "cluster/replicas/replication_steps.h"
 #include "consensus/peer/peer_codec.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

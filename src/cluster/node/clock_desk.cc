@@ -6,6 +6,7 @@
 #include "base/status_macros.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/upkeep/clock_watch.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 

@@ -17,6 +17,7 @@
 #include "cluster/plan/placement.h"
 #include "cluster/plan/stop_check.h"
 #include "cluster/upkeep/supervisor.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/random_uuid.h"
 
 namespace cairn::cluster {

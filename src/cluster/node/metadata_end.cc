@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/node/node_core.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 

@@ -21,6 +21,7 @@
 #include "cluster/upkeep/clock_watch.h"
 #include "cluster/upkeep/foreseen.h"
 #include "cluster/upkeep/supervisor.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 
@@ -504,6 +505,11 @@ bool Node::StandsAlone() const {
   // Other nodes may hold replicas that a local partition needs for an election.
   return core_.member && core_.OtherMembers().empty() &&
          ControllerStatus().configuration.IsSoleVoter(core_.id());
+}
+
+Term Node::controller_term() const {
+  const auto replica = controller_replica();
+  return replica == nullptr ? Term() : replica->published_term();
 }
 
 consensus::ReplicaStatus Node::ControllerStatus() const {

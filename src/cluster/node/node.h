@@ -90,6 +90,7 @@ class Node final : public broker::Broker {
   std::shared_ptr<consensus::RaftReplica> controller_replica() const {
     return core_.controller->shared_replica();
   }
+  Term controller_term() const;  // 0 before that
 
   // ---- broker::Broker ----
   void CreateTopic(std::string name, int32_t partition_count, int32_t replication_factor,

@@ -12,6 +12,7 @@
 #include "cluster/plan/lost_majority.h"
 #include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/supervisor.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/random_uuid.h"
 
 namespace cairn::cluster {

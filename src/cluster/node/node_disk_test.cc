@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/node/node_model_testing.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

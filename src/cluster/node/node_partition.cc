@@ -11,6 +11,7 @@
 #include "cluster/archive/archive_reads.h"
 #include "cluster/node/repair_desk.h"
 #include "cluster/plan/features.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -11,6 +11,7 @@
 #include "cluster/peers/peer_span.h"
 #include "cluster/plan/features.h"
 #include "cluster/reads/read_desk.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 

@@ -13,6 +13,7 @@
 #include "cluster/plan/command_gate.h"
 #include "cluster/plan/command_steps.h"
 #include "cluster/plan/features.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -10,6 +10,7 @@
 #include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -11,6 +11,7 @@
 #include "cluster/replicas/compactor.h"
 #include "cluster/replicas/repairer.h"
 #include "cluster/upkeep/supervisor.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

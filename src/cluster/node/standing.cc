@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "cluster/node/first_copies.h"
 #include "cluster/plan/validate.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/random_uuid.h"
 
 namespace cairn::cluster {

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "broker/internal_topic.h"
 #include "cluster/peers/peer_calls.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -9,6 +9,7 @@
 #include "broker/internal_topic.h"
 #include "broker/topic_setting_table.h"
 #include "cluster/plan/placement.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -8,6 +8,7 @@
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/placement.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "base/gather.h"
 #include "cluster/peers/peer_calls.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 

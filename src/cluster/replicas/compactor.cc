@@ -9,6 +9,7 @@
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/replicas/compaction_steps.h"
+#include "consensus/raft/raft_replica.h"
 #include "log/log_cleaning.h"
 
 namespace cairn::cluster {

@@ -11,6 +11,7 @@
 #include "cluster/plan/group_id.h"
 #include "cluster/replicas/compaction_state.h"
 #include "cluster/replicas/entries_codec.h"
+#include "consensus/raft/raft_replica.h"
 #include "log/segment_repair.h"
 #include "log/store_header.h"
 

@@ -6,7 +6,7 @@
 
 #include "cluster/plan/node_fitness.h"
 #include "consensus/peer/archive_link.h"
-#include "consensus/raft/raft_replica.h"
+#include "consensus/raft/replica_status.h"
 
 namespace cairn::cluster {
 

@@ -7,6 +7,7 @@
 
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/voter_notes.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

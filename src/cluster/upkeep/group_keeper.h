@@ -16,7 +16,7 @@
 #include "cluster/plan/recovery_commands.h"
 #include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/replication_steps.h"
-#include "consensus/raft/raft_replica.h"
+#include "consensus/raft/replica_status.h"
 
 namespace cairn::cluster {
 

@@ -14,6 +14,7 @@
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/lost_majority.h"
 #include "cluster/plan/next_step.h"
+#include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {

@@ -9,6 +9,7 @@
 #include "cluster/plan/features.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/upkeep/supervisor.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
 
 namespace cairn::cluster {

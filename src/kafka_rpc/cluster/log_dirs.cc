@@ -25,7 +25,7 @@ bool IsAsked(const DescribeLogDirsRequest& request, std::string_view topic, int3
 DescribeLogDirsResponse::Partition Measure(const broker::HostedReplica& hosted, int32_t partition) {
   DescribeLogDirsResponse::Partition told{.partition = partition};
   if (hosted.replica == nullptr) return told;  // it could not be opened
-  const auto log = hosted.replica->log();
+  const auto log = hosted.log();
   told.size_bytes = static_cast<int64_t>(log->size_bytes());
   const Offset committed = hosted.partition->high_watermark();
   const Offset end = log->end_offset();

@@ -22,10 +22,9 @@ DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& servic
   const auto known = services.node.metadata();
   const auto end = static_cast<int64_t>(known->applied.value());
   const int64_t now_ms = services.clock.WallMs();
-  DescribeQuorumResponse::Partition told{
-      .leader_id = view.leader.value(),
-      .leader_epoch = services.node.controller_replica()->published_term().value(),
-      .high_watermark = end};
+  DescribeQuorumResponse::Partition told{.leader_id = view.leader.value(),
+                                         .leader_epoch = services.node.controller_term().value(),
+                                         .high_watermark = end};
   for (const consensus::Member& member : view.configuration.members()) {
     DescribeQuorumResponse::Replica replica{.id = member.node.value()};
     if (const auto* node = known->metadata.FindNode(member.node)) replica.directory_id = node->uuid;

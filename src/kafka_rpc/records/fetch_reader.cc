@@ -226,8 +226,7 @@ void FetchReader::FinishEmpty(FetchPart& part, bool is_elsewhere) const {
 
 Offset FetchReader::LogEnd(GroupId group) const {
   const auto hosted = node_.host().Find(group);
-  return hosted == nullptr || hosted->replica == nullptr ? Offset()
-                                                         : hosted->replica->log()->end_offset();
+  return hosted == nullptr || hosted->replica == nullptr ? Offset() : hosted->log()->end_offset();
 }
 
 }  // namespace cairn::kafka_rpc

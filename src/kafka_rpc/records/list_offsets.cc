@@ -57,7 +57,7 @@ absl::Status TellFirstRecord(const broker::FetchResult& fetched,
 // Returns the local log, or null.
 std::shared_ptr<const log::Log> LogOf(cluster::Node& node, GroupId group) {
   const auto hosted = node.host().Find(group);
-  return hosted == nullptr || hosted->replica == nullptr ? nullptr : hosted->replica->log();
+  return hosted == nullptr || hosted->replica == nullptr ? nullptr : hosted->log();
 }
 
 // The largest time of all records; nullopt when there is none.

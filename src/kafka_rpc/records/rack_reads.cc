@@ -39,7 +39,7 @@ bool RackReads::ServesAsFollower(const Target& target) const {
   const NodeId self = services_.node.id();
   const auto hosted = services_.node.host().Find(target.group);
   if (hosted == nullptr || hosted->replica == nullptr || hosted->partition == nullptr) return false;
-  const NodeId leader = hosted->replica->leader();
+  const NodeId leader = hosted->leader();
   return leader != NodeId() && leader != self && services_.node.Hears(leader) &&
          NearReplica(target, self) == self;
 }
@@ -60,8 +60,7 @@ void RackReads::Route(std::string_view topic, const kafka::FetchRequest::Partiti
   target.error = CheckLeads(services_, as_served, asked.current_epoch);
   const auto hosted = services_.node.host().Find(target.group);
   target.reads = Target::Reads::kAsFollower;
-  if (hosted != nullptr && hosted->replica != nullptr &&
-      offset <= hosted->replica->log()->end_offset()) {
+  if (hosted != nullptr && hosted->replica != nullptr && offset <= hosted->log()->end_offset()) {
     // While the archive's start is unknown, a read asks the archive.
     const auto start = target.partition->Find(broker::LogPlace::Start());
     if (!start.ok() || offset >= *start) return;
