@@ -16,8 +16,7 @@ cairn_layer(security EXCEPTIONS
 add_subdirectory(api)
 add_subdirectory(src/client)
 
-set_target_properties(cairn_client PROPERTIES EXCLUDE_FROM_ALL ON)
 # Most of the compile time goes into the headers of gRPC, so the files share them in batches.
-set_target_properties(cairn_client_shared PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 5)
+set_target_properties(cairn_client PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 5)
 target_compile_features(cairn_client_shared INTERFACE cxx_std_20)
 add_library(cairn::client ALIAS cairn_client_shared)

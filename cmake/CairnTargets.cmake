@@ -2,7 +2,7 @@
 include(GoogleTest)
 
 # Every batch pays for its headers and templates again, so a layer is one batch where memory allows (docs/adr/0015).
-set(CAIRN_LAYER_BATCH_SIZE 50)
+set(CAIRN_LAYER_BATCH_SIZE 64)
 
 # Cold code seldom runs, or only passes records and requests on to other code. It is compiled with -O1.
 set(CAIRN_COLD_OPTIONS $<$<NOT:$<CONFIG:Debug>>:-O1>)
@@ -46,7 +46,11 @@ function(cairn_layer name)
   if(A_COLD)
     # A target of its own, because a batch of files has one set of options.
     add_library(cairn_${name}_cold OBJECT ${A_COLD})
-    set_target_properties(cairn_${name}_cold PROPERTIES UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE})
+    # Batches of equal size leave no small remainder, and finish together.
+    list(LENGTH A_COLD files)
+    math(EXPR batches "(${files} - 1) / ${CAIRN_LAYER_BATCH_SIZE} + 1")
+    math(EXPR batch_size "(${files} - 1) / ${batches} + 1")
+    set_target_properties(cairn_${name}_cold PROPERTIES UNITY_BUILD_BATCH_SIZE ${batch_size})
     target_include_directories(cairn_${name}_cold PRIVATE $<TARGET_PROPERTY:cairn_${name},INCLUDE_DIRECTORIES>)
     target_compile_definitions(cairn_${name}_cold PRIVATE $<TARGET_PROPERTY:cairn_${name},COMPILE_DEFINITIONS>)
     target_compile_options(cairn_${name}_cold PRIVATE ${options} ${CAIRN_COLD_OPTIONS})

@@ -1,5 +1,5 @@
-# The client library, twice: as a layer for the programs and tests of this tree, and as the shared library
-# libcairn_client.so that is installed for others.
+# The client library: a layer for the programs and tests of this tree, and the shared library libcairn_client.so that is
+# installed for others. Both have the same objects.
 #
 # One process must not hold both: protobuf registers the API's messages once.
 
@@ -13,6 +13,7 @@ cairn_layer(client EXCEPTIONS
   SOURCES ${sources}
   DEPENDS cairn::log cairn::api cairn::security)
 target_include_directories(cairn_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
+set_target_properties(cairn_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
 if(NOT CAIRN_CLIENT_ONLY)
   # The parts that only the tools of the program need.
@@ -21,18 +22,16 @@ if(NOT CAIRN_CLIENT_ONLY)
     DEPENDS cairn::client cairn::broker)
 endif()
 
-add_library(cairn_client_shared SHARED ${sources})
+add_library(cairn_client_shared SHARED $<TARGET_OBJECTS:cairn_client>)
+add_dependencies(cairn_client_shared cairn_client)
 set_target_properties(cairn_client_shared PROPERTIES
   OUTPUT_NAME cairn_client
-  UNITY_BUILD_BATCH_SIZE ${CAIRN_LAYER_BATCH_SIZE}
+  LINKER_LANGUAGE CXX
   EXPORT_NAME client
   VERSION ${PROJECT_VERSION}
-  SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
-  CXX_VISIBILITY_PRESET hidden
-  VISIBILITY_INLINES_HIDDEN ON)
+  SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 target_include_directories(cairn_client_shared
-  PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>
-  PRIVATE ${PROJECT_SOURCE_DIR}/src)
+  PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(cairn_client_shared
   PUBLIC absl::status absl::statusor
   PRIVATE $<BUILD_INTERFACE:cairn::log> $<BUILD_INTERFACE:cairn::api> $<BUILD_INTERFACE:cairn::security>)

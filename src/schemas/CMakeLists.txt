@@ -1,9 +1,9 @@
-# The formats are a library of their own, so that their fuzz target needs no node.
-cairn_layer(schema_formats
+# The formats are a layer of their own, because they need no node.
+cairn_layer(schema_formats JOINS backup
   COLD formats/avro.cc formats/avro_compatibility.cc formats/json_branch.cc formats/json_compatibility.cc formats/json_schema.cc
        formats/parsed_schema.cc formats/protobuf.cc formats/protobuf_compatibility.cc
   DEPENDS cairn::decoding cairn::http PkgConfig::cairn_re2)
-cairn_layer(schemas
+cairn_layer(schemas JOINS backup
   COLD api/call.cc api/deletion.cc api/reads.cc api/references.cc api/registration.cc api/routes.cc api/settings.cc
        follower.cc records.cc registry.cc schema_table.cc validation.cc writes.cc
   DEPENDS cairn::schema_formats cairn::operations OpenSSL::Crypto)
