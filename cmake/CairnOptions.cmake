@@ -13,6 +13,7 @@ option(CAIRN_FUZZ_COVERAGE "Instrument all layers for libFuzzer; replaying a cor
 option(CAIRN_UBSAN_IGNORELIST "Omit UndefinedBehaviorSanitizer's pointer checks in system headers (needs clang and Ninja)" OFF)
 option(CAIRN_WERROR "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
 option(CAIRN_UNITY "Compile the files of a target in batches: a build of everything takes a third of the time" OFF)
+option(CAIRN_PCH "Use precompiled headers (needs clang, and a build without optimization)" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers to build with, as in -fsanitize= (address,undefined | thread)")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -46,6 +47,15 @@ if(CAIRN_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CAIRN_CCACHE})
 endif()
 
+if(CAIRN_PCH)
+  # The targets that share a precompiled header must agree in these options.
+  set(CMAKE_CXX_COMPILE_OPTIONS_PIE -fPIC)
+  add_compile_options(-pthread)
+  if(CAIRN_CCACHE)
+    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1)
+  endif()
+endif()
+
 find_program(CAIRN_MOLD mold)
 if(CAIRN_MOLD AND NOT CMAKE_CROSSCOMPILING) # packaging/portable/arm64.cmake chooses its own linker
   add_link_options(-fuse-ld=mold)
@@ -70,6 +80,10 @@ if(CAIRN_WERROR)
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   add_compile_options(-Wthread-safety)
+endif()
+if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
+  # They report a deprecated function within std::stable_sort of libstdc++ 12. GCC and clang 14 keep this warning.
+  add_compile_options(-Wno-deprecated-declarations)
 endif()
 if(CAIRN_SANITIZE)
   add_compile_options(-fsanitize=${CAIRN_SANITIZE} -fno-sanitize-recover=all)
