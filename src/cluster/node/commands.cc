@@ -122,8 +122,7 @@ Commands::Commands(NodeCore& core) : core_(core) {
 // ---- the sending side ----
 
 void Commands::Run(Command command, Done done) {
-  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
-  if (!core_.member) return done(core_.CheckMember());
+  if (absl::Status status = core_.CheckJoined(); !status.ok()) return done(std::move(status));
   if (absl::Status status = FitToAllNodes(core_.metadata()->metadata, command); !status.ok()) {
     return done(std::move(status));
   }

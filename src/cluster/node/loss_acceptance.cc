@@ -76,8 +76,7 @@ void LossAcceptance::ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds
 
 void LossAcceptance::Accept(Request request, Done done) {
   const auto view = core_.metadata();
-  absl::Status status =
-      core_.member && request.topic.empty() ? core_.CheckRunning() : core_.CheckMember();
+  absl::Status status = request.topic.empty() ? core_.CheckJoined() : core_.CheckMember();
   status.Update(Require(view->metadata, feature::kAcceptLoss));
   if (!status.ok()) return done(std::move(status));
   std::optional<TopicNumber> only;

@@ -28,6 +28,11 @@ NodeDependencies WithClock(NodeDependencies dependencies, env::Clock& clock) {
   return dependencies;
 }
 
+// Clients retry only errors that carry a reason.
+absl::Status NotYet(std::string_view why) {
+  return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
+}
+
 }  // namespace
 
 // Tells the client that the other node is silent, not the node that the client called.
@@ -130,19 +135,20 @@ absl::Status NodeCore::CheckRunning() const {
   return stopping || ended ? ShuttingDown() : absl::OkStatus();
 }
 
-absl::Status NodeCore::CheckMember() const {
+absl::Status NodeCore::CheckJoined() const {
   CAIRN_RETURN_IF_ERROR(CheckRunning());
-  if (!member && controller != nullptr && controller->damaged_log() != nullptr) {
+  if (member) return absl::OkStatus();
+  if (controller != nullptr && controller->damaged_log() != nullptr) {
     return absl::UnavailableError(
         "the controller log on this node is damaged and is being repaired from other nodes");
   }
-  // Clients retry only errors that carry a reason.
-  const auto not_yet = [](std::string_view why) {
-    return base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader);
-  };
-  if (!member) return not_yet("the node has not joined its cluster yet");
+  return NotYet("the node has not joined its cluster yet");
+}
+
+absl::Status NodeCore::CheckMember() const {
+  CAIRN_RETURN_IF_ERROR(CheckJoined());
   if (metadata()->metadata.cluster_id.is_nil()) {
-    return not_yet("the node is waiting for cluster metadata");
+    return NotYet("the node is waiting for cluster metadata");
   }
   return absl::OkStatus();
 }

@@ -93,6 +93,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   absl::Status CheckRunning() const;
   // Like CheckRunning, but stays OK during a stop, so that accepted requests are answered.
   absl::Status CheckNotEnded() const { return ended ? CheckRunning() : absl::OkStatus(); }
+  // OK when the node runs and `member` is set.
+  absl::Status CheckJoined() const;
   // OK when the node runs and has the metadata of its cluster.
   absl::Status CheckMember() const;
   // Errors: NOT_FOUND with UNKNOWN_NODE, naming the members.

@@ -150,6 +150,7 @@ class JoinStream final
       return absl::InvalidArgumentError("a member's first message must be `open`");
     }
     const JoinRequest::Open& open = request_.open();
+    const uint64_t security_version = report_.guard().security_version();
     absl::Status may =
         report_.Check(operations::kUseGroup, {.name = base::UnescapeName(open.group())});
     if (!may.ok()) return may;
@@ -164,8 +165,10 @@ class JoinStream final
       open_ = open;
       session_ = context_.groups.NewMember(*std::move(options));
     }
-    session_->Start(shared_from_this());
-    return absl::OkStatus();
+    // A Recheck since the first check has found no `open_` yet.
+    if (report_.guard().security_version() != security_version) may = Check(open);
+    if (may.ok()) session_->Start(shared_from_this());
+    return may;
   }
 
   void Commit() {

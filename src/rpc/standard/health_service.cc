@@ -48,6 +48,10 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
   void Tell(int status) {
     Change([&]() CAIRN_REQUIRES(mutex_) { status_ = status; });
   }
+  // A change may have overtaken the status that was read when the watch began.
+  void Begin(int status) {
+    Change([&]() CAIRN_REQUIRES(mutex_) { status_ = status_.value_or(status); });
+  }
   void End(absl::Status why) {
     Change([&]() CAIRN_REQUIRES(mutex_) {
       if (!end_) end_ = std::move(why);
@@ -57,15 +61,11 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
   void OnMessage(std::string_view /*message*/) override {}
   void OnNoMessage() override {}
   void OnWritten(bool ok) override {
-    if (!ok) return End(absl::CancelledError("the client disconnected"));
+    if (!ok) OnCancel();
     Change([&]() CAIRN_REQUIRES(mutex_) { writing_ = false; });
   }
-  void OnCancel() override {
-    Change([&]() CAIRN_REQUIRES(mutex_) {
-      writing_ = false;
-      end_ = absl::CancelledError("the client disconnected");
-    });
-  }
+  // Another thread may be about to write, so the call is finished only after OnWritten.
+  void OnCancel() override { End(absl::CancelledError("the client disconnected")); }
   void OnDone() override {
     const std::shared_ptr<Watch> self = shared_from_this();
     const base::MutexLock lock(health_.mutex_);
@@ -150,7 +150,7 @@ void HealthService::StartWatch(ServerCall& call, std::string_view bytes) {
   }
   if (!parsed.ok()) return watch->End(parsed);
   if (ended) return watch->End(absl::CancelledError("the server is stopping"));
-  watch->Tell(status);
+  watch->Begin(status);
 }
 
 void HealthService::SetServing(std::string_view service, bool serving) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/error_info.h"
 #include "base/strings.h"
 #include "security/identity_error.h"
 
@@ -82,6 +83,16 @@ std::optional<User> CurrentUsers::Find(std::string_view name) const {
   const base::MutexLock lock(mutex_);
   const User* const found = FindHere(name);
   return found == nullptr ? std::nullopt : std::optional<User>(*found);
+}
+
+absl::StatusOr<std::optional<User>> CurrentUsers::FindForLogin(std::string_view name) const {
+  const base::MutexLock lock(mutex_);
+  if (const User* const found = FindHere(name)) return std::optional<User>(*found);
+  if (complete()) return std::optional<User>();
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         "the node has not loaded the cluster's users yet; until it reaches a "
+                         "controller, only the password of --admin-password-file is accepted",
+                         base::reason::kNotLeader);
 }
 
 PasswordRecord CurrentUsers::DecoyRecord(std::string_view name, ScramHash hash) const {

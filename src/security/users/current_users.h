@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "env/random.h"
 #include "security/open_connections.h"
@@ -53,6 +54,9 @@ class CurrentUsers {
   bool SetAdminPassword(const std::optional<std::string>& password);
 
   std::optional<User> Find(std::string_view name) const;
+  // As Find, but nullopt is final. Errors: UNAVAILABLE with NOT_LEADER, which clients retry, for an
+  // unknown name before the first Follow.
+  absl::StatusOr<std::optional<User>> FindForLogin(std::string_view name) const;
   // A record that no password fits: for names without one, so that they look like others.
   PasswordRecord DecoyRecord(std::string_view name, ScramHash hash) const;
 

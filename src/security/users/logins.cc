@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/error_info.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/host_port.h"
 #include "security/casbin/ip_address.h"
@@ -29,10 +30,6 @@ std::string NetworkOf(std::string_view address) {
   const bool is_ipv4 = parts->host.find(':') == std::string::npos ||
                        bytes.starts_with(std::string(10, '\0') + "\xff\xff");
   return is_ipv4 ? bytes : bytes.substr(0, 8);
-}
-
-absl::Status UsersUnknown() {
-  return absl::UnavailableError("the node has not loaded the cluster's users yet");
 }
 
 Logins::Logins(Dependencies dependencies, Observer observer)
@@ -148,9 +145,8 @@ void Logins::Admit(const LoginAttempt& attempt, absl::AnyInvocable<void(const ab
 
 absl::StatusOr<Login> Logins::Judge(const std::string& user, std::string_view password) const {
   const auto wrong = [&] { return IdentityError("wrong name or password", user); };
-  const std::optional<User> found = users().Find(user);
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<User> found, users().FindForLogin(user));
   if (!found) {
-    if (!users().complete()) return UsersUnknown();
     IsPassword(ScramHash::kSha256, users().DecoyRecord(user, ScramHash::kSha256), password);
     return wrong();
   }

@@ -145,9 +145,6 @@ class Logins : public std::enable_shared_from_this<Logins> {
   size_t waiting_ CAIRN_GUARDED_BY(mutex_) = 0;
 };
 
-// Of a node that has no metadata yet.
-absl::Status UsersUnknown();
-
 // What an attacker can easily have many addresses of: an address of IPv4, the /64 of one of IPv6.
 std::string NetworkOf(std::string_view address);
 

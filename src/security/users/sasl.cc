@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "security/users/oauth_bearer.h"
 #include "security/users/scram.h"
@@ -71,13 +72,12 @@ class ScramExchange final : public SaslExchange {
     begin_ = *std::move(begin);
     attempt_.user = begin_.user;
     const CurrentUsers& users = logins_->users();
-    const std::optional<User> user = users.Find(begin_.user);
+    CAIRN_ASSIGN_OR_RETURN(const std::optional<User> user, users.FindForLogin(begin_.user));
     const auto found = user ? user->passwords.find(hash_) : decltype(user->passwords.end())();
     if (user && found != user->passwords.end()) {
       record_ = found->second;
       login_ = {.user = begin_.user, .changed = user->changed};
     } else {
-      if (!users.complete()) return UsersUnknown();
       record_ = users.DecoyRecord(begin_.user, hash_);
     }
     const std::string nonce = RandomBytes(logins_->random(), kNonceBytes);
