@@ -7,7 +7,7 @@ cairn_layer(cluster
   COLD archive/archive_loader.cc node/archive_references.cc plan/drain_warnings.cc plan/lost_majority.cc replicas/lag_table.cc
        archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc
        membership/formation.cc membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
-       metadata/controller.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/pending_commands.cc plan/command_steps.cc plan/command_gate.cc plan/cluster_settings.cc node/health_check.cc
+       metadata/controller.cc metadata/metadata_gate.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/pending_commands.cc plan/command_steps.cc plan/command_gate.cc plan/cluster_settings.cc node/health_check.cc
        node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
        node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc

@@ -1,6 +1,7 @@
 #include "monitoring/http_guard.h"
 
 #include "base/status_macros.h"
+#include "operations/catalog.h"
 #include "security/identity_error.h"
 
 namespace cairn::monitoring {
@@ -22,6 +23,11 @@ absl::Status HttpGuard::CheckTarget(const http::Request& request,
 
 absl::Status HttpGuard::Admit(const http::Request& request,
                               const operations::Operation& operation) const {
+  // A list would be empty, and an item would be denied.
+  if (operation.admission != operations::Admission::kAnyone && enforced() &&
+      access_->awaits_rules()) {
+    CAIRN_RETURN_IF_ERROR(Check(request, operations::kDescribeCluster));
+  }
   switch (operation.admission) {
     case operations::Admission::kAuthenticated:
       return CheckIdentity(request);

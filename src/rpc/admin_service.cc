@@ -184,17 +184,8 @@ void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* re
 
 void AdminService::ListTopics(UnaryCall* call, const v1::ListTopicsRequest* /*request*/,
                               v1::ListTopicsResponse* response) {
-  const std::vector<broker::TopicInfo> topics = context_.broker.ListTopics();
-  if (topics.empty()) {
-    // There are no topics, or the node has not joined its cluster yet. Describing any topic tells
-    // which.
-    const absl::Status known = context_.broker.DescribeTopic(broker::kDefaultTopic).status();
-    if (absl::IsUnavailable(known)) {
-      call->End(known);
-      return;
-    }
-  }
-  for (const broker::TopicInfo& topic : topics) {
+  if (!call->HasCaughtUp(context_.node)) return;
+  for (const broker::TopicInfo& topic : context_.broker.ListTopics()) {
     if (!call->report().May(operations::kListTopics, topic.name)) continue;
     v1::Topic& row = *response->add_topics();
     WriteTopic(topic, row);

@@ -25,6 +25,7 @@ absl::Status CheckPolicy(const CallGuard& guard, const v1::SetAccessPolicyReques
 
 void AdminService::GetAccessPolicy(UnaryCall* call, const v1::GetAccessPolicyRequest* /*request*/,
                                    v1::GetAccessPolicyResponse* response) {
+  if (!call->HasCaughtUp(context_.node)) return;
   const auto view = context_.node.metadata();
   const cluster::AccessPolicy& policy = view->metadata.access_policy;
   response->set_version(policy.version);

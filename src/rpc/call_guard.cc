@@ -62,7 +62,7 @@ absl::Status CallGuard::Identified(const absl::StatusOr<security::Caller>& calle
 absl::Status CallGuard::CheckIdentity() const {
   CAIRN_RETURN_IF_ERROR(Identified(Identify(), operations::kDiscover, {}));
   // The list would be empty.
-  if (security_.access != nullptr && security_.access->awaits_acls()) {
+  if (security_.access != nullptr && security_.access->awaits_rules()) {
     return Check(operations::kDescribeCluster, {});
   }
   return absl::OkStatus();

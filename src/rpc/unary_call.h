@@ -38,6 +38,9 @@ class UnaryCall : public CallEvents {
     return true;
   }
 
+  // Ends the call if the node would answer from its last snapshot of the metadata.
+  bool HasCaughtUp(const cluster::Node& node) { return Passes(node.gate().CheckCaughtUp()); }
+
   void End(absl::Status status) {
     status_ = std::move(status);
     if (status_.ok()) return call_.Answer(ToMessage(response()));

@@ -6,7 +6,6 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
-#include "cluster/node/metadata_end.h"
 #include "cluster/plan/features.h"
 #include "log/compression.h"
 #include "log/records.h"
@@ -17,7 +16,6 @@ namespace {
 constexpr int64_t kTickNs = 200'000'000;  // also the pause after a failure
 // A call to a silent leader would outlast the request, although there is a new leader.
 constexpr int64_t kStepTimeoutNs = 3'000'000'000;
-constexpr int64_t kMetadataPollNs = 2'000'000;
 constexpr size_t kFollowBytes = 1 << 20;
 
 }  // namespace
@@ -111,26 +109,24 @@ void Follower::BeginRound() {
 void Follower::AwaitMetadata() {
   has_metadata_ = true;
   const NodeId controller = node_.LeaderOf(cluster::kControllerGroup);
-  if (controller.value() == 0 || !node_.informed()) {
+  if (controller.value() == 0 || !node_.gate().caught_up()) {
     return EndRound(absl::UnavailableError("the cluster has no controller"));
   }
   // Then no node has registered anything.
   if (!Supports(node_.metadata()->metadata, controller, cluster::feature::kSchemaRegistry)) {
     return OpenTopic();
   }
-  using FindEnd = cluster::calls::FindMetadataEnd;
-  node_.CallPeer<FindEnd>(
-      controller, {}, Step([this](const FindEnd::Result& end) {
-        if (!end.ok()) return EndRound(end.status());
-        scope_.WaitUntil(
-            {kMetadataPollNs, kStepTimeoutNs},
-            [this, offset = end->offset] { return node_.metadata()->applied >= offset; },
-            Step([this](bool is_current) {
-              if (is_current) return OpenTopic();
-              EndRound(absl::UnavailableError("this node's metadata is behind"));
-            }));
-      }),
-      FindEnd::kTimeoutNs);
+  if (std::exchange(awaits_gate_, true)) {
+    return EndRound(absl::UnavailableError("the controller does not respond"));
+  }
+  auto step = Step([this](Offset end) {
+    if (node_.metadata()->applied >= end) return OpenTopic();
+    EndRound(absl::UnavailableError("this node's metadata is behind"));
+  });
+  node_.gate().Confirm(scope_.Bind([this, then = std::move(step)](const auto& confirmed) mutable {
+    awaits_gate_ = false;
+    then(confirmed->applied);
+  }));
 }
 
 void Follower::OpenTopic() {

@@ -98,6 +98,7 @@ class Follower {
   std::list<Waiter> waiters_;
   bool was_asked_ = false;
   uint64_t round_ = 0;
+  bool awaits_gate_ = false;  // possibly for a round that has timed out
   bool in_round_ = false;
   bool proves_end_ = false;
   bool has_metadata_ = false;  // this round has proven it

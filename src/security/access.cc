@@ -49,6 +49,21 @@ absl::Status Access::Load(std::string_view model, const std::string& model_file,
   return absl::OkStatus();
 }
 
+absl::Status RulesUnknown() {
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         "the node has not loaded the cluster's ACLs yet",
+                         base::reason::kNotLeader);
+}
+
+void Access::AwaitPolicy(const Access& local) {
+  local_ = &local;
+  awaits_rules_ = true;
+}
+
+void Access::ConfirmPolicy() {
+  if (awaits_rules_.exchange(false)) version_.fetch_add(1, std::memory_order_release);
+}
+
 std::shared_ptr<const casbin::Enforcer> Access::Current() const {
   const base::MutexLock lock(mutex_);
   return current_;
@@ -91,6 +106,11 @@ Access::Verdict Access::Decide(const casbin::Enforcer& enforcer, const Caller& c
 Access::Verdict Access::Decide(const Caller& caller, const Permission& permission,
                                const Object& object, bool words) const {
   if (acl_options_) return DecideByAcls(caller, permission, object.name, words);
+  if (awaits_rules() &&
+      !(local_->enforced() &&
+        local_->May(caller, PermissionFor(Action::kCluster, AclResource::kCluster), {}))) {
+    return {};
+  }
   // A topic's name is not copied: every Produce and Fetch comes here.
   const bool is_topic = permission.resource == AclResource::kTopic;
   const std::string prefixed = is_topic ? "" : PolicyObject(permission.resource, object.name);
@@ -119,11 +139,9 @@ absl::Status Access::Check(const Caller& caller, const Permission& permission,
   } else if (!IsNamed(caller)) {
     verdict.rule = "denied: no certificate with a common name was presented";
   } else {
-    const bool awaited = awaits_acls();
+    const bool awaited = awaits_rules();
     verdict = Decide(caller, permission, object, false);
-    if (awaited && !verdict.allowed) {
-      return absl::UnavailableError("the node has not loaded the cluster's ACLs yet");
-    }
+    if (awaited && !verdict.allowed) return RulesUnknown();
     // Words cost ten times what the decision does.
     if (audited(verdict.allowed)) {
       verdict = Decide(caller, permission, object, true);
@@ -191,7 +209,9 @@ std::optional<std::string> Access::FindAllowed(const Caller& caller,
 }
 
 absl::Status Access::CheckSomewhere(const Caller& caller, const Permission& permission) const {
+  const bool awaited = awaits_rules();
   const std::optional<std::string> name = FindAllowed(caller, permission);
+  if (!name && awaited && IsNamed(caller)) return RulesUnknown();
   return Check(caller, permission, {.name = name ? std::string_view(*name) : kNoTopic});
 }
 

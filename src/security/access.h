@@ -50,6 +50,9 @@ struct AccessDecision {
   std::string_view user = {};  // as in Object
 };
 
+// UNAVAILABLE with NOT_LEADER, which clients retry.
+absl::Status RulesUnknown();
+
 // Thread-safe. Until the first policy is loaded, everything is allowed. From then on, only the
 // policy allows actions.
 class Access {
@@ -83,8 +86,13 @@ class Access {
   // Null unless ACL rules decide.
   const AclOptions* acl_options() const { return acl_options_ ? &*acl_options_ : nullptr; }
   bool admits_anonymous() const { return acl_options_ && acl_options_->anonymous; }
-  // True while ACL rules decide, but the node does not have them yet.
-  bool awaits_acls() const { return acl_options_ && !has_acls_.load(std::memory_order_acquire); }
+
+  // The loaded policy may be outdated. Until ConfirmPolicy, it serves only callers who also have
+  // the action `cluster` in `local`, which outlives this. Call it before the first decision.
+  void AwaitPolicy(const Access& local);
+  void ConfirmPolicy();
+  // True while the cluster's ACL rules or policy decide, but the node does not have them yet.
+  bool awaits_rules() const { return awaits_rules_.load(std::memory_order_acquire); }
 
   // Whether there is a policy.
   bool enforced() const { return version() != 0; }
@@ -94,7 +102,7 @@ class Access {
   // Checks the caller's right, and tells the auditor. A caller with any right on a topic may also
   // describe it, unless a rule forbids that. Errors: UNAUTHENTICATED without a subject;
   // PERMISSION_DENIED as "alice not permitted to produce to orders", followed by the missing ACL
-  // operation. UNAVAILABLE while awaits_acls(). Internal faults cause no other errors.
+  // operation. RulesUnknown() while awaits_rules(). Internal faults cause no other errors.
   absl::Status Check(const Caller& caller, const Permission& permission,
                      const Object& object) const;
   // The same without a message, for lists that leave out the objects that the caller may not see.
@@ -144,7 +152,8 @@ class Access {
   const Auditor auditor_;
   std::optional<AclOptions> acl_options_;
   AclEnforcer acls_;
-  std::atomic<bool> has_acls_{false};
+  const Access* local_ = nullptr;  // of AwaitPolicy
+  std::atomic<bool> awaits_rules_{false};
   mutable base::Mutex mutex_;
   std::shared_ptr<const casbin::Enforcer> current_ CAIRN_GUARDED_BY(mutex_);
   // The texts in the rules of current_. Shared with the callers that search them.

@@ -20,12 +20,13 @@ std::string AclHostOf(const Caller& caller) {
 
 void Access::UseAcls(AclOptions options) {
   acl_options_ = std::move(options);
+  awaits_rules_ = true;
   version_.fetch_add(1, std::memory_order_release);
 }
 
 bool Access::SetAcls(const AclTable& table) {
   const bool changed = acls_.Set(table);
-  if (has_acls_.exchange(true, std::memory_order_release) && !changed) return false;
+  if (!awaits_rules_.exchange(false) && !changed) return false;
   version_.fetch_add(1, std::memory_order_release);
   return true;
 }

@@ -46,6 +46,25 @@ Caller Named(std::string subject) { return {.subject = std::move(subject), .addr
 Object Topic(std::string_view name) { return {.name = name}; }
 Permission OnTopic(Action action) { return PermissionFor(action, AclResource::kTopic); }
 
+TEST(AwaitedPolicyTest, ServesOnlyAdministratorsOfBothPoliciesUntilItIsConfirmed) {
+  Access local;
+  Access access;
+  ASSERT_TRUE(
+      local.Load(kModel, "model", "p, root, *, *, allow\np, former, *, *, allow\n", "local").ok());
+  ASSERT_TRUE(
+      access.Load(kModel, "model", "p, root, *, *, allow\np, shop, *, *, allow\n", "stored").ok());
+  access.AwaitPolicy(local);
+  const auto code = [&](const char* user) {
+    return access.Check(Named(user), OnTopic(Action::kProduce), Topic("orders")).code();
+  };
+  EXPECT_EQ(code("root"), absl::StatusCode::kOk);
+  EXPECT_EQ(code("shop"), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(code("former"), absl::StatusCode::kUnavailable);
+  access.ConfirmPolicy();
+  EXPECT_EQ(code("shop"), absl::StatusCode::kOk);
+  EXPECT_EQ(code("former"), absl::StatusCode::kPermissionDenied);
+}
+
 class AccessTest : public testing::Test {
  protected:
   void Load(std::string_view model, std::string_view policy) {

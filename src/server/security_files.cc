@@ -51,6 +51,10 @@ absl::StatusOr<std::shared_ptr<SecurityFiles>> SecurityFiles::Open(Dependencies 
                                               files->taken_.policy, given.policy_file, &misspelt));
     files->WarnOfMisspelt(misspelt);
   }
+  if (!given.cluster_policy_file.empty()) {
+    files->LoadLocalPolicy(files->taken_);
+    files->access_.AwaitPolicy(files->local_access_);
+  }
   files->WarnOfExpiry();
   return files;
 }
@@ -249,11 +253,16 @@ absl::Status SecurityFiles::LoadClusterPolicy(const cluster::AccessPolicy& polic
 }
 
 void SecurityFiles::TakeClusterPolicy(const cluster::AccessPolicy& policy) {
-  if (policy.version <= offered_version_) return;
+  const bool is_first = !std::exchange(has_heard_cluster_, true);
+  if (policy.version <= offered_version_) {
+    if (is_first) access_.ConfirmPolicy();
+    return;
+  }
   offered_version_ = policy.version;
   dependencies_.executor->Post([self = shared_from_this(), policy] {
     if (self->stopped_) return;
     const absl::Status loaded = self->LoadClusterPolicy(policy);
+    self->access_.ConfirmPolicy();
     if (!loaded.ok()) {
       return self->Failed("the cluster's policy refused, the last good one stays", loaded);
     }
@@ -269,7 +278,15 @@ void SecurityFiles::TakeClusterPolicy(const cluster::AccessPolicy& policy) {
   });
 }
 
+void SecurityFiles::LoadLocalPolicy(const Texts& texts) {
+  std::string misspelt;  // tolerated, as at the start
+  const absl::Status loaded = local_access_.Load(texts.model, options_.model_file, texts.policy,
+                                                 options_.policy_file, &misspelt);
+  if (!loaded.ok()) Failed("the local policy cannot be loaded", loaded);
+}
+
 void SecurityFiles::TakePolicy(const Texts& texts) {
+  if (access_.awaits_rules()) LoadLocalPolicy(texts);
   if (cluster_version_ != 0) return;  // the cluster's policy has replaced the files
   const absl::Status loaded =
       access_.Load(texts.model, options_.model_file, texts.policy, options_.policy_file);

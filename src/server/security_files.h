@@ -83,9 +83,9 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   // certificates are no longer valid. `on_change` is called on the executor after each change that
   // was taken.
   void Watch(std::function<void()> on_change);
-  // Uses the cluster's policy instead of the files' policy from now on. May be repeated. A policy
-  // that this program cannot read changes nothing. One thread at a time; needs
-  // Options::cluster_policy_file.
+  // Uses the cluster's policy instead of the files' policy from now on, unless its version is 0.
+  // The first call ends the clients' wait. May be repeated. A policy that this program cannot read
+  // changes nothing. One thread at a time; needs Options::cluster_policy_file.
   void TakeClusterPolicy(const cluster::AccessPolicy& policy);
   // Takes the cluster's users. May be repeated. Ends the connections of users that were deleted, or
   // have another password. One thread at a time; needs Options::passwords.
@@ -125,6 +125,7 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   void Take(Texts texts);
   void TakeTls(const Texts& texts);
   void TakePolicy(const Texts& texts);
+  void LoadLocalPolicy(const Texts& texts);
   void TakeIssuers(const Texts& texts);
   void WarnOfMisspelt(const std::string& misspelt);
   absl::Status LoadClusterPolicy(const cluster::AccessPolicy& policy);
@@ -140,10 +141,12 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   const Options options_;
   std::optional<security::CurrentTls> tls_;
   security::Access access_;
+  security::Access local_access_;  // the files' policy, while access_ waits for the cluster's
   security::CurrentUsers users_{env::SystemRandom()};
   std::atomic<uint64_t> reloads_{0};
   std::atomic<uint64_t> failures_{0};
   std::atomic<uint64_t> offered_version_{0};  // of the newest policy that the cluster has had
+  bool has_heard_cluster_ = false;            // used by TakeClusterPolicy alone
 
   // After Open, these belong to the executor.
   std::function<void()> on_change_;

@@ -6,6 +6,7 @@
 
 #include "decoding/schema_registry.h"
 #include "env/posix.h"
+#include "operations/catalog.h"
 #include "schemas/api/routes.h"
 
 namespace cairn::server {
@@ -56,7 +57,7 @@ void ServerSchemas::AddTo(http::RouteTable& routes, const monitoring::HttpGuard&
   const auto serve = [this, guard, own_hosts](const http::Request& request,
                                               http::RouteTable::Respond respond) {
     absl::Status admitted = own_hosts ? own_hosts->CheckBrowser(request) : absl::OkStatus();
-    admitted.Update(guard.CheckIdentity(request));
+    admitted.Update(guard.Admit(request, operations::kDiscover));
     if (admitted.ok()) {
       registry_->Serve(request, std::make_unique<SchemaRequestGuard>(guard, request),
                        std::move(respond));

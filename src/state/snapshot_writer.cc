@@ -60,7 +60,7 @@ void SnapshotWriter::Begin() {
   if (begun_ > ended_) return;
   ++begun_;
   const cluster::Node& node = *dependencies_.node;
-  if (!node.informed() || node.LeaderOf(cluster::kControllerGroup) != node.id() ||
+  if (!node.gate().caught_up() || node.LeaderOf(cluster::kControllerGroup) != node.id() ||
       !dependencies_.is_store_ready()) {
     written_.clear();  // another node may write meanwhile
     return End(absl::OkStatus());

@@ -193,7 +193,8 @@ TEST_F(SecureClusterTest, FollowsThePolicyThatTheClusterWasGiven) {
   for (size_t node = 0; node < 3; ++node) nodes_[node]->Kill();
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   EXPECT_THAT(Run("alice", {"produce", "default", "--timeout", "3"}, "x\n").err,
-              HasSubstr("alice not permitted to"));
+              HasSubstr("has not loaded the cluster's ACLs"));
+  EXPECT_THAT(Run("admin", {"cluster", "why", "--timeout", "3"}).err, HasSubstr("no controller"));
   for (size_t node = 1; node < 3; ++node) ASSERT_NO_FATAL_FAILURE(StartNode(node));
   ASSERT_NO_FATAL_FAILURE(follow());
 }

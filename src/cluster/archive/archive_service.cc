@@ -41,7 +41,8 @@ ArchiveService::ArchiveService(Dependencies dependencies)
           .clock = dependencies_.clock,
           .metadata = [node = dependencies_.node]() -> std::shared_ptr<const MetadataView> {
             const NodeId self = node->id();
-            if (self == NodeId() || node->LeaderOf(kControllerGroup) != self) return nullptr;
+            if (!node->gate().caught_up() || node->LeaderOf(kControllerGroup) != self)
+              return nullptr;
             return node->metadata();
           },
           .on_failure =

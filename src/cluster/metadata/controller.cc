@@ -7,6 +7,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/metadata/command_records.h"
 #include "cluster/plan/group_id.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/files.h"
@@ -201,27 +202,22 @@ absl::Status Controller::ApplyUpTo(Offset end) {
     CAIRN_ASSIGN_OR_RETURN(const auto entries, log->Read(applied_, end, kReadBytes));
     if (entries.empty()) return absl::DataLossError("the controller's log ends early");
     for (const log::Entry& entry : entries) {
-      std::string scratch;
-      CAIRN_ASSIGN_OR_RETURN(const auto records, log::UncompressedRecords(entry, scratch));
-      log::RecordsReader reader(records, entry.header.base_timestamp_ms);
-      log::RecordView record;
-      for (Offset offset = entry.header.base_offset;; ++offset) {
-        CAIRN_ASSIGN_OR_RETURN(const bool more, reader.Next(record));
-        if (!more) break;
-        if (offset < applied_) continue;
-        CAIRN_ASSIGN_OR_RETURN(const Command command, DecodeCommand(record.value.value_or("")));
-        auto result = Apply(metadata_, command);
-        applied_ = offset + 1;
-        ++applied_since_snapshot_;
-        listener_.on_applied(record.key.value_or(""), command, result);
-        const auto proposal = proposals_.find(offset);
-        if (proposal == proposals_.end()) continue;
-        Done done = std::move(proposal->second);
-        proposals_.erase(proposal);
-        Publish();
-        done(std::move(result), applied_);
-      }
+      CAIRN_RETURN_IF_ERROR(ForEachCommand(
+          entry, applied_, [this](const CommandRecord& record) { return ApplyRecord(record); }));
     }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Controller::ApplyRecord(const CommandRecord& record) {
+  CAIRN_ASSIGN_OR_RETURN(const Command command, DecodeCommand(record.command));
+  auto result = Apply(metadata_, command);
+  applied_ = record.offset + 1;
+  ++applied_since_snapshot_;
+  listener_.on_applied(record.request_id, command, result);
+  if (auto proposal = proposals_.extract(record.offset)) {
+    Publish();
+    proposal.mapped()(std::move(result), applied_);
   }
   return absl::OkStatus();
 }

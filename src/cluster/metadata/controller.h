@@ -36,6 +36,8 @@
 
 namespace cairn::cluster {
 
+struct CommandRecord;
+
 // Options of group 0's log. Metadata seldom changes, so segments are small and the log can be cut
 // soon.
 struct MetadataLogOptions {
@@ -105,9 +107,8 @@ class Controller final : public consensus::Replica::Owner,
 
   // Any thread.
   std::shared_ptr<const MetadataView> view() const;
-  // True once this run has learned what the group has committed. Until then the view is the last
-  // snapshot, and may lack topics and nodes that exist. Any thread.
-  bool informed() const { return informed_.load(std::memory_order_acquire); }
+  // Why no more commands are applied; OK while they are.
+  const absl::Status& stuck() const { return stuck_; }
 
   // The end of the committed commands, as this replica knows it.
   Offset high_watermark() const { return high_watermark_; }
@@ -131,7 +132,13 @@ class Controller final : public consensus::Replica::Owner,
   void OnLeader(NodeId leader) override;
 
  private:
+  friend class MetadataGate;
+
+  // True once this run has learned what the group has committed. Until then the view is the last
+  // snapshot, and may lack topics and nodes that exist. Any thread.
+  bool informed() const { return informed_.load(std::memory_order_acquire); }
   absl::Status ApplyUpTo(Offset end);
+  absl::Status ApplyRecord(const CommandRecord& record);
   void ApplyLater();
   void ApplyAgain();
   void Publish();

@@ -27,6 +27,11 @@ NodeHealth HealthCheck::Health() const {
         absl::UnavailableError("unknown until the node has joined the cluster");
     return health;
   }
+  // Such a node would make all of its clients wait.
+  if (const NodeDependencies& uses = core_.dependencies;
+      uses.on_access_policy || uses.on_users || uses.on_acls) {
+    health.replicas = core_.gate->CheckCaughtUp();
+  }
   const auto view = core_.metadata();
   if (view->metadata.next_topic == TopicNumber(1)) {
     health.replicas = absl::UnavailableError("the topic \"default\" is being created");
@@ -65,11 +70,11 @@ absl::Status HealthCheck::Readiness() const {
 absl::Status HealthCheck::CheckFirstCopies() const {
   if (has_first_copies_) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(core_.CheckMember());
-  CAIRN_RETURN_IF_ERROR(FindMissingCopies(core_));
   // Older metadata may lack the topics.
-  has_first_copies_ = core_.controller->informed();
-  return has_first_copies_ ? absl::OkStatus()
-                           : absl::UnavailableError("the node is catching up with the metadata");
+  CAIRN_RETURN_IF_ERROR(core_.gate->CheckCaughtUp());
+  CAIRN_RETURN_IF_ERROR(FindMissingCopies(core_));
+  has_first_copies_ = true;
+  return absl::OkStatus();
 }
 
 // True if some partition's leader answers, and so does a majority of its replicas. The majority

@@ -1,5 +1,5 @@
 // The call with which a node proves that its metadata is current, without a write to the metadata.
-// A node needs that before it tells a client that something does not exist.
+// MetadataGate makes it.
 #pragma once
 
 #include "base/types.h"
@@ -19,8 +19,8 @@ struct MetadataEnd {
 };
 
 namespace calls {
-// To the controller, which answers once a majority has confirmed it. Requires
-// feature::kSchemaRegistry.
+// To the controller, which answers once a majority has confirmed it. Releases before 0.5 answer
+// UNIMPLEMENTED.
 using FindMetadataEnd = PeerCall<50, NoPayload, MetadataEnd, 2'000>;
 }  // namespace calls
 

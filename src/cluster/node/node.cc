@@ -54,6 +54,7 @@ Node::Node(Dependencies dependencies, NodeOptions options)
 Node::~Node() {
   core_.response_memory->DropWaiting();
   core_.forwarded_memory->DropWaiting();
+  if (core_.gate != nullptr) core_.gate->Stop();
   routes_.DropWaiting();
   if (core_.host != nullptr) core_.host->DropWaiting();
   if (core_.controller != nullptr) core_.controller->DropWaiting();
@@ -143,6 +144,12 @@ absl::Status Node::Start() {
                 commands_.pending().OnApplied(request_id, command, result);
               },
           .on_skipped = [this] { commands_.pending().OnSkipped(); }});
+  core_.gate = std::make_unique<MetadataGate>(
+      MetadataGate::Dependencies{.clock = core_.dependencies.clock,
+                                 .loop = &core_.loop(),
+                                 .controller = core_.controller.get(),
+                                 .peers = &core_.peers,
+                                 .self = [this] { return core_.id(); }});
   core_.host->StartRetention();
   CAIRN_RETURN_IF_ERROR(joining_.EnterCluster());
   if (core_.dependencies.membership != nullptr) {
@@ -217,6 +224,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
           .host = core_.host.get(),
           .stable = core_.stable.get(),
           .peers = &core_.peers,
+          .gate = core_.gate.get(),
           .leaders = &core_.leaders,
           .self = core_.id(),
           .producers_before = [this](const broker::ReplicaSpec& spec,
@@ -230,6 +238,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
       core_.held, floor);
   core_.others_at_start.clear();
   const Metadata foreseen = Foreseen(*core_.controller->view(), *opened.log);
+  core_.gate->NoteChanges(core_.metadata()->metadata, foreseen);
   for (const auto& [node, info] : foreseen.nodes) {
     if (node != identity.node && info.may_connect()) {
       core_.transport->SetPeer(node, core_.addresses.Described(node, info.description.rpc_address));
@@ -277,6 +286,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .loop = &core_.loop(),
       .host = core_.host.get(),
       .controller = core_.controller,
+      .gate = core_.gate.get(),
       .peers = &core_.peers,
       .self = core_.id(),
       .run = [this](
@@ -368,12 +378,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
     }
   }
   core_.copies.SetRate(CopyRateOf(view->metadata, core_.id()));
-  const AccessPolicy& policy = view->metadata.access_policy;
-  if (policy.version != 0 && core_.dependencies.on_access_policy)
-    core_.dependencies.on_access_policy(policy);
-  if (!view->metadata.cluster_id.is_nil() && core_.dependencies.on_users) {
-    core_.dependencies.on_users(view->metadata.users);
-  }
+  if (core_.gate->caught_up()) PublishAccessRules(view->metadata);
   tenants_.Follow(view->metadata);
   standing_.DescribeSelf(view->metadata);
   standing_.RememberLostNodes(view->metadata);
@@ -384,6 +389,13 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   }
   if (UsesTransactions(view->metadata)) RequireTransactions();
   core_.arranger->Follow(view);
+}
+
+void Node::PublishAccessRules(const Metadata& metadata) const {
+  const NodeDependencies& to = core_.dependencies;
+  if (to.on_access_policy) to.on_access_policy(metadata.access_policy);
+  if (to.on_users) to.on_users(metadata.users);
+  if (to.on_acls) to.on_acls(metadata.acls);
 }
 
 // An earlier release would compact aborted records into committed ones.
@@ -469,6 +481,7 @@ void Node::Stop() {
     joining_.Stop();
     core_.loop().Post([&] {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
+      if (core_.gate != nullptr) core_.gate->Stop();
       commands_.pending().Stop();
       repair_desk_.Stop();
       references_.Stop();

@@ -69,6 +69,7 @@ class Node final : public broker::Broker {
   // ---- components ----
   Commands& commands() { return commands_; }
   Peers& peers() { return core_.peers; }
+  MetadataGate& gate() const { return *core_.gate; }
   Topics& topics() { return topics_; }
   Reports& reports() { return reports_; }
   Leadership& leadership() { return leadership_; }
@@ -147,7 +148,6 @@ class Node final : public broker::Broker {
   // Nil until the node is a member. Available before the metadata.
   base::Uuid cluster_id() const { return core_.cluster_id(); }
   bool ended() const { return core_.ended; }
-  bool informed() const { return core_.controller->informed(); }  // see Controller
   // 0 for an unknown topic.
   int32_t PartitionCountOf(std::string_view name) const {
     const auto view = metadata();
@@ -212,6 +212,7 @@ class Node final : public broker::Broker {
   void MakeCompactor();
   void StopGossip();
   void OnMetadata(const std::shared_ptr<const MetadataView>& view);  // on the controller's loop
+  void PublishAccessRules(const Metadata& metadata) const;
   void RequireTransactions();
   void OnGroupClosed(GroupId group, const absl::Status& why);
   // As Arranger::Dependencies::producers_before.

@@ -15,6 +15,7 @@
 #include "base/mutex.h"
 #include "broker/data_directory.h"
 #include "cluster/membership/gossip_owner.h"
+#include "cluster/metadata/metadata_gate.h"
 #include "cluster/node/node_options.h"
 #include "cluster/peers/answering_nodes.h"
 #include "cluster/peers/peer_addresses.h"
@@ -155,6 +156,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::unique_ptr<consensus::StableStore> stable;
   std::unique_ptr<broker::ReplicaHost> host;
   std::shared_ptr<Controller> controller;
+  std::unique_ptr<MetadataGate> gate;
   Peers peers;
   std::unique_ptr<consensus::PeerTransport> transport;
   LeaderTable leaders;

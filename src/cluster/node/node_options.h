@@ -79,12 +79,12 @@ struct NodeDependencies {
   EventSink events;
   // Node::Stop stops it. Null: the node does not gossip, as in a simulation.
   std::shared_ptr<GossipMembership> membership = nullptr;
-  // Gets the cluster's policy, if there is one, after each change of the metadata. Runs on a
-  // shard's loop.
+  // Gets the cluster's policy, which may have version 0, when the node has caught up and after each
+  // later change of the metadata. Runs on a shard's loop.
   std::function<void(const AccessPolicy&)> on_access_policy = {};
   // Gets the cluster's users in the same way.
   std::function<void(const security::UserTable&)> on_users = {};
-  // Gets the cluster's ACL rules in the same way, and every second, once they are up to date.
+  // Gets the cluster's ACL rules in the same way.
   std::function<void(const security::AclTable&)> on_acls = {};
   telemetry::Tracer* tracer = nullptr;  // thread-safe; null: nothing is traced
   // See broker::ReplicaHost.

@@ -78,7 +78,7 @@ class PendingCommands {
     absl::AnyInvocable<void(absl::Status)> done;
   };
 
-  bool IsInformed() const { return core_.CheckMember().ok() && core_.controller->informed(); }
+  bool IsInformed() const { return core_.CheckMember().ok() && core_.gate->caught_up(); }
   bool IsExpired(int64_t deadline_ns) const {
     return !waits_ || core_.ended || NowNs() >= deadline_ns;
   }

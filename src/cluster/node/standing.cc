@@ -28,7 +28,7 @@ void Standing::Look() {
   const auto view = core_.metadata();
   ComeBack(view->metadata);
   RememberLostNodes(view->metadata);
-  if (updates_ || core_.stopping || !core_.controller->informed()) return;
+  if (updates_ || core_.stopping || !core_.gate->caught_up()) return;
   std::optional<Command> update = NextUpdate(view->metadata);
   if (!update) return;
   updates_ = true;
@@ -226,7 +226,7 @@ absl::Status Standing::BeginToLeave() {
 
 // If all nodes stopped at once, none could leave. Each node then cancels its own leave.
 void Standing::ComeBack(const Metadata& metadata) {
-  if (!leaving_ || comes_back_ || core_.stopping || !core_.controller->informed()) return;
+  if (!leaving_ || comes_back_ || core_.stopping || !core_.gate->caught_up()) return;
   const NodeInfo* const self = metadata.FindNode(core_.id());
   if (self == nullptr) return;
   if (self->state != NodeState::kDraining) {

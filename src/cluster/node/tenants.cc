@@ -58,23 +58,20 @@ void Tenants::SetGroupMeasurer(std::weak_ptr<const std::function<void()>> measur
 }
 
 void Tenants::Follow(const Metadata& metadata) {
-  // A snapshot may lack later denials, so it does not decide.
-  if (core_.dependencies.on_acls && core_.controller->informed()) {
-    core_.dependencies.on_acls(metadata.acls);
-  }
-  bool changed = false;
-  QuotaTable::ForEachDifference(quotas_, metadata.quotas,
-                                [&changed](const auto&... /*difference*/) { changed = true; });
-  if (!changed) return;
-  quotas_ = metadata.quotas;
-  client_quotas_.SetTable(quotas_);
-  storage_quotas_.SetTable(quotas_);
+  const auto update = [&metadata](QuotaTable& known, auto& quotas) {
+    bool changed = false;
+    QuotaTable::ForEachDifference(known, metadata.quotas,
+                                  [&changed](const auto&... /*difference*/) { changed = true; });
+    if (!changed) return;
+    known = metadata.quotas;
+    quotas.SetTable(known);
+  };
+  // An outdated rate only delays clients, but an outdated storage quota would reject their writes.
+  update(rate_table_, client_quotas_);
+  if (core_.gate->caught_up()) update(storage_table_, storage_quotas_);
 }
 
 void Tenants::Look() {
-  // The node may become informed without a change of the metadata.
-  const auto view = core_.metadata();
-  Follow(view->metadata);
   full_pools_ = pools_.Look();
   if (storage_quotas_.limits_topics() || storage_quotas_.limits_groups()) MeasureUsage();
 }

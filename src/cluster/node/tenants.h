@@ -63,7 +63,8 @@ class Tenants {
   StorageQuotas storage_quotas_{core_.quota_counters};
   SharedPools pools_{core_.options.super_users};
   std::vector<std::string> full_pools_;  // at the last look; belongs to the loop
-  QuotaTable quotas_;                    // as last followed; belongs to the loop
+  QuotaTable rate_table_;                // as given to client_quotas_
+  QuotaTable storage_table_;             // as given to storage_quotas_
   mutable base::Mutex mutex_;
   std::weak_ptr<const std::function<void()>> measure_groups_ CAIRN_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<const std::string>> findings_ CAIRN_GUARDED_BY(mutex_);

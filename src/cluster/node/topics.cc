@@ -21,25 +21,31 @@ constexpr int64_t kStartMs = 5'000;
 // How many producer ids a node reserves at once. The rest of a block is lost when the node stops.
 constexpr int64_t kProducerIdBlock = 1000;
 
-// A starting node knows only the topics of its last snapshot. It must not report other topics as
-// missing, because clients take that answer as final.
-absl::Status UnknownTopic(std::string_view name, bool informed) {
-  if (!informed) {
-    return base::MakeError(absl::StatusCode::kUnavailable,
-                           "the node is waiting for cluster metadata", base::reason::kNotLeader);
-  }
+absl::Status NoSuchTopic(std::string_view name) {
   return base::MakeError(
       absl::StatusCode::kNotFound,
       base::StrCat("there is no topic \"", name, "\"; create it with: cairn topic create NAME"),
       base::reason::kUnknownTopic, {{"topic", std::string(name)}});
 }
 
+// A starting node knows only the topics of its last snapshot. It must not report other topics as
+// missing, because clients take that answer as final. The result points into `view`.
+absl::StatusOr<const Topic*> FindServedTopic(const NodeCore& core, std::string_view name,
+                                             MetadataGate::View& view) {
+  absl::Status caught_up = core.gate->CheckCaughtUp();
+  view = core.metadata();
+  const Topic* const topic = view->metadata.FindTopic(name);
+  if (!caught_up.ok() && (topic == nullptr || core.gate->ChangedSinceSnapshot(topic->number)))
+    return caught_up;
+  if (topic == nullptr) return NoSuchTopic(name);
+  return topic;
+}
+
 }  // namespace
 
 absl::StatusOr<broker::TopicInfo> Topics::DescribeTopic(std::string_view name) const {
-  const auto view = core_.metadata();
-  const Topic* topic = view->metadata.FindTopic(name);
-  if (topic == nullptr) return UnknownTopic(name, core_.controller->informed());
+  MetadataGate::View view;
+  CAIRN_ASSIGN_OR_RETURN(const Topic* topic, FindServedTopic(core_, name, view));
   return ToTopicInfo(view->metadata, *topic);
 }
 
@@ -54,9 +60,8 @@ std::vector<broker::TopicInfo> Topics::ListTopics() const {
 
 absl::StatusOr<GroupId> Topics::FindGroup(std::string_view name, PartitionId partition) const {
   CAIRN_RETURN_IF_ERROR(core_.CheckRunning());
-  const auto view = core_.metadata();
-  const Topic* topic = view->metadata.FindTopic(name);
-  if (topic == nullptr) return UnknownTopic(name, core_.controller->informed());
+  MetadataGate::View view;
+  CAIRN_ASSIGN_OR_RETURN(const Topic* topic, FindServedTopic(core_, name, view));
   const auto count = static_cast<int32_t>(topic->partitions.size());
   if (partition < PartitionId(0) || partition >= PartitionId(count)) {
     return base::MakeError(absl::StatusCode::kNotFound,
@@ -180,7 +185,7 @@ void Topics::ChangeTopic(std::string name, Command command, const CommitOptions&
         const Metadata& metadata = outcome->view->metadata;
         const Topic* const topic = metadata.FindTopic(changed);
         // Another client may have deleted the topic since.
-        if (topic == nullptr) return then(UnknownTopic(changed, /*informed=*/true));
+        if (topic == nullptr) return then(NoSuchTopic(changed));
         auto answer = [info = ToTopicInfo(metadata, *topic), respond = std::move(then)]() mutable {
           respond(std::move(info));
         };

@@ -57,6 +57,9 @@ Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, 
 
 void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
   const auto before = std::exchange(view_, std::move(view));
+  if (dependencies_.gate->caught_up()) {
+    for (const GroupId group : std::exchange(outdated_, {})) Look(group);
+  }
   const auto look_at = [this](const Topic& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) Look(topic.group(i));
   };
@@ -166,6 +169,10 @@ void Arranger::LookAtOpen(GroupId group, const PartitionInfo* partition) {
 }
 
 void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& partition, bool held) {
+  if (!dependencies_.gate->caught_up() && dependencies_.gate->ChangedSinceSnapshot(topic.number)) {
+    outdated_.insert(group);
+    return;
+  }
   broker::ReplicaSpec spec;
   spec.topic = ToTopicInfo(view_->metadata, topic);
   spec.partition = PartitionOf(group);

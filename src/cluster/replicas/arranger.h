@@ -30,6 +30,7 @@
 #include "absl/status/status.h"
 #include "broker/replica_host.h"
 #include "cluster/metadata/controller.h"
+#include "cluster/metadata/metadata_gate.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/peers.h"
 #include "cluster/replicas/leader_table.h"
@@ -49,6 +50,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     broker::ReplicaHost* host;
     consensus::StableStore* stable;
     Peers* peers;
+    MetadataGate* gate;
     LeaderTable* leaders;
     NodeId self;
     // Reads the producer states of a restored partition's archived records, for
@@ -116,6 +118,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   const Offset floor_;
   env::Scope scope_;
   std::shared_ptr<const MetadataView> view_;  // null before the first Follow
+  std::set<GroupId> outdated_;                // to open when the node has caught up
   std::map<GroupId, Life> lives_;
   std::set<GroupId> restless_;  // to check in the next Tidy
   // The groups whose producer states are being read from the archive, with the Tidy calls since.

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "cluster/metadata/command_records.h"
 #include "cluster/plan/command.h"
-#include "log/records.h"
 
 namespace cairn::cluster {
 
@@ -16,17 +16,12 @@ Metadata Foreseen(const MetadataView& view, const log::Log& log) {
     const auto entries = log.Read(at, end, kPieceBytes);
     if (!entries.ok() || entries->empty()) break;
     for (const log::Entry& entry : *entries) {
-      std::string scratch;
-      const auto records = log::UncompressedRecords(entry, scratch);
-      if (!records.ok()) return metadata;
-      log::RecordsReader reader(*records, entry.header.base_timestamp_ms);
-      log::RecordView record;
-      for (Offset offset = entry.header.base_offset; reader.Next(record).value_or(false);
-           ++offset) {
-        if (offset < at) continue;
-        const auto command = DecodeCommand(record.value.value_or(""));
+      const absl::Status read = ForEachCommand(entry, at, [&metadata](const CommandRecord& record) {
+        const auto command = DecodeCommand(record.command);
         if (command.ok()) Apply(metadata, *command).status().IgnoreError();
-      }
+        return absl::OkStatus();
+      });
+      if (!read.ok()) return metadata;
       at = entry.header.end_offset();
     }
   }

@@ -17,6 +17,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/replica_host.h"
 #include "cluster/metadata/controller.h"
+#include "cluster/metadata/metadata_gate.h"
 #include "cluster/peers/answering_nodes.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/peers.h"
@@ -47,6 +48,7 @@ class Supervisor {
     env::Executor* loop;
     broker::ReplicaHost* host;
     std::shared_ptr<Controller> controller;
+    const MetadataGate* gate;
     Peers* peers;
     NodeId self;
     // Completes a command of the reconcile loop, and proposes it.

@@ -33,7 +33,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   // Until the node is informed, its metadata may be old and ask for members that were removed.
   const auto controller = dependencies_.controller->shared_replica();
   keeper.informed =
-      controller != nullptr && controller->knows_end() && dependencies_.controller->informed();
+      controller != nullptr && controller->knows_end() && dependencies_.gate->caught_up();
   const NodeId source = controller == nullptr ? NodeId() : controller->leader();
   keeper.knows_preferred_leaders =
       source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;

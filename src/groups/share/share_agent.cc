@@ -43,7 +43,7 @@ void ShareAgent::RefreshSettings() {
 
 void ShareAgent::Submit(int64_t id, ShareRequest request, ShareDone done) {
   // A node that has just started may not know the group's isolation level.
-  const bool is_informed = node_.informed();
+  const bool is_informed = node_.gate().caught_up();
   RefreshSettings();
   Request& added = requests_[id];
   added.asked = std::move(request);

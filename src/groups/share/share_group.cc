@@ -58,12 +58,14 @@ ShareGroup::ShareGroup(Dependencies dependencies, const ShareTable& stored)
 cluster::Node& ShareGroup::node() const { return dependencies_.coordinators.node(); }
 
 // A node that has just started may have old settings.
-bool ShareGroup::MayChange() const { return !dependencies_.is_read_only() && node().informed(); }
+bool ShareGroup::MayChange() const {
+  return !dependencies_.is_read_only() && node().gate().caught_up();
+}
 
 const ShareQueue::Conditions& ShareGroup::Refresh() {
   conditions_.now_ms = node().clock().MonotonicNs() / kNsPerMs;
   conditions_.wall_ms = node().clock().WallMs();
-  const bool is_informed = node().informed();
+  const bool is_informed = node().gate().caught_up();
   const int64_t version = dependencies_.topics.version();
   if (std::exchange(settings_version_, is_informed ? version : -1) != version) {
     settings_ = cluster::SettingsOfGroup(node().metadata()->metadata.group_settings, id_);

@@ -15,7 +15,7 @@ namespace {
 constexpr int16_t kProduce = static_cast<int16_t>(kafka::ApiKey::kProduce);
 
 bool AwaitsAcls(const Services& services) {
-  return services.guards.access != nullptr && services.guards.access->awaits_acls();
+  return services.guards.access != nullptr && services.guards.access->awaits_rules();
 }
 
 // True once the node can answer Metadata and check logins.

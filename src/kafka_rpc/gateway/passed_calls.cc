@@ -67,8 +67,8 @@ void AnswerPassed(const Services& services, env::Executor& loop, std::string pay
     if (request->frame.view.size() < kafka::kLengthBytes) {
       return done(absl::InvalidArgumentError("a request without its length"));
     }
-    if (services.guards.access != nullptr && services.guards.access->awaits_acls()) {
-      return done(absl::UnavailableError("the node has not loaded the cluster's ACLs yet"));
+    if (services.guards.access != nullptr && services.guards.access->awaits_rules()) {
+      return done(security::RulesUnknown());
     }
     const auto client = std::make_shared<const ClientIdentity>(
         ClientIdentity(services.guards, std::string(request->address))

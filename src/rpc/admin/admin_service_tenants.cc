@@ -62,18 +62,11 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& req
   return command;
 }
 
-// A node that has just started would list what its last snapshot has.
-bool KnowsMetadata(const ServiceContext& context, UnaryCall& call) {
-  if (context.node.informed()) return true;
-  call.End(absl::UnavailableError("the node has not loaded the cluster's metadata yet"));
-  return false;
-}
-
 }  // namespace
 
 void AdminService::ListAcls(UnaryCall* call, const v1::ListAclsRequest* /*request*/,
                             v1::ListAclsResponse* response) {
-  if (!KnowsMetadata(context_, *call)) return;
+  if (!call->HasCaughtUp(context_.node)) return;
   const auto view = context_.node.metadata();
   for (const auto& [principal, rules] : view->metadata.acls.by_principal) {
     for (const security::AclRule& rule : rules) WriteAcl(rule, *response->add_acls());
@@ -101,7 +94,7 @@ void AdminService::ChangeAcls(UnaryCall* call, const v1::ChangeAclsRequest* requ
 
 void AdminService::ListQuotas(UnaryCall* call, const v1::ListQuotasRequest* /*request*/,
                               v1::ListQuotasResponse* response) {
-  if (!KnowsMetadata(context_, *call)) return;
+  if (!call->HasCaughtUp(context_.node)) return;
   cluster::Tenants& tenants = context_.node.tenants();
   std::map<std::pair<cluster::QuotaEntity, cluster::QuotaKey>, uint64_t> used;
   for (const auto& usage : tenants.Usage()) used[{usage.entity, usage.key}] = usage.used;

@@ -63,6 +63,7 @@ void AdminService::SetUser(UnaryCall* call, const v1::SetUserRequest* request,
 void AdminService::ListUsers(UnaryCall* call, const v1::ListUsersRequest* request,
                              v1::ListUsersResponse* response) {
   if (request->with_keys() && !call->May(operations::kExportVerifiers, {})) return;
+  if (!call->HasCaughtUp(context_.node)) return;
   const auto view = context_.node.metadata();
   for (const auto& [name, user] : view->metadata.users.users) {
     v1::ListUsersResponse::User& row = *response->add_users();

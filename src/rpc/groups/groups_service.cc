@@ -131,9 +131,7 @@ void GroupsService::DeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* r
 void GroupsService::ListGroupSettings(UnaryCall* call,
                                       const v1::ListGroupSettingsRequest* /*request*/,
                                       v1::ListGroupSettingsResponse* response) {
-  if (!context_.node.informed()) {
-    return call->End(absl::UnavailableError("the node has not loaded the cluster's metadata yet"));
-  }
+  if (!call->HasCaughtUp(context_.node)) return;
   const auto view = context_.node.metadata();
   for (const auto& [group, settings] : view->metadata.group_settings) {
     if (!call->report().May(operations::kDescribeGroupConfigs, base::UnescapeName(group))) {

@@ -112,7 +112,7 @@ class AclWorkload final : public FeatureWorkload {
 
   static std::string FormerUser(size_t number) { return base::StrCat("former-", number); }
   bool Decides(const Machine& machine) const {
-    return machine.up() && cluster_.Belongs(machine) && !machine.access().awaits_acls();
+    return machine.up() && cluster_.Belongs(machine) && !machine.access().awaits_rules();
   }
   static bool Denies(const Machine& machine, size_t user) {
     return user == 0 ||

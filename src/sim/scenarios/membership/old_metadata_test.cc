@@ -51,7 +51,7 @@ TEST_F(OldMetadataTest, NobodyChangesMembersByThem) {
   Give(first);
   // Many changes, so that every node writes a snapshot.
   for (int i = 0; i < 20; ++i) {
-    cluster_.machine(0).node().AlterTopic("t", {.retention_ms = 1'000'000 + i}, std::nullopt,
+    cluster_.machine(0).node().AlterTopic("default", {.retention_ms = 1'000'000 + i}, std::nullopt,
                                           [](const auto&) {});
     world_.fabric.RunFor(kSecond / 10);
   }

@@ -215,10 +215,10 @@ TEST_F(RegressionTest, ARestartedNodeIsInformedOnlyWhenItHasCaughtUp) {
     ASSERT_TRUE(Run(change).ok());
   }
   restarted.Boot();
-  EXPECT_FALSE(Within(2, [&] { return restarted.node().informed(); }));
+  EXPECT_FALSE(Within(2, [&] { return restarted.node().gate().caught_up(); }));
   world_.network.SetLinkSpeed(restarted.host(), 256 << 10);
   world_.network.HealAll();
-  ASSERT_TRUE(StepUntil([&] { return restarted.node().informed(); }));
+  ASSERT_TRUE(StepUntil([&] { return restarted.node().gate().caught_up(); }));
   EXPECT_EQ(restarted.node().metadata()->metadata.acls.rules, 600U);
 }
 

@@ -1,0 +1,106 @@
+// MetadataGate: keeps a node from acting on outdated metadata (docs/adr/0062). It has two rules:
+//
+//   1. A node that starts uses passwords, policies, ACLs and queue settings only after it has caught up once.
+//   2. An irreversible action first chooses what to delete, and then confirms its settings.
+//
+// The gate writes nothing to disk. Thread-safe, except the marked functions.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/mutex.h"
+#include "cluster/metadata/controller.h"
+#include "env/scope.h"
+
+namespace cairn::cluster {
+
+class Peers;
+
+class MetadataGate {
+ public:
+  // All dependencies outlive the gate.
+  struct Dependencies {
+    const env::Clock* clock;
+    env::Executor* loop;  // the controller's
+    Controller* controller;
+    Peers* peers;
+    std::function<NodeId()> self;
+  };
+  using View = std::shared_ptr<const MetadataView>;
+
+  explicit MetadataGate(Dependencies dependencies);
+
+  // ---- rule 1. Ask before reading the metadata: the answer says nothing about an earlier read.
+  // ----
+
+  // Stays true when the node loses the controller.
+  bool caught_up() const { return dependencies_.controller->informed(); }
+  // Errors: UNAVAILABLE with NOT_LEADER, which clients retry.
+  absl::Status CheckCaughtUp() const;
+
+  // Notes the topics that the node's own log has changed since its snapshot. Call it at the start.
+  void NoteChanges(const Metadata& snapshot, const Metadata& with_log);
+  // True for such a topic. The node does not serve it before it has caught up.
+  bool ChangedSinceSnapshot(TopicNumber topic) const;
+
+  // ---- rule 2 ----
+
+  // The metadata by which to choose. It is newer than the node's own while that is frozen.
+  View newest() const;
+  // True while the local replica of the metadata is closed, for example on a full disk.
+  bool frozen() const;
+
+  // Calls `done`, on the controller's loop, with metadata that includes every change committed
+  // before this call. Concurrent calls share a read barrier. Waits for a controller without a
+  // limit, so each caller must bound its own outstanding calls.
+  using Done = absl::AnyInvocable<void(View confirmed)>;
+  void Confirm(Done done);
+
+  // How long the oldest call of Confirm has waited; 0 if none waits.
+  int64_t waiting_ms() const;
+
+  // ---- on the controller's loop ----
+
+  // A line for `cairn cluster why`, or "".
+  std::string Trouble() const;
+  // Drops the waiting calls, and all later ones.
+  void Stop();
+
+ private:
+  static constexpr int64_t kNoWait = INT64_MAX;
+
+  int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  void BeginBarrier();
+  bool IsCurrentAlone(const MetadataView& view) const;
+  NodeId NodeToAsk(const Metadata& metadata) const;
+  void AwaitApplied(Offset end);
+  // Replays the controller's log into `copy`, from index `from` until it reaches `end`.
+  void Fetch(const std::shared_ptr<MetadataView>& copy, Index from, Offset end);
+  void Retry(const absl::Status& why);
+  void Finish(const View& confirmed);
+
+  const Dependencies dependencies_;
+  env::Scope scope_;
+  std::vector<Done> covered_;  // by the barrier that is under way
+  std::vector<Done> queued_;   // came after it began
+  NodeId asked_;
+  absl::Status failure_;  // of the last barrier
+  std::atomic<int64_t> waiting_since_ms_{kNoWait};
+
+  mutable base::Mutex mutex_;
+  std::set<TopicNumber> changed_topics_ CAIRN_GUARDED_BY(mutex_);
+  View confirmed_ CAIRN_GUARDED_BY(mutex_);  // by the last barrier; may be null
+};
+
+// Whether the group's topic exists in both, with equal settings.
+bool HasSameSettings(const MetadataView& chosen, const MetadataView& confirmed, GroupId group);
+
+}  // namespace cairn::cluster
