@@ -80,10 +80,10 @@ void ChainRetention::Work(const log::RetentionPolicy& policy, const Behind& behi
   const bool looks = !oldest_ || removed_oldest_ || oldest_->is_last ||
                      NowMs() >= std::min(next_look_ms_, heir_ms_);
   if (looks) return Look();
-  if (!oldest_->summary.is_link()) return Remove();
+  if (!oldest_->summary.is_link()) return Remove(policy);
   // Without the link, objects that were inherited since the last check would never be removed.
-  CheckInheritance(*oldest_, [self = shared_from_this()](bool inherits) {
-    inherits ? self->Look() : self->Remove();
+  CheckInheritance(*oldest_, [self = shared_from_this(), policy](bool inherits) {
+    inherits ? self->Look() : self->Remove(policy);
   });
 }
 
@@ -223,9 +223,9 @@ void ChainRetention::LookAtOrigin(const Oldest& link) {
       });
 }
 
-void ChainRetention::Remove() {
-  dependencies_.prove_lead([self = shared_from_this()](const absl::Status& leads) {
-    if (!leads.ok()) return self->Finish(leads);
+void ChainRetention::Remove(const log::RetentionPolicy& policy) {
+  dependencies_.confirm(policy, [self = shared_from_this()](const absl::Status& confirmed) {
+    if (!confirmed.ok()) return self->Finish(confirmed);
     // That of another cluster's chain, when this one has inherited it.
     const std::string folder = FolderOf(self->oldest_->object.name);
     const Offset end = self->oldest_->summary.end.offset;

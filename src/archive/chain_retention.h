@@ -39,8 +39,10 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   struct Dependencies {
     env::ObjectStore* store;
     env::Clock* clock;
-    // As of Archiver.
-    std::function<void(absl::AnyInvocable<void(absl::Status)>)> prove_lead;
+    // Answers OK if, at a time after the call, the topic has this retention and this node leads the
+    // partition. Precedes every removal.
+    std::function<void(const log::RetentionPolicy&, absl::AnyInvocable<void(absl::Status)>)>
+        confirm;
     // An object stays for so long once it is written. A request to write it that had no answer may
     // still be on its way, and would put it back, with a gap behind it.
     int64_t least_age_ms = 0;
@@ -105,7 +107,7 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   void CheckInheritance(const Oldest& link, absl::AnyInvocable<void(bool)> next);
   void LookAtOrigin(const Oldest& link);
   void Take(Oldest oldest);
-  void Remove();
+  void Remove(const log::RetentionPolicy& policy);
   void RemoveNow(const std::string& folder, Offset end);
   void FailToRemove(const absl::Status& status);
   void Finish(const absl::Status& status);

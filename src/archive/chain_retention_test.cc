@@ -54,7 +54,8 @@ class ChainRetentionTest : public testing::Test {
   }
   std::shared_ptr<ChainRetention> AnotherLeader() {
     return std::make_shared<ChainRetention>(
-        ChainRetention::Dependencies{&store_, &clock_, [](auto done) { done(absl::OkStatus()); }},
+        ChainRetention::Dependencies{&store_, &clock_,
+                                     [](const auto&, auto done) { done(absl::OkStatus()); }},
         folder_);
   }
 
@@ -65,7 +66,9 @@ class ChainRetentionTest : public testing::Test {
   ChainEnd end_;
   absl::Status leads_;
   const std::shared_ptr<ChainRetention> retention_ = std::make_shared<ChainRetention>(
-      ChainRetention::Dependencies{&store_, &clock_, [this](auto done) { done(leads_); }}, folder_);
+      ChainRetention::Dependencies{&store_, &clock_,
+                                   [this](const auto&, auto done) { done(leads_); }},
+      folder_);
 };
 
 TEST_F(ChainRetentionTest, KeepsAllUnlessItIsToldOtherwise) {
@@ -145,10 +148,11 @@ TEST_F(ChainRetentionTest, RemovesWhatIsTooMuch) {
 TEST_F(ChainRetentionTest, KeepsWhatWasWrittenAMomentAgo) {
   const int64_t written_ms = 5;  // as the fixture says
   const auto retention = std::make_shared<ChainRetention>(
-      ChainRetention::Dependencies{.store = &store_,
-                                   .clock = &clock_,
-                                   .prove_lead = [](auto done) { done(absl::OkStatus()); },
-                                   .least_age_ms = clock_.WallMs() - written_ms + 60'000},
+      ChainRetention::Dependencies{
+          .store = &store_,
+          .clock = &clock_,
+          .confirm = [](const auto&, auto done) { done(absl::OkStatus()); },
+          .least_age_ms = clock_.WallMs() - written_ms + 60'000},
       folder_);
   retention->Work({}, {}, [](const auto&) {});
   executor_.RunFor(50 * kSecondNs);
@@ -159,10 +163,11 @@ TEST_F(ChainRetentionTest, KeepsWhatWasWrittenAMomentAgo) {
 
 TEST_F(ChainRetentionTest, AWrongClockOfTheWriterKeepsNothingForEver) {
   const auto retention = std::make_shared<ChainRetention>(
-      ChainRetention::Dependencies{.store = &store_,
-                                   .clock = &clock_,
-                                   .prove_lead = [](auto done) { done(absl::OkStatus()); },
-                                   .least_age_ms = 60'000},
+      ChainRetention::Dependencies{
+          .store = &store_,
+          .clock = &clock_,
+          .confirm = [](const auto&, auto done) { done(absl::OkStatus()); },
+          .least_age_ms = 60'000},
       folder_);
   clock_.SetWallMs(5 - 2 * 86'400'000);  // the objects are of the day after tomorrow
   retention->Work({}, {}, [](const auto&) {});
@@ -189,7 +194,8 @@ class HeirTest : public ChainRetentionTest {
     EXPECT_TRUE(builder.Add(TestBatch(end.offset, end.index, Term(1), 10, "v")));
     end = Put(folder, builder.Finish());
     const auto retention = std::make_shared<ChainRetention>(
-        ChainRetention::Dependencies{&store_, &clock_, [](auto done) { done(absl::OkStatus()); }},
+        ChainRetention::Dependencies{&store_, &clock_,
+                                     [](const auto&, auto done) { done(absl::OkStatus()); }},
         folder);
     return {.folder = folder, .end = end, .retention = retention};
   }
@@ -269,7 +275,8 @@ TEST_F(HeirTest, LinksInACircleAreNotFollowedForEver) {
   MakeHeir(store_, heir_, heir_, [](const auto&) {});
   Put(folder, BuildLink(TestChain(), Offset(0), {.offset = Offset(9)}, folder, {}, ""));
   const auto retention = std::make_shared<ChainRetention>(
-      ChainRetention::Dependencies{&store_, &clock_, [](auto done) { done(absl::OkStatus()); }},
+      ChainRetention::Dependencies{&store_, &clock_,
+                                   [](const auto&, auto done) { done(absl::OkStatus()); }},
       folder);
   absl::Status status;
   retention->Work({}, {}, [&](const absl::Status& done) { status = done; });

@@ -326,25 +326,6 @@ std::vector<ReplicaReport> ReplicaHost::Statuses() const {
 
 // ---- background, stop ----
 
-void ReplicaHost::StartRetention() {
-  for (auto& shard : shards_) {
-    shard->executors.loop->Post([this, &shard = *shard] { ScheduleRetention(shard); });
-  }
-}
-
-void ReplicaHost::ScheduleRetention(Shard& shard) {
-  if (stopping_) return;
-  shard.retention_timer =
-      shard.executors.loop->PostAfter(options_.retention_interval_ms * 1'000'000, [this, &shard] {
-        for (const auto& hosted : All()) {
-          if (hosted->partition != nullptr && hosted->loop == shard.executors.loop) {
-            hosted->partition->ApplyRetention();
-          }
-        }
-        ScheduleRetention(shard);
-      });
-}
-
 void ReplicaHost::GiveUpLeads(const absl::Status& why) {
   for (const auto& hosted : All()) {
     if (hosted->replica == nullptr) continue;
@@ -422,7 +403,6 @@ void ReplicaHost::Stop(const absl::Status& reason) {
   }
   for (auto& shard : shards_) {
     shard->executors.loop->Post([&running, &shard = *shard] {
-      shard.executors.loop->Cancel(shard.retention_timer);
       shard.heartbeats->Stop();
       shard.group_commit.Stop([&running] { running.Arrive(); });
     });

@@ -1,7 +1,7 @@
 // ReplicaHost: the partition replicas of one node, and the shards that run them.
 //
 // The cluster above says which replicas there are to be; the host opens, closes and removes them,
-// brings them the messages of their groups, and applies retention.
+// and brings them the messages of their groups.
 //
 // Threads: the table of replicas is thread-safe; everything about a replica is in its shard.
 // Opening, closing and removing logs takes long and blocks: each group has an executor for it,
@@ -163,7 +163,6 @@ class ReplicaHost {
   // in between; not from a shard's thread.
   std::vector<ReplicaReport> Statuses() const;
 
-  void StartRetention();
   // The disk takes no writes: gives leadership away where another node can take it, and answers
   // producers that wait for the disk with `why`. Does not block.
   void GiveUpLeads(const absl::Status& why);
@@ -190,12 +189,10 @@ class ReplicaHost {
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
     consensus::ShardHeartbeats* heartbeats = nullptr;
-    env::Executor::TimerId retention_timer = 0;  // on the loop
   };
 
   Shard& ShardOf(GroupId group) const;
   std::shared_ptr<HostedReplica> OpenNow(const ReplicaSpec& spec, NodeId self);
-  void ScheduleRetention(Shard& shard);
   void StartJournal();
 
   const Dependencies dependencies_;

@@ -131,21 +131,39 @@ void ShardPartition::DeleteBefore(Offset offset) {
   while (before < offset.value() &&
          !deleted_before_.compare_exchange_weak(before, offset.value())) {
   }
-  if (before < offset.value()) ApplyRetention();
+  if (before < offset.value()) RemoveDeleted();
 }
 
-void ShardPartition::ApplyRetention() {
-  log::RetentionPolicy policy = RetentionOf(settings());
-  policy.deleted_before = deleted_before();
-  ApplyRetention(policy, Offset(UINT64_MAX));
+// A committed deletion needs no confirmation.
+void ShardPartition::RemoveDeleted() {
+  ApplyRetention({.deleted_before = deleted_before()}, Offset(UINT64_MAX));
+}
+
+void ShardPartition::ChooseExpired(const log::RetentionPolicy& policy,
+                                   absl::AnyInvocable<void(Offset)> done) {
+  dependencies_.loop->Post([self = shared_from_this(), policy, then = std::move(done)]() mutable {
+    if (!self->CheckOpen().ok()) return then(Offset());
+    self->ExpireProducers();
+    const Offset first = self->replica_->log()->first().offset;
+    if (self->has_transactions()) self->ForgetAbortedBefore(first);
+    if (self->deleted_before() > first) self->RemoveDeleted();
+    const auto chosen = std::make_shared<Offset>();  // by the log's writer
+    self->replica_->RunOnLog(
+        [policy, chosen, limit = self->high_watermark()](log::Log& log) {
+          CAIRN_RETURN_IF_ERROR(log.ApplyRetention(policy, Offset()));  // only rolls
+          if (const Offset start = log.RetentionStart(policy, limit); start > log.start_offset())
+            *chosen = start;
+          return absl::OkStatus();
+        },
+        // After a failure nothing is chosen, and the next pass tries again.
+        [chosen, answer = std::move(then)](const absl::Status&) mutable { answer(*chosen); });
+  });
 }
 
 void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset below) {
   dependencies_.loop->Post([self = shared_from_this(), policy, below] {
     if (!self->CheckOpen().ok()) return;
-    self->ExpireProducers();
     const Offset limit = std::min(below, self->high_watermark());
-    if (self->has_transactions()) self->ForgetAbortedBefore(self->replica_->log()->first().offset);
     // The producer states depend on the batches after the snapshot. Retention removes those only
     // after a newer snapshot.
     auto more = std::make_shared<bool>(false);

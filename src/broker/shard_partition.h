@@ -117,9 +117,11 @@ class ShardPartition final : public Partition,
   // records soon. An offset below an earlier one changes nothing. Any thread.
   void DeleteBefore(Offset offset);
   Offset deleted_before() const { return Offset(deleted_before_.load(std::memory_order_acquire)); }
-  // Removes expired and deleted records. Any thread.
-  void ApplyRetention();
-  // The same with `policy`, for committed records before `below`.
+  // Rolls the log if that is due, and removes deleted records. `done` then gets the offset before
+  // which `policy` lets records expire, or 0 if none does. It runs on the loop. Any thread.
+  void ChooseExpired(const log::RetentionPolicy& policy, absl::AnyInvocable<void(Offset)> done);
+  // Removes the committed records before `below` that expire under `policy`. The caller has
+  // confirmed the policy after it chose `below` (docs/adr/0062). Any thread.
   void ApplyRetention(const log::RetentionPolicy& policy, Offset below);
   // Answers all accepted requests, refuses new ones with `reason`, and closes the log. `done` then
   // runs on the loop. Call it once, from any thread.
@@ -142,6 +144,8 @@ class ShardPartition final : public Partition,
   void OnLeader(NodeId leader) override;
 
  private:
+  void RemoveDeleted();
+
   // The result of the proof that this node leads. Empty until the answer arrives.
   using Proof = std::shared_ptr<std::optional<absl::Status>>;
   // An unanswered request: an error, or the result to send once `until` is committed.

@@ -264,33 +264,51 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
   Write({Encode(gone)}, std::move(done));
 }
 
-void Coordinator::Expire() {
+std::optional<Coordinator::Expiry> Coordinator::FindExpiry(const std::string& group) const {
   const std::optional<int64_t> now_ms = dependencies_.clock.ExpiryMs();
-  if (!now_ms) return;
-  std::vector<std::string> gone;
-  for (const auto& [id, entry] : table_.entries()) {
-    const auto live = FindLive(id);
-    // A share group that started again at `latest` would skip jobs silently.
-    if (entry.share != nullptr || (live != nullptr && live->group->has_members())) continue;
-    int64_t used_ms = entry.committed_ms;
-    if (const auto stored = Decode(entry.stored); stored.ok()) {
-      used_ms = std::max(used_ms, std::get<GroupRecord>(*stored).stored_ms);
-    }
-    if (*now_ms - used_ms > options_.offsets_retention_ms) {
-      gone.push_back(id);
-      continue;
-    }
-    GoneRecord without{.group = id};
-    for (const auto& [place, offset] : entry.offsets) {
-      // A missing topic may only be unknown to this node so far.
-      const auto topic = dependencies_.topics.Find(offset.topic);
-      if (topic && topic->id != offset.topic_id) {
-        without.offsets.push_back({.topic = offset.topic, .partition = offset.partition});
-      }
-    }
-    if (!without.offsets.empty()) Write({Encode(without)}, [](ErrorCode /*error*/) {});
+  const GroupTable::Entry* const entry = table_.Find(group);
+  const auto live = FindLive(group);
+  // A share group that started again at `latest` would skip jobs silently.
+  if (!now_ms || entry == nullptr || entry->share != nullptr ||
+      (live != nullptr && live->group->has_members())) {
+    return std::nullopt;
   }
-  for (const std::string& id : gone) Forget(id, {}, [](ErrorCode /*error*/) {});
+  int64_t used_ms = entry->committed_ms;
+  if (const auto stored = Decode(entry->stored); stored.ok()) {
+    used_ms = std::max(used_ms, std::get<GroupRecord>(*stored).stored_ms);
+  }
+  Expiry expiry{.group = group, .offsets = {}};
+  if (*now_ms - used_ms > options_.offsets_retention_ms) return expiry;
+  for (const auto& [place, offset] : entry->offsets) {
+    // A missing topic may only be unknown to this node so far.
+    const auto topic = dependencies_.topics.Find(offset.topic);
+    if (topic && topic->id != offset.topic_id)
+      expiry.offsets.emplace_back(offset.topic, offset.partition, offset.topic_id);
+  }
+  if (expiry.offsets.empty()) return std::nullopt;
+  return expiry;
+}
+
+// With outdated metadata, the offsets of a new topic would look like those of a deleted one.
+void Coordinator::Expire() {
+  std::vector<Expiry> chosen;
+  for (const auto& [id, entry] : table_.entries()) {
+    if (auto expiry = FindExpiry(id)) chosen.push_back(*std::move(expiry));
+  }
+  if (chosen.empty() || std::exchange(is_expiring_, true)) return;
+  dependencies_.topics.Confirm(scope_.Bind([this, all = std::move(chosen)](int64_t version) {
+    is_expiring_ = false;
+    if (dependencies_.topics.version() < version) return;
+    for (const Expiry& expiry : all) {
+      if (FindExpiry(expiry.group) != expiry) continue;
+      GoneRecord gone{.group = expiry.group};
+      for (const auto& [topic, partition, id] : expiry.offsets)
+        gone.offsets.push_back({.topic = topic, .partition = partition});
+      const auto retried_by_next_pass = [](ErrorCode /*error*/) {};
+      gone.offsets.empty() ? Forget(expiry.group, {}, retried_by_next_pass)
+                           : Write({Encode(gone)}, retried_by_next_pass);
+    }
+  }));
 }
 
 // ---- the log ----

@@ -13,8 +13,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -188,12 +190,21 @@ class Coordinator final : public GroupStore,
   // As WriteFor, with the records of a group's members.
   void WriteMembers(const std::string& group, size_t growth, std::vector<std::string> records,
                     Done done);
+  // A group that has expired, or its offsets of topics that were created again.
+  struct Expiry {
+    std::string group;
+    std::vector<std::tuple<std::string, int32_t, base::Uuid>> offsets;  // empty: the whole group
+
+    friend bool operator==(const Expiry&, const Expiry&) = default;
+  };
+  std::optional<Expiry> FindExpiry(const std::string& group) const;
   void Expire();
 
   const Dependencies dependencies_;
   const CoordinatorOptions options_;
   const LeadsRecord leads_;
   State state_ = State::kLoading;
+  bool is_expiring_ = false;
   ErrorCode ended_with_ = ErrorCode::kNone;
   std::vector<Task> waiting_;  // until the log is read
   env::Scope scope_{dependencies_.executor};

@@ -33,6 +33,12 @@ class NodeTopics final : public TopicCatalog {
   int64_t version() const override {
     return static_cast<int64_t>(node_.metadata()->applied.value());
   }
+  void Confirm(absl::AnyInvocable<void(int64_t)> done) const override {
+    node_.gate().Confirm(
+        [then = std::move(done)](const cluster::MetadataGate::View& confirmed) mutable {
+          then(static_cast<int64_t>(confirmed->applied.value()));
+        });
+  }
 
  private:
   const cluster::Node& node_;

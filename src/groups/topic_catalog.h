@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "absl/functional/any_invocable.h"
 #include "base/uuid.h"
 
 namespace cairn::groups {
@@ -25,6 +26,9 @@ class TopicCatalog {
   virtual int32_t MirrorEpochOf(std::string_view /*name*/) const { return 0; }
   // Changes whenever a topic may have changed.
   virtual int64_t version() const = 0;
+  // Calls `done`, on any thread, with a version that includes every change before this call. May
+  // wait without a limit.
+  virtual void Confirm(absl::AnyInvocable<void(int64_t version)> done) const { done(version()); }
 };
 
 }  // namespace cairn::groups

@@ -178,6 +178,8 @@ void AddNodeMetrics(Samples& samples, cluster::Node& node, const rpc::ConsumerLa
   if (disk.free_bytes) samples.Add(Metric::kDiskFree, *disk.free_bytes);
   samples.Add(Metric::kDiskWritable, absl::IsUnavailable(disk.status) ? 0.0 : 1.0);
   samples.Add(Metric::kClockRight, node.clock().ExpiryMs() ? 1.0 : 0.0);
+  samples.Add(Metric::kMetadataCaughtUp, node.gate().caught_up() ? 1.0 : 0.0);
+  samples.Add(Metric::kRetentionWaiting, static_cast<double>(node.gate().waiting_ms()) / 1e3);
   AddPeers(samples, node.peer_counters());
   const cluster::CompactionCounters& compaction = node.compaction();
   samples.Add(Metric::kCompactionPasses, compaction.passes.load());

@@ -78,7 +78,7 @@ TEST_F(ProducersTest, ARetryIsStoredOnceByALeaderThatNeverHadTheBatch) {
   const Offset stored = Produce(0).base_offset;
   while (On(*Leader())->partition->log_start() <= stored) {
     Produce(std::nullopt, 10'000);
-    On(*Leader())->partition->ApplyRetention();
+    Leader()->node().retention().RunPass();
   }
   away->Boot();
   ASSERT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
@@ -105,7 +105,7 @@ TEST_F(ProducersTest, ARetryIsStoredOnceWhenRetentionHasRemovedTheBatchAndEveryN
   const Offset stored = Produce(0).base_offset;
   while (On(*Leader())->partition->log_start() <= stored) {
     Produce(std::nullopt, 10'000);
-    for (size_t i = 0; i < 3; ++i) On(cluster_.machine(i))->partition->ApplyRetention();
+    for (size_t i = 0; i < 3; ++i) cluster_.machine(i).node().retention().RunPass();
   }
   for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(true);
   for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Boot();

@@ -33,6 +33,8 @@ enum class Metric : uint8_t {
   kDiskFree,
   kDiskWritable,
   kClockRight,
+  kMetadataCaughtUp,
+  kRetentionWaiting,
   kTailCache,
   kMemoryLimit,
   kMemoryPoolUsed,

@@ -25,6 +25,13 @@ std::string InWords(const archive::ChainRetention::Missing& missing, const std::
                       missing.to ? base::StrCat(" to ", missing.to->value()) : " on");
 }
 
+bool HasRetention(const Metadata& metadata, GroupId group, const log::RetentionPolicy& policy) {
+  const Topic* const topic = metadata.FindTopic(TopicOf(group));
+  if (topic == nullptr) return false;
+  const log::RetentionPolicy own = broker::RetentionOf(topic->settings);
+  return own.ms == policy.ms && own.bytes == policy.bytes;
+}
+
 // Objects written at a time. They take all connections of the S3 client.
 constexpr size_t kMaxWrites = 4;
 constexpr size_t kMaxRemovals = 2;
@@ -45,6 +52,10 @@ ArchiveService::ArchiveService(Dependencies dependencies)
               return nullptr;
             return node->metadata();
           },
+          .confirm =
+              [this](MetadataGate::Done done) {
+                dependencies_.node->gate().Confirm(scope_.Bind(std::move(done)));
+              },
           .on_failure =
               [events = dependencies_.events](const absl::Status& status) {
                 if (!events) return;
@@ -376,6 +387,17 @@ ArchiveService::Work ArchiveService::MakeWork(
         here->partition->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kProven,
                                     env::On(*loop, std::move(done)));
       };
+  const auto confirm = [&gate = dependencies_.node->gate(), loop, prove_lead, group = spec.group,
+                        stopped = scope_.stop_flag()](const log::RetentionPolicy& used,
+                                                      absl::AnyInvocable<void(absl::Status)> done) {
+    if (*stopped) return done(ShuttingDown());
+    gate.Confirm(env::On(*loop, [used, prove_lead, group, stopped, then = std::move(done)](
+                                    const MetadataGate::View& confirmed) mutable {
+      if (*stopped) return then(ShuttingDown());
+      if (HasRetention(confirmed->metadata, group, used)) return prove_lead(std::move(then));
+      then(absl::AbortedError("the topic's retention has changed"));
+    }));
+  };
   const archive::Archiver::Dependencies with{
       .store = dependencies_.store,
       .clock = dependencies_.clock,
@@ -395,7 +417,7 @@ ArchiveService::Work ArchiveService::MakeWork(
           .retention = std::make_shared<archive::ChainRetention>(
               archive::ChainRetention::Dependencies{.store = dependencies_.store,
                                                     .clock = dependencies_.clock,
-                                                    .prove_lead = prove_lead,
+                                                    .confirm = confirm,
                                                     .least_age_ms = dependencies_.least_age_ms},
               folder),
           .bases = std::make_shared<archive::BaseWriter>(with, chain, dependencies_.bases,

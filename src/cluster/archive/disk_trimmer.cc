@@ -1,5 +1,6 @@
 #include "cluster/archive/disk_trimmer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "archive/log_match.h"
@@ -18,7 +19,7 @@ void DiskTrimmer::Look() {
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   if (stopped_ || now_ms < next_look_ms_ || !due_.empty() || under_way_ > 0) return;
   next_look_ms_ = now_ms + dependencies_.interval_ms;
-  const auto view = dependencies_.node->metadata();
+  const auto view = dependencies_.node->gate().newest();
   for (const auto& hosted : dependencies_.node->host().All()) {
     if (hosted->replica == nullptr) continue;
     const Topic* const topic = view->metadata.FindTopic(TopicOf(hosted->spec.group));
@@ -29,10 +30,19 @@ void DiskTrimmer::Look() {
     if (policy.bytes < 0 && policy.ms < 0) continue;
     const auto log = hosted->replica->log();
     const Offset end = hosted->partition->high_watermark();
-    if (log->RetentionStart(policy, end) > log->start_offset()) due_.push_back({hosted, policy});
+    const Offset before = log->RetentionStart(policy, end);
+    if (before > log->start_offset()) due_.push_back({hosted, policy, before});
   }
   if (!due_.empty() && !dependencies_.is_named()) due_.clear();
-  TrimSome();
+  if (due_.empty()) return;
+  dependencies_.node->gate().Confirm(env::On(
+      *dependencies_.loop, [self = shared_from_this(), view](const MetadataGate::View& confirmed) {
+        std::erase_if(self->due_, [&](const Due& due) {
+          const HostedPtr hosted = due.hosted.lock();
+          return hosted == nullptr || !HasSameSettings(*view, *confirmed, hosted->spec.group);
+        });
+        self->TrimSome();
+      }));
 }
 
 void DiskTrimmer::TrimSome() {
@@ -68,9 +78,9 @@ void DiskTrimmer::OnFound(const Due& due,
   }
   const broker::ShardExecutors& shard = dependencies_.node->host().executors(hosted->spec.group);
   env::Executor& reader = shard.reader != nullptr ? *shard.reader : *shard.disk;
-  reader.Post([self = shared_from_this(), hosted, end, policy = due.policy] {
+  reader.Post([self = shared_from_this(), hosted, end, due] {
     if (archive::CheckContinues(*hosted->replica->log(), end).ok()) {
-      hosted->partition->ApplyRetention(policy, end.offset);
+      hosted->partition->ApplyRetention(due.policy, std::min(due.before, end.offset));
     }
     self->dependencies_.loop->Post([self] { self->End(); });
   });

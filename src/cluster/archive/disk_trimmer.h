@@ -52,6 +52,7 @@ class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
   struct Due {
     std::weak_ptr<const broker::HostedReplica> hosted;
     log::RetentionPolicy policy;
+    Offset before;
   };
 
   void TrimSome();

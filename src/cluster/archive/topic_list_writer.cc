@@ -112,7 +112,14 @@ void TopicListWriter::RemoveDeleted() {
       last_->list.FindDeletedBefore(*now_ms - kKeepDeletedMs, written_->metadata.cluster_id);
   if (topic == nullptr) return;
   busy_ = true;
-  RemoveFolder(archive::TopicFolder(written_->metadata.cluster_id, topic->folder()), topic->id);
+  // A topic that was restored meanwhile may need these objects.
+  dependencies_.confirm(
+      [self = shared_from_this(), applied = written_->applied, id = topic->id,
+       folder = archive::TopicFolder(written_->metadata.cluster_id, topic->folder())](
+          const MetadataGate::View& confirmed) {
+        if (confirmed->applied == applied) return self->RemoveFolder(folder, id);
+        self->busy_ = false;
+      });
 }
 
 void TopicListWriter::RemoveFolder(std::string folder, const base::Uuid& topic) {

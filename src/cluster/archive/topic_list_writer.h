@@ -19,6 +19,7 @@
 #include "archive/topic_list.h"
 #include "base/uuid.h"
 #include "cluster/metadata/controller.h"
+#include "cluster/metadata/metadata_gate.h"
 #include "env/clock.h"
 #include "env/object_store.h"
 
@@ -32,6 +33,8 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
     env::Clock* clock;
     // Returns the metadata while this node is the controller, else nullptr.
     std::function<std::shared_ptr<const MetadataView>()> metadata;
+    // As MetadataGate::Confirm, but answers on the writer's executor.
+    std::function<void(MetadataGate::Done)> confirm;
     std::function<void(const absl::Status&)> on_failure;
   };
   explicit TopicListWriter(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}

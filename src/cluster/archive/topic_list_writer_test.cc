@@ -53,6 +53,7 @@ class TopicListWriterTest : public testing::Test {
       TopicListWriter::Dependencies{.store = &store_,
                                     .clock = &clock_,
                                     .metadata = [this] { return leads_ ? view_ : nullptr; },
+                                    .confirm = [this](auto done) { done(view_); },
                                     .on_failure = [this](const absl::Status&) { ++failures_; }});
 };
 

@@ -150,7 +150,7 @@ absl::Status Node::Start() {
                                  .controller = core_.controller.get(),
                                  .peers = &core_.peers,
                                  .self = [this] { return core_.id(); }});
-  core_.host->StartRetention();
+  retention_.Start();
   CAIRN_RETURN_IF_ERROR(joining_.EnterCluster());
   if (core_.dependencies.membership != nullptr) {
     core_.dependencies.membership->Attach(&core_);
@@ -315,7 +315,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             tenants_.Look();
             shortage_teller_.TellShortage();
             repair_desk_.Look();
-            core_.compactor->Look(core_.metadata()->metadata,
+            core_.compactor->Look(core_.gate->newest()->metadata,
                                   Has(core_.metadata()->metadata, feature::kCompaction));
             core_.arranger->Tidy();
             joining_.GreetOthers();
@@ -349,6 +349,7 @@ void Node::MakeCompactor() {
       .loop = &core_.loop(),
       .host = core_.host.get(),
       .peers = &core_.peers,
+      .gate = core_.gate.get(),
       .leader =
           [this](GroupId group) {
             // Raft does not tell a removed replica of later leaders, so the leaders' announcements

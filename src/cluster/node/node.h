@@ -33,6 +33,7 @@
 #include "cluster/node/standing.h"
 #include "cluster/node/tenants.h"
 #include "cluster/node/topics.h"
+#include "cluster/replicas/retention.h"
 
 namespace cairn::cluster {
 
@@ -76,6 +77,7 @@ class Node final : public broker::Broker {
   Reassignments& reassignments() { return reassignments_; }
   Standing& standing() { return standing_; }
   Tenants& tenants() { return tenants_; }
+  Retention& retention() { return retention_; }
   ClockDesk& clock_desk() { return clock_desk_; }
   LossAcceptance& loss_acceptance() { return loss_acceptance_; }
   const HealthCheck& health() const { return health_; }
@@ -236,6 +238,7 @@ class Node final : public broker::Broker {
   LossAcceptance loss_acceptance_{core_, commands_};
   RepairDesk repair_desk_;
   ArchiveReferences references_{core_};
+  Retention retention_{core_};
   std::shared_ptr<CompactionMarks> compaction_marks_;
   CompactionCounters compaction_counters_;
   bool gossips_ = false;                            // the membership knows this node

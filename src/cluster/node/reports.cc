@@ -10,6 +10,23 @@
 
 namespace cairn::cluster {
 
+namespace {
+
+// Without a controller, the error is all that `cairn cluster why` prints.
+absl::Status WithWaitsOfGate(const absl::Status& error, const MetadataGate& gate) {
+  std::string message(error.message());
+  if (!gate.caught_up())
+    message += "; this node has not caught up with the metadata since it started";
+  if (gate.waiting_ms() > 0) message += "; retention and compaction wait for a controller";
+  absl::Status extended(error.code(), message);
+  error.ForEachPayload([&extended](absl::string_view type, const absl::Cord& payload) {
+    extended.SetPayload(type, payload);
+  });
+  return extended;
+}
+
+}  // namespace
+
 Reports::Reports(NodeCore& core, const Standing& standing) : core_(core), standing_(standing) {
   core.peers.Serve<calls::Explain>(core.scope, [this](NodeId from, NoPayload, auto respond) {
     core_.supervisor->WhenLooked([this, from, then = std::move(respond)]() mutable {
@@ -50,7 +67,8 @@ void Reports::Report(ReportDone done) {
       [this, then = std::move(done)](absl::StatusOr<ClusterReport> report) mutable {
         // A standby remembers its last leader, however long that node has been silent.
         const bool lost = !report.ok() && !core_.answering.missing_voters().empty();
-        if (lost) return then(core_.NoLeader(kControllerGroup));
+        if (lost) report = core_.NoLeader(kControllerGroup);
+        if (!report.ok()) return then(WithWaitsOfGate(report.status(), *core_.gate));
         then(std::move(report));
       });
 }

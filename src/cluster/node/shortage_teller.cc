@@ -108,6 +108,7 @@ std::string ShortageTeller::Shortage() const {
   const auto add = [&shortage](const std::string& one) {
     if (!one.empty()) shortage += base::StrCat(shortage.empty() ? "" : "\n", one);
   };
+  add(core_.gate->Trouble());
   add(TransactionTrouble(core_));
   add(PossibleLoss(core_));
   if (const auto schemas = core_.host->schemas().Get()) add(schemas->Trouble());

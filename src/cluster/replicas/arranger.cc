@@ -302,6 +302,21 @@ void Arranger::AskGroup(GroupId group, const Life& life, const PartitionInfo& pa
   }
 }
 
+void Arranger::Confirm(GroupId group, std::function<void(Life&, const PartitionInfo&)> act) {
+  restless_.insert(group);
+  if (!confirming_.insert(group).second) return;
+  dependencies_.gate->Confirm(
+      scope_.Guard([this, group, before = lives_.at(group),
+                    then = std::move(act)](const MetadataGate::View& confirmed) {
+        confirming_.erase(group);
+        const auto found = lives_.find(group);
+        const PartitionInfo* const partition = confirmed->metadata.FindPartition(group);
+        if (found == lives_.end() || partition == nullptr) return;
+        Life& life = found->second;
+        if (life.state == before.state && life.parting == before.parting) then(life, *partition);
+      }));
+}
+
 void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& members) {
   const auto found = lives_.find(group);
   if (found == lives_.end() || found->second.parting != parting) return;
@@ -313,8 +328,11 @@ void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& me
   if (life.state == State::kOpen && let_go) {
     Close(group, Moved(), next_parting_++);
   } else if (life.state == State::kLeaving && let_go) {
-    life.departure = {members.term, members.committed};
-    Remove(group, Moved());
+    Confirm(group, [this, group, members](Life& leaving, const PartitionInfo& confirmed) {
+      if (Contains(confirmed.replicas, dependencies_.self) && !leaving.begins_anew) return;
+      leaving.departure = {members.term, members.committed};
+      Remove(group, Moved());
+    });
   } else if (life.state == State::kLeaving) {
     life = Life{};  // it was let in again
     Look(group);

@@ -113,12 +113,16 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   void OnRemoved(GroupId group, const absl::Status& removed);
   void AskGroup(GroupId group, const Life& life, const PartitionInfo& partition);
   void OnMembers(GroupId group, uint64_t parting, const GroupMembers& members);
+  // Calls `act` with the confirmed partition, unless the group's state has changed meanwhile.
+  // Otherwise, and while a confirmation is under way, the next Tidy checks the group again.
+  void Confirm(GroupId group, std::function<void(Life&, const PartitionInfo&)> act);
 
   const Dependencies dependencies_;
   const Offset floor_;
   env::Scope scope_;
   std::shared_ptr<const MetadataView> view_;  // null before the first Follow
   std::set<GroupId> outdated_;                // to open when the node has caught up
+  std::set<GroupId> confirming_;
   std::map<GroupId, Life> lives_;
   std::set<GroupId> restless_;  // to check in the next Tidy
   // The groups whose producer states are being read from the archive, with the Tidy calls since.

@@ -279,16 +279,28 @@ void Compactor::BeginNext() {
       continue;
     }
     const auto plan = PlanFor(hosted, candidate.second, place);
-    if (!plan) continue;
-    // If the free space is unknown, the pass is tried.
-    const uint64_t free =
-        dependencies_.fs->FreeBytes(log->options().directory).value_or(UINT64_MAX);
-    if (free < kMinPassFreeBytes) {
-      place.no_room = true;
-    } else {
-      Begin(hosted, *plan, free < 2 * kPassFloorBytes ? kReservePassFloorBytes : kPassFloorBytes);
-    }
+    if (plan) ConfirmAndBegin(hosted, candidate.second, *plan);
   }
+}
+
+void Compactor::ConfirmAndBegin(const Hosted& hosted, const broker::TopicSettings& settings,
+                                const log::CleaningPlan& plan) {
+  has_pass_ = true;
+  const GroupId group = hosted->spec.group;
+  const Place& planned = places_.at(group);
+  dependencies_.gate->Confirm(
+      scope_.Guard([this, group, settings, plan, planned_log = planned.log,
+                    generation = planned.state->generation](const MetadataGate::View& confirmed) {
+        has_pass_ = false;
+        const Topic* const topic = confirmed->metadata.FindTopic(TopicOf(group));
+        const Hosted now = dependencies_.host->Find(group);
+        const auto log = planned_log.lock();
+        const bool is_same_log = now != nullptr && now->replica != nullptr && now->log() == log &&
+                                 !now->replica->closed() && !log->damaged() &&
+                                 log->generation() == generation && CleanOf(group) == plan.clean;
+        if (is_same_log && topic != nullptr && topic->settings == settings) Begin(now, plan);
+        BeginNext();
+      }));
 }
 
 // The replica does not know which marks were used before it was opened, on this node or on the
@@ -455,9 +467,18 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   return due || has_mark ? std::optional(plan) : std::nullopt;
 }
 
-void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan, uint64_t floor_bytes) {
+void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan) {
   last_ = hosted->spec.group;
   Place& place = places_[last_];
+  // If the free space is unknown, the pass is tried.
+  const uint64_t free =
+      dependencies_.fs->FreeBytes(hosted->log()->options().directory).value_or(UINT64_MAX);
+  if (free < kMinPassFreeBytes) {
+    place.no_room = true;
+    return;
+  }
+  const uint64_t floor_bytes =
+      free < 2 * kPassFloorBytes ? kReservePassFloorBytes : kPassFloorBytes;
   if (plan.deletions_before > place.state->used_mark) place.marked_ms = looked_ms_;
   TellDeletions(*hosted, place, plan.deletions_before);
   has_pass_ = true;

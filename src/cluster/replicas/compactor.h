@@ -20,6 +20,7 @@
 
 #include "broker/compaction_settings.h"
 #include "broker/replica_host.h"
+#include "cluster/metadata/metadata_gate.h"
 #include "cluster/peers/peers.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/replicas/clean_report.h"
@@ -42,6 +43,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     env::Executor* loop;
     broker::ReplicaHost* host;
     Peers* peers;
+    MetadataGate* gate;
     std::function<NodeId(GroupId)> leader;
     // This node is no member of the Raft group, and has to give up its log before it joins again.
     std::function<void(GroupId)> begin_anew;
@@ -95,8 +97,10 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   void NoteWaiting();
   // Begins the pass of the first candidate that needs one, unless a pass is under way.
   void BeginNext();
-  // The pass gives up when less than `floor_bytes` of the disk are free.
-  void Begin(const Hosted& hosted, const log::CleaningPlan& plan, uint64_t floor_bytes);
+  // Begins the pass if the settings that it was planned by, and the log, are still the same.
+  void ConfirmAndBegin(const Hosted& hosted, const broker::TopicSettings& settings,
+                       const log::CleaningPlan& plan);
+  void Begin(const Hosted& hosted, const log::CleaningPlan& plan);
   void OnPassDone(GroupId group, const log::Log* log, const absl::Status& status,
                   CompactionState state);
 

@@ -285,7 +285,7 @@ TEST_F(LoneCompactionTest, APassBesideRetentionLeavesTheReplicaOpen) {
       hosted->partition->Produce(builder.Take(), std::nullopt,
                                  [&](const auto& result) { refused += result.ok() ? 0 : 1; });
     }
-    hosted->partition->ApplyRetention();
+    machine.node().retention().RunPass();
     world_.fabric.RunFor(kMs / 2);
   }
   machine.SetOverlaps(false);
