@@ -555,6 +555,11 @@ Result ApplyTo(Metadata& metadata, const ConfigureGroup& c) {
   return CommandResult{};
 }
 
+Result ApplyTo(Metadata& metadata, const RetireRecoveries& c) {
+  Change(metadata, c);
+  return CommandResult{};
+}
+
 Result ApplyTo(Metadata& metadata, const SetFeatureLevel& c) {
   // An older node may have registered since the command was planned.
   for (const auto& [id, node] : metadata.nodes) {

@@ -61,6 +61,7 @@ std::vector<Command> OneOfEach() {
       ConfigureGroup{"billing", {{"consumer.session.timeout.ms", "60000"}}},
       Unpin{"orders", {1}},
       LeaseStop{NodeId(1), 10, Ids({2}), 11},
+      RetireRecoveries{},
       RecordVoters{{{TopicNumber(7), PartitionId(1), Ids({1, 2}), 12, 11, NodeId(3)}}},
       RecoverPartitions{Ids({2}), Fence::kLost, {{TopicNumber(7), PartitionId(1), NodeId(1), 13}}}};
 }

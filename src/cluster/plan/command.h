@@ -343,7 +343,7 @@ using Command =
                  AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
                  SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota, ConfigureGroup,
-                 Unpin, RecordVoters, RecoverPartitions, LeaseStop>;
+                 Unpin, RecordVoters, RecoverPartitions, LeaseStop, RetireRecoveries>;
 
 inline bool AddsPartitions(const Command& command) {
   const auto* const alter = std::get_if<AlterTopic>(&command);

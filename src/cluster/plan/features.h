@@ -68,6 +68,7 @@ inline constexpr Feature kNodeMarks{5, "nodes that stay after a drain"};
 inline constexpr Feature kForwardedSenders{5, "the users of forwarded writes"};
 inline constexpr Feature kSchemaRegistry{5, "the schema registry"};
 inline constexpr Feature kShareGroups{5, "share groups"};
+inline constexpr Feature kRetiredRecoveries{6, "retiring completed recoveries"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

@@ -47,11 +47,23 @@ void FenceLostNodes(ReconcileRound& round) {
   if (!command.nodes.empty()) round.plan.commands.emplace_back(std::move(command));
 }
 
+void RetireCompletedRecoveries(ReconcileRound& round) {
+  if (!Has(round.metadata, feature::kRetiredRecoveries)) return;
+  for (const auto& [number, topic] : round.metadata.topics) {
+    for (const PartitionInfo& partition : topic.partitions) {
+      if (!IsRecoveryComplete(round.metadata, partition)) continue;
+      round.plan.commands.emplace_back(RetireRecoveries());
+      return;
+    }
+  }
+}
+
 }  // namespace
 
 void RecoverQuorums(ReconcileRound& round) {
   if (!Has(round.metadata, feature::kOnlineRecovery)) return;
   FenceLostNodes(round);
+  RetireCompletedRecoveries(round);
   RecoverPartitions command{.nodes = AbandonedNodes(round)};
   if (command.nodes.empty()) return;
   for (const auto& [number, topic] : round.metadata.topics) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/strings.h"
@@ -106,6 +107,43 @@ std::optional<PartitionRecovery> FindLosslessRecovery(const PartitionInfo& parti
   recovery.dropped = changing == NodeId() ? lost.front() : changing;
   if (!Contains(lost, recovery.dropped)) return std::nullopt;
   return recovery;
+}
+
+bool IsRecoveryPending(const Metadata& metadata, const PartitionInfo& partition) {
+  const PartitionRecovery& recovery = partition.recovery;
+  const VoterRecord& record = partition.recorded;
+  // A late note of the lost leader proves nothing.
+  if (recovery.source != NodeId())
+    return record.voters.empty() || NamesLostNode(metadata, record.voters);
+  std::set<NodeId> named(record.voters.begin(), record.voters.end());
+  named.insert(record.changing.begin(), record.changing.end());
+  return !recovery.voters.empty() && std::ranges::equal(named, recovery.voters);
+}
+
+bool IsRecoveryComplete(const Metadata& metadata, const PartitionInfo& partition) {
+  const PartitionRecovery& recovery = partition.recovery;
+  if (recovery == PartitionRecovery() || IsRecoveryPending(metadata, partition)) return false;
+  if (recovery.source != NodeId()) return true;
+  const VoterRecord& record = partition.recorded;
+  if (record.voters.empty() || Contains(record.voters, recovery.dropped) ||
+      Contains(record.changing, recovery.dropped))
+    return false;
+  // A recovery is no entry of the log. Other survivors may have missed it until the next change is
+  // committed.
+  std::vector<NodeId> forced = recovery.voters;
+  std::erase(forced, recovery.dropped);
+  return forced.size() == 1 || record.voters != forced;
+}
+
+void Change(Metadata& metadata, const RetireRecoveries& /*command*/) {
+  PartitionEditor editor(metadata);
+  for (const auto& [number, topic] : metadata.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (!IsRecoveryComplete(metadata, topic.partitions[i])) continue;
+      editor.Find(number, PartitionOf(topic.group(i)))->recovery = {};
+    }
+  }
+  editor.Commit();
 }
 
 void Change(Metadata& metadata, const RecordVoters& command) {

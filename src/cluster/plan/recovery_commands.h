@@ -83,6 +83,21 @@ struct RecoverPartitions {
   friend bool operator==(const RecoverPartitions&, const RecoverPartitions&) = default;
 };
 
+// Forgets the recoveries for which IsRecoveryComplete holds.
+struct RetireRecoveries {
+  static constexpr std::string_view kName = "retire_recoveries";
+  Feature Needs() const { return feature::kRetiredRecoveries; }
+  static void Fields(auto& /*self*/, auto& /*v*/) {}
+  friend bool operator==(const RetireRecoveries&, const RetireRecoveries&) = default;
+};
+
+// True from a recovery until a leader has recorded voters that follow it. Only then may a replica
+// apply it.
+bool IsRecoveryPending(const Metadata& metadata, const PartitionInfo& partition);
+// True if the partition has a recovery, and no replica with the earlier voters can be elected any
+// more.
+bool IsRecoveryComplete(const Metadata& metadata, const PartitionInfo& partition);
+
 // How the partition can continue without the nodes in `gone`, and keep every committed record.
 // nullopt unless exactly half of its voters remain, and its record rules out every configuration
 // in which the others are a quorum.
@@ -91,6 +106,7 @@ std::optional<PartitionRecovery> FindLosslessRecovery(const PartitionInfo& parti
 
 // The effects of the commands, for Apply.
 void Change(Metadata& metadata, const RecordVoters& command);
+void Change(Metadata& metadata, const RetireRecoveries& command);
 absl::Status Change(Metadata& metadata, const RecoverPartitions& command);
 
 }  // namespace cairn::cluster

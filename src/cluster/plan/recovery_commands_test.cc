@@ -21,6 +21,10 @@ class RecoveryCommandsTest : public testing::Test {
   void RecoverWithout(NodeId node) {
     Do(metadata_, RecoverPartitions{{node}, Fence::kLeaving, {{topic_, PartitionId(0)}}});
   }
+  bool Retires() {
+    Do(metadata_, RetireRecoveries());
+    return partition().recovery == PartitionRecovery();
+  }
 
   Metadata metadata_ = TestCluster(5);
   const TopicNumber topic_ = Create(metadata_, "t", {Ids({1, 2})}, 2);
@@ -69,6 +73,37 @@ TEST_F(RecoveryCommandsTest, AFencedNodeCannotBeResumedAndNoOtherChangeStartsFro
   EXPECT_TRUE(absl::IsFailedPrecondition(Apply(metadata_, resume).status()));
   Record(Ids({1, 2}), 6, 3);
   EXPECT_TRUE(partition().recorded.changing.empty());
+}
+
+TEST_F(RecoveryCommandsTest, ARecoveryIsPendingUntilTheSurvivorHasRecordedItself) {
+  Record(Ids({1, 2}), 5);
+  Do(metadata_, SetNodeState{NodeId(2), NodeState::kDraining, 1});
+  RecoverWithout(NodeId(2));
+  EXPECT_TRUE(IsRecoveryPending(metadata_, partition()));
+  EXPECT_FALSE(Retires());
+  Record(Ids({1}), 6, 3);
+  EXPECT_FALSE(IsRecoveryPending(metadata_, partition()));
+  EXPECT_TRUE(Retires());
+}
+
+TEST_F(RecoveryCommandsTest, WithSeveralSurvivorsARecoveryIsRetiredAfterTheNextChange) {
+  Record(Ids({1, 2, 3, 4}), 5);
+  for (const NodeId node : Ids({3, 4})) Do(metadata_, SetNodeState{node, NodeState::kDraining, 1});
+  Do(metadata_, RecoverPartitions{Ids({3, 4}), Fence::kLeaving, {{topic_, PartitionId(0)}}});
+  Record(Ids({1, 2, 4}), 6);
+  EXPECT_FALSE(Retires()) << "node 2 may still have four voters";
+  Record(Ids({1, 2}), 7);
+  EXPECT_TRUE(Retires());
+}
+
+TEST_F(RecoveryCommandsTest, ALateNoteOfTheLostLeaderCompletesNoAcceptedLoss) {
+  Do(metadata_,
+     RecoverPartitions{Ids({2}), Fence::kLost, {{topic_, PartitionId(0), NodeId(1), 100}}});
+  EXPECT_FALSE(Retires());
+  Record(Ids({1, 2}), 9);
+  EXPECT_TRUE(IsRecoveryPending(metadata_, partition()));
+  Record(Ids({1}), 6);
+  EXPECT_TRUE(Retires());
 }
 
 }  // namespace

@@ -137,6 +137,7 @@ std::vector<StoredSample> StoredSamples() {
   samples.insert(samples.end(), repairs.begin(), repairs.end());
   for (const Command& command : repairs) Do(metadata, command);
   samples.emplace_back(metadata);
+  samples.emplace_back(Command(RetireRecoveries{}));
   return samples;
 }
 

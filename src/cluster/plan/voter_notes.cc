@@ -35,7 +35,8 @@ std::optional<VoterNoteDue> FindVoterNoteDue(const PartitionInfo& partition,
     return VoterNoteDue{.note = std::move(note), .holds_step = true};
   }
   const bool due = is_recorded ? !record.changing.empty() && note.since > record.index
-                               : !record.voters.empty() || leader.voters.size() % 2 == 0;
+                               : !record.voters.empty() || partition.recovery.source != NodeId() ||
+                                     leader.voters.size() % 2 == 0;
   if (!due) return std::nullopt;
   return VoterNoteDue{.note = std::move(note)};
 }

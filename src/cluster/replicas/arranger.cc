@@ -41,7 +41,9 @@ bool WasDeleted(const Metadata& metadata, GroupId group) {
   return TopicOf(group) < metadata.next_topic && metadata.FindTopic(TopicOf(group)) == nullptr;
 }
 
-consensus::ForcedConfiguration ForcedFor(const PartitionInfo& partition, NodeId self) {
+consensus::ForcedConfiguration ForcedFor(const Metadata& metadata, GroupId group, NodeId self) {
+  const PartitionInfo& partition = *metadata.FindPartition(group);
+  if (!IsRecoveryPending(metadata, partition)) return {};
   const PartitionRecovery& recovery = partition.recovery;
   if (recovery.source == self) return {.self = self, .term = Term(recovery.term)};
   if (!Contains(recovery.voters, self) || recovery.dropped == self) return {};
@@ -160,9 +162,15 @@ void Arranger::LookAtOpen(GroupId group, const PartitionInfo* partition) {
   }
   if (IsWorthAnotherTry(*hosted)) return Close(group, hosted->status, 0);
   if (partition == nullptr) return;
-  const consensus::ForcedConfiguration forced = ForcedFor(*partition, dependencies_.self);
+  const consensus::ForcedConfiguration forced =
+      ForcedFor(view_->metadata, group, dependencies_.self);
   if (forced.self != NodeId() && forced != hosted->spec.forced) {
-    return Close(group, absl::UnavailableError("the partition is being recovered"), 0);
+    // A node from a volume snapshot replays recoveries that were completed long ago.
+    return Confirm(group, [this, group, forced](Life& life, const Metadata& confirmed) {
+      if (ForcedFor(confirmed, group, dependencies_.self) != forced) return;
+      Close(group, absl::UnavailableError("the partition is being recovered"), 0);
+      life.forced = forced;
+    });
   }
   if (!Contains(partition->replicas, dependencies_.self))
     AskGroup(group, lives_[group], *partition);
@@ -179,7 +187,7 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
   spec.group = group;
   spec.first_offset = partition.first_offset;
   spec.deleted_before = partition.deleted_before;
-  spec.forced = ForcedFor(partition, dependencies_.self);
+  spec.forced = lives_[group].forced;
   if (Contains(partition.founders, dependencies_.self)) {
     spec.founders = consensus::Configuration::OfVoters(partition.initial);
   }
@@ -302,7 +310,7 @@ void Arranger::AskGroup(GroupId group, const Life& life, const PartitionInfo& pa
   }
 }
 
-void Arranger::Confirm(GroupId group, std::function<void(Life&, const PartitionInfo&)> act) {
+void Arranger::Confirm(GroupId group, std::function<void(Life&, const Metadata&)> act) {
   restless_.insert(group);
   if (!confirming_.insert(group).second) return;
   dependencies_.gate->Confirm(
@@ -313,7 +321,8 @@ void Arranger::Confirm(GroupId group, std::function<void(Life&, const PartitionI
         const PartitionInfo* const partition = confirmed->metadata.FindPartition(group);
         if (found == lives_.end() || partition == nullptr) return;
         Life& life = found->second;
-        if (life.state == before.state && life.parting == before.parting) then(life, *partition);
+        if (life.state == before.state && life.parting == before.parting)
+          then(life, confirmed->metadata);
       }));
 }
 
@@ -328,8 +337,10 @@ void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& me
   if (life.state == State::kOpen && let_go) {
     Close(group, Moved(), next_parting_++);
   } else if (life.state == State::kLeaving && let_go) {
-    Confirm(group, [this, group, members](Life& leaving, const PartitionInfo& confirmed) {
-      if (Contains(confirmed.replicas, dependencies_.self) && !leaving.begins_anew) return;
+    Confirm(group, [this, group, members](Life& leaving, const Metadata& confirmed) {
+      if (Contains(confirmed.FindPartition(group)->replicas, dependencies_.self) &&
+          !leaving.begins_anew)
+        return;
       leaving.departure = {members.term, members.committed};
       Remove(group, Moved());
     });

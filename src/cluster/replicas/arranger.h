@@ -97,7 +97,8 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     // of a replica that is being removed
     std::optional<consensus::StableStore::Departure> departure;
     bool refusal_told = false;
-    bool begins_anew = false;  // BeginAnew
+    bool begins_anew = false;                    // BeginAnew
+    consensus::ForcedConfiguration forced = {};  // confirmed, for the next opening only
   };
 
   void Look(GroupId group);
@@ -113,9 +114,10 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   void OnRemoved(GroupId group, const absl::Status& removed);
   void AskGroup(GroupId group, const Life& life, const PartitionInfo& partition);
   void OnMembers(GroupId group, uint64_t parting, const GroupMembers& members);
-  // Calls `act` with the confirmed partition, unless the group's state has changed meanwhile.
-  // Otherwise, and while a confirmation is under way, the next Tidy checks the group again.
-  void Confirm(GroupId group, std::function<void(Life&, const PartitionInfo&)> act);
+  // Calls `act` with confirmed metadata that has the partition, unless the group's state has
+  // changed meanwhile. Otherwise, and while a confirmation is under way, the next Tidy checks the
+  // group again.
+  void Confirm(GroupId group, std::function<void(Life&, const Metadata&)> act);
 
   const Dependencies dependencies_;
   const Offset floor_;
