@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
+#include "cluster/plan/placement.h"
 #include "cluster/plan/voter_notes.h"
 #include "consensus/raft/raft_replica.h"
 
@@ -77,7 +78,12 @@ void LossAcceptance::ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds
 void LossAcceptance::Accept(Request request, Done done) {
   const auto view = core_.metadata();
   absl::Status status = request.topic.empty() ? core_.CheckJoined() : core_.CheckMember();
-  status.Update(Require(view->metadata, feature::kAcceptLoss));
+  // Only the nodes that answer take part. A change of the metadata has its own check.
+  std::vector<NodeId> absent(request.without.begin(), request.without.end());
+  for (const auto& [id, node] : view->metadata.nodes) {
+    if (node.state == NodeState::kDead) absent.push_back(id);
+  }
+  status.Update(Require(view->metadata, feature::kAcceptLoss, absent));
   if (!status.ok()) return done(std::move(status));
   std::optional<TopicNumber> only;
   if (!request.topic.empty()) {
@@ -96,7 +102,7 @@ void LossAcceptance::Accept(Request request, Done done) {
     std::erase_if(decisions,
                   [&](const LossDecision& one) { return only && TopicOf(one.end.group) != *only; });
     if (asked.dry_run) return then(std::move(decisions));
-    Announce(ends, std::move(decisions), std::move(then));
+    Announce(ends, asked.without, std::move(decisions), std::move(then));
   });
   std::vector<NodeId> nodes = core_.KnownOthers();
   nodes.push_back(core_.id());
@@ -110,7 +116,8 @@ void LossAcceptance::Accept(Request request, Done done) {
 }
 
 void LossAcceptance::Announce(const std::map<NodeId, ReplicaEnds>& ends,
-                              std::vector<LossDecision> decisions, Done done) {
+                              const std::set<NodeId>& without, std::vector<LossDecision> decisions,
+                              Done done) {
   std::map<NodeId, ReplicaEnds> accepted;
   for (const LossDecision& decision : decisions) {
     if (!decision.awaited.empty() || !decision.lost.empty()) continue;
@@ -122,6 +129,14 @@ void LossAcceptance::Announce(const std::map<NodeId, ReplicaEnds>& ends,
   std::optional<RecoverPartitions> recovery = RecoveryOf(decisions);
   const base::Gather<Decisions> round(std::move(done), std::move(decisions));
   if (recovery) {
+    // A node that the operator has given up, and that could not apply the command, is fenced too.
+    const auto view = core_.metadata();
+    for (const NodeId node : without) {
+      if (view->metadata.FindNode(node) != nullptr && !Contains(recovery->nodes, node) &&
+          !Supports(view->metadata, node, recovery->Needs())) {
+        recovery->nodes.push_back(node);
+      }
+    }
     commands_.Run(*std::move(recovery), CommitOptions(),
                   round.Part([](Decisions& result, const absl::StatusOr<CommandResult>& applied) {
                     if (!applied.ok()) result = applied.status();

@@ -33,8 +33,8 @@ class LossAcceptance {
  private:
   std::shared_ptr<consensus::RaftReplica> ReplicaOf(GroupId group) const;
   void ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds>)> done) const;
-  void Announce(const std::map<NodeId, ReplicaEnds>& ends, std::vector<LossDecision> decisions,
-                Done done);
+  void Announce(const std::map<NodeId, ReplicaEnds>& ends, const std::set<NodeId>& without,
+                std::vector<LossDecision> decisions, Done done);
 
   NodeCore& core_;
   Commands& commands_;

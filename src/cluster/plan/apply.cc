@@ -93,7 +93,7 @@ absl::Status CheckCompactable(const broker::TopicSettings& settings,
 // notes; no topic is compacted before those nodes are gone.
 void NotePast(const Metadata& metadata, const broker::TopicSettings& before,
               broker::TopicSettings& now) {
-  if (!Has(metadata, feature::kCompaction)) return;
+  if (!LiveNodesHave(metadata, feature::kCompaction)) return;
   if (broker::IsCompacted(before) && !broker::IsCompacted(now)) now.was_compacted = true;
   // Disks are trimmed only when the cluster has named its store.
   if (broker::HasLocalRetention(before) && !broker::HasLocalRetention(now) &&
@@ -575,7 +575,11 @@ absl::StatusOr<CommandResult> Apply(Metadata& metadata, const Command& command) 
   if (metadata.cluster_id.is_nil() && !std::holds_alternative<InitCluster>(command)) {
     return absl::FailedPreconditionError("there is no cluster yet");
   }
-  return std::visit([&](const auto& c) { return ApplyTo(metadata, c); }, command);
+  Result result = std::visit([&](const auto& c) { return ApplyTo(metadata, c); }, command);
+  // An older node stops at the command even if it is rejected.
+  const Feature needed = std::visit([](const auto& c) { return c.Needs(); }, command);
+  metadata.used_features.level = std::max(metadata.used_features.level, needed.level);
+  return result;
 }
 
 }  // namespace cairn::cluster

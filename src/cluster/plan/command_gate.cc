@@ -75,8 +75,13 @@ Feature AlterTopic::Needs() const {
 }
 
 absl::Status FitToAllNodes(const Metadata& metadata, Command& command) {
+  // The nodes that a command fences permanently never apply it.
+  std::span<const NodeId> fenced;
+  if (const auto* recovery = std::get_if<RecoverPartitions>(&command);
+      recovery != nullptr && recovery->fence == Fence::kLost)
+    fenced = recovery->nodes;
   CAIRN_RETURN_IF_ERROR(
-      Require(metadata, std::visit([](const auto& one) { return one.Needs(); }, command)));
+      Require(metadata, std::visit([](const auto& one) { return one.Needs(); }, command), fenced));
   if (auto* topic = std::get_if<CreateTopic>(&command)) DropUnknown(metadata, topic->settings);
   if (auto* change = std::get_if<AlterTopic>(&command)) DropUnknown(metadata, change->settings);
   return absl::OkStatus();

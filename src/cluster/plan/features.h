@@ -1,11 +1,13 @@
 // The table of features that need a minimum version on every node. See docs/adr/0035.
 //
 // A node stops at a command or a metadata field that it does not know, because it would diverge.
-// So a feature is available only when every running node supports it. Once every member does, the
-// controller commits the feature level, and the feature stays available permanently.
+// So a feature is available only when every node that may return supports it. Once every member
+// does, the controller commits the feature level, and the feature stays available permanently.
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -74,15 +76,26 @@ inline constexpr Feature kRetiredRecoveries{6, "retiring completed recoveries"};
 // The feature with the higher level; `a` if the levels are equal.
 constexpr Feature Newer(const Feature& a, const Feature& b) { return b.level > a.level ? b : a; }
 
-// Whether the cluster may use the feature. Dead nodes do not count.
+// Whether the cluster may use the feature. A node that is down counts, unless it is replaced or
+// permanently fenced, or the cluster already uses features that it lacks.
 bool Has(const Metadata& metadata, const Feature& feature);
-// As Has. Errors: FAILED_PRECONDITION with reason MIXED_VERSIONS, naming a node that lacks it.
-absl::Status Require(const Metadata& metadata, const Feature& feature);
+// As Has, but the nodes in `without` do not count. Errors: FAILED_PRECONDITION with reason
+// MIXED_VERSIONS, naming a node that lacks it.
+absl::Status Require(const Metadata& metadata, const Feature& feature,
+                     std::span<const NodeId> without = {});
+// As Has, but exactly the active and draining nodes count. Apply depends on it, so this rule is the
+// same in every release.
+bool LiveNodesHave(const Metadata& metadata, const Feature& feature);
 // For calls to a single node. False for an unknown node before the level is committed.
 bool Supports(const Metadata& metadata, NodeId node, const Feature& feature);
 
 // True once a client has used transactions. Earlier releases cannot open the cluster's data then.
 bool UsesTransactions(const Metadata& metadata);
+
+// The highest level of the features whose state is in the metadata. Visits every partition.
+int32_t StoredFeatureLevel(const Metadata& metadata);
+// For `cairn cluster why`: "" unless the node's version lacks features that the cluster uses.
+std::string VersionTrouble(const Metadata& metadata, const NodeDescription& node);
 
 // The highest level that all members support.
 int32_t CommonFeatureLevel(const Metadata& metadata);

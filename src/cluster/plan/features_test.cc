@@ -121,11 +121,43 @@ TEST(FeaturesTest, WhileANodeIsOlderThereAreNoUsers) {
   }
 }
 
-TEST(FeaturesTest, DeadNodesDoNotHoldTheClusterBack) {
-  Metadata metadata = ClusterOf("0.2.0", "0.1.0");
-  metadata.nodes[NodeId(2)].state = NodeState::kDead;
-  Command command = Compacted();
-  EXPECT_TRUE(FitToAllNodes(metadata, command).ok());
+// Node 2 is dead, and runs 0.4.
+Metadata WithAbsentOldNode() {
+  Metadata metadata;
+  InitCluster init{
+      .cluster_id = TestUuid(1), .node_uuid = TestUuid(2), .node = {"a", "a:1", "", "0.6.0"}};
+  EXPECT_TRUE(Apply(metadata, init).ok());
+  EXPECT_TRUE(
+      Apply(metadata, RegisterNode{.uuid = TestUuid(3), .node = {"b", "b:1", "", "0.4.0"}}).ok());
+  EXPECT_TRUE(Apply(metadata, SetNodeState{NodeId(2), NodeState::kDead, 0}).ok());
+  return metadata;
+}
+
+TEST(FeaturesTest, AnAbsentNodeCountsUntilItIsRemovedReplacedOrFenced) {
+  for (const Command& ending :
+       {Command(RemoveNode{NodeId(2), 0}),
+        Command(RegisterNode{.uuid = TestUuid(4), .node = {"b", "b:1", "", "0.6.0"}}),
+        Command(RecoverPartitions{.nodes = {NodeId(2)}, .fence = Fence::kLost})}) {
+    Metadata metadata = WithAbsentOldNode();
+    EXPECT_FALSE(Has(metadata, feature::kOnlineRecovery));
+    Command command = ending;
+    ASSERT_TRUE(FitToAllNodes(metadata, command).ok()) << NameOf(ending);
+    ASSERT_TRUE(Apply(metadata, command).ok()) << NameOf(ending);
+    EXPECT_TRUE(Has(metadata, feature::kRetiredRecoveries)) << NameOf(ending);
+  }
+}
+
+TEST(FeaturesTest, FeaturesInUseStayAvailableAndTheStrandedNodeIsReported) {
+  Metadata metadata = WithAbsentOldNode();
+  const NodeDescription old = metadata.nodes[NodeId(2)].description;
+  EXPECT_EQ(VersionTrouble(metadata, old), "");
+  ASSERT_TRUE(Apply(metadata, ConfigureNode{.node = NodeId(1), .stays_when_drained = true})
+                  .ok());  // as 0.5 did
+  for (const Metadata& one : {metadata, Metadata::Decode(metadata.Encode()).value()}) {
+    EXPECT_TRUE(Has(one, feature::kNodeMarks));
+    EXPECT_FALSE(Has(one, feature::kRetiredRecoveries));
+    EXPECT_NE(VersionTrouble(one, old).find("frozen"), std::string::npos);
+  }
 }
 
 TEST(FeaturesTest, TheLevelRisesAgainAfterTheNextUpgrade) {
@@ -146,10 +178,10 @@ TEST(FeaturesTest, TheLevelIsCommittedOnceWhenAllMembersSupportIt) {
   EXPECT_EQ(NextFeatureLevel(metadata), std::nullopt);
 }
 
-TEST(FeaturesTest, ADeadNodeDelaysTheCommitButNotTheUse) {
+TEST(FeaturesTest, ADeadNodeDelaysTheCommitAndTheUse) {
   Metadata metadata = ClusterOf("0.4.0", "0.3.0");
   metadata.nodes[NodeId(2)].state = NodeState::kDead;
-  EXPECT_TRUE(Has(metadata, feature::kBatchRules));
+  EXPECT_FALSE(Has(metadata, feature::kBatchRules));
   EXPECT_FALSE(Supports(metadata, NodeId(2), feature::kBatchRules));
   EXPECT_EQ(NextFeatureLevel(metadata), std::nullopt);
   metadata.nodes[NodeId(2)].state = NodeState::kRemoved;

@@ -105,8 +105,9 @@ int32_t Metadata::ReplicationFactor(const Topic& topic) const {
 
 // An older controller would remove the additional voters again.
 int32_t Metadata::CoreReplicas() const {
-  return well_protected_topics > 0 && Has(*this, feature::kFiveVoters) ? kReplicasForTwoFailures
-                                                                       : 1;
+  return well_protected_topics > 0 && LiveNodesHave(*this, feature::kFiveVoters)
+             ? kReplicasForTwoFailures
+             : 1;
 }
 
 int64_t CountsAsWellProtected(const Topic& topic) {

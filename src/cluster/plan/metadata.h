@@ -262,6 +262,14 @@ struct ProducerIds {
   friend bool operator==(const ProducerIds&, const ProducerIds&) = default;
 };
 
+// The highest feature level of the applied commands, and of the state in the last snapshot. Nodes
+// may differ in it, so it is neither stored nor compared, and Apply never reads it.
+struct UsedFeatures {
+  int32_t level = 0;
+
+  friend bool operator==(const UsedFeatures& /*a*/, const UsedFeatures& /*b*/) { return true; }
+};
+
 struct Metadata {
   base::Uuid cluster_id;  // nil: there is no cluster yet
   ClusterSettings settings;
@@ -288,6 +296,7 @@ struct Metadata {
   base::SharedMap<std::string, TopicNumber> topic_names;  // of `topics`
   // How many of `topics`, apart from the internal ones, tolerate two failures.
   int64_t well_protected_topics = 0;
+  UsedFeatures used_features = {};
 
   // nullptr when there is none. Pointers live until the metadata changes.
   const NodeInfo* FindNode(NodeId id) const;

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/plan/features.h"
 #include "cluster/plan/json_visitors.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/validate.h"
@@ -81,6 +82,7 @@ absl::Status CheckAndIndex(Metadata& metadata) {
     metadata.topic_names.Set(topic.name, number);
     metadata.well_protected_topics += CountsAsWellProtected(topic);
   }
+  metadata.used_features.level = StoredFeatureLevel(metadata);
   return absl::OkStatus();
 }
 

@@ -60,6 +60,11 @@ class NodeReconciler {
         round_.waits.Note(text, std::string(cause));
       }
     }
+    // Releases before 0.6 do not report that themselves.
+    if (std::string frozen = VersionTrouble(metadata_, node.description);
+        !frozen.empty() && round_.IsReachable(node.id)) {
+      round_.waits.Note(text, std::move(frozen));
+    }
     const bool lost = observed_.lost.contains(node.id) || node.fence != Fence::kNone;
     switch (node.state) {
       case NodeState::kActive:

@@ -44,7 +44,9 @@ void FenceLostNodes(ReconcileRound& round) {
       command.nodes.push_back(id);
     }
   }
-  if (!command.nodes.empty()) round.plan.commands.emplace_back(std::move(command));
+  if (command.nodes.empty() || !Require(round.metadata, command.Needs(), command.nodes).ok())
+    return;
+  round.plan.commands.emplace_back(std::move(command));
 }
 
 void RetireCompletedRecoveries(ReconcileRound& round) {
@@ -61,8 +63,8 @@ void RetireCompletedRecoveries(ReconcileRound& round) {
 }  // namespace
 
 void RecoverQuorums(ReconcileRound& round) {
-  if (!Has(round.metadata, feature::kOnlineRecovery)) return;
   FenceLostNodes(round);
+  if (!Has(round.metadata, feature::kOnlineRecovery)) return;
   RetireCompletedRecoveries(round);
   RecoverPartitions command{.nodes = AbandonedNodes(round)};
   if (command.nodes.empty()) return;
