@@ -76,6 +76,15 @@ bool ShardHeartbeats::MeasuresDelays() const {
                              [](const auto& peer) { return peer.second.echoes.has_value(); });
 }
 
+void ShardHeartbeats::Add(GroupId group, std::weak_ptr<Listener> listener) {
+  // An expired pointer keeps the memory of its replica, and a calm cluster never calls Notify.
+  if (listeners_.size() >= 2 * live_listeners_) {
+    std::erase_if(listeners_, [](const auto& entry) { return entry.second.expired(); });
+    live_listeners_ = listeners_.size();
+  }
+  listeners_[group] = std::move(listener);
+}
+
 void ShardHeartbeats::Notify(const std::function<void(Listener&)>& call) {
   std::erase_if(listeners_, [&](const auto& entry) {
     const auto listener = entry.second.lock();

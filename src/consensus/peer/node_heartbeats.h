@@ -47,9 +47,7 @@ class ShardHeartbeats {
 
   ShardHeartbeats(NodeHeartbeats& node, env::Executor& loop) : node_(node), scope_(loop) {}
 
-  void Add(GroupId group, std::weak_ptr<Listener> listener) {
-    listeners_[group] = std::move(listener);
-  }
+  void Add(GroupId group, std::weak_ptr<Listener> listener);
   void Receive(NodeId from, const NodeHeartbeat& heartbeat);
   // As NodeHeartbeats::NoteChange.
   void NoteChange(NodeId peer);
@@ -99,6 +97,7 @@ class ShardHeartbeats {
   bool was_late_ = false;  // the last tick
   std::map<NodeId, Peer> peers_;
   std::map<GroupId, std::weak_ptr<Listener>> listeners_;
+  size_t live_listeners_ = 0;  // when Add last removed the expired ones
 };
 
 // Thread-safe after Start.
