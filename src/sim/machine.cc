@@ -189,6 +189,9 @@ void Machine::Boot() {
       boot_->access.SetAcls(table);
     };
   }
+  if (world_.has_passwords) {
+    dependencies.on_users = [this](const security::UserTable& table) { boot_->users = table; };
+  }
   cluster::NodeOptions node;
   if ((!options_.founds || founded_) && founding_ != Founding::kAlone) node.join_addresses = join_;
   node.broker = options_.broker;

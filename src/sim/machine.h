@@ -128,6 +128,8 @@ class Machine {
   transactions::TransactionService& transactions() const { return *boot_->transactions; }
   schemas::Registry& schemas() const { return *boot_->registry; }  // with World::has_registry
   const security::Access& access() const { return boot_->access; }
+  // The users that may log in, with World::has_passwords; nullopt: logins wait.
+  const std::optional<security::UserTable>& users() const { return boot_->users; }
   // Null: it does not archive.
   const cluster::ArchiveService* archive() const { return boot_->archive.get(); }
   // The open replicas, the controller's first.
@@ -233,6 +235,7 @@ class Machine {
     std::array<consensus::PlainDialer, 2> lane_dialers;
     MachineExecutor groups_loop;
     security::Access access;
+    std::optional<security::UserTable> users;
     std::unique_ptr<cluster::Node> node;
     std::unique_ptr<groups::Coordinators> groups;
     MachineExecutor http_loop;

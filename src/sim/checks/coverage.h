@@ -47,6 +47,8 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>({
     "balance-at-rest",
     "acl-denial",
     "acl-after-restart",
+    "password-after-restart",
+    "removed-record",
     "quota-rate",
     "schema-id",
     "schema-table",

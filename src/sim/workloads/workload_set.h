@@ -21,9 +21,10 @@ enum class WorkloadKind : uint8_t {
   kQuotas,
   kQueues,
   kSchemas,
+  kSettings,
   kArchive,  // the last one, because its check ends the cluster
 };
-inline constexpr size_t kWorkloadKinds = 10;
+inline constexpr size_t kWorkloadKinds = 11;
 
 class WorkloadSet {
  public:

@@ -33,7 +33,7 @@ TEST(WorkloadsTest, AllRunTogetherAndAreJudged) {
 TEST(WorkloadsTest, SeedsChooseEveryCombinationAndKeepWhatIsGiven) {
   std::set<std::string> combinations;
   std::set<size_t> nodes;
-  for (uint64_t seed = 1; seed <= 10'000; ++seed) {
+  for (uint64_t seed = 1; seed <= 40'000; ++seed) {
     const SimOptions chosen = ChooseBySeed({.seed = seed, .nodes = 0, .workloads = {}});
     combinations.insert(chosen.workloads.ToString());
     nodes.insert(chosen.nodes);
@@ -44,6 +44,24 @@ TEST(WorkloadsTest, SeedsChooseEveryCombinationAndKeepWhatIsGiven) {
       ReplayCommand(ChooseBySeed(WithWorkloads("Quotas, ACLs"))),
       "cairn sim --seed 1 --nodes 3 --hours 0.00500003 --faults none --workloads acls,quotas");
   EXPECT_FALSE(WorkloadSet::Parse("acls,").ok());
+}
+
+// tests/faults/run reverts each rule of the metadata gate, and requires a finding here.
+TEST(WorkloadsTest, NoNodeActsOnReplacedSettings) {
+  SimOptions options = WithWorkloads("settings");
+  options.nodes = 5;
+  options.duration_ms = 120'000;
+  options.faults = FaultSet::Parse("crash,cluster-crash,cut").value();
+  uint64_t removals = 0;
+  uint64_t restarts = 0;
+  for (options.seed = 1; options.seed <= 12; ++options.seed) {
+    const SimResult result = RunSim(options);
+    ASSERT_EQ(result.finding, "") << ReplayCommand(options);
+    removals += result.coverage.TimesJudged("removed-record");
+    restarts += result.coverage.TimesJudged("password-after-restart");
+  }
+  EXPECT_GT(removals, 0U);
+  EXPECT_GT(restarts, 0U);
 }
 
 TEST(WorkloadsTest, FindsANodeThatIgnoresAcls) {
