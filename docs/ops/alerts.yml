@@ -301,6 +301,12 @@ groups:
         annotations:
           summary: "a compacted topic on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }} to be compacted"
           runbook: docs/ops/runbook.md#cairncompactionbehind
+      - alert: CairnRetentionWaits
+        expr: cairn_retention_waiting_seconds > 300
+        labels: { severity: warning }
+        annotations:
+          summary: "retention on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }} for a controller"
+          runbook: docs/ops/runbook.md#cairnretentionwaits
       - alert: CairnTransactionOpenLong
         expr: cairn_partition_oldest_transaction_seconds > 900
         for: 5m
