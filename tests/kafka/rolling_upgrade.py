@@ -1,11 +1,13 @@
 """rolling_upgrade.py OLD NEW DIRECTORY - see tests/kafka/rolling_upgrade_test."""
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -98,20 +100,38 @@ def restart(node, program):
 
 
 def check_rollback(old, new, node):
-    """The earlier program rejects a directory with a journal, and serves it after a clean stop."""
+    """A node alone serves its record with the earlier program again. After a kill, a program before 0.5 rejects the journal."""
     node.program = new
     node.start_ready()
     subprocess.run([new, "produce", "default", "--addr", node.address], input=b"journaled\n", capture_output=True, check=True)
     node.stop()
     node.program = old
-    if node.try_start() or "Use the version of cairn that wrote it" not in node.output():
-        sys.exit(f"FAILED: the earlier program does not reject the journal: {node.output()[-3000:]}")
-    restart(node, new)
+    if is_before_0_5(old):
+        if node.try_start() or "Use the version of cairn that wrote it" not in node.output():
+            sys.exit(f"FAILED: the earlier program does not reject the journal: {node.output()[-3000:]}")
+        restart(node, new)
     restart(node, old)
     if subprocess.check_output([old, "consume", "default", "--addr", node.address]) != b"journaled\n":
         sys.exit("FAILED: the earlier program lacks the record")
     node.stop()
-    print("the earlier program rejects the directory after a kill, and serves it after a clean stop")
+    print("the earlier program serves the directory after a rollback")
+
+
+def is_before_0_5(program):
+    return bool(re.search(r"\b0\.[1-4]\.", subprocess.check_output([program, "--version"], text=True)))
+
+
+def check_file(new, nodes):
+    for node in nodes:
+        read = subprocess.check_output([new, "consume", "file", "--format", "raw", "--linearizable", "--addr", node.address])
+        if read != Path(new).read_bytes():
+            sys.exit(f"FAILED: the file differs at {node.name}")
+    print(f"all nodes serve the file of {len(read)} bytes")
+
+
+def check_confirmations(node):
+    """The upgraded node compacts, whichever version the controller runs."""
+    wait_until(lambda: node.metric("cairn_compaction_passes_total") > 0, f"{node.name} compacts")
 
 
 def check_idle(nodes):
@@ -125,11 +145,11 @@ def check_idle(nodes):
     wait_until(stays_stable, "leaders are stable", 300)
 
 
-def check_queue(new, node, all_upgraded):
-    """An earlier program cannot read the records of queues, so none may be written while one runs."""
+def check_queue(new, node, all_have_queues):
+    """A program before 0.5 cannot read the records of queues, so none may be written while one runs."""
     done = subprocess.run([new, "consume", TOPIC, "--queue", "workers", "--count", "1", "--addr", node.address],
                           capture_output=True, text=True, timeout=60, check=False)
-    if (done.returncode == 0) != all_upgraded:
+    if (done.returncode == 0) != all_have_queues:
         sys.exit(f"FAILED: a worker exits with {done.returncode} after the upgrade of {node.name}: {done.stderr}")
     print(done.stderr.strip() or "a worker gets a job")
 
@@ -142,6 +162,8 @@ def main(old, new, directory):
         admin = AdminClient({"bootstrap.servers": servers, "log_level": 2})
         admin.create_topics([NewTopic(TOPIC, PARTITIONS, NODES, config=SETTINGS)])[TOPIC].result()
         admin.create_topics([NewTopic("idle", 12, NODES)])["idle"].result()
+        cluster.run("topic", "create", "file")
+        cluster.run("produce", "file", "--raw", "65536", "--file", new)
         writer = Writer(servers)
         writer.start()
         wait_until(lambda: len(writer.table) > KEYS / 2, "half of the keys are written")
@@ -149,7 +171,9 @@ def main(old, new, directory):
             restart(node, new)
             print(f"{node.name} runs the new program after {writer.written} records", flush=True)
             check_idle(nodes)
-            check_queue(new, node, node is nodes[-1])
+            check_queue(new, node, node is nodes[-1] or not is_before_0_5(old))
+            check_confirmations(node)
+            check_file(new, nodes)
         wait_until(lambda: min(node.metric("cairn_compaction_removed_records_total") for node in nodes) >= writer.written / 2,
                    "each node has removed half of the records", 300)
         writer.ends.set()

@@ -34,7 +34,7 @@ class StoredFormatsTest : public ::testing::Test {
   // Runs `check` on each sample in turn, because the clusters have the same ports.
   template <typename Check>
   void ForEachSample(Check check) {
-    for (const std::string release : {"format-2", "89a18b0", "0f2ad7f", "e129f99"}) {
+    for (const std::string release : {"format-2", "89a18b0", "0f2ad7f", "e129f99", "ef6cc6e"}) {
       SCOPED_TRACE(release);
       for (const auto& old : std::filesystem::directory_iterator(data_.path())) {
         std::filesystem::remove_all(old);
@@ -65,7 +65,7 @@ class StoredFormatsTest : public ::testing::Test {
   void ExpectAllTopics(const std::string& prefix, const std::string& address) {
     ASSERT_TRUE(Has(prefix + ".plain.jsonl"));
     for (const std::string topic : {"default", "plain", "zstd", "lz4", "kafka", "old", "table",
-                                    "trimmed", "ledger", "recent"}) {
+                                    "trimmed", "ledger", "recent", "jobs", "failed"}) {
       std::string name = prefix;
       name.append(".").append(topic).append(".jsonl");
       if (!Has(name)) continue;  // the release did not have the feature
@@ -81,6 +81,28 @@ class StoredFormatsTest : public ::testing::Test {
       EXPECT_EQ(now.size(), then.size()) << topic;
       for (size_t i = 0; i < then.size(); ++i) ASSERT_EQ(now[i], then[i]) << topic;
     }
+  }
+
+  void ExpectSchemasAndQueue(const std::string& prefix, const std::string& address) {
+    if (!Has(prefix + ".schemas.json")) return;
+    const auto expect = [&](const std::string& file, const std::vector<std::string>& command) {
+      FinishedProcess now;
+      EXPECT_TRUE(Await([&] {
+        now = RunCommand(command);
+        return now.out == ReadWholeFile(data_ / file);
+      })) << file
+          << ": " << now.out << now.err;
+    };
+    expect(prefix + ".schemas.json",
+           {"python3", "-c",
+            "import http.client, sys; c = http.client.HTTPConnection(sys.argv[1]); "
+            "c.request('GET', '/schemas'); sys.stdout.buffer.write(c.getresponse().read())",
+            address});
+    // The node alone got more topics after its export.
+    if (prefix != "one") expect(prefix + ".state.yaml", Cairn({"export", "--addr", address}));
+    const FinishedProcess jobs = RunCommand(Cairn(
+        {"consume", "jobs", "--queue", "workers", "--follow", "--count", "2", "--addr", address}));
+    EXPECT_EQ(SortedLines(jobs.out), SortedLines("again-2\nnew-5\n")) << jobs.err;
   }
 
   void ExpectIntact(const std::string& directory) {
@@ -101,13 +123,14 @@ TEST_F(StoredFormatsTest, ANodeAloneReadsWhatEachReleaseStored) {
     ASSERT_NO_FATAL_FAILURE(server.Start({}, flags));
     ExpectAllTopics("one", server.address());
     ExpectGroup("one", server.address());
+    ExpectSchemasAndQueue("one", server.address());
     server.Signal(SIGTERM);
     EXPECT_EQ(server.Wait(), 0) << server.events();
     ExpectIntact("one");
   });
 }
 
-TEST_F(StoredFormatsTest, AJournalOfFormat1RestoresWhatItsStoreLacks) {
+TEST_F(StoredFormatsTest, AJournalOfEachFormatRestoresWhatItsStoreLacks) {
   ForEachSample([this] {
     if (!Has("one.recent.jsonl")) return;
     int cut = 0;
@@ -174,7 +197,8 @@ TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
         Cairn({"restore", "--copy", "--from", data_ / "one.backup", "--addr", server.address()}));
     ASSERT_EQ(restored.exit_code, 0) << restored.err;
     // The backup has the topics plain, kafka, table and ledger.
-    for (const std::string topic : {"default", "zstd", "lz4", "old", "trimmed", "recent"}) {
+    for (const std::string topic :
+         {"default", "zstd", "lz4", "old", "trimmed", "recent", "jobs", "failed"}) {
       std::filesystem::remove(data_ / ("one." + topic + ".jsonl"));
     }
     ExpectAllTopics("one", server.address());
@@ -194,6 +218,7 @@ TEST_F(StoredFormatsTest, AClusterOfThreeReadsWhatEachReleaseStored) {
                                          "--start-join-addrs", "127.0.0.1:29411"}));
     for (const ServerProcess* node : {&a, &b, &c}) ExpectAllTopics("three", node->address());
     ExpectGroup("three", a.address());
+    ExpectSchemasAndQueue("three", a.address());
     for (ServerProcess* node : {&a, &b, &c}) node->Kill();
     for (const char* directory : {"a", "b", "c"}) ExpectIntact(directory);
   });
