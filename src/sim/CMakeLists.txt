@@ -26,7 +26,7 @@ cairn_test(sim OPTIMIZED
           scenarios/disks/lost_disk_test.cc scenarios/disks/lost_journal_test.cc scenarios/disks/reads_on_full_disks_test.cc
           scenarios/membership/commit_test.cc scenarios/membership/controller_members_test.cc scenarios/membership/feature_level_test.cc
           scenarios/membership/formation_test.cc scenarios/membership/lost_node_test.cc scenarios/membership/moved_nodes_test.cc
-          scenarios/membership/old_metadata_test.cc scenarios/membership/other_cluster_test.cc
+          scenarios/membership/metadata_gate_test.cc scenarios/membership/old_metadata_test.cc scenarios/membership/other_cluster_test.cc
           scenarios/quorums/lost_quorum_test.cc scenarios/quorums/node_lifecycle_test.cc scenarios/quorums/quorum_attack_test.cc
           scenarios/records/archived_log_test.cc scenarios/records/deleted_records_test.cc scenarios/records/kafka_fetch_test.cc
           scenarios/records/open_transaction_test.cc scenarios/records/read_source_test.cc scenarios/records/wrong_clock_test.cc

@@ -46,6 +46,8 @@ foreach(scenario crashed stopped cluster)
     COMMAND tests/process/lost_files_test $<TARGET_FILE:cairn> ${scenario} LABELS process cluster slow TIMEOUT 1200)
   set_tests_properties(process/lost-files-${scenario} PROPERTIES PROCESSORS ${all_slots})
 endforeach()
+cairn_script_test(process/restarted-nodes-wait-for-current-metadata
+  COMMAND tests/lib/own_network python3 -B tests/process/restart_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)
 cairn_script_test(process/growing-to-six-nodes-and-back-fails-no-record
   COMMAND tests/process/grow_test $<TARGET_FILE:cairn> LABELS process cluster kafka TIMEOUT 600)
 cairn_script_test(process/partitions-recover-when-two-of-five-nodes-are-lost

@@ -35,6 +35,72 @@ TEST_F(LostQuorumTest, OneOfTwoContinuesWhenTheOtherIsReplaced) {
   ExpectNothingLost();
 }
 
+// The parameter is the version of node 1. With 0.5, the recovery stays in the metadata.
+class RestoredNodeTest : public LostQuorumTest, public testing::WithParamInterface<std::string> {
+ protected:
+  RestoredNodeTest() { cluster_.machine(0).SetVersion(GetParam()); }
+};
+INSTANTIATE_TEST_SUITE_P(Releases, RestoredNodeTest, testing::Values("0.5.0", "0.6.0"));
+
+TEST_P(RestoredNodeTest, DoesNotRepeatACompletedRecovery) {
+  Create("t", {{2, 1}});
+  StartClients();
+  Machine& survivor = cluster_.machine(2);
+  Disk snapshot = survivor.CopyDisk();
+  Replace(1);
+  ASSERT_TRUE(WritesWithin(60));
+  cluster_.OrderAndWait(cluster::AlterTopic{.name = "t", .replication_factor = 3});
+  ExpectInPlace();
+  EXPECT_TRUE(Within(10, [&] {
+    return (topic()->partitions[0].recovery == cluster::PartitionRecovery()) ==
+           (GetParam() == "0.6.0");
+  }));
+  world_.on_note = [](std::string_view note) {
+    EXPECT_EQ(note.find("continues without the voters"), std::string::npos) << note;
+  };
+  // The partition's leader must not be the first to reach the restored node.
+  const auto controller = cluster_.MachineOf(survivor.node().LeaderOf(cluster::kControllerGroup));
+  for (size_t other = 0; other < cluster_.size(); ++other) {
+    if (other != 2 && other != controller)
+      world_.network.CutBoth(survivor.host(), cluster_.machine(other).host());
+  }
+  survivor.Insert(std::move(snapshot));
+  survivor.Boot();
+  world_.fabric.RunFor(20 * kSecond);
+  world_.network.HealAll();
+  EXPECT_TRUE(WritesWithin(30));
+  ExpectNothingLost();
+}
+
+// Node 2 runs 0.4, so no voters are recorded.
+class LostOldNodeTest : public LostQuorumTest {
+ protected:
+  LostOldNodeTest() { cluster_.machine(1).SetVersion("0.4.0"); }
+  bool HasNewFeatures() {
+    return Has(cluster_.Metadata()->metadata, cluster::feature::kOnlineRecovery);
+  }
+};
+
+TEST_F(LostOldNodeTest, CountsUntilItIsDrainedAndRemoved) {
+  Create("t", {{2, 3}});
+  cluster_.machine(1).Retire();
+  ASSERT_TRUE(Within(60, [&] { return InfoOf(1).state == cluster::NodeState::kDead; }));
+  EXPECT_FALSE(Within(10, [&] { return HasNewFeatures(); }));
+  EXPECT_TRUE(topic()->partitions[0].recorded.voters.empty());
+  Drain(1);
+  EXPECT_TRUE(Within(60, [&] { return !InfoOf(1).is_member() && HasNewFeatures(); }));
+}
+
+TEST_F(LostOldNodeTest, DoesNotKeepTheOperatorFromAcceptingItsLoss) {
+  Create("t", {{1, 2}});
+  cluster_.machine(1).Retire();
+  world_.fabric.RunFor(10 * kSecond);
+  ASSERT_EQ(AcceptLoss({ids_[1]}, false).status(), absl::OkStatus());
+  StartClients();
+  EXPECT_TRUE(WritesWithin(30)) << WhatIsSaidBy(0);
+  EXPECT_TRUE(HasNewFeatures());
+}
+
 TEST_F(LostQuorumTest, AProducerKeepsItsPartitionThroughTheRecovery) {
   Create("t", {{2, 1}});
   const auto partition = cluster_.machine(2).node().FindPartition("t", PartitionId(0));

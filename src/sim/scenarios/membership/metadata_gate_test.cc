@@ -1,0 +1,199 @@
+// Nodes that have missed a change of the metadata delete nothing by the old settings
+// (docs/adr/0062).
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "archive/object_names.h"
+#include "broker/internal_topic.h"
+#include "groups/groups_topic.h"
+#include "sim/checks/last_values.h"
+#include "sim/sim_cluster_testing.h"
+
+namespace cairn::sim {
+namespace {
+
+// Nodes 1 to 3 vote for the controller. Node 4 has the only replica of "t".
+class MetadataGateTest : public SimClusterTest {
+ protected:
+  MetadataGateTest() : SimClusterTest(1, 4) { world_.archives = true; }
+
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(SimClusterTest::SetUp());
+    cluster_.OrderAndWait(cluster::ChangeSettings{.grace_ms = 3'600'000, .balance_paused = true});
+    ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
+    number_ = cluster_.MachineOf(NodeId(4)).value();
+  }
+
+  Machine& holder() { return cluster_.machine(number_); }
+  std::shared_ptr<const broker::HostedReplica> hosted() {
+    return holder().node().host().Find(group_);
+  }
+  Offset disk_start() { return hosted()->log()->start_offset(); }
+  void Pass(int seconds) { world_.fabric.RunFor(seconds * kSecond); }
+
+  void Place(const std::string& name, const broker::TopicSettingsChange& settings,
+             size_t partitions = 1) {
+    cluster::CreateTopic create{.name = name, .replication_factor = 1};
+    create.settings = broker::Apply({.segment_bytes = 64 << 10}, settings);
+    create.partitions.assign(partitions, {NodeId(4)});
+    cluster_.OrderAndWait(create);
+    Pass(2);
+    group_ = topic()->group(0);
+  }
+  void Change(const cluster::Command& command) {
+    const auto result = std::make_shared<absl::Status>(absl::UnknownError("no answer"));
+    cluster_.machine(0).node().commands().Run(
+        command, cluster::CommitOptions(),
+        [result](const auto& answer) { *result = answer.status(); });
+    EXPECT_TRUE(RunUntil([&] { return result->ok(); })) << *result;
+  }
+  void Alter(const broker::TopicSettingsChange& settings) {
+    Change(cluster::AlterTopic{.name = "t", .settings = settings});
+  }
+  void ForceSnapshot() {
+    for (int i = 0; i < 16; ++i) Change(cluster::ChangeSettings());
+    Pass(1);
+  }
+  // The other nodes still confirm its clock.
+  void CutOff() {
+    const auto controller = cluster_.MachineOf(holder().node().LeaderOf(cluster::kControllerGroup));
+    world_.network.CutBoth(holder().host(), cluster_.machine(controller.value()).host());
+  }
+  void Reconnect() {
+    world_.network.HealAll();
+    EXPECT_TRUE(RunUntil([&] { return Settled() && holder().node().gate().waiting_ms() == 0; }));
+    Pass(15);
+  }
+  bool HasFirstObject() {
+    const std::string folder = archive::ChainFolder(
+        holder().node().cluster_id(), base::StrCat("t~", topic()->number.value()), PartitionId(0));
+    return world_.store.Objects().contains(archive::ObjectName(folder, Offset()));
+  }
+
+  size_t number_ = 0;
+  GroupId group_;
+};
+
+TEST_F(MetadataGateTest, ALiftedRetentionRemovesNothingFromDiskOrArchive) {
+  Place("t", {.retention_ms = 10'000});
+  CutOff();
+  Alter({.retention_ms = -1});
+  for (int i = 0; i < 3; ++i) {
+    Produce(5);
+    Pass(40);
+  }
+  EXPECT_GT(holder().node().gate().waiting_ms(), 60'000);
+  Reconnect();
+  EXPECT_EQ(disk_start(), Offset());
+  EXPECT_TRUE(HasFirstObject());
+  Alter({.retention_ms = 10'000});
+  Pass(90);
+  EXPECT_GT(disk_start(), Offset());
+  EXPECT_FALSE(HasFirstObject());
+}
+
+TEST_F(MetadataGateTest, ALiftedLocalRetentionTrimsNothing) {
+  Place("t", {.local_retention_bytes = 1});
+  Produce(10);
+  Pass(20);
+  const Offset before = disk_start();
+  ASSERT_GT(before, Offset());
+  CutOff();
+  Alter({.local_retention_bytes = -1});
+  Produce(10);
+  Pass(20);
+  Reconnect();
+  EXPECT_EQ(disk_start(), before);
+}
+
+TEST_F(MetadataGateTest, ATopicThatIsNoLongerCompactedGetsNoPass) {
+  Place("t", TableSettings());
+  CutOff();
+  Alter({.cleanup_policy = broker::kCleanupDelete});
+  Produce(10);
+  Pass(30);
+  EXPECT_GT(holder().node().gate().waiting_ms(), 0);
+  Reconnect();
+  EXPECT_EQ(holder().node().compaction().passes, 0U);
+}
+
+TEST_F(MetadataGateTest, OffsetsOfATopicThatWasCreatedAgainDoNotExpire) {
+  Place("t", {});
+  Place(std::string(broker::kGroupsTopic.name), groups::GroupsTopicSettings(),
+        broker::kGroupsTopic.partitions);
+  CutOff();
+  Change(cluster::DeleteTopic{"t"});
+  Change(cluster::CreateTopic{.name = "t", .replication_factor = 1, .partitions = {{NodeId(1)}}});
+  groups::Coordinator* coordinator = nullptr;
+  holder().groups().With("g",
+                         [&](groups::Coordinator* found, auto /*error*/) { coordinator = found; });
+  ASSERT_TRUE(RunUntil([&] { return coordinator != nullptr; }));
+  groups::CommittedOffset offset;
+  offset.topic = "t";
+  offset.topic_id = topic()->id;
+  offset.offset = 7;
+  coordinator->Commit("g", {}, {offset},
+                      [](auto error) { EXPECT_EQ(error, kafka::ErrorCode::kNone); });
+  Pass(620);
+  EXPECT_GT(holder().node().gate().waiting_ms(), 0);
+  Reconnect();
+  ASSERT_NE(coordinator->table().Find("g"), nullptr);
+  EXPECT_EQ(coordinator->table().Find("g")->offsets.size(), 1U);
+}
+
+TEST_F(MetadataGateTest, ARestartedNodeServesOnlyTheTopicsThatItsSnapshotDescribesCorrectly) {
+  Place("t", {});
+  Place("unchanged", {});
+  Produce(3);
+  ForceSnapshot();
+  Change(cluster::DeleteRecords{{{topic()->number, PartitionId(0), Offset(2)}}});
+  Pass(1);
+  CutOff();
+  holder().Crash(false);
+  holder().Boot();
+  Pass(10);
+  ASSERT_FALSE(holder().node().gate().caught_up());
+  EXPECT_TRUE(holder().node().FindPartition("unchanged", PartitionId(0)).ok());
+  EXPECT_TRUE(absl::IsUnavailable(holder().node().FindPartition("t", PartitionId(0)).status()));
+  EXPECT_EQ(hosted(), nullptr);
+  EXPECT_TRUE(Says(number_, "has not caught up")) << WhatIsSaidBy(number_);
+  Reconnect();
+  EXPECT_EQ(hosted()->partition->log_start(), Offset(2));
+}
+
+TEST_F(MetadataGateTest, RetentionWaitsForAControllerAndWhySaysSo) {
+  Place("t", {.retention_bytes = 1});
+  const size_t second = cluster_.MachineOf(NodeId(2)).value();
+  Produce(10);
+  const Offset before = disk_start();
+  for (const size_t voter : {size_t{0}, second}) cluster_.machine(voter).Crash(false);
+  Pass(20);
+  EXPECT_EQ(disk_start(), before);
+  EXPECT_TRUE(Says(number_, "retention and compaction wait")) << WhatIsSaidBy(number_);
+  cluster_.machine(second).Boot();
+  EXPECT_TRUE(RunUntil([&] { return disk_start() > before; }));
+}
+
+// The parameter says whether the controller's log still has its beginning.
+class FrozenMetadataTest : public MetadataGateTest, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Logs, FrozenMetadataTest, testing::Bool());
+
+TEST_P(FrozenMetadataTest, AShorterRetentionFreesADiskThatCannotStoreIt) {
+  Place("t", {});
+  Produce(10);
+  for (int i = 0; i < 8 && !GetParam(); ++i) ForceSnapshot();
+  holder().SetFreeBytes(0);
+  for (int i = 0; i < 100 && !holder().node().gate().frozen(); ++i)
+    Change(cluster::ChangeSettings());
+  ASSERT_TRUE(RunUntil([&] { return Says(0, "its metadata is frozen"); })) << WhatIsSaidBy(0);
+  holder().SetFreeBytes(256 << 10);  // less than a closed replica waits for
+  Alter({.retention_bytes = 1});
+  EXPECT_TRUE(RunUntil([&] { return disk_start() > Offset(); }));
+  EXPECT_TRUE(holder().node().gate().frozen());
+}
+
+}  // namespace
+}  // namespace cairn::sim
