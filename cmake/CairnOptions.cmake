@@ -51,6 +51,8 @@ if(CAIRN_PCH)
   # The targets that share a precompiled header must agree in these options.
   set(CMAKE_CXX_COMPILE_OPTIONS_PIE -fPIC)
   add_compile_options(-pthread)
+  # CMake also names the header's source, by an absolute path that ccache would hash.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
   if(CAIRN_CCACHE)
     list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1)
   endif()
