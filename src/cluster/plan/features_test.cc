@@ -8,6 +8,7 @@
 #include "broker/topic_setting_table.h"
 #include "cluster/plan/cluster_testing.h"
 #include "cluster/plan/command_gate.h"
+#include "cluster/plan/reconcile.h"
 
 namespace cairn::cluster {
 namespace {
@@ -145,6 +146,16 @@ TEST(FeaturesTest, AnAbsentNodeCountsUntilItIsRemovedReplacedOrFenced) {
     ASSERT_TRUE(Apply(metadata, command).ok()) << NameOf(ending);
     EXPECT_TRUE(Has(metadata, feature::kRetiredRecoveries)) << NameOf(ending);
   }
+}
+
+TEST(FeaturesTest, AnOldNodeThatClusterRecoverGaveUpIsFenced) {
+  Metadata metadata = WithAbsentOldNode();
+  Observed observed;
+  observed.nodes[NodeId(1)].reachable = true;
+  observed.lost = {NodeId(2)};
+  for (const Command& command : Reconcile(metadata, observed, 0).commands) Do(metadata, command);
+  EXPECT_EQ(metadata.nodes[NodeId(2)].fence, Fence::kLost);
+  EXPECT_TRUE(Has(metadata, feature::kOnlineRecovery));
 }
 
 TEST(FeaturesTest, FeaturesInUseStayAvailableAndTheStrandedNodeIsReported) {
