@@ -1,5 +1,5 @@
-# With CAIRN_PCH, gives each target one of four precompiled headers: that of the libraries, or above src/cluster that of the
-# node, each with and without exceptions (docs/adr/0015). Include it after all targets are defined.
+# With CAIRN_PCH, gives each target a precompiled header: that of the libraries, or above src/cluster that of the
+# node, for each set of options (docs/adr/0015). Include it after all targets are defined.
 
 set(pch_libraries <algorithm> <atomic> <chrono> <deque> <functional> <map> <memory> <mutex> <optional> <ranges> <set> <span> <string>
                   <thread> <variant> <vector> <absl/container/flat_hash_map.h> <absl/functional/any_invocable.h>
@@ -31,6 +31,8 @@ function(cairn_use_pch_below directory)
     get_target_property(visibility ${target} CXX_VISIBILITY_PRESET)
     if(visibility OR target MATCHES "^cairn_pch_" OR NOT type MATCHES "STATIC_LIBRARY|OBJECT_LIBRARY|EXECUTABLE")
       continue()
+    elseif("-fsanitize=fuzzer" IN_LIST options)
+      target_precompile_headers(${target} REUSE_FROM cairn_pch_fuzzers)
     elseif("-fno-exceptions" IN_LIST options)
       target_precompile_headers(${target} REUSE_FROM cairn_pch_${kind})
     else()
@@ -47,4 +49,5 @@ foreach(kind libraries node)
   cairn_add_pch(cairn_pch_${kind} "${pch_${kind}}" "${CAIRN_WITHOUT_EXCEPTIONS}")
   cairn_add_pch(cairn_pch_${kind}_exceptions "${pch_${kind}}" "")
 endforeach()
+cairn_add_pch(cairn_pch_fuzzers "${pch_libraries}" -fsanitize=fuzzer)
 cairn_use_pch_below(${PROJECT_SOURCE_DIR})
