@@ -7,6 +7,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/node/reports.h"
 #include "console/json_answer.h"
 #include "groups/groups_topic.h"
 #include "http/query.h"

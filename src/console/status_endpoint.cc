@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "broker/topic.h"
+#include "cluster/node/reports.h"
 #include "console/json_answer.h"
 #include "console/status_json.h"
 #include "http/query.h"

@@ -16,6 +16,7 @@
 
 #include "base/mutex.h"
 #include "base/strings.h"
+#include "cluster/node/health_check.h"
 #include "cluster/node/node.h"
 #include "consensus/peer/peer_transport.h"
 #include "env/event_loop.h"

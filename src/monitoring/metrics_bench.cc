@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "cluster/node/health_check.h"
 #include "env/raw_client_testing.h"
 #include "env/temporary_directory_testing.h"
 #include "server/server.h"

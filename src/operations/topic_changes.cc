@@ -7,6 +7,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "cluster/archive/archive_report.h"
+#include "cluster/node/reports.h"
 #include "groups/groups_topic.h"
 #include "operations/catalog.h"
 #include "operations/schema_topic_access.h"

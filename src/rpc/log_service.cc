@@ -1,5 +1,6 @@
 #include "rpc/log_service.h"
 
+#include "cluster/node/reports.h"
 #include "rpc/consume_call.h"
 #include "rpc/consume_stream.h"
 #include "rpc/produce_call.h"

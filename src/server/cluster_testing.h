@@ -19,6 +19,8 @@
 #include "base/error_info.h"
 #include "cairn/admin.h"
 #include "cairn/client.h"
+#include "cluster/node/health_check.h"
+#include "cluster/node/reports.h"
 #include "env/host_port.h"
 #include "env/temporary_directory_testing.h"
 #include "log/v1/log.grpc.pb.h"

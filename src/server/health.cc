@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/node/health_check.h"
+
 namespace cairn::server {
 namespace {
 

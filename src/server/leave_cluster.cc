@@ -9,6 +9,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "cluster/node/standing.h"
 
 namespace cairn::server {
 namespace {

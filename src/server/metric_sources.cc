@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/node/health_check.h"
 #include "env/posix.h"
 #include "monitoring/group_metrics.h"
 #include "monitoring/group_report.h"

@@ -17,6 +17,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "base/check_hook.h"
 #include "base/strings.h"
+#include "cluster/node/standing.h"
 #include "otel/grpc_log.h"
 #include "otel/left_behind.h"
 #include "otel/sdk_log.h"

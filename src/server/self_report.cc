@@ -16,6 +16,7 @@
 #include "base/error_info.h"
 #include "base/json.h"
 #include "base/strings.h"
+#include "cluster/node/health_check.h"
 #include "monitoring/process_metrics.h"
 #include "telemetry/prometheus_text.h"
 

@@ -8,6 +8,7 @@
 #include "base/malloc_tuning.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/node/health_check.h"
 #include "monitoring/process_metrics.h"
 #include "server/leave_cluster.h"
 #include "server/membership_options.h"

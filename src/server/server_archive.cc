@@ -10,6 +10,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/node/clock_desk.h"
 #include "env/event_loop.h"
 #include "env/posix.h"
 #include "monitoring/node_events.h"

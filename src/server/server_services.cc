@@ -5,6 +5,7 @@
 
 #include "api/status_codec.h"
 #include "base/strings.h"
+#include "cluster/node/reports.h"
 #include "decoding/schema_registry.h"
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"

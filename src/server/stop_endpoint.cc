@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cluster/node/reports.h"
 #include "cluster/plan/stop_check.h"
 #include "http/query.h"
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/node/standing.h"
 #include "cluster/peers/peer_calls.h"
 #include "groups/call_desk.h"
 #include "sim/ports/kafka_port.h"

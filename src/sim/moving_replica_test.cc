@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/node/reports.h"
 #include "cluster/plan/group_id.h"
 #include "sim/sim_cluster_testing.h"
 

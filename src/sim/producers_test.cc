@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/replicas/retention.h"
 #include "log/records.h"
 #include "sim/sim_cluster_testing.h"
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "cluster/node/reports.h"
 #include "log/records.h"
 #include "sim/sim_cluster.h"
 

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
+#include "cluster/node/clock_desk.h"
 #include "cluster/plan/command.h"
 #include "groups/groups_topic.h"
 #include "sim/checks/last_values.h"

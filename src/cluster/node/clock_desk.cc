@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "broker/data_directory.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/upkeep/clock_watch.h"
 #include "consensus/raft/raft_replica.h"
+#include "consensus/raft/stable_store.h"
 
 namespace cairn::cluster {
 

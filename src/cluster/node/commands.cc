@@ -8,6 +8,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/data_directory.h"
 #include "cluster/node/received_commits.h"
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"

@@ -8,6 +8,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/data_directory.h"
 #include "cluster/membership/formation.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/membership/joiner.h"

@@ -6,22 +6,37 @@
 
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/data_directory.h"
 #include "broker/producer_trail.h"
 #include "broker/topic_setting_table.h"
 #include "broker/wait_group.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/membership/gossip_membership.h"
+#include "cluster/node/archive_references.h"
+#include "cluster/node/clock_desk.h"
+#include "cluster/node/health_check.h"
+#include "cluster/node/joining.h"
+#include "cluster/node/leadership.h"
+#include "cluster/node/loss_acceptance.h"
 #include "cluster/node/metadata_end.h"
+#include "cluster/node/peer_handler.h"
+#include "cluster/node/reassignments.h"
+#include "cluster/node/repair_desk.h"
+#include "cluster/node/reports.h"
+#include "cluster/node/shortage_teller.h"
+#include "cluster/node/standing.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/compactor.h"
+#include "cluster/replicas/retention.h"
 #include "cluster/upkeep/clock_watch.h"
 #include "cluster/upkeep/foreseen.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
+#include "consensus/raft/stable_store.h"
 
 namespace cairn::cluster {
 
@@ -40,12 +55,24 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Open(Dependencies dependencies, Node
 
 Node::Node(Dependencies dependencies, NodeOptions options)
     : core_(std::move(dependencies), std::move(options)),
-      joining_(
-          core_, commands_, standing_,
-          {.start_transport =
-               [this](consensus::PeerIdentity identity) { StartTransport(std::move(identity)); },
-           .start_member = [this](NodeId first_voter) { return StartMember(first_voter); }}),
-      repair_desk_(core_, [this] { return StartMember(NodeId()); }) {
+      leadership_(std::make_unique<Leadership>(core_, commands_, topics_)),
+      reassignments_(std::make_unique<Reassignments>(core_, commands_, topics_)),
+      health_(std::make_unique<HealthCheck>(core_)),
+      standing_(std::make_unique<Standing>(core_, commands_, *health_)),
+      joining_(std::make_unique<Joining>(
+          core_, commands_, *standing_,
+          Joining::Steps{
+              .start_transport =
+                  [this](consensus::PeerIdentity identity) { StartTransport(std::move(identity)); },
+              .start_member = [this](NodeId first_voter) { return StartMember(first_voter); }})),
+      peer_handler_(std::make_unique<PeerHandler>(core_, *joining_, *standing_)),
+      shortage_teller_(std::make_unique<ShortageTeller>(core_, tenants_)),
+      reports_(std::make_unique<Reports>(core_, *standing_)),
+      clock_desk_(std::make_unique<ClockDesk>(core_)),
+      loss_acceptance_(std::make_unique<LossAcceptance>(core_, commands_)),
+      repair_desk_(std::make_unique<RepairDesk>(core_, [this] { return StartMember(NodeId()); })),
+      references_(std::make_unique<ArchiveReferences>(core_)),
+      retention_(std::make_unique<Retention>(core_)) {
   ServeMetadataEnd(core_);
 }
 
@@ -93,9 +120,9 @@ absl::Status Node::Start() {
               },
           .peers = &core_,
           .copies = &core_.copies,
-          .archive = &references_,
+          .archive = references_.get(),
           .on_leader = [this](GroupId group,
-                              NodeId leader) { leadership_.OnGroupLeader(group, leader); },
+                              NodeId leader) { leadership_->OnGroupLeader(group, leader); },
           .on_closed = [this](GroupId group,
                               const absl::Status& why) { OnGroupClosed(group, why); },
           .tracer = core_.dependencies.tracer,
@@ -150,8 +177,8 @@ absl::Status Node::Start() {
                                  .controller = core_.controller.get(),
                                  .peers = &core_.peers,
                                  .self = [this] { return core_.id(); }});
-  retention_.Start();
-  CAIRN_RETURN_IF_ERROR(joining_.EnterCluster());
+  retention_->Start();
+  CAIRN_RETURN_IF_ERROR(joining_->EnterCluster());
   if (core_.dependencies.membership != nullptr) {
     core_.dependencies.membership->Attach(&core_);
     gossips_ = true;
@@ -201,7 +228,7 @@ void Node::StartTransport(consensus::PeerIdentity identity) {
                                              .clock = core_.dependencies.clock,
                                              .random = core_.dependencies.random,
                                              .dialer = core_.dependencies.dialer,
-                                             .handler = &peer_handler_,
+                                             .handler = peer_handler_.get(),
                                              .lanes = core_.dependencies.lanes},
       consensus::PeerTransport::Options{.identity = std::move(identity)});
   core_.peers.SetTransport(*core_.transport);
@@ -214,8 +241,8 @@ absl::Status Node::StartMember(NodeId first_voter) {
                          core_.controller->Open(*core_.stable, identity.cluster_id, first_voter));
   CAIRN_ASSIGN_OR_RETURN(const Offset floor, core_.stable->MetadataFloor());
   CAIRN_ASSIGN_OR_RETURN(core_.lost, core_.stable->LostNodes());
-  CAIRN_RETURN_IF_ERROR(standing_.Load());
-  CAIRN_ASSIGN_OR_RETURN(core_.clock_watch, clock_desk_.MakeWatch());
+  CAIRN_RETURN_IF_ERROR(standing_->Load());
+  CAIRN_ASSIGN_OR_RETURN(core_.clock_watch, clock_desk_->MakeWatch());
   core_.self = identity.node.value();
   core_.member_since_ms = core_.NowMs();
   core_.arranger = std::make_shared<Arranger>(
@@ -250,7 +277,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
   } else if (core_.others_at_start.empty()) {
     return opened.state.status();
   } else {
-    repair_desk_.RepairController(std::move(opened.log));
+    repair_desk_->RepairController(std::move(opened.log));
   }
   return absl::OkStatus();
 }
@@ -305,23 +332,23 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .disk_trouble =
           [this] { return core_.host->disk_full() || !core_.disk_watch->state().status.ok(); },
       .disk = [this] { return core_.disk_watch->state(); },
-      .on_move = [this](const ReplicaMove& move) { reassignments_.LogMove(move); },
+      .on_move = [this](const ReplicaMove& move) { reassignments_->LogMove(move); },
       .empty_nodes = [this] { return compaction_marks_->empty_nodes(); },
       .tidy =
           [this] {
-            shortage_teller_.LookAtDisk();
+            shortage_teller_->LookAtDisk();
             core_.host->RetryJournal();
             core_.clock_watch->Look(core_.metadata()->metadata);
             tenants_.Look();
-            shortage_teller_.TellShortage();
-            repair_desk_.Look();
+            shortage_teller_->TellShortage();
+            repair_desk_->Look();
             core_.compactor->Look(core_.gate->newest()->metadata,
                                   Has(core_.metadata()->metadata, feature::kCompaction));
             core_.arranger->Tidy();
-            joining_.GreetOthers();
-            standing_.Look();
+            joining_->GreetOthers();
+            standing_->Look();
           }});
-  repair_desk_.Start();
+  repair_desk_->Start();
   MakeCompactor();
   // The metadata of the last run names the peers and the local replicas.
   const auto view = core_.controller->view();
@@ -381,8 +408,8 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   core_.copies.SetRate(CopyRateOf(view->metadata, core_.id()));
   if (core_.gate->caught_up()) PublishAccessRules(view->metadata);
   tenants_.Follow(view->metadata);
-  standing_.DescribeSelf(view->metadata);
-  standing_.RememberLostNodes(view->metadata);
+  standing_->DescribeSelf(view->metadata);
+  standing_->RememberLostNodes(view->metadata);
   // A lone node has no other clock to ask, so it need not wait for the next tidying to judge.
   if (core_.member && core_.clock.AwaitsJudgement() && view->metadata.nodes.size() == 1 &&
       view->applied >= core_.controller->replica().log()->end_offset()) {
@@ -479,13 +506,13 @@ void Node::Stop() {
   broker::WaitGroup running(1);
   // Stop new work first: after this task, the joiner and the supervisor do nothing more.
   core_.host->opener(kControllerGroup).Post([&] {
-    joining_.Stop();
+    joining_->Stop();
     core_.loop().Post([&] {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
       if (core_.gate != nullptr) core_.gate->Stop();
       commands_.pending().Stop();
-      repair_desk_.Stop();
-      references_.Stop();
+      repair_desk_->Stop();
+      references_->Stop();
       if (core_.compactor != nullptr) core_.compactor->Stop();
       if (compaction_marks_ != nullptr) compaction_marks_->Stop();
       core_.scope.Stop();
@@ -515,7 +542,7 @@ void Node::Stop() {
 }
 
 bool Node::StandsAlone() const {
-  if (joining_.founding()) return true;
+  if (joining_->founding()) return true;
   // Other nodes may hold replicas that a local partition needs for an election.
   return core_.member && core_.OtherMembers().empty() &&
          ControllerStatus().configuration.IsSoleVoter(core_.id());

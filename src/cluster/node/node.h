@@ -16,28 +16,29 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "cluster/node/archive_references.h"
-#include "cluster/node/clock_desk.h"
 #include "cluster/node/commands.h"
-#include "cluster/node/health_check.h"
-#include "cluster/node/joining.h"
-#include "cluster/node/leadership.h"
-#include "cluster/node/loss_acceptance.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/partition_routes.h"
-#include "cluster/node/peer_handler.h"
-#include "cluster/node/reassignments.h"
-#include "cluster/node/repair_desk.h"
-#include "cluster/node/reports.h"
-#include "cluster/node/shortage_teller.h"
-#include "cluster/node/standing.h"
 #include "cluster/node/tenants.h"
 #include "cluster/node/topics.h"
-#include "cluster/replicas/retention.h"
+#include "cluster/plan/partition_totals.h"
 
 namespace cairn::cluster {
 
+class ArchiveReferences;
+class ClockDesk;
 class CompactionMarks;
+class HealthCheck;
+class Joining;
+class Leadership;
+class LossAcceptance;
+class PeerHandler;
+class Reassignments;
+class RepairDesk;
+class Reports;
+class Retention;
+class ShortageTeller;
+class Standing;
 
 class Node final : public broker::Broker {
  public:
@@ -72,15 +73,15 @@ class Node final : public broker::Broker {
   Peers& peers() { return core_.peers; }
   MetadataGate& gate() const { return *core_.gate; }
   Topics& topics() { return topics_; }
-  Reports& reports() { return reports_; }
-  Leadership& leadership() { return leadership_; }
-  Reassignments& reassignments() { return reassignments_; }
-  Standing& standing() { return standing_; }
+  Reports& reports() { return *reports_; }
+  Leadership& leadership() { return *leadership_; }
+  Reassignments& reassignments() { return *reassignments_; }
+  Standing& standing() { return *standing_; }
   Tenants& tenants() { return tenants_; }
-  Retention& retention() { return retention_; }
-  ClockDesk& clock_desk() { return clock_desk_; }
-  LossAcceptance& loss_acceptance() { return loss_acceptance_; }
-  const HealthCheck& health() const { return health_; }
+  Retention& retention() { return *retention_; }
+  ClockDesk& clock_desk() { return *clock_desk_; }
+  LossAcceptance& loss_acceptance() { return *loss_acceptance_; }
+  const HealthCheck& health() const { return *health_; }
   broker::ReplicaHost& host() { return *core_.host; }
   base::MemoryPool& response_memory() const { return *core_.response_memory; }
   const base::MemoryPool& forwarded_memory() const { return *core_.forwarded_memory; }
@@ -225,20 +226,20 @@ class Node final : public broker::Broker {
   Commands commands_{core_};
   Topics topics_{core_, commands_};
   mutable PartitionRoutes routes_{core_};
-  Leadership leadership_{core_, commands_, topics_};
-  Reassignments reassignments_{core_, commands_, topics_};
-  HealthCheck health_{core_};
-  Standing standing_{core_, commands_, health_};
-  Joining joining_;
-  PeerHandler peer_handler_{core_, joining_, standing_};
+  const std::unique_ptr<Leadership> leadership_;
+  const std::unique_ptr<Reassignments> reassignments_;
+  const std::unique_ptr<HealthCheck> health_;
+  const std::unique_ptr<Standing> standing_;
+  const std::unique_ptr<Joining> joining_;
+  const std::unique_ptr<PeerHandler> peer_handler_;
   Tenants tenants_{core_, commands_};
-  ShortageTeller shortage_teller_{core_, tenants_};
-  Reports reports_{core_, standing_};
-  ClockDesk clock_desk_{core_};
-  LossAcceptance loss_acceptance_{core_, commands_};
-  RepairDesk repair_desk_;
-  ArchiveReferences references_{core_};
-  Retention retention_{core_};
+  const std::unique_ptr<ShortageTeller> shortage_teller_;
+  const std::unique_ptr<Reports> reports_;
+  const std::unique_ptr<ClockDesk> clock_desk_;
+  const std::unique_ptr<LossAcceptance> loss_acceptance_;
+  const std::unique_ptr<RepairDesk> repair_desk_;
+  const std::unique_ptr<ArchiveReferences> references_;
+  const std::unique_ptr<Retention> retention_;
   std::shared_ptr<CompactionMarks> compaction_marks_;
   CompactionCounters compaction_counters_;
   bool gossips_ = false;                            // the membership knows this node

@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "cluster/archive/archive_report.h"
 #include "cluster/node/node.h"
+#include "cluster/node/reports.h"
 
 namespace cairn::cluster {
 namespace {
@@ -98,7 +99,7 @@ void Node::AlterTopic(std::string name, TopicChange change, const CommitOptions&
                                           .deleted_before = topic->partitions[i].deleted_before});
     }
   }
-  AskLeadersToCompact(reports_, std::move(leaders),
+  AskLeadersToCompact(*reports_, std::move(leaders),
                       [this, altered = std::move(name), wanted = std::move(change), options,
                        then = std::move(done)](absl::Status status) mutable {
                         if (!status.ok()) return then(std::move(status));

@@ -8,11 +8,13 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/data_directory.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/plan/lost_majority.h"
 #include "cluster/replicas/replication_steps.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
+#include "consensus/raft/stable_store.h"
 #include "env/random_uuid.h"
 
 namespace cairn::cluster {
@@ -59,6 +61,12 @@ NodeCore::NodeCore(NodeDependencies given, NodeOptions node_options)
                if (leader.value() == 0) return NoLeader(group);
                return leader;
              }}) {}
+
+NodeCore::~NodeCore() = default;
+
+base::Uuid NodeCore::cluster_id() const {
+  return member ? directory->identity().cluster_id : base::Uuid();
+}
 
 NodeId NodeCore::LeaderOf(GroupId group) const {
   if (group == kControllerGroup) {

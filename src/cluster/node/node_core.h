@@ -13,7 +13,6 @@
 
 #include "base/memory_pool.h"
 #include "base/mutex.h"
-#include "broker/data_directory.h"
 #include "cluster/membership/gossip_owner.h"
 #include "cluster/metadata/metadata_gate.h"
 #include "cluster/node/node_options.h"
@@ -28,8 +27,14 @@
 #include "cluster/upkeep/shortages.h"
 #include "consensus/peer/copy_budget.h"
 #include "consensus/peer/peer_link.h"
-#include "consensus/raft/stable_store.h"
 #include "env/scope.h"
+
+namespace cairn::broker {
+class DataDirectory;
+}
+namespace cairn::consensus {
+class StableStore;
+}
 
 namespace cairn::cluster {
 
@@ -53,11 +58,10 @@ absl::Status ShuttingDown();
 class NodeCore final : public GossipOwner, public consensus::PeerLink {
  public:
   NodeCore(NodeDependencies given, NodeOptions node_options);
+  ~NodeCore() override;
 
   // ---- GossipOwner ----
-  base::Uuid cluster_id() const override {
-    return member ? directory->identity().cluster_id : base::Uuid();
-  }
+  base::Uuid cluster_id() const override;
   NodeId id() const override { return NodeId(self.load()); }
   std::shared_ptr<const MetadataView> metadata() const override { return controller->view(); }
   NodeId LeaderOf(GroupId group) const override;  // 0: unknown

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/node/health_check.h"
 #include "cluster/node/node_model_testing.h"
 #include "consensus/raft/raft_replica.h"
 

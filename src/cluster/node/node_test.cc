@@ -9,6 +9,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "cluster/node/health_check.h"
 #include "cluster/replicas/recovery.h"
 #include "consensus/peer/peer_transport.h"
 #include "env/event_loop.h"

@@ -6,9 +6,11 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/data_directory.h"
 #include "cluster/node/first_copies.h"
 #include "cluster/plan/validate.h"
 #include "consensus/raft/raft_replica.h"
+#include "consensus/raft/stable_store.h"
 #include "env/random_uuid.h"
 
 namespace cairn::cluster {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/node/reports.h"
 #include "env/host_port.h"
 #include "kafka_rpc/handlers.h"
 

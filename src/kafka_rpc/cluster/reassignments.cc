@@ -1,4 +1,6 @@
 // AlterPartitionReassignments, ListPartitionReassignments (KIP-455) and ElectLeaders.
+#include "cluster/node/reassignments.h"
+
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -8,6 +10,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/node/leadership.h"
 #include "cluster/plan/placement.h"
 #include "kafka_rpc/handlers.h"
 #include "operations/context.h"

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/node/reassignments.h"
 #include "rpc/admin_service.h"
 #include "rpc/unary_call.h"
 

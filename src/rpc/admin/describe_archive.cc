@@ -8,6 +8,7 @@
 #include "base/gather.h"
 #include "base/strings.h"
 #include "cluster/archive/archive_report.h"
+#include "cluster/node/reports.h"
 
 namespace cairn::rpc {
 namespace {

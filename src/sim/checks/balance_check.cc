@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cluster/node/reassignments.h"
 #include "cluster/plan/placement.h"
 
 namespace cairn::sim {

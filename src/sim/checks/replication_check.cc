@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cluster/node/reports.h"
 
 namespace cairn::sim {
 namespace {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/node/reports.h"
 #include "cluster/plan/clock_judgement.h"
 
 namespace cairn::sim {

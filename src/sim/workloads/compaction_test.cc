@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/peers/peer_calls.h"
+#include "cluster/replicas/retention.h"
 #include "sim/checks/last_values.h"
 #include "sim/checks/planted_faults_testing.h"
 #include "sim/sim_cluster_testing.h"

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/node/reassignments.h"
 #include "cluster/plan/balance.h"
 #include "sim/checks/balance_check.h"
 #include "sim/workloads/feature_workload.h"

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "cluster/node/reassignments.h"
 #include "sim/checks/balance_check.h"
 #include "sim/checks/planted_faults_testing.h"
 #include "sim/scenarios/balancing/balance_testing.h"

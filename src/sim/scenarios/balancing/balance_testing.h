@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "cluster/node/leadership.h"
+#include "cluster/node/reassignments.h"
 #include "cluster/plan/balance.h"
 #include "sim/sim_cluster_testing.h"
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/node/health_check.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/internal_topic.h"
+#include "cluster/node/loss_acceptance.h"
 #include "env/files.h"
 #include "groups/groups_topic.h"
 #include "sim/scenarios/quorums/quorum_testing.h"

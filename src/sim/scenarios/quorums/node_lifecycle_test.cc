@@ -1,6 +1,7 @@
 // Nodes that are stopped, drained, replaced and repaired around, as on Kubernetes.
 #include <gtest/gtest.h>
 
+#include "cluster/node/health_check.h"
 #include "sim/checks/write_check.h"
 #include "sim/scenarios/quorums/quorum_testing.h"
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/node/clock_desk.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/node/leadership.h"
+#include "cluster/node/reports.h"
 #include "cluster/plan/stop_check.h"
 #include "log/records.h"
 #include "sim/checks/planted_faults_testing.h"
