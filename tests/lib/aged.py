@@ -57,18 +57,22 @@ def topics_of(cluster: "Cairn") -> tuple[str, str]:
     return f"aged-{cluster.name}-trimmed", f"aged-{cluster.name}-recreated"
 
 
-def age(cluster: "Cairn") -> None:
+def write_history(cluster: "Cairn", nodes: list["Node"]) -> None:
     """Afterwards, a node that acts on its snapshot loses records of both topics, which `verify` notices."""
     trimmed, recreated = topics_of(cluster)
     cluster.run("topic", "create", trimmed, recreated, "--partitions", "1", "--segment-bytes", "64KiB", "--retention-ms", "1000")
     cluster.run("produce", recreated, stdin="of the deleted topic\n")
-    force_snapshot(cluster.nodes, cluster.as_user("operator").login)
+    force_snapshot(nodes, cluster.as_user("operator").login)
     cluster.run("topic", "alter", trimmed, "--retention-ms", "-1")
     cluster.run("topic", "delete", recreated, "--yes")
     cluster.run("topic", "create", recreated, "--partitions", "1", "--segment-bytes", "64KiB")
     for topic in (trimmed, recreated):
         cluster.run("produce", topic, "--batch-bytes", "16KiB", stdin="\n".join(RECORDS))
     cluster.run("topic", "delete-records", trimmed, "--before", str(TRIMMED), "--yes")
+
+
+def age(cluster: "Cairn") -> None:
+    write_history(cluster, cluster.nodes)
     if len(cluster.nodes) >= 3:  # a smaller cluster would lose its quorum
         cluster.replace(cluster.nodes[-1])
     for node in cluster.nodes:

@@ -60,8 +60,7 @@ class Cairn:
             node.start_listening()
             wait_until(self._all_have_joined, f"{node.name} has joined")
         if "secured" in self.conditions:
-            for user, operations in (secured.USERS | {"operator": tuple(secured.manual())}).items():
-                self.add_user(user, {"*": operations})
+            self.add_standard_users()
         if "aged" in self.conditions:
             aged.age(self)
 
@@ -89,6 +88,10 @@ class Cairn:
             for words in secured.allow_commands(user, granted, names):
                 admin.run_until_ok(*words)
         admin.run_until_ok("user", "set", user, "--new-password-file", secured.password_file(self.secrets, user))
+
+    def add_standard_users(self) -> None:
+        for user, operations in (secured.USERS | {"operator": tuple(secured.manual())}).items():
+            self.add_user(user, {"*": operations})
 
     def await_settled(self) -> None:
         self.run_until_ok("cluster", "why", saying="all is as it should be", limit_s=SETTLE_LIMIT_S)

@@ -1,11 +1,11 @@
 # Real processes: the cairn binary started, killed, starved of disk, and looked at from outside.
 
 add_library(cairn_process STATIC
-  backed_up_table.cc child_process.cc cluster_load.cc cluster_process.cc history.cc kafka_load.cc network_lab.cc node_client.cc
+  backed_up_table.cc child_process.cc cluster_load.cc cluster_process.cc conditions.cc history.cc kafka_load.cc network_lab.cc node_client.cc
   numbered_records.cc power_disk.cc server_process.cc)
 target_include_directories(cairn_process PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(cairn_process PUBLIC cairn::apps cairn::client cairn::security cairn::env_testing GTest::gtest PkgConfig::rdkafka)
-target_compile_definitions(cairn_process PRIVATE CAIRN_BINARY="$<TARGET_FILE:cairn>")
+target_compile_definitions(cairn_process PRIVATE CAIRN_BINARY="$<TARGET_FILE:cairn>" APPLY_CONDITIONS="${PROJECT_SOURCE_DIR}/tests/lib/apply_conditions")
 target_link_libraries(cairn_process PRIVATE cairn_test_options)
 set_target_properties(cairn_process PROPERTIES CAIRN_OPTIMIZED ON) # it generates the load
 add_dependencies(cairn_process cairn)

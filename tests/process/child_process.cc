@@ -13,14 +13,12 @@
 #include <iterator>
 #include <thread>
 
+#include "process/conditions.h"
+
 namespace cairn::testing {
-namespace {
 
-constexpr auto kPatience = std::chrono::seconds(60);
-
-}  // namespace
-
-FinishedProcess RunCommand(const std::vector<std::string>& arguments, const std::string& input) {
+FinishedProcess RunCommand(const std::vector<std::string>& arguments, const std::string& input,
+                           std::chrono::seconds limit) {
   // Files rather than pipes: nothing to deadlock on, however much the command prints.
   const ScratchDir scratch;
   const std::string in = scratch / "in";
@@ -44,7 +42,7 @@ FinishedProcess RunCommand(const std::vector<std::string>& arguments, const std:
   }
   FinishedProcess result;
   int status = 0;
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  const auto deadline = std::chrono::steady_clock::now() + limit;
   while (waitpid(pid, &status, WNOHANG) == 0) {
     if (std::chrono::steady_clock::now() > deadline) {
       ADD_FAILURE() << arguments[0] << " " << (arguments.size() > 1 ? arguments[1] : "")
@@ -62,6 +60,13 @@ FinishedProcess RunCommand(const std::vector<std::string>& arguments, const std:
 }
 
 std::vector<std::string> Cairn(std::vector<std::string> arguments) {
+  for (size_t i = 1; i < arguments.size(); ++i) {
+    const auto secured =
+        arguments[i - 1] == "--addr" ? SecuredDirectoryOf(arguments[i]) : std::nullopt;
+    if (!secured) continue;
+    arguments.insert(arguments.begin(), "run");
+    return ConditionStep(*secured, std::move(arguments));
+  }
   const char* other = std::getenv("CAIRN_TEST_BINARY");
   arguments.insert(arguments.begin(), other != nullptr ? other : CAIRN_BINARY);
   return arguments;

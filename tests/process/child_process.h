@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -15,11 +16,12 @@ struct FinishedProcess {
   std::string err;
 };
 
-// Runs a command to its end with `input` on its stdin; fails the test when it takes over a minute.
-FinishedProcess RunCommand(const std::vector<std::string>& arguments,
-                           const std::string& input = "");
+// Runs a command to its end with `input` on its stdin; fails the test when it takes over `limit`.
+FinishedProcess RunCommand(const std::vector<std::string>& arguments, const std::string& input = "",
+                           std::chrono::seconds limit = std::chrono::minutes(1));
 
-// The cairn binary of this build, or the one that CAIRN_TEST_BINARY names, with arguments.
+// The cairn binary of this build, or the one that CAIRN_TEST_BINARY names, with arguments. A
+// command with the --addr of a secured cluster logs in.
 std::vector<std::string> Cairn(std::vector<std::string> arguments);
 
 // A directory of its own, removed with what it holds.

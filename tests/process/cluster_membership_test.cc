@@ -38,7 +38,17 @@ std::string ClusterIdOf(const ServerProcess& node) {
   });
 }
 
-class ClusterMembershipTest : public ClusterFixture {};
+// These tests expect the node IDs and topic numbers of a new cluster.
+class ClusterMembershipTest : public ClusterFixture {
+ protected:
+  ClusterMembershipTest() : ClusterFixture({.without = {"aged"}}) {}
+};
+
+// TLS would reject these strangers before the checks under test.
+class ClusterStrangerTest : public ClusterFixture {
+ protected:
+  ClusterStrangerTest() : ClusterFixture({.without = {"secured"}}) {}
+};
 
 TEST_F(ClusterMembershipTest, ANodeThatLostItsDirectoryComesBackAsANewOneAndCatchesUp) {
   ProduceSome();
@@ -84,7 +94,7 @@ TEST_F(ClusterMembershipTest, AFourthNodeForwardsAndTakesReplicas) {
   cluster_.ExpectConsistent(history_);
 }
 
-TEST_F(ClusterMembershipTest, ANameThatALiveNodeHasIsRefused) {
+TEST_F(ClusterStrangerTest, ANameThatALiveNodeHasIsRefused) {
   const ScratchDir scratch;
   ServerProcess second(scratch / "data");
   second.Start({}, {"--node-name", "n2", "--start-join-addrs", cluster_.node(0).address()});
@@ -95,7 +105,7 @@ TEST_F(ClusterMembershipTest, ANameThatALiveNodeHasIsRefused) {
   cluster_.ExpectConsistent(history_);
 }
 
-TEST_F(ClusterMembershipTest, ANodeOfAnotherClusterIsRefusedWithBothIds) {
+TEST_F(ClusterStrangerTest, ANodeOfAnotherClusterIsRefusedWithBothIds) {
   const std::string ours = ClusterIdOf(cluster_.node(0));
   // A cluster of its own, which then hears that its place is here: its address is in the list of
   // one of ours, as after a mistake in the configuration.
@@ -128,9 +138,9 @@ TEST_F(ClusterMembershipTest, ANodeOfAnotherClusterIsRefusedWithBothIds) {
 // The node that took over saw a preferred leader that still answered, and gave the lead back to it
 // while it was stopping: then it was gone, and the others waited for an election.
 TEST(ClusterStopTest, ALeaderThatIsToldToStopDoesNotGetTheLeadBack) {
-  // Nobody stands for election by himself.
+  // Nobody stands for election by himself, so the restarts of `aged` would take minutes.
   const std::vector<std::string> patient = {"--election-timeout-ms", "20000"};
-  ClusterProcess cluster({.flags = {patient, patient, patient}});
+  ClusterProcess cluster({.flags = {patient, patient, patient}, .without = {"aged"}});
   ASSERT_NO_FATAL_FAILURE(cluster.Start());
   ASSERT_EQ(cluster.AwaitLeader(), 0u);
   cluster.Terminate(0);
@@ -150,7 +160,7 @@ TEST(ClusterStopTest, ALeaderThatIsToldToStopDoesNotGetTheLeadBack) {
   EXPECT_EQ(cluster.LastTermOnDisk(1, ClusterProcess::kDefaultLog), before + 1);
 }
 
-TEST_F(ClusterMembershipTest, GarbageAtThePeersPortHarmsNobody) {
+TEST_F(ClusterStrangerTest, GarbageAtThePeersPortHarmsNobody) {
   ClusterLoad load({.addresses = cluster_.addresses()}, history_);
   load.AwaitAcknowledged(kSome);
   const std::string peer(1, '\x01');

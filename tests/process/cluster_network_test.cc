@@ -27,7 +27,8 @@ class ClusterNetworkTest : public ::testing::Test {
   void SetUp() override {
     if (const std::string why = NetworkLab::WhyNot(); !why.empty()) GTEST_SKIP() << why;
     lab_ = std::make_unique<NetworkLab>(kNodes);
-    ClusterOptions options{.nodes = kNodes, .prefixes = {}, .flags = {}};
+    // Both conditions need nodes on 127.0.0.1.
+    ClusterOptions options{.nodes = kNodes, .without = {"aged", "secured"}};
     for (size_t node = 0; node < kNodes; ++node) {
       options.prefixes.push_back(lab_->PrefixOf(node));
       options.flags.push_back({"--bind-addr", lab_->AddressOf(node) + ":8401", "--insecure"});

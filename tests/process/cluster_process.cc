@@ -7,12 +7,14 @@
 #include <functional>
 #include <iostream>
 #include <set>
+#include <sstream>
 
 #include "apps/stored_log.h"
 #include "base/crc32c.h"
 #include "base/strings.h"
 #include "env/posix.h"
 #include "process/await.h"
+#include "process/conditions.h"
 #include "process/node_client.h"
 
 namespace cairn::testing {
@@ -50,10 +52,51 @@ ClusterProcess::ClusterProcess(ClusterOptions options) : options_(std::move(opti
   for (int i = 0; i < options_.nodes; ++i) {
     nodes_.push_back(std::make_unique<ServerProcess>(scratch_ / NameOf(static_cast<size_t>(i))));
   }
+  for (const std::string& condition : options_.without) {
+    if (IsRequested(condition)) std::cout << "the cluster runs without: " << condition << "\n";
+  }
+  std::istringstream lines(IsUnder("secured") ? Apply({"flags"}) : "");
+  for (std::string flag; std::getline(lines, flag);) security_flags_.push_back(flag);
+}
+
+ClusterProcess::~ClusterProcess() {
+  for (const std::string& address : addresses()) SetSecuredDirectory(address, "");
+}
+
+bool ClusterProcess::IsUnder(const std::string& condition) const {
+  return IsRequested(condition) && std::ranges::count(options_.without, condition) == 0;
+}
+
+std::string ClusterProcess::Apply(std::vector<std::string> step) const {
+  const FinishedProcess done =
+      RunCommand(ConditionStep(scratch_.path(), std::move(step)), "", std::chrono::minutes(6));
+  EXPECT_EQ(done.exit_code, 0) << done.err;
+  return done.out;
+}
+
+void ClusterProcess::Age() {
+  const std::string first = nodes_[0]->address();
+  std::vector<std::string> step = {"age", first};
+  for (const auto& node : nodes_) step.push_back(node->data_dir());
+  Apply(step);
+  Apply({"settle", first});
+  const size_t last = nodes_.size() - 1;
+  Kill(last);
+  Wipe(last);
+  const size_t logged = nodes_[last]->log().size();
+  ASSERT_NO_FATAL_FAILURE(Restart(last));
+  ASSERT_TRUE(Await(
+      [&] { return nodes_[last]->log().find(R"("msg":"joined")", logged) != std::string::npos; }));
+  Apply({"settle", first});
+  for (size_t node = 0; node < nodes_.size(); ++node) Terminate(node);
+  for (size_t node = 0; node < nodes_.size(); ++node) ASSERT_NO_FATAL_FAILURE(Restart(node));
+  Apply({"settle", first});
+  Apply({"verify", first});
 }
 
 std::vector<std::string> ClusterProcess::FlagsOf(size_t node) const {
   std::vector<std::string> flags = {"--node-name", NameOf(node)};
+  flags.insert(flags.end(), security_flags_.begin(), security_flags_.end());
   std::vector<std::string> others;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     if (i != node && !nodes_[i]->address().empty()) others.push_back(nodes_[i]->address());
@@ -75,6 +118,10 @@ void ClusterProcess::Start() {
   ASSERT_NO_FATAL_FAILURE(AwaitVoters(kDefaultLog, std::min(kReplicas, nodes_.size())));
   // An even number does not vote: of four nodes three do.
   ASSERT_NO_FATAL_FAILURE(AwaitVoters(kControllerLog, kReplicas));
+  if (IsUnder("secured")) Apply({"users", nodes_[0]->address()});
+  if (IsUnder("aged")) {
+    ASSERT_NO_FATAL_FAILURE(Age());
+  }
   AwaitLeader();
 }
 
@@ -84,6 +131,7 @@ size_t ClusterProcess::AddNode(const std::vector<std::string>& flags) {
   std::vector<std::string> all = FlagsOf(node);
   all.insert(all.end(), flags.begin(), flags.end());
   nodes_[node]->Start({}, all);
+  if (IsUnder("secured")) SetSecuredDirectory(nodes_[node]->address(), scratch_.path());
   return node;
 }
 
@@ -103,6 +151,7 @@ void ClusterProcess::Restart(size_t node) {
   nodes_[node]->Start(
       node < options_.prefixes.size() ? options_.prefixes[node] : std::vector<std::string>(),
       FlagsOf(node));
+  if (IsUnder("secured")) SetSecuredDirectory(nodes_[node]->address(), scratch_.path());
 }
 
 void ClusterProcess::Wipe(size_t node) { std::filesystem::remove_all(nodes_[node]->data_dir()); }

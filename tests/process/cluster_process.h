@@ -23,14 +23,18 @@ struct ClusterOptions {
   // Per node: what stands before the command, and flags of its own. Empty, or one for each.
   std::vector<std::vector<std::string>> prefixes = {};
   std::vector<std::vector<std::string>> flags = {};
+  // The production conditions that this cluster cannot have.
+  std::vector<std::string> without = {};
 };
 
 class ClusterProcess {
  public:
   explicit ClusterProcess(ClusterOptions options = {});
+  ~ClusterProcess();
 
   // Starts all, and waits until they are one cluster in which every node votes on partition 0 of
-  // the topic "default" and on the cluster's metadata (three of them where there are more).
+  // the topic "default" and on the cluster's metadata (three of them where there are more). Applies
+  // the conditions `aged` and `secured` if CAIRN_CONDITIONS names them.
   void Start();
 
   // Adds a node, started, that joins through those there are. Returns its number.
@@ -77,6 +81,10 @@ class ClusterProcess {
   void ExpectConsistent(const History& history);
 
  private:
+  bool IsUnder(const std::string& condition) const;
+  // Runs a step of tests/lib/apply_conditions, and returns its output.
+  std::string Apply(std::vector<std::string> step) const;
+  void Age();
   std::vector<std::string> FlagsOf(size_t node) const;
   // Of every entry of the log that is below `end`, header and body; and how many there are.
   std::string DigestOnDisk(size_t node, const std::string& log, uint64_t end_index);
@@ -86,6 +94,7 @@ class ClusterProcess {
   const ScratchDir scratch_;
   std::vector<std::unique_ptr<ServerProcess>> nodes_;
   std::vector<std::vector<std::string>> flags_;  // of nodes that were added
+  std::vector<std::string> security_flags_;
 };
 
 }  // namespace cairn::testing

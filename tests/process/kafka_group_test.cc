@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "process/await.h"
 #include "process/cluster_process.h"
+#include "process/conditions.h"
 
 namespace cairn::testing {
 namespace {
@@ -29,7 +30,7 @@ class GroupMember {
       EXPECT_EQ(rd_kafka_conf_set(conf, name, value.c_str(), why, sizeof(why)), RD_KAFKA_CONF_OK)
           << why;
     };
-    set("bootstrap.servers", addresses);
+    for (const auto& [name, value] : KafkaSettings(addresses, "consumer")) set(name.c_str(), value);
     set("group.id", "billing");
     set("auto.offset.reset", "earliest");
     set("enable.auto.commit", "false");

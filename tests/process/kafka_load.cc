@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "process/await.h"
+#include "process/conditions.h"
 
 namespace cairn::testing {
 namespace {
@@ -39,8 +40,10 @@ void OnDelivery(rd_kafka_t* /*client*/, const rd_kafka_message_t* message, void*
   }
 }
 
-rd_kafka_t* Connect(rd_kafka_type_t type, const std::map<std::string, std::string>& settings,
+rd_kafka_t* Connect(rd_kafka_type_t type, std::map<std::string, std::string> settings,
                     Reports* reports) {
+  settings.merge(KafkaSettings(settings.at("bootstrap.servers"),
+                               type == RD_KAFKA_PRODUCER ? "producer" : "consumer"));
   rd_kafka_conf_t* conf = rd_kafka_conf_new();
   char why[kTextBytes];
   for (const auto& [name, value] : settings) {

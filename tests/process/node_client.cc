@@ -2,11 +2,48 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include "absl/strings/escaping.h"
 #include "api/status_codec.h"
 #include "base/status_macros.h"
+#include "process/child_process.h"
+#include "process/conditions.h"
 
 namespace cairn::testing {
 namespace {
+
+// Logs in as the user who has the permissions for each method.
+class LoginByMethod final : public grpc::MetadataCredentialsPlugin {
+ public:
+  explicit LoginByMethod(const std::string& address) {
+    for (const char* const user : {"producer", "consumer", "owner"}) {
+      headers_[user] =
+          "Basic " + absl::Base64Escape(std::string(user) + ":" + LoginAt(address, user)->password);
+    }
+  }
+  bool IsBlocking() const override { return false; }
+  grpc::Status GetMetadata(grpc::string_ref /*service*/, grpc::string_ref method,
+                           const grpc::AuthContext& /*context*/,
+                           std::multimap<std::string, std::string>* metadata) override {
+    const char* const user = method.starts_with("Consume") ? "consumer"
+                             : method == "CreateTopic"     ? "owner"
+                                                           : "producer";
+    metadata->emplace("authorization", headers_.at(user));
+    return grpc::Status::OK;
+  }
+
+ private:
+  std::map<std::string, std::string> headers_;
+};
+
+std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const std::string& address) {
+  const auto login = LoginAt(address, "producer");
+  if (!login) return grpc::InsecureChannelCredentials();
+  grpc::SslCredentialsOptions tls;
+  tls.pem_root_certs = ReadWholeFile(login->ca_file);
+  return grpc::CompositeChannelCredentials(
+      grpc::SslCredentials(tls),
+      grpc::MetadataCredentialsFromPlugin(std::make_unique<LoginByMethod>(address)));
+}
 
 std::shared_ptr<grpc::Channel> NewChannel(const std::string& address) {
   grpc::ChannelArguments arguments;
@@ -16,7 +53,7 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address) {
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 20);
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 500);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 100);
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+  return grpc::CreateCustomChannel(address, CredentialsFor(address), arguments);
 }
 
 template <typename Stub, typename Request, typename Response>

@@ -224,7 +224,8 @@ TEST_F(RestoreTest, ThreeNewNodesGoOn) {
   for (int sequence = 0; sequence < 2; ++sequence) ProduceCounted(first_, "orders", sequence);
   const std::string records = Records(first_, "orders");
   Lose(first_);
-  ClusterProcess cluster({.flags = std::vector(3, ArchiveFlags())});
+  // A new cluster takes over from a server that had no users.
+  ClusterProcess cluster({.flags = std::vector(3, ArchiveFlags()), .without = {"aged", "secured"}});
   cluster.Start();
   Restore(cluster.node(0));
   for (size_t node = 0; node < 3; ++node) EXPECT_EQ(Records(cluster.node(node), "orders"), records);

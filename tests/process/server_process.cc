@@ -16,6 +16,7 @@
 #include <thread>
 
 #include "env/raw_client_testing.h"
+#include "process/conditions.h"
 
 namespace cairn::testing {
 namespace {
@@ -159,9 +160,16 @@ std::shared_ptr<Client> ServerProcess::NewClient() const {
 }
 
 double ServerProcess::Metric(const std::string& name) const {
-  env::RawClient client(address());
-  client.Send("GET /metrics HTTP/1.0\r\nHost: x\r\n\r\n");
-  const std::string answer = client.ReceiveAll();
+  std::string answer;
+  if (const auto login = LoginAt(address(), "observer")) {
+    answer = RunCommand({"curl", "--noproxy", "*", "--cacert", login->ca_file, "--user",
+                         login->user + ":" + login->password, "https://" + address() + "/metrics"})
+                 .out;
+  } else {
+    env::RawClient client(address());
+    client.Send("GET /metrics HTTP/1.0\r\nHost: x\r\n\r\n");
+    answer = client.ReceiveAll();
+  }
   const size_t at = answer.find("\n" + name + " ");
   return at == std::string::npos ? -1 : std::stod(answer.substr(at + name.size() + 2));
 }
