@@ -11,6 +11,8 @@ namespace {
 constexpr size_t kFreeDivisor = 32;
 // Smaller shares would cost more in round trips than they save.
 constexpr size_t kLeastShareBytes = 64 << 10;
+// Slow clients leave this part of a pool.
+constexpr size_t kFastDivisor = 4;
 
 PoolUser WithWholePoolIfUnnamed(const PoolUser& user) {
   return {.name = user.name, .privileged = user.privileged || user.name.empty()};
@@ -25,6 +27,7 @@ MemoryPool::Share& MemoryPool::Share::operator=(Share&& other) noexcept {
     pool_ = std::move(other.pool_);
     user_ = std::move(other.user_);
     size_bytes_ = std::exchange(other.size_bytes_, 0);
+    slow_part_ = std::move(other.slow_part_);
   }
   return *this;
 }
@@ -33,11 +36,22 @@ void MemoryPool::Share::Release() {
   if (const auto pool = std::exchange(pool_, nullptr)) {
     pool->Exchange(user_, std::exchange(size_bytes_, 0), 0);
   }
+  slow_part_.reset();
 }
 
 void MemoryPool::Share::Resize(size_t size_bytes) {
   CAIRN_CHECK(pool_ != nullptr, "a share that changes its size has a pool");
   pool_->Exchange(user_, std::exchange(size_bytes_, size_bytes), size_bytes);
+}
+
+std::shared_ptr<MemoryPool> MemoryPool::New(size_t limit_bytes) {
+  const auto make = [](size_t bytes) {
+    return std::shared_ptr<MemoryPool>(new MemoryPool(std::max<size_t>(bytes, 1)));
+  };
+  auto pool = make(limit_bytes);
+  pool->reserve_ = make(limit_bytes / kReserveDivisor);
+  pool->slow_ = make(limit_bytes - limit_bytes / kFastDivisor);
+  return pool;
 }
 
 MemoryPool::Share MemoryPool::MakeShare(const std::string& user, size_t size_bytes) {
@@ -79,6 +93,35 @@ MemoryPool::Share MemoryPool::Take(size_t size_bytes, Granted granted, const Poo
   return {};
 }
 
+MemoryPool::Share MemoryPool::TakeForSlow(size_t size_bytes, Granted granted,
+                                          const PoolUser& user) {
+  const auto done = std::make_shared<Granted>(std::move(granted));  // either wait may call it
+  const auto take = [self = shared_from_this(), size_bytes, done, user](Share slow_part) {
+    const auto part = std::make_shared<Share>(std::move(slow_part));
+    Share share = self->Take(
+        size_bytes,
+        [part, done](Share later) {
+          later.slow_part_ = part;
+          (*done)(std::move(later));
+        },
+        user);
+    if (!share.empty()) share.slow_part_ = part;
+    return share;
+  };
+  Share admitted = slow_->Take(
+      size_bytes,
+      [take, done](Share later) {
+        if (Share share = take(std::move(later)); !share.empty()) (*done)(std::move(share));
+      },
+      user);
+  return admitted.empty() ? Share() : take(std::move(admitted));
+}
+
+MemoryPool::Share MemoryPool::TryTake(size_t size_bytes, const PoolUser& user) {
+  const base::MutexLock lock(mutex_);
+  return TakeNow(user, size_bytes) ? MakeShare(user.name, size_bytes) : Share();
+}
+
 MemoryPool::Share MemoryPool::TakeSome(size_t most_bytes, const PoolUser& user) {
   const PoolUser taker = WithWholePoolIfUnnamed(user);
   const base::MutexLock lock(mutex_);
@@ -95,12 +138,15 @@ MemoryPool::Share MemoryPool::Overdraw(size_t size_bytes, const PoolUser& user) 
 }
 
 void MemoryPool::DropWaiting() {
+  if (slow_ != nullptr) slow_->DropWaiting();
+  if (reserve_ != nullptr) reserve_->DropWaiting();
   decltype(waiters_) dropped;  // destroyed without the lock, because they may hold shares
   const base::MutexLock lock(mutex_);
   dropped.swap(waiters_);
 }
 
 bool MemoryPool::short_of_bytes(const PoolUser& user) const {
+  if (slow_ != nullptr && slow_->short_of_bytes(user)) return true;
   const base::MutexLock lock(mutex_);
   if (user.name.empty()) return !waiters_.empty();
   size_t least = SIZE_MAX;
@@ -108,10 +154,13 @@ bool MemoryPool::short_of_bytes(const PoolUser& user) const {
   return least <= shares_.HeldBy(user.name);
 }
 
-bool MemoryPool::overdrawn(const PoolUser& user) const {
+bool MemoryPool::overdrawn(const PoolUser& user, size_t slack_bytes) const {
+  const auto exceeds = [slack_bytes](size_t used, size_t limit) {
+    return used > limit && used - limit > slack_bytes;
+  };
   const base::MutexLock lock(mutex_);
-  return shares_.used() > limit_ ||
-         shares_.HeldBy(user.name) > shares_.LargestShare(WithWholePoolIfUnnamed(user));
+  return exceeds(shares_.used(), limit_) ||
+         exceeds(shares_.HeldBy(user.name), shares_.LargestShare(WithWholePoolIfUnnamed(user)));
 }
 
 PoolUsage MemoryPool::Usage() const {
@@ -120,8 +169,8 @@ PoolUsage MemoryPool::Usage() const {
 }
 
 size_t MemoryPool::waiting() const {
+  size_t count = slow_ != nullptr ? slow_->waiting() : 0;
   const base::MutexLock lock(mutex_);
-  size_t count = 0;
   for (const auto& [user, queue] : waiters_) count += queue.size();
   return count;
 }

@@ -4,6 +4,9 @@
 // is left, users wait in the order of their arrival, so that large shares get their turn. A named
 // client is also held to its part of the pool (pool_shares.h), and other clients overtake it while
 // it waits for that. Work without a name may use the whole pool.
+//
+// Slow clients hold their shares for long. So a pool has a reserve for small messages, and a limit
+// for slow uploads (docs/adr/0064).
 #pragma once
 
 #include <algorithm>
@@ -45,17 +48,25 @@ class MemoryPool final : public Pool, public std::enable_shared_from_this<Memory
     std::shared_ptr<MemoryPool> pool_;
     std::string user_;
     size_t size_bytes_ = 0;
+    std::shared_ptr<void> slow_part_;  // of TakeForSlow
   };
   using Granted = absl::AnyInvocable<void(Share)>;
 
-  static std::shared_ptr<MemoryPool> New(size_t limit_bytes) {
-    return std::shared_ptr<MemoryPool>(new MemoryPool(std::max<size_t>(limit_bytes, 1)));
-  }
+  static constexpr size_t kReserveDivisor = 8;
+
+  static std::shared_ptr<MemoryPool> New(size_t limit_bytes);
+  // A further pool of an eighth of this size, which no overdraft of this one affects. It has no
+  // reserve itself.
+  MemoryPool& reserve() const { return *reserve_; }
 
   // Returns the share if the bytes are free and nobody waits. Otherwise it returns an empty one,
   // and calls `granted` later, on the thread that returns bytes; it must not block. A request
   // beyond the user's largest part gets that part. `size_bytes` is not 0.
   Share Take(size_t size_bytes, Granted granted, const PoolUser& user = {});
+  // As Take, but such shares together leave a quarter of the pool to others. Not of a reserve.
+  Share TakeForSlow(size_t size_bytes, Granted granted, const PoolUser& user = {});
+  // Empty where Take would wait.
+  Share TryTake(size_t size_bytes, const PoolUser& user = {});
   // For work that can do with less: up to `most_bytes`, and less as the pool fills, so that later
   // users get some, too. Empty if the pool is full or somebody waits.
   Share TakeSome(size_t most_bytes, const PoolUser& user = {});
@@ -68,8 +79,8 @@ class MemoryPool final : public Pool, public std::enable_shared_from_this<Memory
   // Whether `user` holds up a waiter: one of its own, or of a user that holds less. Without a name,
   // any waiter counts.
   bool short_of_bytes(const PoolUser& user = {}) const;
-  // Whether the pool, or the user's largest part of it, is exceeded.
-  bool overdrawn(const PoolUser& user = {}) const;
+  // Whether the pool, or the user's largest part of it, is exceeded by more than `slack_bytes`.
+  bool overdrawn(const PoolUser& user = {}, size_t slack_bytes = 0) const;
   PoolUsage Usage() const override;
   size_t waiting() const;
   size_t used_bytes() const;
@@ -95,6 +106,9 @@ class MemoryPool final : public Pool, public std::enable_shared_from_this<Memory
       CAIRN_REQUIRES(mutex_);
 
   const size_t limit_;
+  // Set by New, and shared with their shares. The second counts bytes that this pool counts, too.
+  std::shared_ptr<MemoryPool> reserve_;
+  std::shared_ptr<MemoryPool> slow_;
   mutable base::Mutex mutex_;
   PoolShares shares_ CAIRN_GUARDED_BY(mutex_);
   uint64_t arrivals_ CAIRN_GUARDED_BY(mutex_) = 0;

@@ -116,5 +116,22 @@ TEST(MemoryPoolTest, ABusyUserDoesNotStarveALargeRequest) {
   EXPECT_THAT(granted, ElementsAre(300u, 10u));
 }
 
+TEST(MemoryPoolTest, SlowClientsWaitForEachOtherAndLeaveAQuarter) {
+  const auto pool = MemoryPool::New(100);
+  MemoryPool::Share first = pool->TakeForSlow(60, nullptr);
+  MemoryPool::Share second;
+  EXPECT_TRUE(
+      pool->TakeForSlow(70, [&](MemoryPool::Share share) { second = std::move(share); }).empty());
+  EXPECT_TRUE(pool->short_of_bytes());
+  MemoryPool::Share fast = pool->TryTake(40);
+  EXPECT_FALSE(fast.empty());
+  first.Release();
+  EXPECT_TRUE(second.empty());
+  fast.Release();
+  EXPECT_EQ(second.size_bytes(), 70u);
+  second.Release();
+  EXPECT_EQ(pool->TakeForSlow(75, nullptr).size_bytes(), 75u);
+}
+
 }  // namespace
 }  // namespace cairn::base

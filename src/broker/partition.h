@@ -103,6 +103,8 @@ class ReadGate {
 
   // Returns how many of `max_bytes` may be read now, and reserves them. nullopt: none yet.
   virtual std::optional<size_t> Admit(size_t max_bytes) = 0;
+  // The largest first batch that the last admission covers. A larger one counts as a refusal.
+  virtual size_t batch_limit() const { return SIZE_MAX; }
   // After a refusal. Calls `ready` once, on any thread: with OK when Admit may succeed, with
   // CANCELLED, or with the reason why the read must end.
   virtual RecordWait AwaitAdmission(absl::AnyInvocable<void(absl::Status)> ready) = 0;
@@ -210,6 +212,11 @@ class Partition {
   // log_start and high_watermark; DATA_LOSS with reason DAMAGED_LOG, file and position when the
   // range is damaged; NOT_FOUND when the topic was deleted.
   virtual absl::StatusOr<FetchResult> ReadNow(Offset from, size_t max_bytes, ReadSource source) = 0;
+
+  // As ReadNow, but a first batch beyond `batch_limit` is `too_large`, and is not read from the
+  // disk. With SIZE_MAX it is ReadNow.
+  absl::StatusOr<FetchResult> ReadWithin(Offset from, size_t max_bytes, size_t batch_limit,
+                                         ReadSource source);
 
   // Calls `ready` with OK once ReadNow(from) has records or an error, with CANCELLED after Cancel,
   // with NOT_FOUND when the topic is deleted, UNAVAILABLE when the broker stops or the replica here

@@ -101,10 +101,12 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
     const bool is_gated = until_.gate != nullptr &&
                           (max_bytes_ == 0 || found_records_ || from < place->high_watermark);
     const std::optional<size_t> admitted = is_gated ? until_.gate->Admit(max_bytes_) : max_bytes_;
-    if (!admitted) return Await([this] { return until_.gate->AwaitAdmission(ThenLook()); });
+    if (!admitted) return AwaitAdmission();
     if (max_bytes_ == 0) return Finish(std::move(place));
 
-    auto read = partition_.ReadNow(from, *admitted, ReadSource::kDisk);
+    auto read = partition_.ReadWithin(
+        from, *admitted, is_gated ? until_.gate->batch_limit() : SIZE_MAX, ReadSource::kDisk);
+    if (is_gated && read.ok() && read->too_large) return AwaitAdmission();
     found_records_ = read.ok() && !read->entries.empty();
     if (until_.gate != nullptr) {
       if (found_records_ && !is_gated) return LookSoon();
@@ -166,6 +168,10 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
     return place;
   }
 
+  void AwaitAdmission() {
+    Await([this] { return until_.gate->AwaitAdmission(ThenLook()); });
+  }
+
   void AwaitRecords(Offset from) {
     if (until_.gate != nullptr) until_.gate->Release();
     Await([&] { return partition_.AwaitRecords(from, ThenLook()); });
@@ -219,6 +225,22 @@ absl::Status TooManyReads() {
 
 void Reading::Cancel() const {
   if (const auto read = read_.lock()) read->Cancel();
+}
+
+absl::StatusOr<FetchResult> Partition::ReadWithin(Offset from, size_t max_bytes, size_t batch_limit,
+                                                  ReadSource source) {
+  if (batch_limit == SIZE_MAX) return ReadNow(from, max_bytes, source);
+  if (source == ReadSource::kDisk) source = ReadSource::kDiskIfFits;
+  CAIRN_ASSIGN_OR_RETURN(FetchResult read, ReadNow(from, max_bytes, source));
+  if (read.too_large && max_bytes < batch_limit) {
+    CAIRN_ASSIGN_OR_RETURN(read, ReadNow(from, batch_limit, source));
+    if (!read.entries.empty()) read.entries.resize(1);
+  }
+  if (!read.entries.empty() && read.entries.front().size_bytes() > batch_limit) {
+    read.entries.clear();
+    read.too_large = true;
+  }
+  return read;
 }
 
 Reading Partition::Read(LogPlace where, size_t max_bytes, ReadUntil until, env::Workers& workers,

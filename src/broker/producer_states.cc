@@ -54,16 +54,24 @@ absl::Status CheckUnknown(const log::Batch& batch, std::optional<int16_t> forgot
                          {{"forgotten_epoch", base::StrCat(*forgotten_epoch)}});
 }
 
+// Whether a forgotten producer is treated as an unknown one. Within a transaction, a retry must
+// never be stored twice, and an earlier epoch stays fenced.
+bool MayResume(const log::Batch& batch, int16_t forgotten_epoch,
+               ProducerStates::Transaction transaction) {
+  if (!batch.from_kafka || transaction == ProducerStates::Transaction::kOpen) return false;
+  return batch.transaction.role == log::TransactionRole::kNone ||
+         batch.producer_epoch == forgotten_epoch;
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
-    const log::Batch& batch) const {
+    const log::Batch& batch, Transaction transaction) const {
   const auto it = producers_.find(batch.producer_id);
   if (it == producers_.end()) {
-    if (absl::Status status = CheckUnknown(batch, forgotten_.EpochOf(batch.producer_id));
-        !status.ok()) {
-      return status;
-    }
+    std::optional<int16_t> epoch = forgotten_.EpochOf(batch.producer_id);
+    if (epoch && MayResume(batch, *epoch, transaction)) epoch.reset();
+    if (absl::Status status = CheckUnknown(batch, epoch); !status.ok()) return status;
     return std::nullopt;
   }
   const std::vector<Appended>& window = it->second.window;
@@ -211,8 +219,12 @@ void ProducerStates::LetGo() {
     KeepLast(producer, kSilentWindow);
     silent_.splice(silent_.end(), recent_, place);
   }
-  while (!silent_.empty() && (silent_.size() > kSilentProducers ||
-                              silent_.front().silent_since_ms < time_ms_ - kSilentProducerMs)) {
+  // Clients choose the timestamps, so these alone must not end the time for retries.
+  const auto has_expired = [this](const Place& place) {
+    return place.silent_since_ms < time_ms_ - kSilentProducerMs &&
+           producers_.at(place.producer_id).active_ms <= idle_before_ms_;
+  };
+  while (!silent_.empty() && (silent_.size() > kSilentProducers || has_expired(silent_.front()))) {
     ForgetOldest(silent_);
   }
 }
@@ -230,6 +242,7 @@ void ProducerStates::ForgetOldest(Places& places) {
 }
 
 void ProducerStates::Expire(int64_t now_ms, Memory memory) {
+  idle_before_ms_ = now_ms - kIdleProducerMs;
   const auto is_idle = [now_ms](const Producer& producer, int64_t for_ms) {
     return producer.active_ms <= now_ms - for_ms;
   };

@@ -8,9 +8,9 @@
 //
 // A producer that has been silent for long is forgotten, all but its id: what it sends next is
 // refused with UNKNOWN_PRODUCER, because it may be a retry. The client library then goes on with a
-// new epoch. What is remembered follows from the committed entries, so replicas agree, except
-// that each drops idle producers by its own clock and memory. That can turn the answer to a late
-// retry into an error, but never stores it twice.
+// new epoch. Several Kafka clients cannot, so their batches are accepted, as in Kafka. Each replica
+// drops idle producers by its own clock and memory, but remembers a producer for kIdleProducerMs
+// unless the limits of their number are reached.
 #pragma once
 
 #include <cstdint>
@@ -61,11 +61,14 @@ class ProducerStates {
     Offset base_offset;
     Offset end_offset;
   };
+  // Of the batch's producer, in this partition.
+  enum class Transaction : uint8_t { kNone, kOpen };
   // Whether `batch` (with producer fields) may be stored now: nullopt when it is new, the stored
   // one when it is a retry. Errors: FAILED_PRECONDITION with reason OUT_OF_ORDER_SEQUENCE,
   // STALE_PRODUCER_EPOCH, or UNKNOWN_PRODUCER when the producer was forgotten; ALREADY_EXISTS with
   // DUPLICATE_SEQUENCE when it was stored and has left the window.
-  absl::StatusOr<std::optional<Stored>> Check(const log::Batch& batch) const;
+  absl::StatusOr<std::optional<Stored>> Check(const log::Batch& batch,
+                                              Transaction transaction = Transaction::kNone) const;
 
   // A producer's last batch.
   struct Position {
@@ -143,7 +146,8 @@ class ProducerStates {
   Places recent_;
   Places silent_;
   ForgottenProducers forgotten_;
-  int64_t time_ms_ = 0;  // the largest timestamp that was committed
+  int64_t time_ms_ = 0;                 // the largest timestamp that was committed
+  int64_t idle_before_ms_ = INT64_MIN;  // kIdleProducerMs before the last Expire
   size_t memory_bytes_ = 0;
   int64_t next_expiry_ms_ = INT64_MIN;  // of the next visit, unless memory is short
 };

@@ -126,6 +126,10 @@ TEST_F(ProducerStatesTest, SilentProducersAreForgottenByTheTimeOfTheRecords) {
   StoreOfOthers(1);
   EXPECT_TRUE(IsRetry(BatchOf(0)));
   now_ms_ += 1;
+  states_.Expire(0, ProducerStates::Memory::kAmple);
+  StoreOfOthers(1);
+  EXPECT_TRUE(IsRetry(BatchOf(0))) << "timestamps alone do not end the time for retries";
+  states_.Expire(kIdleProducerMs, ProducerStates::Memory::kAmple);
   StoreOfOthers(1);
   EXPECT_EQ(Refusal(BatchOf(0)), base::reason::kUnknownProducer);
   EXPECT_TRUE(IsRetry(BatchOf(0, 1, 0, next_id_ - kRecentProducers)));  // however old
@@ -158,6 +162,8 @@ TEST_F(ProducerStatesTest, ASnapshotRoundTripsAndEveryCutIsRefused) {
   }
   states_ = std::move(decoded->states);
   EXPECT_TRUE(IsRetry(BatchOf(4, 1, 2, 3)));
+  for (const int64_t ms : {int64_t{0}, kIdleProducerMs})
+    states_.Expire(ms, ProducerStates::Memory::kAmple);
   now_ms_ += 2 * kSilentProducerMs;
   StoreOfOthers(1);
   EXPECT_EQ(Refusal(BatchOf(0, 1, 0, 1000)), base::reason::kUnknownProducer);
@@ -243,6 +249,32 @@ TEST_F(ProducerStatesTest, AReplicaThatHasForgottenAProducerNeverStoresItsRetry)
   EXPECT_EQ(Refusal(BatchOf(0)), base::reason::kUnknownProducer);
   EXPECT_TRUE(IsRetry(BatchOf(1)));
   EXPECT_TRUE(IsNew(BatchOf(2)));
+}
+
+TEST_F(ProducerStatesTest, OnlyAKafkaProducerResumesAfterItWasForgotten) {
+  Store(BatchOf(0, 1, 3));
+  log::Batch next = BatchOf(7, 1, 3);
+  next.from_kafka = next.may_begin_anywhere = true;
+  EXPECT_EQ(Refusal(next), base::reason::kOutOfOrderSequence) << "it is still known";
+  states_.Expire(0, ProducerStates::Memory::kShort);
+  states_.Expire(kIdleProducerMs, ProducerStates::Memory::kShort);
+  EXPECT_TRUE(IsNew(next));
+
+  log::Batch other = next;
+  other.from_kafka = false;
+  EXPECT_EQ(Refusal(other), base::reason::kUnknownProducer);
+  other = next;
+  other.may_begin_anywhere = false;
+  EXPECT_EQ(Refusal(other), base::reason::kOutOfOrderSequence);
+  other = next;
+  other.transaction.role = log::TransactionRole::kRecords;
+  EXPECT_TRUE(IsNew(other));
+  EXPECT_FALSE(states_.Check(other, ProducerStates::Transaction::kOpen).ok());
+  other.producer_epoch = 2;
+  EXPECT_EQ(Refusal(other), base::reason::kUnknownProducer);
+
+  Store(next);
+  EXPECT_TRUE(IsRetry(next));
 }
 
 }  // namespace

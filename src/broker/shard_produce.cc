@@ -204,7 +204,11 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   if (batch.transaction.is_marker()) {
     if (const auto until = PrepareMarker(batch, wave.next)) return *until;
   } else if (batch.producer_id != log::kNoProducerId) {
-    CAIRN_ASSIGN_OR_RETURN(const auto stored, states_.Check(batch));
+    using Transaction = ProducerStates::Transaction;
+    const bool is_open = batch.transaction.role != log::TransactionRole::kNone &&
+                         transactions_.Appended(batch.producer_id).open.has_value();
+    CAIRN_ASSIGN_OR_RETURN(const auto stored,
+                           states_.Check(batch, is_open ? Transaction::kOpen : Transaction::kNone));
     if (stored) {
       waiter.result->base_offset = stored->base_offset;
       waiter.result->duplicate = true;

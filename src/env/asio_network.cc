@@ -1,7 +1,9 @@
 #include "env/asio_network.h"
 
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -149,6 +151,13 @@ class AsioConnection final : public Connection {
   int64_t opened_ns() const override { return opened_ns_; }
   const std::string& peer_address() const override { return state_->peer; }
 
+  uint64_t DeliveredBytes() override {
+    int queued = 0;
+    if (state_->closed || ::ioctl(state_->socket.native_handle(), SIOCOUTQ, &queued) != 0)
+      queued = 0;
+    return state_->sent_bytes - std::min(state_->sent_bytes, static_cast<uint64_t>(queued));
+  }
+
   std::optional<int> ReleaseDescriptor() override {
     CAIRN_CHECK(!state_->reading && !state_->writing, "an operation still uses the descriptor");
     if (state_->closed) return std::nullopt;
@@ -179,6 +188,7 @@ class AsioConnection final : public Connection {
 
     // Returns whether everything is sent.
     bool NoteSent(size_t bytes) {
+      sent_bytes += bytes;
       while (!unsent.empty() && unsent.front().size() <= bytes) {
         bytes -= unsent.front().size();
         unsent = unsent.subspan(1);
@@ -199,6 +209,7 @@ class AsioConnection final : public Connection {
     std::vector<Slice> data;                  // the bytes of the pending Write
     std::vector<asio::const_buffer> buffers;  // the same, in Asio's form
     std::span<asio::const_buffer> unsent;     // the unsent rest of `buffers`
+    uint64_t sent_bytes = 0;                  // that the kernel has taken
     bool reading = false;
     bool writing = false;
     bool closed = false;

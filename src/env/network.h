@@ -51,6 +51,10 @@ class Connection {
   // When the socket was accepted or connected, on the system's monotonic clock. 0: unknown.
   virtual int64_t opened_ns() const { return 0; }
 
+  // How many written bytes the other end has received, to tell a slow client from a stalled one.
+  // It may lag by one call, and may cost a system call. 0: unknown.
+  virtual uint64_t DeliveredBytes() { return 0; }
+
   // Hands the socket over to other code (gRPC takes accepted sockets): returns its descriptor,
   // non-blocking, owned by the caller, and leaves the connection closed. nullopt where there is no
   // descriptor (simulation). Nothing may be pending.

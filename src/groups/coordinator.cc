@@ -229,6 +229,11 @@ bool Coordinator::Has(const std::string& group) const {
   return live_.contains(group) || table_.Find(group) != nullptr;
 }
 
+bool Coordinator::HasMembers(const std::string& group) const {
+  const std::shared_ptr<Live> live = FindLive(group);
+  return live != nullptr && live->group->has_members();
+}
+
 const ConsumerGroup* Coordinator::FindConsumers(const std::string& group) const {
   return ConsumersOf(FindLive(group));
 }

@@ -30,6 +30,7 @@
 #include "groups/consumer_group.h"
 #include "groups/group.h"
 #include "groups/group_table.h"
+#include "groups/limits.h"
 
 namespace cairn::groups {
 
@@ -42,6 +43,8 @@ inline constexpr size_t kMaxNewGroups = 1000;
 struct CoordinatorOptions {
   GroupOptions group;
   int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // after a group's last member has left
+  int32_t min_session_ms = kMinSessionMs;
+  int32_t max_session_ms = kMaxSessionMs;
   bool awaits_share_commits = true;  // false is a planted fault for the simulator
 };
 
@@ -111,6 +114,7 @@ class Coordinator final : public GroupStore,
   };
   Description Describe(const std::string& group) const;
   bool Has(const std::string& group) const;
+  bool HasMembers(const std::string& group) const;
   // Returns null unless this is a KIP-848 group. An empty one is a classic group after a failover.
   const ConsumerGroup* FindConsumers(const std::string& group) const;
   std::vector<Description> List() const;

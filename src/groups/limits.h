@@ -8,7 +8,7 @@
 
 namespace cairn::groups {
 
-// How long a member may be silent.
+// The default bounds of a member's session timeout.
 inline constexpr int32_t kMinSessionMs = 6'000;
 inline constexpr int32_t kMaxSessionMs = 1'800'000;
 // Of members whose coordinator assigns: how long they may be silent and how often they are to

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "base/client_speed.h"
 #include "base/strings.h"
 #include "env/posix.h"
 
@@ -137,6 +138,11 @@ class HttpServer::Shared {
       base::SharedPool::New("connections for HTTP/1.1", limits.connections);
   const std::shared_ptr<base::SharedPool> bodies =
       base::SharedPool::New("bytes of concurrent large requests", limits.all_body_bytes);
+  // Slow bodies count here, too, so that they leave a quarter to the others.
+  const std::shared_ptr<base::SharedPool> slow_bodies =
+      base::SharedPool::New("bytes of concurrent slow requests", limits.all_body_bytes / 4 * 3);
+  const std::shared_ptr<base::SharedPool> long_polls =
+      base::SharedPool::New("waiting workers over HTTP/1.1", limits.long_polls);
   uint64_t last_session = 0;
   std::map<uint64_t, Session*> unclaimed;  // by their numbers
   bool stopped = false;
@@ -166,6 +172,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     const auto self = shared_from_this();
     shared_->executor.Cancel(timer_);
     body_.reset();
+    long_poll_.reset();
     claim_.reset();
     shared_->unclaimed.erase(number_);
     connection_.reset();  // completes what is pending with CANCELLED
@@ -183,6 +190,13 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     kLingering,  // they are the rest of a request that was refused, and are dropped
   };
 
+  struct LargeBody {
+    base::PoolUser user;
+    uint64_t bytes;
+    base::SharedPool::Lease lease;
+    base::SharedPool::Lease slow_lease;  // null until the first check of its progress
+  };
+
   void GiveWay() {
     if (state_ != State::kRequest) return Close();
     shared_->unclaimed.erase(number_);
@@ -193,7 +207,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   void NextRequest() {
     state_ = State::kRequest;
     body_.reset();
-    header_seen_ = false;
+    header_seen_ = watches_body_ = false;
     parser_.emplace();
     parser_->header_limit(shared_->limits.header_bytes);
     parser_->body_limit(shared_->limits.body_bytes);
@@ -207,6 +221,35 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     timer_ = shared_->executor.PostAfter(delay_ns, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->Close();
     });
+  }
+
+  enum class Transfer : uint8_t { kBody, kAnswer };
+
+  // Closes the connection once the transfer has stalled for its timeout.
+  void Watch(Transfer transfer) {
+    const HttpLimits& limits = shared_->limits;
+    const int64_t timeout_ns =
+        transfer == Transfer::kBody ? limits.request_timeout_ns : limits.write_timeout_ns;
+    shared_->executor.Cancel(timer_);
+    timer_ = shared_->executor.PostAfter(timeout_ns / base::TransferProgress::kStalledChecks,
+                                         [weak = weak_from_this(), transfer] {
+                                           const auto self = weak.lock();
+                                           if (self != nullptr && self->connection_ != nullptr)
+                                             self->CheckProgress(transfer);
+                                         });
+  }
+
+  void CheckProgress(Transfer transfer) {
+    const int idle_checks = transfer == Transfer::kBody
+                                ? upload_.Check(read_bytes_)
+                                : download_.Check(connection_->DeliveredBytes());
+    if (idle_checks >= base::TransferProgress::kStalledChecks) return Close();
+    if (state_ == State::kRequest && body_ && body_->slow_lease == nullptr) {
+      auto lease = shared_->slow_bodies->Take(body_->user, body_->bytes);
+      if (!lease.ok()) return Refuse(503, std::string(lease.status().message()));
+      body_->slow_lease = *std::move(lease);
+    }
+    Watch(transfer);
   }
 
   void Parse() {
@@ -225,6 +268,10 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
       if (parser_->is_header_done() && !std::exchange(header_seen_, true) && !WantsBody()) return;
     }
     if (parser_->is_done()) return Dispatch();
+    if (header_seen_ && !std::exchange(watches_body_, true)) {
+      upload_.Restart();
+      Watch(Transfer::kBody);
+    }
     Read();
   }
 
@@ -243,10 +290,11 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     Identify([this, size](const absl::StatusOr<Request>& known) {
       if (!known.ok()) return AnswerAndLeave(Shared::NotLoggedIn(known.status(), ContentType()));
       // Clients without a name must not take the memory of users.
-      auto lease = shared_->bodies->Take(
-          shared_->PoolUserOf(*known).value_or(base::PoolUser{.name = security::kAnonymous}), size);
+      const auto user =
+          shared_->PoolUserOf(*known).value_or(base::PoolUser{.name = security::kAnonymous});
+      auto lease = shared_->bodies->Take(user, size);
       if (!lease.ok()) return Refuse(503, std::string(lease.status().message()));
-      body_ = *std::move(lease);
+      body_ = LargeBody{user, size, *std::move(lease), nullptr};
       state_ = State::kRequest;
       if (InvitesBody()) Parse();
     });
@@ -293,6 +341,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     }
     if (state_ == State::kLingering) return Read();
     unparsed_.append(buffer_.data(), bytes);
+    read_bytes_ += bytes;
     if (state_ == State::kRequest) return Parse();
     // Requests behind the one that waits, up to a limit: a client that sends more is not missed
     // before its time is over.
@@ -365,6 +414,15 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     const auto& message = parser_->get();
     const bool head_only = request.method == "HEAD";
     RouteTable::Outcome outcome = shared_->routes.Dispatch(request);
+    if (outcome.is_long_poll) {
+      auto lease = shared_->long_polls->Take(
+          shared_->PoolUserOf(request).value_or(base::PoolUser{.name = security::kAnonymous}));
+      if (!lease.ok()) {
+        claim_.reset();
+        return Refuse(503, std::string(lease.status().message()));
+      }
+      long_poll_ = *std::move(lease);
+    }
     if (outcome.waiting != nullptr) {
       state_ = State::kWaiting;
       StartTimer(shared_->limits.wait_timeout_ns);
@@ -408,7 +466,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
 
   void Send(const Response& response, bool keep_alive, bool head_only, std::function<void()> then) {
     state_ = State::kAnswering;
-    StartTimer(shared_->limits.write_timeout_ns);
+    long_poll_.reset();
+    download_.Restart();
+    Watch(Transfer::kAnswer);
     connection_->Write(Serialize(shared_->Complete(response), keep_alive, head_only),
                        [self = shared_from_this(), then = std::move(then),
                         held = response.held](const absl::Status& sent) {
@@ -432,8 +492,13 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   bool header_seen_ = false;  // of the request that is read
   const uint64_t number_ = ++shared_->last_session;
   base::SharedPool::Lease claim_;  // null while it is unclaimed
-  base::SharedPool::Lease body_;   // of a large request
-  RouteTable::Abandon abandon_;    // while somebody waits for what it stands for
+  base::SharedPool::Lease long_poll_;
+  std::optional<LargeBody> body_;
+  bool watches_body_ = false;
+  uint64_t read_bytes_ = 0;
+  base::TransferProgress upload_;
+  base::TransferProgress download_;
+  RouteTable::Abandon abandon_;  // while somebody waits for what it stands for
 };
 
 HttpServer::HttpServer(env::Executor& executor, RouteTable routes, HttpLimits limits,
@@ -445,6 +510,7 @@ HttpServer::~HttpServer() = default;
 
 std::shared_ptr<const base::Pool> HttpServer::connections() const { return shared_->connections; }
 std::shared_ptr<const base::Pool> HttpServer::bodies() const { return shared_->bodies; }
+std::shared_ptr<const base::Pool> HttpServer::long_polls() const { return shared_->long_polls; }
 
 void HttpServer::Serve(std::unique_ptr<env::Connection> connection, std::string first_bytes,
                        std::string subject, security::Principals principals) {

@@ -34,14 +34,15 @@ struct HttpLimits {
   // Of all bodies over free_body_bytes together. Whoever finds no room is told so.
   uint64_t all_body_bytes = 64 << 20;
   uint64_t free_body_bytes = 64 << 10;
-  // From the first byte of a request, or the answer before it, to its last. A silent or slow client
-  // costs a timer and loses the connection.
+  // From the previous answer to the end of a request's header; and how long a body may stall.
   int64_t request_timeout_ns = 10'000'000'000;
-  int64_t write_timeout_ns = 10'000'000'000;  // for a client that does not read its answer
+  int64_t write_timeout_ns = 10'000'000'000;  // how long an answer may stall
   // For the answer of a slow or waiting handler, which has limits of its own below this.
   int64_t wait_timeout_ns = 30'000'000'000;
-  // Of users; each costs a descriptor. The share of one user is 360.
+  // Of users; each costs a descriptor.
   size_t connections = 512;
+  // Workers that wait for jobs. They leave the other connections to short requests.
+  size_t long_polls = 384;
   // Connections that no user has claimed: new ones, and those of probes. One more replaces the
   // oldest, so a probe is always served.
   size_t unclaimed_connections = 512;
@@ -91,6 +92,7 @@ class HttpServer {
   // Any thread.
   std::shared_ptr<const base::Pool> connections() const;
   std::shared_ptr<const base::Pool> bodies() const;
+  std::shared_ptr<const base::Pool> long_polls() const;
 
  private:
   class Session;

@@ -61,7 +61,7 @@ RouteTable::Outcome RouteTable::Dispatch(const Request& request) {
   if (tree != trees_.end()) return {.response = {}, .waiting = &tree->second};
   const auto route = routes_.find(request.path);
   if (route == routes_.end() && serves_waiting_others_ && serves_waiting_others_(request)) {
-    return {.response = {}, .waiting = &waiting_others_};
+    return {.response = {}, .waiting = &waiting_others_, .is_long_poll = true};
   }
   if (route == routes_.end() && serves_others_ && serves_others_(request)) {
     return {.response = {}, .slow = &others_};

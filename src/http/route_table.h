@@ -38,7 +38,7 @@ class RouteTable {
 
   // For what is no path of the table's.
   void AddOthers(std::function<bool(const Request&)> serves, SlowHandler handler);
-  // As AddOthers, and asked before it.
+  // As AddOthers, and asked before it. These count toward HttpLimits::long_polls.
   void AddWaitingOthers(std::function<bool(const Request&)> serves, WaitingHandler handler);
 
   struct Outcome {
@@ -46,6 +46,7 @@ class RouteTable {
     // One of them has the answer, instead of `response`.
     SlowHandler* slow = nullptr;
     WaitingHandler* waiting = nullptr;
+    bool is_long_poll = false;  // of AddWaitingOthers
   };
 
   // The handler's answer, or the handler that has it; 404 for an unknown path, 405 for another

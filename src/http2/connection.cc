@@ -112,7 +112,10 @@ struct Connection::Callbacks {
   static int OnData(nghttp2_session* session, uint8_t /*flags*/, int32_t id, const uint8_t* data,
                     size_t size, void* /*user*/) {
     nghttp2_session_consume_connection(session, size);
-    if (Stream* stream = Find(session, id)) stream->OnData(View(data, size));
+    if (Stream* stream = Find(session, id)) {
+      stream->received_bytes_ += size;
+      stream->OnData(View(data, size));
+    }
     return 0;
   }
 
@@ -161,6 +164,7 @@ struct Connection::Callbacks {
     Self(user).output_.Append(View(head, kFrameHeadBytes));
     stream.output_.Take(size, Self(user).output_);
     stream.stalled_looks_ = 0;
+    stream.last_write_ = Self(user).writes_ + 1;
     if (stream.full_ && stream.output_.size_bytes() < kStreamOutputBytes) {
       stream.full_ = false;
       stream.OnRoom();
@@ -285,24 +289,36 @@ void Connection::Reset(const Stream& stream) {
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream.id_, NGHTTP2_INTERNAL_ERROR);
 }
 
-base::MemoryPool::Share Connection::TakeMemory(const Stream& stream, size_t size_bytes) {
+base::PoolUser Connection::UserOf(const Stream& stream) const {
   const auto opener = stream.opener();
-  const base::PoolUser user =
-      context_.pool_user((opener != nullptr ? opener : client()->caller).get(), client()->address);
-  return context_.budget->Take(
-      size_bytes,
-      [weak = weak_from_this(), id = stream.id_,
-       &loop = context_.loop](base::MemoryPool::Share share) mutable {
-        loop.Post([weak = std::move(weak), id, share = std::move(share)]() mutable {
-          const auto self = weak.lock();
-          if (self == nullptr || self->socket_ == nullptr) return;
-          if (Stream* waiting = Callbacks::Find(self->session_, id)) {
-            waiting->OnMemory(std::move(share));
-            self->context_.mailbox.Touch(self);
-          }
-        });
-      },
-      user);
+  return context_.pool_user((opener != nullptr ? opener : client()->caller).get(),
+                            client()->address);
+}
+
+bool Connection::HasStalledUpload(Stream& stream) {
+  const int idle_checks = stream.upload_.Check(stream.received_bytes_);
+  return idle_checks * kLookNs >= kMessageNs ||
+         (idle_checks > base::TransferProgress::kStalledChecks &&
+          context_.budget->short_of_bytes(UserOf(stream)));
+}
+
+base::MemoryPool::Share Connection::TakeMemory(Stream& stream, size_t size_bytes,
+                                               base::ClientSpeed speed) {
+  stream.upload_.Restart();
+  auto granted = [weak = weak_from_this(), id = stream.id_,
+                  &loop = context_.loop](base::MemoryPool::Share share) mutable {
+    loop.Post([weak = std::move(weak), id, share = std::move(share)]() mutable {
+      const auto self = weak.lock();
+      if (self == nullptr || self->socket_ == nullptr) return;
+      if (Stream* waiting = Callbacks::Find(self->session_, id)) {
+        waiting->OnMemory(std::move(share));
+        self->context_.mailbox.Touch(self);
+      }
+    });
+  };
+  return speed == base::ClientSpeed::kSlow
+             ? context_.budget->TakeForSlow(size_bytes, std::move(granted), UserOf(stream))
+             : context_.budget->Take(size_bytes, std::move(granted), UserOf(stream));
 }
 
 void Connection::SetDeadline(Stream& stream, int64_t at_ns) {
@@ -366,7 +382,8 @@ void Connection::Flush() {
   }
   if (output_.empty()) return CloseWhenDone();
   writing_ = true;
-  write_began_ns_ = now_ns();
+  ++writes_;
+  download_.Restart();
   socket_->Write(output_.Take(), [self = shared_from_this()](const absl::Status& written) {
     self->writing_ = false;
     if (self->socket_ == nullptr) return;
@@ -389,11 +406,18 @@ void Connection::CloseWhenDone() {
   Flush();
 }
 
-bool Connection::HoldsUpOthers() {
+bool Connection::HoldsUpOthers(int idle_checks) {
+  constexpr int kStalled = base::TransferProgress::kStalledChecks;
   if (context_.responses == nullptr) return false;
+  // The write may hold the memory of streams that have ended.
+  if (idle_checks > kStalled && streams_.empty()) return context_.responses->short_of_bytes();
   for (Stream* stream : streams_) {
-    if (stream->output_.size_bytes() > 0) ++stream->stalled_looks_;
-    if (stream->stalled_looks_ < kMaxStalledLooks) continue;
+    // A stream that waits only for the socket is judged by the socket's progress.
+    const bool awaits_socket =
+        writing_ && (stream->last_write_ == writes_ ||
+                     nghttp2_session_get_stream_remote_window_size(session_, stream->id_) > 0);
+    if (stream->output_.size_bytes() > 0 && !awaits_socket) ++stream->stalled_looks_;
+    if (stream->stalled_looks_ < kStalled && idle_checks <= kStalled) continue;
     const auto opener = stream->opener();
     const base::PoolUser user =
         opener == nullptr ? base::PoolUser() : context_.pool_user(opener.get(), client()->address);
@@ -404,10 +428,12 @@ bool Connection::HoldsUpOthers() {
 
 void Connection::Look(int64_t now) {
   if (socket_ == nullptr) return;
-  if (writing_ && now - write_began_ns_ > kWriteTimeoutNs) {
-    return Refuse("the client is not reading");
-  }
-  if (HoldsUpOthers()) return Refuse("the client is not reading while others wait for memory");
+  const int idle_checks = writing_ ? download_.Check(socket_->DeliveredBytes()) : 0;
+  if (idle_checks * kLookNs > kWriteTimeoutNs) return Refuse("the client is not reading");
+  // A ping would wait behind the bytes that the client is still receiving.
+  if (writing_ && idle_checks == 0) read_ns_ = now;
+  if (HoldsUpOthers(idle_checks))
+    return Refuse("the client is not reading while others wait for memory");
   for (Stream* stream : std::vector<Stream*>(streams_)) stream->Look(now);
   if (!greeted_ && now - started_ns_ > kGreetingNs) return Refuse("timed out waiting for settings");
   if (std::exchange(pings_, 0) > kMaxPings) return Refuse("too many pings");

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/client_speed.h"
 #include "base/memory_pool.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -102,7 +103,10 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void TellUnbelieved(const absl::Status& why) { context_.on_unbelieved(client_->address, why); }
   void SetDeadline(Stream& stream, int64_t at_ns);
   // From the memory that all connections share: the share, or an empty one, and OnMemory later.
-  base::MemoryPool::Share TakeMemory(const Stream& stream, size_t size_bytes);
+  base::MemoryPool::Share TakeMemory(Stream& stream, size_t size_bytes,
+                                     base::ClientSpeed speed = base::ClientSpeed::kFast);
+  // Call it at each look while a request that has memory is incomplete.
+  bool HasStalledUpload(Stream& stream);
   void Send(Stream& stream);
 
  private:
@@ -119,7 +123,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void ForgetStream(Stream& stream);
   void LookAtDeadlines();
   // Counts the looks at which streams were stalled. True if one keeps others from their memory.
-  bool HoldsUpOthers();
+  bool HoldsUpOthers(int idle_checks);
+  base::PoolUser UserOf(const Stream& stream) const;
 
   const Context& context_;
   std::unique_ptr<env::Connection> socket_;  // null once closed
@@ -141,7 +146,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   int64_t started_ns_ = 0;
   int64_t read_ns_ = 0;  // when something was read last
   int64_t busy_ns_ = 0;  // when there was a stream last
-  int64_t write_began_ns_ = 0;
+  uint64_t writes_ = 0;
+  base::TransferProgress download_;
   bool pinged_ = false;   // and nothing read since
   bool greeted_ = false;  // the client has sent a frame: its settings
   int pings_ = 0;         // of the client, since the last look

@@ -388,5 +388,28 @@ TEST_F(ConnectionsTest, SurvivesClientsThatDoAnything) {
   EXPECT_THAT(client->answer(call).messages(), ElementsAre("still here"));
 }
 
+TEST_F(ConnectionsTest, AClientOnASlowLinkSendsAndReceivesALongMessage) {
+  const auto client = Connect();
+  for (const char* host : {"client", "server"}) fabric_.SetLinkSpeed(host, 8'000);
+  const std::string large(3 << 20, 'L');
+  const int32_t call = client->Call("/test/Echo", large);
+  Run(900 * kSecond);
+  EXPECT_EQ(refused_, "");
+  EXPECT_TRUE(client->answer(call).messages() == std::vector<std::string>{large});
+}
+
+TEST_F(ConnectionsTest, AStalledUploadGivesWayToOneThatWaits) {
+  const auto client = Connect();
+  const std::string large(3 << 20, 'L');
+  const int32_t stalled =
+      client->Request(EchoHeaders(), MessagePrefix(large.size()) + large.substr(0, 100'000), false);
+  Run(60 * kSecond);
+  EXPECT_EQ(client->answer(stalled).status(), "");
+  const int32_t call = client->Call("/test/Echo", large);
+  Run(20 * kSecond);
+  EXPECT_EQ(client->answer(stalled).status(), "4");
+  EXPECT_EQ(client->answer(call).status(), "0");
+}
+
 }  // namespace
 }  // namespace cairn::http2

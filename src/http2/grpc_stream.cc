@@ -203,10 +203,11 @@ size_t GrpcStream::MessageIn(std::string_view bytes) {
     return 0;
   }
   if (bytes.size() >= kPrefixBytes + size) return kPrefixBytes + size;
-  if (size > kFreeMessageBytes && memory_.size_bytes() == 0 && !awaits_memory_ &&
-      connection() != nullptr) {
-    memory_ns_ = connection()->now_ns();
-    memory_ = connection()->TakeMemory(*this, size);
+  if (size <= kFreeMessageBytes || connection() == nullptr) return 0;
+  if (!message_began_ns_) message_began_ns_ = connection()->now_ns();
+  if (bytes.size() > kFreeMessageBytes && memory_.empty() && !awaits_memory_) {
+    memory_ = connection()->TakeMemory(
+        *this, size, base::SpeedOf(bytes.size(), connection()->now_ns() - *message_began_ns_));
     awaits_memory_ = memory_.size_bytes() == 0;
     wants_memory_ = true;
   }
@@ -216,18 +217,17 @@ size_t GrpcStream::MessageIn(std::string_view bytes) {
 void GrpcStream::OnMemory(base::MemoryPool::Share share) {
   awaits_memory_ = false;
   if (!wants_memory_) return;  // the message has come whole meanwhile
-  memory_ns_ = connection()->now_ns();
   memory_ = std::move(share);
   ConsumeAll();
 }
 
 // Whoever waits for the memory of a message that does not come would wait for ever.
-void GrpcStream::Look(int64_t now_ns) {
+void GrpcStream::Look(int64_t /*now_ns*/) {
   if (caller_ != nullptr && !answered_) {
     const absl::Status valid = caller_->CheckExpiry();
     if (!valid.ok()) return Abort(base::WithUnknownOutcome(valid));
   }
-  if (memory_.size_bytes() == 0 || now_ns - memory_ns_ < kMessageNs) return;
+  if (memory_.empty() || !connection()->HasStalledUpload(*this)) return;
   memory_.Release();
   Abort(absl::DeadlineExceededError("timed out waiting for the rest of a request"));
 }
@@ -249,6 +249,7 @@ void GrpcStream::Take(std::string_view message) {
   unconsumed_ -= consumed;
   if (connection() != nullptr) connection()->Consume(*this, consumed);
   wants_memory_ = false;
+  message_began_ns_.reset();
   const bool compressed = static_cast<uint8_t>(message[0]) == kCompressed;
   message.remove_prefix(kPrefixBytes);
   std::string plain;

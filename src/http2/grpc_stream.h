@@ -133,10 +133,10 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   base::MemoryPool::Share backlog_;  // of the bytes that came before the service asked for them
   bool awaits_memory_ = false;       // the memory was requested
   bool wants_memory_ = false;        // the message is still not whole
-  int64_t memory_ns_ = 0;            // when the memory was granted or requested
-  size_t unconsumed_ = 0;            // of the stream's window
-  bool starting_ = false;            // the one request of the call is awaited
-  bool reading_ = false;             // the service awaits a message
+  std::optional<int64_t> message_began_ns_;  // of a message that is not whole yet
+  size_t unconsumed_ = 0;                    // of the stream's window
+  bool starting_ = false;                    // the one request of the call is awaited
+  bool reading_ = false;                     // the service awaits a message
   bool data_ended_ = false;
 
   bool responded_ = false;   // headers were sent

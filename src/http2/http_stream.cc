@@ -12,7 +12,8 @@ HttpStream::HttpStream(env::Executor& loop, const HttpHandler& handler, Connecti
     : Stream(connection, id),
       loop_(loop),
       handler_(handler),
-      link_(std::make_shared<Link>(Link{this})) {
+      link_(std::make_shared<Link>(Link{this})),
+      opened_ns_(connection.now_ns()) {
   const size_t query = head.path.find('?');
   request_.method = head.method;
   request_.path = head.path.substr(0, query);
@@ -56,7 +57,9 @@ void HttpStream::OnData(std::string_view bytes) {
                                     kMaxBodyBytes, " bytes"));
   }
   if (request_.body.size() + bytes.size() > kFreeMessageBytes && memory_.size_bytes() == 0) {
-    memory_ = connection()->TakeMemory(*this, kMaxBodyBytes);
+    memory_ = connection()->TakeMemory(
+        *this, kMaxBodyBytes,
+        base::SpeedOf(kFreeMessageBytes, connection()->now_ns() - opened_ns_));
     if (memory_.size_bytes() == 0) {
       return Refuse(503, "too many concurrent large requests: no memory is left; try again");
     }
@@ -69,6 +72,11 @@ void HttpStream::Refuse(int status, const std::string& why) {
   request_.body = {};
   memory_ = {};
   refusal_ = http::Refusal(status, request_.Header("content-type"), why);
+}
+
+void HttpStream::Look(int64_t /*now_ns*/) {
+  if (memory_.empty() || input_ended() || !connection()->HasStalledUpload(*this)) return;
+  Refuse(503, "timed out waiting for the rest of a request");
 }
 
 void HttpStream::OnDataEnd() {

@@ -30,6 +30,7 @@ class HttpStream final : public Stream {
   void OnData(std::string_view bytes) override;
   void OnDataEnd() override;
   void OnDismissed(const absl::Status& why) override;
+  void Look(int64_t now_ns) override;
   void OnClosed() override;
 
  private:
@@ -48,6 +49,7 @@ class HttpStream final : public Stream {
   const HttpHandler& handler_;
   http::Request request_;
   const std::shared_ptr<Link> link_;
+  const int64_t opened_ns_;
   std::function<void()> abandon_;   // while an answer is awaited
   base::MemoryPool::Share memory_;  // of a long body
   bool answered_ = false;

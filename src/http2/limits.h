@@ -23,7 +23,7 @@ inline constexpr size_t kMaxDroppedBytes = 16 << 20;
 // memory of all connections first.
 inline constexpr size_t kFreeMessageBytes = 64 << 10;
 
-// How long such a message may take from its first byte to its last.
+// How long such a message may stall while nobody waits for its memory.
 inline constexpr int64_t kMessageNs = 5LL * 60 * 1'000'000'000;
 
 // Read at once: a little of a connection that is idle, more of one that keeps us busy. The first is
@@ -43,12 +43,10 @@ inline constexpr int64_t kKeepaliveNs = 30'000'000'000;
 inline constexpr int64_t kKeepaliveTimeoutNs = 10'000'000'000;
 // A connection without any call gives its descriptor back after this.
 inline constexpr int64_t kMaxIdleNs = 15LL * 60 * 1'000'000'000;
-// The client's settings must come within this, and it must read what it is sent.
+// The client's settings must come within this.
 inline constexpr int64_t kGreetingNs = 10'000'000'000;
+// How long a write may stall.
 inline constexpr int64_t kWriteTimeoutNs = 60'000'000'000;
-// While other clients wait for the memory of responses, a connection is closed when one of its
-// streams has taken nothing for so many looks.
-inline constexpr int kMaxStalledLooks = 10;
 // For the last words to a client that is believed no more, as security::kTlsGoodbyeNs.
 inline constexpr int64_t kDismissalNs = 1'000'000'000;
 // Pings that a client may send between two looks; more is abuse and ends the connection.

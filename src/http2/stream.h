@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/client_speed.h"
 #include "base/memory_pool.h"
 #include "http2/output_queue.h"
 
@@ -73,6 +74,9 @@ class Stream {
   OutputQueue output_;
   std::optional<Headers> trailers_;  // set: the output ends
   int stalled_looks_ = 0;            // with unsent output, since some was sent
+  uint64_t last_write_ = 0;          // the connection's write that has its last bytes
+  uint64_t received_bytes_ = 0;
+  base::TransferProgress upload_;
   bool input_ended_ = false;
   bool output_ended_ = false;
   bool deferred_ = false;  // nghttp2 waits until there is more output

@@ -23,6 +23,7 @@
 #include "kafka_rpc/client_identity.h"
 #include "kafka_rpc/gateway/gateway.h"
 #include "kafka_rpc/kafka_observer.h"
+#include "kafka_rpc/records/batch_order.h"
 #include "kafka_rpc/records/refused_partitions.h"
 #include "kafka_rpc/shares/share_session.h"
 #include "kafka_rpc/transactions/verified_partitions.h"
@@ -33,7 +34,6 @@ namespace cairn::kafka_rpc {
 class Call;
 class FetchSession;
 class SaslLogin;
-class FetchedTopics;
 
 // The connection, as a call sees it. On its loop.
 class CallOwner {
@@ -45,7 +45,6 @@ class CallOwner {
   virtual void Refuse(std::string_view why) = 0;
   // Of the one Fetch that may be under way.
   virtual FetchSession& fetch_session() = 0;
-  virtual FetchedTopics& fetched_topics() = 0;
   virtual SaslLogin& login() = 0;
   // The client is this user from the next request on.
   virtual void LogIn(const security::Login& login) = 0;
@@ -58,6 +57,7 @@ class CallOwner {
   std::optional<ShareSession> share_session;
   transactions::Origin origin;
   VerifiedPartitions verified;  // any thread
+  BatchOrder batch_order;       // any thread
 };
 
 // Belongs to the connection's loop but for what is marked.
@@ -99,6 +99,7 @@ class Call : public std::enable_shared_from_this<Call> {
   int64_t start_ns() const { return start_ns_; }
   size_t size_bytes() const { return frame_.size(); }
   RefusedPartitions& refused() const { return owner_->refused(); }
+  BatchOrder& batch_order() const { return owner_->batch_order; }
   VerifiedPartitions& verified() const { return owner_->verified; }
   const transactions::Origin& origin() const { return owner_->origin; }
 
@@ -155,7 +156,6 @@ class Call : public std::enable_shared_from_this<Call> {
   bool holds_next() const { return holds_next_; }
 
   FetchSession& fetch_session() const { return owner_->fetch_session(); }
-  FetchedTopics& fetched_topics() const { return owner_->fetched_topics(); }
   BrokerView& broker_view() const { return owner_->broker_view; }
   std::optional<ShareSession>& share_session() const { return owner_->share_session; }
   SaslLogin& login() const { return owner_->login(); }

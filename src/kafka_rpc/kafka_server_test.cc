@@ -233,7 +233,7 @@ TEST_F(KafkaServerTest, NewerClientsCallTopicsByTheirIds) {
   EXPECT_EQ((*unknown)->topics[0].partitions[0].error, Code(ErrorCode::kUnknownTopicId));
 }
 
-TEST_F(KafkaServerTest, APositionInADeletedTopicIsNoneInTheNextOfItsName) {
+TEST_F(KafkaServerTest, AValidOffsetOfARecreatedTopicIsInRange) {
   CreateTopic("orders");
   TestClient client(address_);
   const std::string batch = BatchOf({"one", "two", "three"});
@@ -247,12 +247,8 @@ TEST_F(KafkaServerTest, APositionInADeletedTopicIsNoneInTheNextOfItsName) {
   EXPECT_EQ(error_at(2), 0);
   Recreate("orders");
   produce();
-  EXPECT_EQ(error_at(2), Code(ErrorCode::kOffsetOutOfRange)) << "it would skip two records";
-  EXPECT_EQ(error_at(2), 0) << "the client has chosen a place of its own";
-  Recreate("orders");
-  produce();
-  EXPECT_EQ(error_at(0), 0);
   EXPECT_EQ(error_at(2), 0);
+  EXPECT_EQ(error_at(4), Code(ErrorCode::kOffsetOutOfRange));
 }
 
 TEST_F(KafkaServerTest, AFetchAtTheEndWaitsForRecords) {

@@ -13,9 +13,12 @@ inline constexpr size_t kMaxFirstFrameBytes = (8u << 20) - 1;
 inline constexpr size_t kMaxLoginFrameBytes = 64u << 10;
 // Later ones may carry batches: a few of the largest that a topic takes by default (8 MiB).
 inline constexpr size_t kMaxFrameBytes = 64u << 20;
-// Requests of all connections, from before they are read until they are answered; less on a node
-// with little memory. Beyond, the next one waits, first come, first served.
+// Requests of all connections, until they are answered; less on a node with little memory. Beyond,
+// the next one waits, first come, first served.
 inline constexpr size_t kMaxRequestBytes = 128u << 20;
+// This much of a request is read before it takes memory, which shows the client's speed. A request
+// that is complete by then may use the pool's reserve.
+inline constexpr size_t kSmallRequestBytes = 32u << 10;
 
 // Produce requests of one connection that are carried out at a time: idempotent producers have five
 // under way. Beyond, the connection is not read.
@@ -30,14 +33,12 @@ inline constexpr size_t kReadBytes = 4096;
 // Records in the answer to one Fetch. The first batch comes whatever its size.
 inline constexpr size_t kMaxFetchBytes = 16u << 20;
 inline constexpr int32_t kMaxFetchWaitMs = 60'000;
-// While other responses wait for memory, a Fetch still gets this much of the newest records.
+// When even the reserve is in use, a Fetch still gets this much of the newest records.
 inline constexpr size_t kUnreservedFetchBytes = 16u << 10;
-// What a Fetch gets that had to wait: little, so that the others soon get their turn.
-inline constexpr size_t kAwaitedFetchBytes = 256u << 10;
 // In a request or a session: all partitions of a cluster.
 inline constexpr size_t kMaxFetchPartitions = 100'000;
 
-// From the first byte of the first request to its end.
+// From the first byte of the first request to its end, or to kSmallRequestBytes.
 inline constexpr int64_t kFirstRequestNs = 10'000'000'000;
 // From there to the end of a login, where there has to be one: longer than wrong passwords wait.
 inline constexpr int64_t kLoginNs = 30'000'000'000;
@@ -47,14 +48,7 @@ inline constexpr int64_t kNodeStartNs = 10'000'000'000;
 inline constexpr int64_t kNodeStartPollNs = 20'000'000;
 // Of a connection on which nothing happens: as long as Kafka's own brokers have.
 inline constexpr int64_t kIdleNs = 600'000'000'000;
-// A peer that neither takes its answer nor sends the rest of its request is given this, and a
-// second for each so many bytes.
-inline constexpr int64_t kStalledNs = 30'000'000'000;
-inline constexpr int64_t kMinBytesPerSecond = 64 << 10;
-// The same for a response while others wait for memory.
-inline constexpr int64_t kContendedStalledNs = 10'000'000'000;
-inline constexpr int64_t kContendedBytesPerSecond = 512 << 10;
-// How often connections are looked at for that.
+// How often connections are checked for these, and for progress.
 inline constexpr int64_t kLookNs = 1'000'000'000;
 
 // How long another node has for a request that a gateway passes on to it. Beyond, the client is

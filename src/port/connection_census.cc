@@ -67,6 +67,7 @@ class ConnectionCensus::HeldConnection final : public env::Connection {
   }
   const std::string& peer_address() const override { return connection_->peer_address(); }
   int64_t opened_ns() const override { return connection_->opened_ns(); }
+  uint64_t DeliveredBytes() override { return connection_->DeliveredBytes(); }
   std::optional<int> ReleaseDescriptor() override {
     const std::optional<int> descriptor = connection_->ReleaseDescriptor();
     Place place = std::move(place_);

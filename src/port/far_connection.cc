@@ -1,6 +1,7 @@
 #include "port/far_connection.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 namespace cairn::port {
@@ -8,6 +9,7 @@ namespace cairn::port {
 struct FarConnection::Home {
   std::unique_ptr<env::Connection> connection;  // null: closed
   std::string buffer;
+  std::atomic<uint64_t> delivered_bytes{0};  // read on the other loop
 };
 
 struct FarConnection::Here {
@@ -54,6 +56,13 @@ void FarConnection::Write(std::vector<env::Slice> data, WriteCallback done) {
           });
         });
       });
+}
+
+uint64_t FarConnection::DeliveredBytes() {
+  home_executor_.Post([home = home_] {
+    if (home->connection != nullptr) home->delivered_bytes = home->connection->DeliveredBytes();
+  });
+  return home_->delivered_bytes;
 }
 
 void FarConnection::Close() {

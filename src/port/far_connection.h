@@ -25,6 +25,7 @@ class FarConnection final : public env::Connection {
   void Write(std::vector<env::Slice> data, WriteCallback done) override;
   void Close() override;
   const std::string& peer_address() const override { return peer_; }
+  uint64_t DeliveredBytes() override;
   std::optional<int> ReleaseDescriptor() override { return std::nullopt; }
 
  private:

@@ -5,15 +5,10 @@
 
 #include "base/error_info.h"
 #include "base/mutex.h"
+#include "base/response_room.h"
 #include "base/strings.h"
 
 namespace cairn::rpc {
-namespace {
-
-// What a read gets that had to wait: little, so that the others soon get their turn.
-constexpr size_t kAwaitedReadBytes = 256 << 10;
-
-}  // namespace
 
 // Ends once: by its timer, its memory, or its reader. Thread-safe.
 class ClientReadGate::Wait {
@@ -54,6 +49,8 @@ ClientReadGate::ClientReadGate(Dependencies dependencies, const ServerCall& call
 }
 
 std::optional<size_t> ClientReadGate::Admit(size_t max_bytes) {
+  JudgeSpeed();
+  if (std::exchange(is_from_reserve_, false)) reserved_.Release();
   base::MemoryPool::Share share = std::move(reserved_);
   wanted_bytes_ = 0;
   if (dependencies_.quotas.has_rates()) {
@@ -65,14 +62,28 @@ std::optional<size_t> ClientReadGate::Admit(size_t max_bytes) {
     max_bytes = std::min(max_bytes, allowance.max_bytes);
   }
   if (max_bytes == 0) return 0;
-  if (share.empty()) share = dependencies_.memory.TakeSome(max_bytes, user_);
-  // The first batch may exceed its reservation. No read begins until that is made up for.
-  if (share.empty() || dependencies_.memory.overdrawn(user_)) {
-    wanted_bytes_ = std::min(max_bytes, kAwaitedReadBytes);
-    return std::nullopt;
-  }
-  reserved_ = std::move(share);
+  wanted_bytes_ = std::min(max_bytes, base::kAwaitedResponseBytes);
+  base::ResponseRoom room = base::TakeResponseRoom(
+      dependencies_.memory, user_,
+      {.most_bytes = max_bytes, .speed = speed_, .has_missed_turn = has_missed_turn_},
+      std::move(share));
+  if (room.share.empty()) return std::nullopt;
+  reserved_ = std::move(room.share);
+  is_from_reserve_ = room.is_from_reserve;
   return std::min(max_bytes, reserved_.size_bytes());
+}
+
+void ClientReadGate::Release() {
+  JudgeSpeed();
+  // The records may be on their way from another node, and would not outlast a second wait.
+  has_missed_turn_ = has_waited_;
+  reserved_.Release();
+}
+
+void ClientReadGate::JudgeSpeed() {
+  if (settled_bytes_ == 0) return;
+  speed_ = base::SpeedOf(std::exchange(settled_bytes_, 0),
+                         dependencies_.clock.MonotonicNs() - settled_ns_);
 }
 
 broker::RecordWait ClientReadGate::AwaitAdmission(absl::AnyInvocable<void(absl::Status)> ready) {
@@ -90,6 +101,9 @@ broker::RecordWait ClientReadGate::AwaitAdmission(absl::AnyInvocable<void(absl::
     }
     return {wait, 0};
   }
+  reserved_.Release();
+  is_from_reserve_ = false;
+  has_waited_ = true;
   const auto grant = [this, wait](base::MemoryPool::Share share) {
     if (Wait::Ready admitted = wait->Take()) {
       reserved_ = std::move(share);
@@ -120,9 +134,14 @@ std::shared_ptr<void> ClientReadGate::Settle(size_t sent_bytes, size_t held_byte
   const auto charge =
       dependencies_.quotas.ChargeRead(client(), sent_bytes, cluster::ClientQuotas::InDebt::kCharge);
   if (charge.pause_ns > 0) paused_until_ns_ = dependencies_.clock.MonotonicNs() + charge.pause_ns;
+  has_waited_ = has_missed_turn_ = false;
   if (held_bytes == 0) {
     Release();
     return nullptr;
+  }
+  if (sent_bytes > base::kSmallResponseBytes) {
+    settled_bytes_ = sent_bytes;
+    settled_ns_ = dependencies_.clock.MonotonicNs();
   }
   if (reserved_.empty()) {
     reserved_ = dependencies_.memory.Overdraw(held_bytes, user_);

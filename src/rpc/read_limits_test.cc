@@ -102,7 +102,8 @@ TEST_F(ReadLimitsTest, ReadsWaitForMemoryAndCanBeCancelledMeanwhile) {
   };
   ASSERT_TRUE(Await([&] { return metric("cairn_memory_pool_waiting") == 3; }));
   EXPECT_EQ(metric("cairn_memory_pool_used_bytes"), static_cast<double>(others.size_bytes()));
-  EXPECT_EQ(metric("cairn_memory_pool_limit_bytes"), static_cast<double>(others.size_bytes()));
+  EXPECT_EQ(metric("cairn_memory_pool_limit_bytes"),
+            static_cast<double>(others.size_bytes() + memory().reserve().limit_bytes()));
   impatient->context.TryCancel();
   ASSERT_TRUE(Await([&] { return server_->open_streams() == 1; }));
   others.Release();
@@ -125,6 +126,15 @@ TEST_F(ReadLimitsTest, StreamsThatAreNotReadCannotKeepOthersFromMemory) {
   EXPECT_EQ(CountBatches(*Open(*log_)), kRecords);
   for (auto& one : stalled) one->context.TryCancel();
   EXPECT_TRUE(Await([&] { return memory().used_bytes() == 0; }));
+}
+
+TEST_F(ReadLimitsTest, SmallBatchesPassInEveryProtocolWhileThePoolIsOverdrawn) {
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(ProduceValue(std::string(50'000, 'x')).ok());
+  const base::MemoryPool::Share others = memory().Overdraw(2 * memory().limit_bytes());
+  EXPECT_EQ(CountBatches(*Open(*log_)), 3);
+  EXPECT_EQ(HttpStatus("POST /log.v1.Log/Consume"), "200");
+  EXPECT_GT(KafkaFetch(), 50'000);
+  EXPECT_TRUE(Await([&] { return memory().reserve().used_bytes() == 0; }));
 }
 
 }  // namespace

@@ -1,13 +1,15 @@
 // MemoryBudget: how a node divides its memory. docs/ops/sizing.md has the table.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
+#include "http/http_server.h"
 #include "server/server_config.h"
 
 namespace cairn::server {
 
-// All in bytes.
+// All in bytes. `kafka_requests` and `responses` are without their reserves.
 struct MemoryBudget {
   uint64_t limit = 0;
 
@@ -30,5 +32,8 @@ struct MemoryBudget {
 // `detected_bytes` is the limit unless the configuration has one. A cache whose setting has its
 // default shrinks to its share; any other setting applies as it is.
 MemoryBudget DivideMemory(const ServerConfig& config, uint64_t detected_bytes);
+
+// HTTP/1.1 leaves connections to the other protocols, and waiting workers to other HTTP clients.
+http::HttpLimits HttpLimitsOf(const MemoryBudget& budget, size_t max_connections);
 
 }  // namespace cairn::server

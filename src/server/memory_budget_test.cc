@@ -33,5 +33,11 @@ TEST(MemoryBudgetTest, ChangedSettingsApplyWhateverTheLimit) {
   EXPECT_EQ(budget.writes, 1u << 20);
 }
 
+TEST(MemoryBudgetTest, OneUserCanHave5000WaitingWorkersWithOneGibibyte) {
+  const http::HttpLimits limits = HttpLimitsOf(DivideMemory(ServerConfig(), 1 << 30), 15'000);
+  EXPECT_GE(base::PoolShares(limits.long_polls).LargestShare({"workers"}), 5'000u);
+  EXPECT_GT(limits.connections, limits.long_polls + 1'000);
+}
+
 }  // namespace
 }  // namespace cairn::server

@@ -219,6 +219,10 @@ absl::Status ValidateConfig(const ServerConfig& config) {
     return absl::InvalidArgumentError(
         base::StrCat("--bind-addr: ", base::StdView(bind.status().message())));
   }
+  if (config.group_min_session_timeout_ms > config.group_max_session_timeout_ms) {
+    return absl::InvalidArgumentError(
+        "--group-min-session-timeout-ms exceeds --group-max-session-timeout-ms");
+  }
   CAIRN_RETURN_IF_ERROR(ValidateSecurity(config));
   CAIRN_RETURN_IF_ERROR(CheckExposed(config, "--bind-addr ", config.bind_addr, bind->host));
   CAIRN_RETURN_IF_ERROR(ValidateGateway(config));

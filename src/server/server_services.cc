@@ -29,6 +29,7 @@ void Server::Impl::ListPools() {
   cluster::SharedPools& pools = node_->tenants().pools();
   listed_pools_ = {pools.Add("connections", connections_),
                    pools.Add("http_connections", http_->connections()),
+                   pools.Add("http_workers", http_->long_polls()),
                    pools.Add("http_bodies", http_->bodies()),
                    pools.Add("kafka_requests", kafka_requests_),
                    pools.Add("http2_requests", http2_requests_),
@@ -233,7 +234,7 @@ void Server::Impl::StartHttp() {
     return node_->tenants().pools().UserOf(request.subject, request.principals);
   };
   http_ = std::make_unique<http::HttpServer>(
-      network_, std::move(routes), http::HttpLimits{},
+      network_, std::move(routes), HttpLimitsOf(memory_, max_connections_),
       [this](std::string_view peer, std::string_view why) { refusals_.Tell(peer, why); },
       logins_ == nullptr ? nullptr : logins_->ForHttp(),
       http::HttpServer::Users{.challenge = config_.passwords ? "" : "Bearer realm=\"cairn\"",

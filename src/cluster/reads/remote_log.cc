@@ -13,7 +13,9 @@ namespace {
 // How long the other node waits for records before it sends an empty answer.
 constexpr int32_t kWaitMs = 5'000;
 // Kept small, because a client of a thousand partitions holds this much of each in memory.
-constexpr int32_t kAskedBytes = 256 << 10;
+constexpr size_t kMostAskedBytes = 256 << 10;
+// A reader of single batches still gets several small ones for a round trip.
+constexpr size_t kLeastAskedBytes = 8 << 10;
 // The pause after a request that failed, or came back empty at once.
 constexpr int64_t kPauseMs = 200;
 // The pause when more readers wait than two nodes allow calls. All readers then poll.
@@ -74,6 +76,7 @@ bool RemoteLog::KnowsEnds() {
 }
 
 absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_bytes) {
+  wanted_bytes_.store(max_bytes, std::memory_order_relaxed);
   const base::MutexLock lock(mutex_);
   broker::FetchResult result;
   result.from = from;
@@ -122,7 +125,7 @@ RemoteLog::WaitId RemoteLog::Await(Offset from, Ready ready) {
   }
   // A wait at the end of the log may last for hours, so it reserves nothing.
   if (has_backlog) {
-    AskWithMemory(id, from, kAskedBytes);
+    AskWithMemory(id, from, AskedBytes());
   } else {
     AskRecords(id, from);
   }
@@ -182,11 +185,16 @@ void RemoteLog::Ask(ReadRequest request, Answered answered) {
   });
 }
 
+size_t RemoteLog::AskedBytes() const {
+  return std::clamp(wanted_bytes_.load(std::memory_order_relaxed), kLeastAskedBytes,
+                    kMostAskedBytes);
+}
+
 void RemoteLog::AskRecords(WaitId id, Offset from) {
   ReadRequest request{.group = group_,
                       .of_leader = of_leader_,
                       .from = static_cast<int64_t>(from.value()),
-                      .max_bytes = kAskedBytes,
+                      .max_bytes = static_cast<int32_t>(AskedBytes()),
                       .wait_ms = kWaitMs};
   if (isolation_ == broker::Isolation::kCommitted) request.committed.emplace(true);
   dependencies_.ask(request, [weak = weak_from_this(), id, from,

@@ -7,6 +7,7 @@
 // Thread-safe. Lives in a shared_ptr; timers and pending answers do not keep it alive.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -63,7 +64,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   bool KnowsEnds();
 
   // Returns the cached records from `from` on, like broker::Partition::ReadNow. If the result is
-  // empty, Await tells when records have arrived.
+  // empty, Await tells when records have arrived; it asks for about `max_bytes` of them.
   absl::StatusOr<broker::FetchResult> Fetch(Offset from, size_t max_bytes);
 
   // Like broker::Partition::AwaitRecords. It also reports the errors of Fetch, and UNAVAILABLE with
@@ -103,6 +104,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   static constexpr int64_t kFreshMs = 1'000;
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  size_t AskedBytes() const;
   void AskRecords(WaitId id, Offset from);
   // Asks when there is memory for an answer of `bytes`.
   void AskWithMemory(WaitId id, Offset from, size_t bytes);
@@ -121,6 +123,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   const GroupId group_;
   const bool of_leader_;
   const broker::Isolation isolation_;
+  std::atomic<size_t> wanted_bytes_{SIZE_MAX};  // by the last Fetch
   mutable base::Mutex mutex_;
   Offset log_start_ CAIRN_GUARDED_BY(mutex_);
   Offset high_watermark_ CAIRN_GUARDED_BY(mutex_);

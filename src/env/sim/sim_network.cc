@@ -38,6 +38,10 @@ class SimNetwork::SimConnection final : public Connection {
   }
   void Close() override { stream_->Close(side_); }
   const std::string& peer_address() const override { return stream_->end(1 - side_).address; }
+  uint64_t DeliveredBytes() override {
+    const Stream::End& end = stream_->end(side_);
+    return end.written_before + end.written - end.sent_bytes;
+  }
   std::optional<int> ReleaseDescriptor() override { return std::nullopt; }
 
  private:

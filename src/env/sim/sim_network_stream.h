@@ -97,7 +97,8 @@ class SimNetwork::Stream : public std::enable_shared_from_this<Stream> {
     std::span<char> into;
     Connection::ReadCallback read_done;
     std::string writing;
-    size_t written = 0;  // of it
+    size_t written = 0;           // of it
+    uint64_t written_before = 0;  // by earlier Writes
     Connection::WriteCallback write_done;
     // What has arrived.
     std::deque<std::string> arrived;
@@ -143,7 +144,7 @@ class SimNetwork::Stream : public std::enable_shared_from_this<Stream> {
     CAIRN_CHECK(!end.write_done, "one Write at a time");
     end.write_done = std::move(done);
     end.writing.clear();
-    end.written = 0;
+    end.written_before += std::exchange(end.written, 0);
     for (const Slice& slice : data) end.writing += slice.view();
     FinishWrite(side);
   }

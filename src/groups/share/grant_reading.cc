@@ -137,7 +137,8 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
       return Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, due_ms - wanted_.wall_ms);
     }
     const std::string_view bytes = batch_->records[index].bytes;
-    is_full_ = result_.records >= wanted_.max_records ||
+    result_.too_large = result_.records == 0 && bytes.size() > wanted_.max_record_bytes;
+    is_full_ = result_.too_large || result_.records >= wanted_.max_records ||
                (result_.records > 0 && !Fits(taken_bytes_ + bytes.size()));
     if (is_full_) return;
     taken_.push_back(bytes);

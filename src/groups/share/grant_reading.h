@@ -19,6 +19,7 @@ struct GrantsToRead {
   int64_t ticket = 0;
   int32_t max_records = 0;
   size_t max_bytes = 0;
+  size_t max_record_bytes = SIZE_MAX;  // even of the first record
   // Otherwise a batch goes out as stored if the worker has acquired at least half of it.
   bool only_acquired = false;
   int64_t wall_ms = 0;
@@ -32,6 +33,7 @@ struct ReadGrants {
   std::map<int32_t, ShareResult::Partition> partitions;
   std::vector<ReadNote> notes;
   std::map<int32_t, int64_t> late;  // by partition: the first offset that was not read in time
+  bool too_large = false;           // the first record exceeds max_record_bytes
   int64_t records = 0;
   size_t bytes = 0;
   base::MemoryPool::Share memory;

@@ -14,10 +14,14 @@
 namespace cairn::groups {
 namespace {
 
-// Batches are kept for at most this long, and only while the pool is less than half full.
+// Batches are kept for one such period while the pool is less than half full.
 constexpr int64_t kKeptBatchesNs = 250'000'000;
 // Preloaded batches stay for this many further periods.
 constexpr int kPreloadPeriods = 12;
+// All batches stay for this many while the pool is less than a quarter full.
+constexpr int kMaxKeptPeriods = 40;
+constexpr size_t kFirstJobReadBytes = 8 << 10;
+constexpr size_t kJobReadGrowth = 4;
 
 int64_t EndOffsetOf(const log::Entry& entry) {
   return static_cast<int64_t>(entry.header.end_offset().value());
@@ -115,9 +119,17 @@ void JobReader::Load(int64_t offset, Loaded done) {
     pending->reading.Cancel();
     self->OnRead(*pending, absl::DeadlineExceededError("the read of the records timed out"));
   });
+  // Workers of other nodes may have taken the offsets in between.
+  if (read_end_ >= 0 &&
+      (offset == read_end_ || (offset > read_end_ && kept_periods_ == 0 && !entries_.empty()))) {
+    read_bytes_ *= kJobReadGrowth;
+  } else {
+    read_bytes_ = entries_.empty() ? 0 : read_bytes_ / 2;
+  }
+  read_bytes_ = std::min(std::max(read_bytes_, kFirstJobReadBytes), options_.read_bytes);
   const auto workers = std::make_shared<env::ExecutorWorkers>(executor_);
   pending->reading =
-      log_->Read(broker::LogPlace::At(Offset(static_cast<uint64_t>(offset))), options_.read_bytes,
+      log_->Read(broker::LogPlace::At(Offset(static_cast<uint64_t>(offset))), read_bytes_,
                  {.end = broker::EndIs::kKnown,
                   .at_end = broker::ReadUntil::AtEnd::kWait,
                   .gaps = broker::ReadUntil::Gaps::kEmptyBatches},
@@ -134,7 +146,7 @@ void JobReader::Load(int64_t offset, Loaded done) {
 
 void JobReader::Preload(int64_t offset, Loaded done) {
   Loaded keep = [this, then = std::move(done)](const absl::Status& status) mutable {
-    extra_periods_ = kPreloadPeriods;
+    promised_periods_ = kPreloadPeriods;
     then(status);
   };
   Knows(offset) ? keep(absl::OkStatus()) : Load(offset, std::move(keep));
@@ -158,9 +170,17 @@ void JobReader::ForgetLater() {
   executor_.PostAfter(kKeptBatchesNs, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) {
       self->forgets_soon_ = false;
-      self->extra_periods_-- > 0 ? self->ForgetLater() : self->Forget();
+      self->StaysLonger() ? self->ForgetLater() : self->Forget();
     }
   });
+}
+
+bool JobReader::StaysLonger() {
+  ++kept_periods_;
+  if (promised_periods_-- > 0) return true;
+  return !entries_.empty() && kept_periods_ < kMaxKeptPeriods &&
+         memory_.used_bytes() < memory_.limit_bytes() / 4 &&
+         std::cmp_less_equal(log_->log_start().value(), first_);
 }
 
 absl::Status JobReader::Keep(int64_t from, absl::StatusOr<broker::FetchResult> read) {
@@ -174,7 +194,8 @@ absl::Status JobReader::Keep(int64_t from, absl::StatusOr<broker::FetchResult> r
   }
   entries_ = std::move(read->entries);
   first_ = from;
-  end_ = EndOffsetOf(entries_.back());
+  read_end_ = end_ = EndOffsetOf(entries_.back());
+  kept_periods_ = 0;
   entries_memory_ = memory_.Overdraw(log::MemoryOf(entries_));
   return absl::OkStatus();
 }
@@ -182,7 +203,7 @@ absl::Status JobReader::Keep(int64_t from, absl::StatusOr<broker::FetchResult> r
 void JobReader::Forget() {
   entries_ = std::vector<log::Entry>();
   removed_ = first_ = end_ = 0;
-  extra_periods_ = 0;
+  promised_periods_ = 0;
   opened_ = nullptr;
   entries_memory_.Release();
   opened_memory_.Release();

@@ -1,7 +1,8 @@
 // JobReader: finds the records of one partition by offset, for deliveries and dead letters.
 //
-// Workers mostly get neighbouring offsets, so it keeps the batches of its last read for a moment,
-// and one of them decompressed. It reads from the partition's leader, one read at a time.
+// Workers mostly get neighbouring offsets, so it keeps the batches of its last read for a while,
+// and one of them decompressed. Reads start small, and grow only while workers use them up, so the
+// traffic follows the jobs at any pace. It reads from the partition's leader, one read at a time.
 //
 // Lives in a shared_ptr. Belongs to an executor that may block; any thread may construct it.
 #pragma once
@@ -53,7 +54,7 @@ inline constexpr std::string_view kDeliverAtHeader = "cairn-deliver-at";
 class JobReader : public std::enable_shared_from_this<JobReader> {
  public:
   struct Options {
-    size_t read_bytes = 256 << 10;
+    size_t read_bytes = 256 << 10;        // at most
     int64_t timeout_ns = 15'000'000'000;  // of one read
   };
   // What the log has at an offset.
@@ -105,6 +106,8 @@ class JobReader : public std::enable_shared_from_this<JobReader> {
   absl::Status Keep(int64_t from, absl::StatusOr<broker::FetchResult> read);
   absl::Status Open(const log::Entry& entry);
   void ForgetLater();
+  // Counts a period.
+  bool StaysLonger();
   void Forget();
 
   const std::shared_ptr<broker::Partition> log_;  // shared with its reads
@@ -122,7 +125,10 @@ class JobReader : public std::enable_shared_from_this<JobReader> {
   base::MemoryPool::Share entries_memory_;
   base::MemoryPool::Share opened_memory_;
   bool forgets_soon_ = false;
-  int extra_periods_ = 0;  // before it forgets
+  int kept_periods_ = 0;
+  int promised_periods_ = 0;  // of a preload
+  size_t read_bytes_ = 0;     // of the last read
+  int64_t read_end_ = -1;     // of the last read, even if it is forgotten
 };
 
 }  // namespace cairn::groups

@@ -58,6 +58,8 @@ class ShareAgent {
     int64_t arrival_ns = 0;
     int64_t paused_until_ns = 0;  // by a quota, or for memory
     size_t allowed_bytes = 0;
+    bool uses_reserve = false;     // of the memory for responses
+    bool exceeds_reserve = false;  // its next record does
     bool fetches = false;
     bool acknowledges = false;  // or closes; false once the coordinator has answered that
     bool is_repeated = false;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/response_room.h"
 #include "groups/coordinators.h"
 #include "groups/group_errors.h"
 #include "groups/share/share_agent.h"
@@ -159,8 +160,16 @@ bool ShareAgent::AdmitFetch(Request& request) {
   const int64_t now = now_ns();
   if (now < request.paused_until_ns) return false;
   auto allowance = node_.tenants().client_quotas().AllowRead(QuotaClientOfWorker(request.asked));
-  if (node_.response_memory().overdrawn(request.asked.user)) {
+  base::MemoryPool& memory = node_.response_memory();
+  request.uses_reserve = memory.overdrawn(request.asked.user);
+  if (request.uses_reserve &&
+      (request.exceeds_reserve || memory.reserve().overdrawn(request.asked.user))) {
     allowance.pause_ns = std::max(allowance.pause_ns, kMemoryRetryNs);
+    // Stalled clients lose their memory only while somebody waits for it.
+    if (!memory.short_of_bytes(request.asked.user)) {
+      memory.Take(
+          1, [](base::MemoryPool::Share /*unused*/) {}, request.asked.user);
+    }
   }
   request.allowed_bytes = std::min(request.asked.max_bytes, allowance.max_bytes);
   if (allowance.pause_ns > 0) request.paused_until_ns = now + allowance.pause_ns;
@@ -236,6 +245,12 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
       .wall_ms = node_.clock().WallMs(),
       .user = request.asked.user,
       .patience_ns = std::min(request.result.lock_ms * kNsPerMs / 4, kReadPatienceNs)};
+  base::MemoryPool& pool = node_.response_memory();
+  if (request.uses_reserve) {
+    wanted.max_record_bytes = base::kSmallResponseBytes;
+    wanted.max_bytes = std::min(wanted.max_bytes, base::kSmallResponseBytes);
+    wanted.only_acquired = true;
+  }
   for (ShareGrant& grant : wanted.grants) {
     grant.partition = step.fetched.at(grant.partition);
     wanted.readers[grant.partition] =
@@ -243,8 +258,8 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
   }
   auto done = scope_.Bind(
       [this, id = step.request, ticket](ReadGrants read) { OnRead(id, ticket, std::move(read)); });
-  dependencies_.reader.Post([&memory = node_.response_memory(), granted = std::move(wanted),
-                             then = std::move(done)]() mutable {
+  dependencies_.reader.Post([&memory = request.uses_reserve ? pool.reserve() : pool,
+                             granted = std::move(wanted), then = std::move(done)]() mutable {
     ReadGrantedRecords(std::move(granted), memory, std::move(then));
   });
 }
@@ -254,6 +269,7 @@ void ShareAgent::OnRead(int64_t id, int64_t ticket, ReadGrants read) {
   Request& request = requests_.at(id);
   const ShareRequest& asked = request.asked;
   request.is_busy = false;
+  request.exceeds_reserve = read.too_large;
   std::map<int32_t, int64_t> gaps;
   for (const ReadNote& note : read.notes) {
     notes_.push_back({asked.partitions[static_cast<size_t>(note.partition)], note});

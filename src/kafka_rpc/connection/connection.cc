@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "base/response_room.h"
 #include "base/strings.h"
 #include "kafka/big_endian.h"
 #include "kafka_rpc/limits.h"
@@ -25,16 +26,6 @@ bool KnowsItsCluster(const Services& services) {
   const auto& logins = services.guards.logins;
   return has_first_topic && view->metadata.FindNode(services.node.id()) != nullptr &&
          (logins == nullptr || logins->users().complete()) && !AwaitsAcls(services);
-}
-
-// How long so many bytes may take.
-int64_t AllowedNs(size_t bytes) {
-  return kStalledNs + static_cast<int64_t>(bytes) / kMinBytesPerSecond * 1'000'000'000;
-}
-
-int64_t ContendedAllowedNs(size_t bytes) {
-  return kContendedStalledNs +
-         static_cast<int64_t>(bytes) / kContendedBytesPerSecond * 1'000'000'000;
 }
 
 }  // namespace
@@ -96,10 +87,15 @@ Connection::Step Connection::TakeRequest() {
   if (bytes.size() < kBeginning) return Need(kBeginning);
   const size_t frame_bytes = kafka::kLengthBytes + static_cast<size_t>(length);
   const auto api = kafka::LoadBigEndian<int16_t>(bytes.data() + kafka::kLengthBytes);
-  if (WaitsForNode(api) || !MayBegin(api, frame_bytes) || !TakeMemory(frame_bytes)) {
-    return Step::kWaits;
-  }
+  if (WaitsForNode(api) || !MayBegin(api, frame_bytes)) return Step::kWaits;
+  if (frame_bytes > kSmallRequestBytes && !frame_began_ns_) frame_began_ns_ = now_ns();
+  const size_t sample_bytes = std::min(frame_bytes, kSmallRequestBytes);
+  if (bytes.size() < sample_bytes) return Need(sample_bytes);
+  if (!TakeMemory(frame_bytes)) return Step::kWaits;
   if (bytes.size() < frame_bytes) return Need(frame_bytes);
+  if (const auto began_ns = std::exchange(frame_began_ns_, std::nullopt)) {
+    upload_speed_ = base::SpeedOf(frame_bytes, now_ns() - *began_ns);
+  }
   first_ = false;
   Begin(TakeFrame(frame_bytes));
   return Step::kTaken;
@@ -151,20 +147,32 @@ bool Connection::MayBegin(int16_t api, size_t frame_bytes) const {
 bool Connection::TakeMemory(size_t frame_bytes) {
   if (waits_for_memory_) return false;
   if (share_.size_bytes() > 0) return true;
-  share_ = context_.budget->Take(
-      frame_bytes,
-      [self = shared_from_this()](base::MemoryPool::Share share) mutable {
-        env::Executor& loop = self->context_.loop;
-        loop.Post([self = std::move(self), share = std::move(share)]() mutable {
-          if (self->socket_ == nullptr) return;
-          self->waits_for_memory_ = false;
-          self->share_ = std::move(share);
-          self->frame_began_ns_ = self->now_ns();
-          self->Advance();
-        });
-      },
-      client_->pool_user());
-  frame_began_ns_ = now_ns();
+  base::MemoryPool& pool = *context_.budget;
+  const base::PoolUser& user = client_->pool_user();
+  const bool is_small = !frame_began_ns_.has_value();
+  if (is_small) share_ = pool.TryTake(frame_bytes, user);
+  if (!share_.empty()) return true;
+  auto granted = [self = shared_from_this()](base::MemoryPool::Share share) mutable {
+    env::Executor& loop = self->context_.loop;
+    loop.Post([self = std::move(self), share = std::move(share)]() mutable {
+      if (self->socket_ == nullptr) return;
+      self->waits_for_memory_ = false;
+      self->share_ = std::move(share);
+      if (self->frame_began_ns_) self->frame_began_ns_ = self->now_ns();
+      self->Advance();
+    });
+  };
+  // A request gets all its memory at once, so half-read requests never wait for each other.
+  if (is_small) {
+    share_ = pool.reserve().Take(frame_bytes, std::move(granted), user);
+  } else if (upload_speed_ == base::ClientSpeed::kSlow ||
+             base::SpeedOf(kSmallRequestBytes, now_ns() - *frame_began_ns_) ==
+                 base::ClientSpeed::kSlow) {
+    share_ = pool.TakeForSlow(frame_bytes, std::move(granted), user);
+  } else {
+    share_ = pool.Take(frame_bytes, std::move(granted), user);
+  }
+  upload_.Restart();
   waits_for_memory_ = share_.size_bytes() == 0;
   return !waits_for_memory_;
 }
@@ -302,6 +310,7 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
   read_ns_ = now_ns();
   if (first_ && end_ == 0) started_ns_ = read_ns_;
   end_ += *read;
+  read_bytes_ += *read;
   Advance();
 }
 
@@ -335,16 +344,22 @@ void Connection::WriteAnswers() {
   writing_ = true;
   writing_bytes_ = answer_bytes_;
   write_began_ns_ = now_ns();
-  socket_->Write(std::exchange(answers_, {}),
-                 [self = shared_from_this()](const absl::Status& written) {
-                   self->writing_ = false;
-                   if (self->socket_ == nullptr) return;
-                   if (!written.ok()) return self->Close();
-                   self->answer_bytes_ -= self->writing_bytes_;
-                   self->WriteAnswers();
-                   self->CloseWhenDrained();
-                   self->Advance();
-                 });
+  download_.Restart();
+  socket_->Write(
+      std::exchange(answers_, {}), [self = shared_from_this()](const absl::Status& written) {
+        self->writing_ = false;
+        if (self->socket_ == nullptr) return;
+        if (!written.ok()) return self->Close();
+        self->answer_bytes_ -= self->writing_bytes_;
+        self->written_ns_ = self->now_ns();
+        if (self->writing_bytes_ > 2 * base::kSmallResponseBytes) {
+          self->fetch_session_->set_speed(
+              base::SpeedOf(self->writing_bytes_, self->written_ns_ - self->write_began_ns_));
+        }
+        self->WriteAnswers();
+        self->CloseWhenDrained();
+        self->Advance();
+      });
 }
 
 // ---- the end ----
@@ -366,27 +381,29 @@ void Connection::Look(int64_t now) {
   if (polls_node_) return;
   if (first_ && end_ == 0) {
     if (now - started_ns_ > kIdleNs) Close();
-  } else if (first_) {
+  } else if (first_ && end_ < kSmallRequestBytes && !waits_for_memory_) {
     if (now - started_ns_ > kFirstRequestNs) Refuse("no first request in time");
   } else if (client_->has_to_log_in() && now - started_ns_ > kLoginNs) {
     Refuse("no login in time");
   } else if (writing_) {
-    if (now - write_began_ns_ > AllowedNs(writing_bytes_)) {
-      Refuse("the client does not read");
-    } else if (now - write_began_ns_ > ContendedAllowedNs(writing_bytes_) &&
-               context_.services.node.response_memory().short_of_bytes(client_->pool_user())) {
-      Refuse("the client is not reading while others wait for memory");
-    }
-  } else if (share_.size_bytes() > 0) {
-    // Whoever waits for the memory of a frame that does not come would wait for ever.
-    if (now - frame_began_ns_ > AllowedNs(share_.size_bytes()) &&
-        context_.budget->short_of_bytes(client_->pool_user())) {
-      Refuse("timed out reading a request while other requests wait for its memory");
-    } else if (now - read_ns_ > kIdleNs) {
-      Refuse("timed out reading a request");
-    }
-  } else if (unanswered_.empty() && !waits_for_memory_ && now - read_ns_ > kIdleNs) {
+    const int idle_checks = download_.Check(socket_->DeliveredBytes());
+    const std::string_view why = "the client is not reading";
+    CheckProgress(idle_checks, context_.services.node.response_memory(), why);
+    if (!share_.empty()) CheckProgress(idle_checks, *context_.budget, why);
+  } else if (!share_.empty() && reading_) {
+    CheckProgress(upload_.Check(read_bytes_), *context_.budget, "timed out reading a request");
+  } else if (unanswered_.empty() && !waits_for_memory_ &&
+             now - std::max(read_ns_, written_ns_) > kIdleNs) {
     Close();
+  }
+}
+
+void Connection::CheckProgress(int idle_checks, const base::MemoryPool& pool,
+                               std::string_view why) {
+  if (idle_checks * kLookNs > kIdleNs) return Refuse(why);
+  if (idle_checks > base::TransferProgress::kStalledChecks &&
+      pool.short_of_bytes(client_->pool_user())) {
+    Refuse(base::StrCat(why, " while others wait for memory"));
   }
 }
 

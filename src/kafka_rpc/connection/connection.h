@@ -17,13 +17,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/client_speed.h"
 #include "base/memory_pool.h"
 #include "env/executor.h"
 #include "env/network.h"
 #include "kafka_rpc/call.h"
 #include "kafka_rpc/connection/sasl_login.h"
 #include "kafka_rpc/records/fetch_session.h"
-#include "kafka_rpc/records/fetched_topics.h"
 #include "kafka_rpc/services.h"
 #include "port/user_places.h"
 
@@ -66,7 +66,6 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   void OnNextAllowed() override { Advance(); }
   void Refuse(std::string_view why) override;
   FetchSession& fetch_session() override { return *fetch_session_; }
-  FetchedTopics& fetched_topics() override { return fetched_topics_; }
   SaslLogin& login() override { return login_; }
   void LogIn(const security::Login& login) override;
   void EndConnection() override { Drain(); }
@@ -103,6 +102,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   bool AdmitsRequest();
   bool AdmitsUser();
   bool MayBegin(int16_t api, size_t frame_bytes) const;
+  // Closes the connection if its transfer has stalled, sooner while others wait for `pool`.
+  void CheckProgress(int idle_checks, const base::MemoryPool& pool, std::string_view why);
   bool TakeMemory(size_t frame_bytes);
   std::string TakeFrame(size_t frame_bytes);
   void Begin(std::string frame);
@@ -127,7 +128,6 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   bool awaits_pause_ = false;
   RefusedPartitions refused_;
   const std::shared_ptr<FetchSession> fetch_session_;  // shared with callbacks on their way
-  FetchedTopics fetched_topics_;
 
   std::string buffer_;
   size_t begin_ = 0;  // what was read and not taken: [begin_, end_) of buffer_
@@ -149,10 +149,16 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   bool writing_ = false;
   bool draining_ = false;
 
-  int64_t started_ns_ = 0;      // when the first byte arrived; until then, the connection
-  int64_t read_ns_ = 0;         // when something was read last
-  int64_t frame_began_ns_ = 0;  // when the frame at begin_ got its memory
+  int64_t started_ns_ = 0;  // when the first byte arrived; until then, the connection
+  int64_t read_ns_ = 0;     // when something was read last
+  // Since when the frame at begin_ is being read, without its wait for memory.
+  std::optional<int64_t> frame_began_ns_;
   int64_t write_began_ns_ = 0;
+  int64_t written_ns_ = 0;
+  uint64_t read_bytes_ = 0;
+  base::TransferProgress upload_;
+  base::TransferProgress download_;
+  base::ClientSpeed upload_speed_ = base::ClientSpeed::kFast;  // of the last large request
 };
 
 }  // namespace cairn::kafka_rpc

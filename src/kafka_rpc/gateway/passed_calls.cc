@@ -7,7 +7,6 @@
 #include "kafka/field_codec.h"
 #include "kafka_rpc/connection/sasl_login.h"
 #include "kafka_rpc/records/fetch_session.h"
-#include "kafka_rpc/records/fetched_topics.h"
 #include "kafka_rpc/served.h"
 
 namespace cairn::kafka_rpc {
@@ -40,7 +39,6 @@ class PassedCall final : public CallOwner {
   void LogIn(const security::Login& /*login*/) override {}
   void EndConnection() override {}
   FetchSession& fetch_session() override { return *fetch_session_; }
-  FetchedTopics& fetched_topics() override { return fetched_topics_; }
   SaslLogin& login() override { return login_; }
   RefusedPartitions& refused() override { return refused_; }
 
@@ -53,7 +51,6 @@ class PassedCall final : public CallOwner {
   PassedDone done_;
   SaslLogin login_;
   const std::shared_ptr<FetchSession> fetch_session_;  // shared as it is by connections
-  FetchedTopics fetched_topics_;
   RefusedPartitions refused_;
 };
 

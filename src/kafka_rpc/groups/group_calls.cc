@@ -106,10 +106,11 @@ void AnswerJoin(const CallPtr& call, std::string_view group, const groups::JoinA
   call->Answer(response);
 }
 
-ErrorCode CheckJoin(const CallPtr& call, const kafka::JoinGroupRequest& request) {
+ErrorCode CheckJoin(const groups::CoordinatorOptions& options, const CallPtr& call,
+                    const kafka::JoinGroupRequest& request) {
   if (request.group.empty()) return ErrorCode::kInvalidGroupId;
   if (!call->Permits(request.group)) return ErrorCode::kGroupNotPermitted;
-  if (request.session_ms < groups::kMinSessionMs || request.session_ms > groups::kMaxSessionMs) {
+  if (request.session_ms < options.min_session_ms || request.session_ms > options.max_session_ms) {
     return ErrorCode::kInvalidSessionTimeout;
   }
   size_t metadata_bytes = 0;
@@ -144,7 +145,8 @@ void Handle(const Services& services, const CallPtr& call, FindCoordinatorReques
 }
 
 void Handle(const Services& services, const CallPtr& call, const kafka::JoinGroupRequest& request) {
-  if (const ErrorCode error = CheckJoin(call, request); error != ErrorCode::kNone) {
+  if (const ErrorCode error = CheckJoin(services.groups.options(), call, request);
+      error != ErrorCode::kNone) {
     return AnswerJoin(call, request.group, {.error = error, .member = std::string(request.member)});
   }
   const int16_t version = call->header().version;

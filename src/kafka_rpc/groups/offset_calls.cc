@@ -281,6 +281,8 @@ void Handle(const Services& services, const CallPtr& call, const OffsetCommitReq
               offsets = std::move(offsets)](Coordinator* coordinator, ErrorCode error) mutable {
         if (coordinator != nullptr) error = CheckCommitVersion(*coordinator, group, who, version);
         if (coordinator == nullptr || error != ErrorCode::kNone) return answer(error);
+        // As in Kafka, an empty group ignores the member of a commit without a generation.
+        if (who.generation < 0 && !coordinator->HasMembers(group)) who.member.clear();
         coordinator->Sift(group, offsets);
         coordinator->Commit(group, who, std::move(offsets), answer);
       });

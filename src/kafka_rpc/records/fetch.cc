@@ -11,9 +11,9 @@
 #include "env/scope.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
+#include "kafka_rpc/records/fetch_preload.h"
 #include "kafka_rpc/records/fetch_reader.h"
 #include "kafka_rpc/records/fetch_session.h"
-#include "kafka_rpc/records/fetched_topics.h"
 #include "kafka_rpc/records/rack_reads.h"
 #include "kafka_rpc/records/target.h"
 #include "kafka_rpc/throttling.h"
@@ -63,6 +63,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         session_.Invalidate();
       }
     }
+    const int64_t now_ns = call_->start_ns();
+    needs_preload_ = now_ns - session_.answered_ns().value_or(now_ns) >= kSlowClientPauseNs;
     Collect();
   }
 
@@ -119,11 +121,9 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     finder.SetPermittedTopic(topic.found_name);
     target = finder.Find(slot.asked.partition, slot.asked.current_epoch);
     rack_reads_.Route(topic.found_name, slot.asked, target);
-    if (target.group != earlier) session_.CancelWait(slot);
-    if (target.error == ErrorCode::kNone &&
-        call_->fetched_topics().WasAnother(topic.found_name, slot.asked.partition, target.group) &&
-        slot.asked.offset > 0) {
-      target.error = ErrorCode::kOffsetOutOfRange;
+    if (target.group != earlier) {
+      session_.CancelWait(slot);
+      slot.known_end = Offset();
     }
     return target;
   }
@@ -185,8 +185,29 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     session_.SetWake(nullptr);
     CheckBasis();
     const std::vector<size_t> unconfirmed = AddReady();
-    if (unconfirmed.empty()) return Read();
-    ConfirmLeads(unconfirmed);
+    if (!unconfirmed.empty()) return ConfirmLeads(unconfirmed);
+    std::exchange(needs_preload_, false) ? Preload() : Read();
+  }
+
+  void Preload() {
+    std::vector<FetchPart*> distant;
+    for (FetchPart& part : parts_) {
+      if (part.target.error == ErrorCode::kNone && (IsElsewhere(part) || part.slot->was_loading) &&
+          Offset(static_cast<uint64_t>(part.asked.offset)) < part.slot->known_end) {
+        distant.push_back(&part);
+      }
+    }
+    if (distant.empty()) return Read();
+    collecting_ = true;
+    PreloadParts(call_->loop(), std::move(distant), [self = shared_from_this()](FetchPart* late) {
+      self->collecting_ = false;
+      if (self->call_->abandoned()) return self->End();
+      if (late != nullptr) {
+        late->slot->known_end = Offset();
+        self->session_.MoveToEnd(*late->slot);
+      }
+      self->Read();
+    });
   }
 
   // A leader that was replaced without noticing lacks its successor's records. OFFSET_OUT_OF_RANGE
@@ -220,10 +241,10 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     Pause(allowance.pause_ns);
     hurry_ = hurry_ || is_paused;
     const size_t max_bytes = std::min(max_bytes_, allowance.max_bytes);
-    base::MemoryPool::Share reserved = session_.TakeMemory();
     // Small batches take more memory than they take on the wire.
-    if (reserved.empty()) reserved = memory().TakeSome(2 * max_bytes + kAwaitedFetchBytes, user());
-    reader_.BeginPass(max_bytes, std::move(reserved), is_paused);
+    reader_.BeginPass(
+        max_bytes, session_.TakeRoom(memory(), 2 * max_bytes + base::kAwaitedResponseBytes, user()),
+        is_paused);
     next_due_ = 0;
     if (ReadDue(broker::ReadSource::kMemory)) return Decide();
     collecting_ = true;
@@ -263,7 +284,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       }
     }
     std::erase_if(due_, [this](size_t one) { return parts_[one].state != FetchPart::State::kDue; });
-    if (reader_.lacks_memory()) session_.AwaitMemory(memory(), kAwaitedFetchBytes, user());
+    if (reader_.lacks_memory()) session_.AwaitMemory(memory(), base::kAwaitedResponseBytes, user());
     if (is_satisfied) return Finish();
     if (timer_ == 0) WaitForDeadline();
     if (session_.has_news()) {
@@ -324,6 +345,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
       for (Slot* const slot : session_.named_slots()) AddTo(response, *slot);
     }
     for (FetchPart& part : parts_) Conclude(part);
+    session_.NoteAnswered(services_.clock.MonotonicNs());
     // This may begin the next request.
     call_->Answer(response, reader_.TakeMemory());
   }
@@ -393,6 +415,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     Slot& slot = *part.slot;
     slot.part.reset();
     slot.sent = part.ends;
+    slot.known_end = part.error == ErrorCode::kNone ? std::max(slot.known_end, part.end) : Offset();
+    slot.was_loading = slot.was_loading || part.seen < part.end;
     if (part.error != ErrorCode::kNone || part.target.error != ErrorCode::kNone) {
       slot.target.partition = nullptr;
     }
@@ -425,6 +449,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   const FetchSession::Topic* last_topic_ = nullptr;  // of the response
   bool hurry_ = false;                               // no more waiting
   bool collecting_ = false;  // a worker reads, or another step is on its way
+  bool needs_preload_ = false;
   bool done_ = false;
   env::Executor::TimerId timer_ = 0;
 };

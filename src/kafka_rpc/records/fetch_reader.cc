@@ -19,6 +19,11 @@ size_t WireBytesOf(const log::Entry& entry) {
   return kafka::kBatchHeaderBytes + entry.header.body_bytes;
 }
 
+size_t StoredBytesOf(size_t wire_bytes) {
+  if (wire_bytes == SIZE_MAX) return SIZE_MAX;
+  return wire_bytes + log::kEntryHeaderBytes - kafka::kBatchHeaderBytes;
+}
+
 size_t LeftOf(size_t limit, size_t used) { return limit - std::min(limit, used); }
 
 bool NeedsRecompression(const log::Entry& entry) {
@@ -51,19 +56,21 @@ void DropTransactionGaps(std::vector<log::Entry>& entries, Term term) {
 
 }  // namespace
 
-void FetchReader::BeginPass(size_t max_bytes, base::MemoryPool::Share reserved, bool is_paused) {
+void FetchReader::BeginPass(size_t max_bytes, base::ResponseRoom room, bool is_paused) {
   max_bytes_ = max_bytes;
-  reserved_ = std::move(reserved);
-  max_memory_bytes_ =
-      reserved_.empty() ? kUnreservedFetchBytes : memory_bytes_ + reserved_.size_bytes();
+  room_ = std::move(room);
+  max_memory_bytes_ = room_.share.size_bytes() + (room_.is_from_reserve ? 0 : memory_bytes_);
+  if (room_.share.empty()) max_memory_bytes_ = kUnreservedFetchBytes;
   is_full_ = is_paused;
   lacks_memory_ = false;
 }
 
 void FetchReader::EndPass() {
-  if (memory_bytes_ != memory_.size_bytes())
-    memory_ = node_.response_memory().Overdraw(memory_bytes_, user_);
-  reserved_.Release();
+  if (memory_bytes_ != memory_.size_bytes()) {
+    base::MemoryPool& pool = node_.response_memory();
+    memory_ = (room_.is_from_reserve ? pool.reserve() : pool).Overdraw(memory_bytes_, user_);
+  }
+  room_.share.Release();
 }
 
 std::shared_ptr<void> FetchReader::TakeMemory() {
@@ -95,13 +102,13 @@ bool FetchReader::Read(FetchPart& part, broker::ReadSource source) {
   }
   // A first batch may have exceeded its reservation. No such read begins until that is made up for.
   const bool has_memory =
-      !reserved_.empty() && (bytes_ > 0 || !node_.response_memory().overdrawn(user_));
-  // The first batch comes whatever its size, or a small limit would stop a consumer forever.
-  const bool takes_any = bytes_ == 0 && has_memory;
+      !room_.share.empty() && (bytes_ > 0 || room_.is_from_reserve ||
+                               !node_.response_memory().overdrawn(user_, room_.slack_bytes));
+  // The first batch comes whatever the client's limits, or they would stop a consumer forever.
+  size_t batch_room = room;
+  if (bytes_ == 0 && has_memory) batch_room = room_.is_from_reserve ? max_memory_bytes_ : SIZE_MAX;
   if (!has_memory) source = broker::ReadSource::kMemory;
-  const bool is_strict = source == broker::ReadSource::kDisk && !takes_any;
-  auto fetched = partition.ReadNow(from, room + log::kEntryHeaderBytes - kafka::kBatchHeaderBytes,
-                                   is_strict ? broker::ReadSource::kDiskIfFits : source);
+  auto fetched = partition.ReadWithin(from, StoredBytesOf(room), StoredBytesOf(batch_room), source);
   if (!fetched.ok()) {
     OnReadError(part, from, fetched.status());
     return true;
@@ -123,16 +130,17 @@ bool FetchReader::Read(FetchPart& part, broker::ReadSource source) {
       return true;
     }
   }
-  const bool exceeds = !takes_any && !entries.empty() && WireBytesOf(entries.front()) > room;
+  const bool exceeds = !entries.empty() && WireBytesOf(entries.front()) > batch_room;
   if (!needs_worker && !exceeds && !fetched->too_large) {
     Take(part, *std::move(fetched));
-  } else if (has_memory) {
+  } else if (has_memory && !room_.is_from_reserve) {
     is_full_ = room == response_room && bytes_ >= kNearlyFullBytes;
     Skip(part, true);
   } else {
     Skip(part, true);
     part.state = FetchPart::State::kDue;
     lacks_memory_ = true;
+    is_full_ = bytes_ > max_memory_bytes_ / 2;
   }
   return true;
 }
@@ -170,6 +178,7 @@ void FetchReader::OnReadError(FetchPart& part, Offset from, const absl::Status& 
 void FetchReader::Take(FetchPart& part, broker::FetchResult fetched) {
   part.ends = EndsOf(*part.target.partition, fetched.log_start, fetched.high_watermark);
   part.seen = fetched.entries.empty() ? fetched.from : fetched.high_watermark;
+  part.end = fetched.high_watermark;
   part.state = FetchPart::State::kDrained;
   if (fetched.entries.empty()) return;
   if (fetched.entries.back().header.end_offset() < fetched.high_watermark) {

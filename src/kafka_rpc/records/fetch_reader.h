@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/memory_pool.h"
+#include "base/response_room.h"
 #include "broker/partition.h"
 #include "cluster/node/node.h"
 #include "kafka/messages.h"
@@ -38,6 +39,7 @@ struct FetchPart {
   std::vector<log::Entry> entries = {};
   size_t bytes = 0;  // of `entries` in the response
   Offset seen = {};  // where it waits for more: the high watermark, or where the archive is asked
+  Offset end = {};   // of the log, in its last read
 };
 
 class FetchReader {
@@ -46,9 +48,9 @@ class FetchReader {
   FetchReader(cluster::Node& node, broker::Isolation isolation, base::PoolUser user)
       : node_(node), isolation_(isolation), user_(std::move(user)) {}
 
-  // Begins a pass over the parts. The response may grow to `max_bytes`, and by `reserved`.
-  // Without a reservation it takes only a few records from memory. With `is_paused` it takes none.
-  void BeginPass(size_t max_bytes, base::MemoryPool::Share reserved, bool is_paused);
+  // Begins a pass over the parts. The response may grow to `max_bytes`, and by `room`.
+  // Without room it takes only a few records from memory. With `is_paused` it takes none.
+  void BeginPass(size_t max_bytes, base::ResponseRoom room, bool is_paused);
   // False, with kMemory, if the disk has to be read for it. The part stays due when memory lacks.
   bool Read(FetchPart& part, broker::ReadSource source);
   // Returns the reservation, apart from what the records hold.
@@ -89,7 +91,7 @@ class FetchReader {
   // Of the running pass.
   size_t max_bytes_ = 0;
   size_t max_memory_bytes_ = 0;
-  base::MemoryPool::Share reserved_;
+  base::ResponseRoom room_;
   bool is_full_ = false;
   bool lacks_memory_ = false;
 };

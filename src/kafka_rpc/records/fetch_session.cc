@@ -100,7 +100,7 @@ bool FetchSession::AddNamed(const kafka::FetchRequest& request) {
         slot.index = slots_.size();
         slots_.push_back(&slot);
       }
-      if (is_new || !is_incremental_) MoveToEnd(slot);
+      if (is_new || !is_incremental_) slot.order = ++last_order_;
       if (is_new || !AsksTheSame(slot.asked, asked)) MarkReady(slot);
       slot.asked = asked;
       named_slots_.push_back(&slot);
@@ -160,8 +160,7 @@ void FetchSession::Invalidate() {
 }
 
 void FetchSession::Await(Slot& slot, broker::Partition& partition, Offset end) {
-  // If the wait for a lower end has fired, its callback is already on its way.
-  if (slot.wait_number != 0 && slot.wait_end <= end) return;
+  if (slot.wait_number != 0 && slot.wait_end == end) return;
   CancelWait(slot);
   slot.wait_number = ++last_wait_number_;
   slot.wait_end = end;
@@ -169,8 +168,8 @@ void FetchSession::Await(Slot& slot, broker::Partition& partition, Offset end) {
   slot.wait = partition.AwaitRecords(end, [weak = weak_from_this(), &loop = loop_,
                                            number = slot.wait_number](const absl::Status& status) {
     if (absl::IsCancelled(status)) return;
-    loop.Post([weak, number, failed = !status.ok()] {
-      if (const auto self = weak.lock()) self->OnReady(number, failed);
+    loop.Post([weak, number, status] {
+      if (const auto self = weak.lock()) self->OnReady(number, status);
     });
   });
 }
@@ -180,14 +179,17 @@ void FetchSession::CancelWait(Slot& slot) {
   slot.wait.Cancel();
 }
 
-void FetchSession::OnReady(uint64_t wait_number, bool failed) {
+void FetchSession::OnReady(uint64_t wait_number, const absl::Status& status) {
   const auto wait = waiting_.extract(wait_number);
   if (wait.empty()) return;
   Slot& slot = *wait.mapped();
   slot.wait_number = 0;
-  if (failed) {  // its replica may have been closed
+  slot.known_end =
+      absl::IsUnavailable(status) ? Offset() : std::max(slot.known_end, slot.wait_end + 1);
+  if (!status.ok()) {  // its replica may have been closed
     slot.target.partition = nullptr;
-    slot.wait = {};
+    // Another node's verdict on the offset is kept for the next read.
+    if (!absl::IsOutOfRange(status)) slot.wait = {};
   }
   MarkReady(slot);
   Wake();
@@ -204,12 +206,22 @@ void FetchSession::AwaitMemory(base::MemoryPool& pool, size_t bytes, const base:
   if (auto share = pool.Take(bytes, granted, user); !share.empty()) granted(std::move(share));
 }
 
+base::ResponseRoom FetchSession::TakeRoom(base::MemoryPool& pool, size_t bytes,
+                                          const base::PoolUser& user) {
+  base::ResponseRoom room = base::TakeResponseRoom(
+      pool, user, {.most_bytes = bytes, .speed = speed_, .has_missed_turn = has_missed_turn_},
+      std::move(memory_));
+  has_missed_turn_ = has_missed_turn_ && room.is_from_reserve;
+  return room;
+}
+
 void FetchSession::OnMemory(base::MemoryPool::Share share) {
   if (!std::exchange(awaits_memory_, false)) return;
   memory_ = std::move(share);
   const uint64_t grant = ++grants_;
   Wake();
   if (memory_.empty()) return;
+  has_missed_turn_ = true;
   loop_.PostAfter(kGrantedMemoryNs, [weak = weak_from_this(), grant] {
     const auto self = weak.lock();
     if (self != nullptr && self->grants_ == grant) self->memory_.Release();

@@ -23,6 +23,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "base/memory_pool.h"
+#include "base/response_room.h"
 #include "base/types.h"
 #include "base/uuid.h"
 #include "broker/partition.h"
@@ -55,6 +56,10 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
     Target target;                  // without a partition: it has to be looked up
     std::optional<FetchEnds> sent;  // in the last response
     std::optional<size_t> part;     // its place in the running request
+    // For FetchPreload.
+    Offset known_end;          // a read below it has records or an error, once they are loaded
+    bool was_loading = false;  // a read has had to wait for existing records
+    uint64_t turn = 0;         // when it was last served
 
     // These belong to the session.
     size_t index = 0;      // in slots_
@@ -108,13 +113,18 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   void Await(Slot& slot, broker::Partition& partition, Offset end);
   void CancelWait(Slot& slot);
   // Serves the partition after all others from now on.
-  void MoveToEnd(Slot& slot) { slot.order = ++last_order_; }
+  void MoveToEnd(Slot& slot) { slot.turn = slot.order = ++last_order_; }
 
   // Queues the connection for `bytes` of the pool, unless it is queued. It keeps its place over
   // requests, so that a short fetch.max.wait.ms does not starve it.
   void AwaitMemory(base::MemoryPool& pool, size_t bytes, const base::PoolUser& user);
-  // Empty if none was granted.
-  base::MemoryPool::Share TakeMemory() { return std::exchange(memory_, {}); }
+  // Uses the granted memory, if there is any. A client that was too late for it keeps its turn.
+  base::ResponseRoom TakeRoom(base::MemoryPool& pool, size_t bytes, const base::PoolUser& user);
+  void set_speed(base::ClientSpeed speed) { speed_ = speed; }
+
+  // When the last response was built; absent before the first.
+  std::optional<int64_t> answered_ns() const { return answered_ns_; }
+  void NoteAnswered(int64_t now_ns) { answered_ns_ = now_ns; }
 
   // Calls `wake` once, as soon as a wait ends or memory is granted. Replaces the previous callback;
   // null removes it.
@@ -133,7 +143,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   bool AddNamed(const kafka::FetchRequest& request);
   void RemoveForgotten(const kafka::FetchRequest& request);
   void Remove(const std::vector<Slot*>& slots);
-  void OnReady(uint64_t wait_number, bool failed);
+  void OnReady(uint64_t wait_number, const absl::Status& status);
   void OnMemory(base::MemoryPool::Share share);
   void Wake();
 
@@ -161,8 +171,11 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   size_t next_refreshed_ = 0;  // in slots_
 
   int idle_looks_ = 0;  // since the last request
+  std::optional<int64_t> answered_ns_;
 
   bool awaits_memory_ = false;
+  bool has_missed_turn_ = false;
+  base::ClientSpeed speed_ = base::ClientSpeed::kFast;
   uint64_t grants_ = 0;
   base::MemoryPool::Share memory_;
   absl::AnyInvocable<void()> wake_;

@@ -155,6 +155,7 @@ TEST_F(FetchTest, WithoutMemoryLargeBatchesWaitAndSmallOnesPass) {
   Append(0);
   base::MemoryPool& pool = node_->response_memory();
   base::MemoryPool::Share others = pool.Overdraw(pool.limit_bytes());
+  const base::MemoryPool::Share reserve = pool.reserve().Overdraw(pool.reserve().limit_bytes());
   EXPECT_TRUE(WithRecords(Fetch(Request({{0, 0}}))).empty());
   EXPECT_EQ(pool.waiting(), 1u);
   EXPECT_THAT(WithRecords(Fetch(Request({{0, 1}}))), testing::ElementsAre(0));
@@ -170,6 +171,31 @@ TEST_F(FetchTest, AResponseTakesOnlyAPartOfTheFreeMemory) {
   client_.Send(Request(All(12, 0)), kVersion);
   EXPECT_EQ(WithRecords(Receive()).size(), 8u) << "a 32nd of the pool";
   Await([&] { return pool.used_bytes() == 0; });
+}
+
+TEST_F(FetchTest, TheReserveServesOrdinaryBatchesWhileThePoolIsOverdrawn) {
+  CreateOrders(1, 500'000);
+  Append(0, 50'000);
+  base::MemoryPool& pool = node_->response_memory();
+  const base::MemoryPool::Share others = pool.Overdraw(2 * pool.limit_bytes());
+  kafka::FetchRequest request = Request({{0, 0}});
+  request.max_bytes = 1;
+  EXPECT_GT(Fetch(request).at(0).bytes, 500'000u);
+  const base::MemoryPool::Share half = pool.reserve().Overdraw(pool.reserve().limit_bytes() / 2);
+  EXPECT_TRUE(WithRecords(Fetch(Request({{0, 0}}))).empty());
+  EXPECT_GT(Fetch(Request({{0, 1}})).at(0).bytes, 50'000u);
+}
+
+TEST_F(FetchTest, AClientThatMissesItsMemoryKeepsItsTurn) {
+  CreateOrders(1, 500'000);
+  base::MemoryPool& pool = node_->response_memory();
+  const base::MemoryPool::Share reserve = pool.reserve().Overdraw(pool.reserve().limit_bytes());
+  base::MemoryPool::Share others = pool.Overdraw(pool.limit_bytes());
+  EXPECT_TRUE(WithRecords(Fetch(Request({{0, 0}}))).empty());
+  others.Release();
+  Await([&] { return pool.used_bytes() == 0; });
+  others = pool.Overdraw(pool.limit_bytes() + 1);
+  EXPECT_THAT(WithRecords(Fetch(Request({}))), testing::ElementsAre(0));
 }
 
 }  // namespace

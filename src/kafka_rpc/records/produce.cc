@@ -111,6 +111,7 @@ class Production : public std::enable_shared_from_this<Production> {
     for (size_t i = 0; i < request_.topics.size(); ++i) {
       for (size_t j = 0; j < request_.topics[i].partitions.size(); ++j) {
         response_.topics[i].partitions[j].partition = request_.topics[i].partitions[j].partition;
+        NoteRejected(request_.topics[i].name, request_.topics[i].partitions[j]);
       }
     }
     failed_ = true;
@@ -126,20 +127,42 @@ class Production : public std::enable_shared_from_this<Production> {
     ProduceResponse::Partition* told;
     Outcome* outcome;
     std::string_view topic;
+    std::optional<BatchOrder::Batch> order = {};  // begun, until the outcome is known
   };
+
+  // For a batch that has not reached Append.
+  void NoteRejected(std::string_view name, const ProduceRequest::Partition& from) const {
+    const auto view = services_.node.metadata();
+    const cluster::Topic* const topic = view->metadata.FindTopic(name);
+    const auto number = static_cast<size_t>(from.partition);
+    if (topic == nullptr || number >= topic->partitions.size() || !from.records) return;
+    if (const auto batch = BatchOrder::Identify(topic->group(number), from.records->view)) {
+      call_->batch_order().Begin(*batch, call_->start_ns());
+      call_->batch_order().EndRejected(*batch, call_->start_ns());
+    }
+  }
 
   void Append(const TargetFinder& finder, const ProduceRequest::Partition& from, Place place) {
     place.told->partition = from.partition;
     const Target target = finder.Find(from.partition);
     log::Batch batch;
     const std::string_view records = from.records ? from.records->view : std::string_view();
+    if (target.partition != nullptr) place.order = BatchOrder::Identify(target.group, records);
+    const bool is_oldest =
+        place.order && call_->batch_order().Begin(*place.order, call_->start_ns());
+    // A producer continues its sequence when the partition has forgotten it, or the topic was
+    // created again. With KIP-890, each transaction begins at sequence 0.
+    const bool begins_at_0 = transaction_ != 0 && call_->header().version >= kFirstVersionThatAdds;
+    const auto store = [&] {
+      batch.may_begin_anywhere = is_oldest && !begins_at_0;
+      Store(target, std::move(batch), place);
+    };
     if (target.error == ErrorCode::kNotLeader && target.leads.leader.value() != 0 &&
         !kafka::DecodeBatch(records, batch) &&
         call_->refused().PassesOn(target.group, batch, services_.clock.MonotonicNs())) {
-      return Store(target, std::move(batch), place);
+      return store();
     }
     if (target.error != ErrorCode::kNone) {
-      if (target.partition != nullptr) call_->refused().Add(target.group);
       if (target.error == ErrorCode::kNotLeader && target.leads.leader.value() == 0) {
         call_->refused().StopPassing(target.group, services_.clock.MonotonicNs());
       }
@@ -151,11 +174,7 @@ class Production : public std::enable_shared_from_this<Production> {
     place.told->log_start = LogStart(target);
     if (auto refusal = kafka::DecodeBatch(records, batch))
       return Refuse(place, *std::move(refusal));
-    // Who has written to a topic of that name goes on counting when it is made anew.
-    // With KIP-890, each transaction begins at sequence 0.
-    const bool begins_at_0 = transaction_ != 0 && call_->header().version >= kFirstVersionThatAdds;
-    batch.may_begin_anywhere = !begins_at_0 && !call_->refused().Has(target.group);
-    Store(target, std::move(batch), place);
+    store();
   }
 
   // The address of a leader that the answer names: clients may not know the node yet. By Run's
@@ -208,27 +227,22 @@ class Production : public std::enable_shared_from_this<Production> {
     }
     missing_.fetch_add(1, std::memory_order_relaxed);
     if (!target.leads.leads_here) call_->refused().BeginPassing(target.group);
-    const bool is_first = batch.producer_id != log::kNoProducerId && batch.base_sequence == 0;
-    if (is_first) call_->refused().BeginFirstBatch(target.group);
     batch.sender = call_->client().pool_user();
-    target.partition->Produce(std::move(batch), std::nullopt,
-                              [self = shared_from_this(), place, target,
-                               is_first](absl::StatusOr<broker::ProduceResult> result) {
-                                if (result.ok()) {
-                                  place.told->base_offset =
-                                      static_cast<int64_t>(result->base_offset.value());
-                                  place.told->log_start = self->LogStart(target);
-                                  if (target.append_time)
-                                    place.told->append_time_ms = result->timestamp_ms;
-                                  place.outcome->known.store(true, std::memory_order_release);
-                                } else {
-                                  self->RefuseStored(target.group, result.status(), place);
-                                }
-                                if (!target.leads.leads_here)
-                                  self->call_->refused().EndPassing(target.group);
-                                if (is_first) self->call_->refused().EndFirstBatch(target.group);
-                                self->CountDown();
-                              });
+    target.partition->Produce(
+        std::move(batch), std::nullopt,
+        [self = shared_from_this(), place, target](absl::StatusOr<broker::ProduceResult> result) {
+          if (result.ok()) {
+            if (place.order) self->call_->batch_order().EndStored(*place.order);
+            place.told->base_offset = static_cast<int64_t>(result->base_offset.value());
+            place.told->log_start = self->LogStart(target);
+            if (target.append_time) place.told->append_time_ms = result->timestamp_ms;
+            place.outcome->known.store(true, std::memory_order_release);
+          } else {
+            self->RefuseStored(target.group, result.status(), place);
+          }
+          if (!target.leads.leads_here) self->call_->refused().EndPassing(target.group);
+          self->CountDown();
+        });
   }
 
   void RefuseStored(GroupId group, const absl::Status& why, Place place) {
@@ -241,7 +255,6 @@ class Production : public std::enable_shared_from_this<Production> {
     } else if (code == ErrorCode::kOutOfOrderSequence && refused.IsBehindRefused(group, now_ns)) {
       code = ErrorCode::kNotLeader;  // the batches before it are on their way again
     }
-    refused.Add(group);
     for (const int32_t position : broker::BadRecordsOf(why)) {
       place.told->bad_records.push_back(
           {position, code == ErrorCode::kInvalidTimestamp
@@ -254,6 +267,7 @@ class Production : public std::enable_shared_from_this<Production> {
   }
 
   void Refuse(Place place, kafka::Refusal refusal) {
+    if (place.order) call_->batch_order().EndRejected(*place.order, services_.clock.MonotonicNs());
     if (kafka::IsForGood(refusal.code)) {
       call_->NoteRefused(base::StrCat(place.topic, "/", place.told->partition), refusal);
     }

@@ -1,20 +1,17 @@
 // RefusedPartitions: to which partitions batches of a connection were refused, and for how long.
 //
 // A client has several batches on their way. While a node begins to lead, the first may be refused
-// and the next be taken: it must not become the producer's first, and is told the same as the
+// and the next be out of order. It is told the same as the
 // first: some clients take anything else for a sign that the first is lost, and store it twice.
 //
 // Some clients go on sending to a node that leads no more, for minutes. Their batches are passed on
 // from the one that was refused first, so that the leader gets them in order.
-//
-// Behind kMaxRefused partitions every one counts as refused.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 
 #include "base/mutex.h"
 #include "base/types.h"
@@ -29,25 +26,6 @@ class RefusedPartitions {
   static constexpr int64_t kPassAfterNs = 5'000'000'000;
   // Batches that were sent before a refusal was read have come by then.
   static constexpr int64_t kBehindNs = 10'000'000'000;
-
-  void Add(GroupId partition) {
-    const base::MutexLock lock(mutex_);
-    if (Refusals* const known = Find(partition)) known->refused = true;
-  }
-  bool Has(GroupId partition) const {
-    const base::MutexLock lock(mutex_);
-    return partitions_.size() >= kMaxRefused || partitions_.contains(partition) ||
-           first_batches_.contains(partition);
-  }
-  // A producer's first batch has no outcome yet. It may still be refused, so Has is true meanwhile.
-  void BeginFirstBatch(GroupId partition) {
-    const base::MutexLock lock(mutex_);
-    first_batches_.insert(partition);
-  }
-  void EndFirstBatch(GroupId partition) {
-    const base::MutexLock lock(mutex_);
-    first_batches_.erase(first_batches_.find(partition));
-  }
 
   // The batch came to a node that does not lead. True: it is to be passed on.
   bool PassesOn(GroupId partition, const log::Batch& batch, int64_t now_ns) {
@@ -130,7 +108,6 @@ class RefusedPartitions {
 
   mutable base::Mutex mutex_;
   std::map<GroupId, Refusals> partitions_ CAIRN_GUARDED_BY(mutex_);
-  std::multiset<GroupId> first_batches_ CAIRN_GUARDED_BY(mutex_);  // of unanswered requests
 };
 
 }  // namespace cairn::kafka_rpc

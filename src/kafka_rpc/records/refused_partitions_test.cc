@@ -45,9 +45,6 @@ TEST(RefusedPartitionsTest, AnotherProducerBeginsAnew) {
 TEST(RefusedPartitionsTest, KnowsForAWhileWhichBatchesWereSentBehindARefusedOne) {
   RefusedPartitions refused;
   EXPECT_FALSE(refused.IsBehindRefused(kPartition, 0));
-  refused.Add(kPartition);
-  EXPECT_TRUE(refused.Has(kPartition));
-  EXPECT_FALSE(refused.IsBehindRefused(kPartition, 0)) << "it was refused for another reason";
   refused.PassesOn(kPartition, BatchOf(1, 0), 0);
   EXPECT_TRUE(refused.IsBehindRefused(kPartition, kSecond));
   EXPECT_FALSE(refused.IsBehindRefused(kPartition, 11 * kSecond));
@@ -57,20 +54,10 @@ TEST(RefusedPartitionsTest, KnowsWhichBatchesWereSentBehindOneThatASilentLeaderH
   RefusedPartitions refused;
   refused.BeginPassing(kPartition);  // to the old leader
   refused.BeginPassing(kPartition);  // to the new one, which misses the first
-  refused.Add(kPartition);           // and rejects the second
   refused.EndPassing(kPartition);
   EXPECT_TRUE(refused.IsBehindRefused(kPartition, 0));
   refused.EndPassing(kPartition);
   EXPECT_FALSE(refused.IsBehindRefused(kPartition, 0));
-  EXPECT_TRUE(refused.Has(kPartition)) << "a batch with a gap must not become the first";
-}
-
-TEST(RefusedPartitionsTest, BatchesThatTheLeaderHasStoredLeaveNoTrace) {
-  RefusedPartitions refused;
-  refused.BeginPassing(kPartition);
-  EXPECT_TRUE(refused.Has(kPartition)) << "the next batch must not overtake it";
-  refused.EndPassing(kPartition);
-  EXPECT_FALSE(refused.Has(kPartition));
 }
 
 }  // namespace

@@ -8,6 +8,8 @@ namespace cairn::kafka_rpc {
 namespace {
 
 constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] = {
+    {"advertised.listeners",
+     "The security protocol and the address that clients use for this node."},
     {"auto.create.topics.enable",
      "Whether a Metadata request may create the topics that it names."},
     {"broker.id", "The id of this node."},
@@ -26,6 +28,8 @@ constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] =
     {"delete.retention.ms", "How long compaction keeps a tombstone."},
     {"follower.replication.throttled.rate",
      "Limits the bytes per second of replica copies on this node."},
+    {"group.max.session.timeout.ms", "The longest session timeout of a classic group's member."},
+    {"group.min.session.timeout.ms", "The shortest session timeout of a classic group's member."},
     {"leader.replication.throttled.rate",
      "Limits the bytes per second of replica copies on this node."},
     {"local.retention.bytes",

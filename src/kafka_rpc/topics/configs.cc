@@ -198,6 +198,10 @@ class ConfigsAnswer {
     add("auto.create.topics.enable", services_.auto_create ? "true" : "false", ConfigType::kBool);
     add("offsets.retention.minutes",
         base::StrCat(services_.groups.options().offsets_retention_ms / 60'000), ConfigType::kInt32);
+    const groups::CoordinatorOptions& of_groups = services_.groups.options();
+    add("group.min.session.timeout.ms", base::StrCat(of_groups.min_session_ms), ConfigType::kInt32);
+    add("group.max.session.timeout.ms", base::StrCat(of_groups.max_session_ms), ConfigType::kInt32);
+    add("advertised.listeners", AdvertisedListener(), ConfigType::kList);
     DescribeThrottles(view->metadata, resource, told);
     // Kafka has other names for what a node gives its topics.
     constexpr std::pair<std::string_view, std::string_view> kOfTopics[] = {
@@ -218,6 +222,16 @@ class ConfigsAnswer {
       }
     }
     return std::nullopt;
+  }
+
+  // The listener that this client uses, named after its security protocol.
+  std::string AdvertisedListener() const {
+    const Gateway* const gateway = services_.gateway;
+    return base::StrCat(
+        services_.guards.logins != nullptr ? "SASL_" : "",
+        services_.guards.tls != nullptr ? "SSL://" : "PLAINTEXT://",
+        gateway != nullptr ? env::FormatHostPort(gateway->advertised.host, gateway->advertised.port)
+                           : services_.node.AddressOf(services_.node.id()));
   }
 
   void DescribeThrottles(const cluster::Metadata& metadata,

@@ -20,13 +20,12 @@ absl::Status CheckLength(std::string_view field, std::string_view text) {
 }
 
 // A time that the client may leave out.
-absl::StatusOr<int32_t> ReadMs(std::string_view field, int32_t value, int32_t least,
+absl::StatusOr<int32_t> ReadMs(std::string_view field, int32_t value, int32_t least, int32_t most,
                                int32_t otherwise) {
   if (value == 0) return otherwise;
-  if (value >= least && value <= groups::kMaxSessionMs) return value;
+  if (value >= least && value <= most) return value;
   return absl::InvalidArgumentError(base::StrCat("`", field, "` is ", value, "; expected ", least,
-                                                 " to ", groups::kMaxSessionMs, ", or 0 for ",
-                                                 otherwise));
+                                                 " to ", most, ", or 0 for ", otherwise));
 }
 
 absl::Status CheckOffsetType(const cluster::Metadata& metadata, const v1::GroupOffset& one,
@@ -145,10 +144,16 @@ absl::StatusOr<groups::MemberOptions> ReadMemberOptions(const ServiceContext& co
                                 .client_id = open.client_id().empty() ? "cairn" : open.client_id(),
                                 .member = open.member(),
                                 .user = report.pool_user()};
-  CAIRN_ASSIGN_OR_RETURN(options.session_ms, ReadMs("session_ms", open.session_ms(),
-                                                    groups::kMinSessionMs, options.session_ms));
-  CAIRN_ASSIGN_OR_RETURN(options.rebalance_ms,
-                         ReadMs("rebalance_ms", open.rebalance_ms(), 1, options.rebalance_ms));
+  const int32_t least_ms = context.groups.coordinators().options().min_session_ms;
+  const int32_t most_ms = context.groups.coordinators().options().max_session_ms;
+  // Released clients send their default explicitly, so narrower bounds must not reject them.
+  CAIRN_ASSIGN_OR_RETURN(
+      const int32_t session_ms,
+      ReadMs("session_ms", open.session_ms(), std::min(least_ms, groups::kMinSessionMs),
+             std::max(most_ms, groups::kMaxSessionMs), options.session_ms));
+  options.session_ms = std::clamp(session_ms, least_ms, most_ms);
+  CAIRN_ASSIGN_OR_RETURN(options.rebalance_ms, ReadMs("rebalance_ms", open.rebalance_ms(), 1,
+                                                      groups::kMaxSessionMs, options.rebalance_ms));
   if (open.has_generation()) options.generation = open.generation();
   return options;
 }

@@ -168,6 +168,7 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
   }
   const std::string& protocol() const { return protocol_; }
   const std::string& peer_address() const { return peer_address_; }
+  uint64_t DeliveredBytes() { return connection_ == nullptr ? 0 : connection_->DeliveredBytes(); }
 
  private:
   void End(const absl::Status& why) {
@@ -418,5 +419,6 @@ void TlsConnection::Write(std::vector<env::Slice> data, WriteCallback done) {
 }
 void TlsConnection::Close() { impl_->Close(); }
 const std::string& TlsConnection::peer_address() const { return impl_->peer_address(); }
+uint64_t TlsConnection::DeliveredBytes() { return impl_->DeliveredBytes(); }
 
 }  // namespace cairn::security

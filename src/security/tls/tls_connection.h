@@ -65,6 +65,7 @@ class TlsConnection final : public env::Connection {
   // Says so to the other side, when nothing is being written.
   void Close() override;
   const std::string& peer_address() const override;
+  uint64_t DeliveredBytes() override;
   // The descriptor alone is of no use to anybody.
   std::optional<int> ReleaseDescriptor() override { return std::nullopt; }
 

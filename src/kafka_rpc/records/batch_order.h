@@ -1,0 +1,58 @@
+// BatchOrder: whether a batch on a connection is the oldest that its producer still has to store.
+//
+// A partition that does not know a producer accepts any sequence, but only from such a batch. A
+// later one would overtake its predecessor, whose retry would then be rejected.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/mutex.h"
+#include "base/types.h"
+
+namespace cairn::kafka_rpc {
+
+// Thread-safe. Times are of the monotonic clock.
+class BatchOrder {
+ public:
+  // A rejected batch that has not returned by then was stored elsewhere, or given up. It is less
+  // than the time for which partitions remember a producer.
+  static constexpr int64_t kRetryNs = 300'000'000'000;
+  // Beyond this many rejected batches, no batch counts as the oldest for kRetryNs.
+  static constexpr size_t kMaxRejected = 1'000;
+
+  struct Batch {
+    GroupId partition;
+    int64_t producer = 0;
+    int16_t epoch = 0;
+    int32_t sequence = 0;
+  };
+  // Reads the header of a record batch. Absent unless its producer is idempotent.
+  static std::optional<Batch> Identify(GroupId partition, std::string_view records);
+
+  // Returns true if no earlier batch is undecided or awaits its retry. One of the next two follows.
+  bool Begin(const Batch& batch, int64_t now_ns);
+  void EndStored(const Batch& batch);
+  void EndRejected(const Batch& batch, int64_t now_ns);
+
+ private:
+  using Key = std::pair<GroupId, int64_t>;  // with the producer
+  struct Rejected {
+    Batch batch;
+    int64_t until_ns = 0;
+  };
+
+  bool FollowsRejected(const Batch& batch, int64_t now_ns) const CAIRN_REQUIRES(mutex_);
+  void End(const Key& key) CAIRN_REQUIRES(mutex_);
+
+  base::Mutex mutex_;
+  std::map<Key, size_t> undecided_ CAIRN_GUARDED_BY(mutex_);
+  std::map<Key, Rejected> rejected_ CAIRN_GUARDED_BY(mutex_);  // the oldest batch of each
+  int64_t overflow_until_ns_ CAIRN_GUARDED_BY(mutex_) = INT64_MIN;
+};
+
+}  // namespace cairn::kafka_rpc
