@@ -261,7 +261,7 @@ void Faults::TroubleClient(const std::string& node) {
   if (world_.callers.empty()) return;
   env::SimNetwork& network = world_.network;
   const std::string client = world_.callers[world_.dice.Below(world_.callers.size())];
-  switch (world_.dice.Below(4)) {
+  switch (world_.dice.Below(7)) {
     case 0:
       network.Cut(client, node);
       return Later(500, 20'000, [&network, client, node] { network.Heal(client, node); });
@@ -271,8 +271,13 @@ void Faults::TroubleClient(const std::string& node) {
     case 2:
       network.SetDelay(node, client, world_.Between(1, 500) * kMs);
       return Later(500, 10'000, [&network, client, node] { network.SetDelay(node, client, 0); });
-    default:
+    case 3:
       network.ResetConnections(client, node);
+      return;
+    default:
+      world_.paces[client] = std::array{ClientPace::kSlow, ClientPace::kStalled,
+                                        ClientPace::kCut}[world_.dice.Below(3)];
+      Later(500, 20'000, [this, client] { world_.paces.erase(client); });
   }
 }
 
@@ -420,6 +425,7 @@ void Faults::LookAfterEnded() { operators_->LookAfterEnded(); }
 
 void Faults::Heal() {
   healed_ = true;
+  world_.paces.clear();
   world_.Note("heal");
   world_.network.HealAll();
   world_.network.EndDelays();

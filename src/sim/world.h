@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <cstring>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -52,6 +53,10 @@ inline uint64_t HashBytes(std::string_view bytes) {
   }
   return hash;
 }
+
+// A stalled client reads nothing, and stops in the middle of its next request. With kCut, its
+// connection ends there.
+enum class ClientPace : uint8_t { kFull, kSlow, kStalled, kCut };
 
 class World {
  public:
@@ -110,6 +115,8 @@ class World {
   bool archives = false;                // all machines archive there from their next start on
   telemetry::Tracer* tracer = nullptr;  // of all machines; null: they do not trace
   std::vector<std::string> callers;     // hosts of clients that use the network
+  // By caller. The others have their full speed.
+  std::map<std::string, ClientPace> paces;
   // Less than a block, so that the readers of the archive must take turns.
   size_t archive_cache_bytes = 256 << 10;
   // Of all machines from their next start on; null: the standard steps.

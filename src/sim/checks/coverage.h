@@ -79,6 +79,7 @@ inline constexpr auto kRareNames = std::to_array<std::string_view>({
     "backup-full-copy",
     "restore-refused",
     "throttled",
+    "request-cut",
     "dead-letter",
     "job-lost",
 });

@@ -5,11 +5,12 @@
 
 #include "absl/strings/numbers.h"
 #include "http2/grpc_wire.h"
+#include "sim/clients/paced_connection.h"
 
 namespace cairn::sim {
 
 HttpCaller::HttpCaller(World& world, const std::string& host)
-    : network_(world.network.AddHost(host, world.fabric)) {}
+    : world_(world), host_(host), network_(world.network.AddHost(host, world.fabric)) {}
 
 void HttpCaller::Start(const std::string& address, Call call) {
   GiveUp();
@@ -23,7 +24,8 @@ void HttpCaller::Start(const std::string& address, Call call) {
     if (alive.expired() || number != number_) return;
     if (!connection.ok()) return End(connection.status());
     client_ = std::make_unique<http2::TestClient>(
-        *std::move(connection), http2::TestClient::Options{.on_change = [this] { Look(); }});
+        WithPace(world_, host_, *std::move(connection)),
+        http2::TestClient::Options{.on_change = [this] { Look(); }});
     Send();
   });
 }

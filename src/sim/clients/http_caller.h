@@ -42,6 +42,8 @@ class HttpCaller {
   bool TakeMessage(std::string& body);
   void End(absl::Status status);
 
+  World& world_;
+  const std::string host_;
   const std::unique_ptr<env::Network> network_;
   std::string address_;  // whom the connection is with
   std::unique_ptr<http2::TestClient> client_;

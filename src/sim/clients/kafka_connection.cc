@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/strings.h"
 #include "kafka/big_endian.h"
+#include "sim/clients/paced_connection.h"
 
 namespace cairn::sim {
 namespace {
@@ -18,7 +19,7 @@ void KafkaConnection::Open(env::Network& network, const std::string& address) {
         const auto self = weak.lock();
         if (self == nullptr || self->broken_) return;
         if (!socket.ok()) return self->Break();
-        self->socket_ = *std::move(socket);
+        self->socket_ = WithPace(self->world_, self->client_id_, *std::move(socket));
         self->Write();
         self->Read();
       });

@@ -27,6 +27,7 @@ class SocketOnLoop final : public env::Connection {
   }
   void Close() override { socket_->Close(); }
   const std::string& peer_address() const override { return socket_->peer_address(); }
+  uint64_t DeliveredBytes() override { return socket_->DeliveredBytes(); }
   std::optional<int> ReleaseDescriptor() override { return std::nullopt; }
 
  private:

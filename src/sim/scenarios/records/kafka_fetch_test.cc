@@ -7,6 +7,7 @@
 
 #include "kafka/error_code.h"
 #include "sim/clients/kafka_connection.h"
+#include "sim/ports/kafka_port.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {
@@ -81,6 +82,35 @@ TEST_F(KafkaFetchTest, MinBytesDelaysTheEndOfALogButNoBacklog) {
     const int64_t began_ns = world_.clock.MonotonicNs();
     EXPECT_EQ(FetchError(*FindLeader(), offset, request), kafka::ErrorCode::kNone);
     EXPECT_EQ(world_.clock.MonotonicNs() - began_ns > 2 * kSecond, offset == last);
+  }
+}
+
+TEST_F(KafkaFetchTest, AGatewayServesAConsumerThatNeverWaitsAtAnyPace) {
+  const Machine& gateway = cluster_.machine(Serves(cluster_.machine(0)) ? 1 : 0);
+  for (const int64_t pause_ms : {100, 700, 1'500, 8'000, 30'000}) {
+    const auto connection = std::make_shared<KafkaConnection>(world_, "client");
+    connection->Open(*client_network_, base::StrCat(gateway.host(), ":", kGatewayPort));
+    int64_t offset = 0;
+    int16_t error = 0;
+    const auto fetch = [&](int times) {
+      for (int i = 0; i < times && error == 0; ++i) {
+        kafka::FetchRequest request;
+        request.topics.push_back({.name = "t", .partitions = {{.offset = offset, .max_bytes = 1}}});
+        connection->Send<kafka::FetchResponse>(
+            request, 11, [&](const kafka::FetchResponse* response) {
+              ASSERT_NE(response, nullptr);
+              const auto& partition = response->topics.at(0).partitions.at(0);
+              error = partition.error;
+              if (partition.records && !partition.records->received.empty()) ++offset;
+            });
+        world_.fabric.RunFor(pause_ms * kMs);
+      }
+    };
+    fetch(6);
+    EXPECT_GE(offset, 3) << pause_ms;
+    offset = 1'000;
+    fetch(3);
+    EXPECT_EQ(error, static_cast<int16_t>(kafka::ErrorCode::kOffsetOutOfRange)) << pause_ms;
   }
 }
 
