@@ -19,3 +19,5 @@ cairn_script_test(kafka/every-pair-of-features-gives-the-same-records
 set_tests_properties(kafka/every-pair-of-features-gives-the-same-records PROPERTIES PROCESSORS ${CAIRN_SLOTS_COMPUTING})
 cairn_script_test(kafka/records-of-confluent-serializers-are-decoded-through-a-registry
   COMMAND tests/kafka/schema_registry_test $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients LABELS kafka interop TIMEOUT 300)
+cairn_script_test(kafka/slow-clients-slow-only-themselves
+  COMMAND tests/kafka/slow_clients_test $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients LABELS kafka interop slow TIMEOUT 900)

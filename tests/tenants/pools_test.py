@@ -3,6 +3,7 @@
 import base64
 import http.client
 import itertools
+import json
 import re
 import resource
 import select
@@ -53,9 +54,9 @@ class NodeTest(unittest.TestCase):
     def kafka(self, user):
         return self.enterContext(closing(KafkaClient(self.port, user)))
 
-    def http(self, path, headers):
+    def http(self, path, headers, body=None):
         connection = self.enterContext(closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=LIMIT_S)))
-        connection.request("GET", path, headers=headers)
+        connection.request("POST" if body else "GET", path, body, headers)
         return connection
 
     def assert_probes_pass(self, paths=("livez", "readyz")):
@@ -118,11 +119,20 @@ class TeamTest(NodeTest):
         self.assert_others_are_served("connections")
 
     def test_pool_http_connections(self):
-        self.start("--max-connections", "2000")
+        self.start("--max-connections", "1200")
         self.assertIn(503, (self.bulk_get("/permissions.json").getresponse().status for _ in range(1000)))
         self.assertGreater(self.teams.metric('cairn_pool_used_ratio{pool="http_connections"}'), 0.5)
         # Neither do requests without a login take the rest.
         self.assertEqual({self.http(path, {}).getresponse().status for path in ("/livez", "/permissions.json") * 300}, {200, 401})
+        self.assert_others_are_served()
+
+    def test_pool_http_workers(self):
+        self.start("--max-connections", "800")
+        request = json.dumps({"group": "bulk-idle", "topics": [self.bulk_topic], "worker": "w", "waitMs": 20_000})
+        headers = {"authorization": LOGIN_OF_BULK, "content-type": "application/json"}
+        self.assertEqual(self.bulk_get("/permissions.json").getresponse().status, 200)
+        self.assert_one_is_rejected([self.http("/cairn.v1.Queues/Receive", headers, request) for _ in range(450)])
+        self.assertEqual(self.bulk_get("/permissions.json").getresponse().status, 200)
         self.assert_others_are_served()
 
     def test_pool_http_bodies(self):
@@ -152,7 +162,7 @@ class TeamTest(NodeTest):
     def test_pool_kafka_requests(self):
         self.start()
         for client in [self.kafka("bulk") for _ in range(30)]:
-            client.socket.sendall(struct.pack(">ihhih", 1 << 20, 0, 7, 1, -1))  # the rest never comes
+            client.socket.sendall(struct.pack(">ihhih", 1 << 20, 0, 7, 1, -1) + bytes(40_000))  # the rest never comes
         wait_until(lambda: self.waiting("kafka_requests"), "bulk waits for memory")
         self.assert_others_are_served("kafka_requests")
 
@@ -163,7 +173,8 @@ class TeamTest(NodeTest):
         headers = {":method": "POST", ":scheme": "http", ":authority": "localhost", ":path": "/log.v1.Log/Produce",
                    "content-type": "application/grpc", "te": "trailers", "authorization": LOGIN_OF_BULK}
         block = "".join(f"\0{len(name):c}{name}{len(value):c}{value}" for name, value in headers.items()).encode()
-        calls = b"".join(frame(1, 4, stream, block) + frame(0, 0, stream, struct.pack(">bi", 0, 1 << 20)) for stream in range(1, 80, 2))
+        calls = b"".join(frame(1, 4, stream, block) + frame(0, 0, stream, struct.pack(">bi", 0, 1 << 20)) + frame(0, 0, stream, bytes(16_000)) * 5
+                         for stream in range(1, 80, 2))
         self.enterContext(socket.create_connection(("127.0.0.1", self.port))).sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"") + calls)
         wait_until(lambda: self.waiting("http2_requests"), "bulk waits for memory")
         self.assert_others_are_served("http2_requests")
@@ -262,7 +273,7 @@ class TeamTest(NodeTest):
 class AnonymousTest(NodeTest):
     def setUp(self):
         super().setUp()
-        self.port = Cairn(self.lab, "node", without=["secured"]).ports[0]
+        self.port = Cairn(self.lab, "node", flags=("--max-connections", "1200"), without=["secured"]).ports[0]
 
     def test_a_known_id_commits_when_no_new_id_fits(self):
         client = self.kafka(None)

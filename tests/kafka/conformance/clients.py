@@ -43,11 +43,11 @@ class Clients:
 
     def write_with_librdkafka(self, address, topic, file, codec, batch_bytes, transaction):
         transacts = ["-X", f"transactional.id={transaction}", "-m", 60] if transaction != "-" else []
-        run("kcat", "-P", "-b", address, "-t", topic, "-K", "\t", "-z", codec, "-X", f"batch.size={batch_bytes}",
+        run("kcat", "-P", "-E", "-b", address, "-t", topic, "-K", "\t", "-z", codec, "-X", f"batch.size={batch_bytes}",
             "-X", "linger.ms=200", "-X", "enable.idempotence=true", *transacts, "-l", file)
 
     def read_with_librdkafka(self, address, topic, file, _end):
-        file.write_text(run("kcat", "-C", "-q", "-e", "-b", address, "-t", topic, "-X", "check.crcs=true", "-f", "%o\t%T\t%k\t%s\n"))
+        file.write_text(run("kcat", "-C", "-E", "-q", "-e", "-b", address, "-t", topic, "-X", "check.crcs=true", "-f", "%o\t%T\t%k\t%s\n"))
 
     def write_with_cairn(self, address, topic, file, codec, batch_bytes, _transaction):
         """Writes plain records, between the aborted transactions."""

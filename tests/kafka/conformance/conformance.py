@@ -1,8 +1,9 @@
-"""conformance.py CAIRN INSTALLED_CLIENTS SEED - crosses writers, codecs, what happens to the data, routes and readers.
+"""conformance.py CAIRN INSTALLED_CLIENTS SEED - crosses writers, codecs, what happens to the data, routes, client speeds and readers.
 
 Each row of the table is a topic with three replicas on four nodes. Every reader reads every topic. A new feature adds
 a value to a column, or a column.
 """
+import contextlib
 import json
 import re
 import signal
@@ -14,6 +15,7 @@ from pathlib import Path
 
 from clients import CAIRN_CODECS, Clients, run
 from harness import Cairn, Lab, Node, wait_until
+from paced_link import SPEEDS, PacedLink
 from pairs import covering_rows
 
 COLUMNS = {
@@ -25,6 +27,7 @@ COLUMNS = {
               "repair", "new_replica"],
     "route": ["direct", "gateway", "no_replica"],
     "transactions": [False, True],
+    "speed": list(SPEEDS),
 }
 READERS = ["java", "librdkafka", "franz-go", "cairn"]
 RECORDS = 2000
@@ -65,6 +68,18 @@ class Run:
         node = self.ids[(wanted or others)[0]]
         return node.address if client == "cairn" else node.gateway_address
 
+    def work_at_speed(self, client, rows, job):
+        """`job` gets a row and the address of its link."""
+        ports = [node.port + step for node in self.nodes for step in (0, 2)]
+        with contextlib.ExitStack() as links:
+            jobs = []
+            for row in rows:
+                port = int(self.address(row, client).split(":")[1])
+                if row["speed"] != "full":
+                    port = links.enter_context(contextlib.closing(PacedLink(row["speed"], ports))).ports[port]
+                jobs.append(job(row, f"127.0.0.1:{port}"))
+            self.clients.work(client, jobs)
+
     def write(self, rows):
         (self.work / "input").write_text("".join(f"{key}\t{value}\n" for key, value in WRITTEN))
         jobs = []
@@ -84,8 +99,8 @@ class Run:
         aborts = [["abort", self.address(row, "java"), row["topic"], self.work / "input"] for row in rows if row["transactions"]]
         self.clients.work("java", aborts)
         for writer in COLUMNS["writer"]:
-            self.clients.work(writer, [["write", self.address(row, writer), row["topic"], self.work / "input", row["codec"],
-                                        row["batch_bytes"], row["topic"] if row["transactions"] else "-"] for row in rows if row["writer"] == writer])
+            self.work_at_speed(writer, [row for row in rows if row["writer"] == writer], lambda row, address: [
+                "write", address, row["topic"], self.work / "input", row["codec"], row["batch_bytes"], row["topic"] if row["transactions"] else "-"])
         self.clients.work("java", aborts)
         for row in rows:
             row["end"] = row["log_end"] = self.end_of(row["topic"])
@@ -95,8 +110,7 @@ class Run:
         return int(run("kcat", "-Q", "-b", self.nodes[0].address, "-t", f"{topic}:0:-1").split()[-1])
 
     def read(self, reader, rows):
-        self.clients.work(reader, [["read", self.address(row, reader), row["topic"], self.work / f"{row['topic']}.read", row["end"]]
-                                   for row in rows])
+        self.work_at_speed(reader, rows, lambda row, address: ["read", address, row["topic"], self.work / f"{row['topic']}.read", row["end"]])
         return [[line.split("\t") for line in (self.work / f"{row['topic']}.read").read_text().splitlines()] for row in rows]
 
     # ---- events: each gets its rows, and sets which records are left if some are removed ----

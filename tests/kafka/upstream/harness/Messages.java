@@ -28,7 +28,7 @@ public class Messages {
 
   /** Returns the request to send. Clients may send the original again, so it stays unchanged. */
   public static Message outgoing(Message request) throws Exception {
-    // The tests lower group.min.session.timeout.ms, which cairn does not have. A timeout of 1 ms tests that bound.
+    // The tests lower group.min.session.timeout.ms, which the harness leaves at its default. A timeout of 1 ms tests that bound.
     if (request instanceof JoinGroupRequestData join && join.sessionTimeoutMs() > 1) {
       return join.duplicate().setSessionTimeoutMs(Math.max(MIN_SESSION_MS, join.sessionTimeoutMs()));
     }
