@@ -59,6 +59,7 @@ void SetLogicalType(const Json& schema, AvroType& type) {
   const Json precision = schema.value("precision", scale);
   if (scale.is_number_unsigned() && precision.is_number_unsigned() && scale <= precision) {
     type.scale = scale.get<uint64_t>();
+    if (schema.contains("precision")) type.precision = precision.get<uint64_t>();
   }
 }
 
@@ -165,7 +166,8 @@ class SchemaParser {
       type.names.push_back(part.is_string() ? part.get<std::string>() : TextOf(part, "name"));
       if (type.kind == Kind::kEnum) continue;
       type.fields.push_back(
-          {.aliases = AvroAliases(part), .has_default = part.contains("default")});
+          {.aliases = AvroAliases(part),
+           .default_json = part.contains("default") ? base::DumpJson(part["default"]) : ""});
       CAIRN_RETURN_IF_ERROR(Add(AvroMember(part, "type"), within, depth, type));
     }
     return absl::OkStatus();
@@ -276,6 +278,12 @@ absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
 
 }  // namespace
 
+bool IsWrappedBranch(const AvroType& branch, const AvroType& of_union) {
+  const char shape = AvroJsonShape(branch);
+  const auto same_shape = [shape](const AvroType* other) { return AvroJsonShape(*other) == shape; };
+  return shape != '\0' && std::ranges::count_if(of_union.of, same_shape) > 1;
+}
+
 absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view json,
                                              const std::vector<std::string>& references) {
   AvroSchema schema;
@@ -347,13 +355,8 @@ absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText&
     case Kind::kUnion: {
       CAIRN_ASSIGN_OR_RETURN(const size_t index, ReadIndex(bytes, type.of.size(), "branch"));
       const AvroType& branch = *type.of[index];
-      const char shape = AvroJsonShape(branch);
       const auto read = [&] { return Read(branch, bytes, out); };
-      const auto same_shape = [shape](const AvroType* other) {
-        return AvroJsonShape(*other) == shape;
-      };
-      const bool ambiguous = shape != '\0' && std::ranges::count_if(type.of, same_shape) > 1;
-      return ambiguous ? out.Wrap(branch.name, read) : read();
+      return IsWrappedBranch(branch, type) ? out.Wrap(branch.name, read) : read();
     }
     case Kind::kArray:
     case Kind::kMap:

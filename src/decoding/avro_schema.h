@@ -47,21 +47,26 @@ struct AvroType {
   std::string name = {};               // the full name, or that of the kind
   size_t size = 0;                     // kFixed: bytes
   std::optional<uint64_t> scale = {};  // of a decimal in kBytes or kFixed
+  uint64_t precision = 0;              // of that decimal; 0: not given
   std::optional<Time> time = {};
   bool is_uuid = false;                 // kFixed
   std::vector<std::string> names = {};  // kEnum: symbols; kRecord: fields
   std::vector<const AvroType*> of =
       {};  // kRecord: field types; kUnion: branches; kArray, kMap: item
 
-  // For schema resolution.
+  // For schema resolution and encoding.
   struct Field {
     std::vector<std::string> aliases;
-    bool has_default = false;
+    std::string default_json;  // "": it has no default
   };
   std::vector<Field> fields = {};         // kRecord
   std::vector<std::string> aliases = {};  // as written: those without a dot share its namespace
   bool has_default = false;               // kEnum
 };
+
+// Whether the JSON of a union's branch is {"TYPE":VALUE}, because another branch could look the
+// same.
+bool IsWrappedBranch(const AvroType& branch, const AvroType& of_union);
 
 // Immutable; any thread.
 class AvroSchema {

@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/built_in_protos.h"
+#include "decoding/newer_protos.h"
 
 namespace cairn::decoding {
 namespace {
@@ -199,12 +200,18 @@ absl::StatusOr<const pb::FileDescriptor*> LinkProtoFile(const NamedSchema& sourc
                                                         pb::DescriptorPool& pool) {
   pb::FileDescriptorProto file;
   ProtoErrors errors;
+  const std::string options_file(pb::FileDescriptorProto::descriptor()->file()->name());
   if (const pb::FileDescriptor* const known = LibraryProto(source.name)) {
     known->CopyTo(&file);
+    if (source.name == options_file) AddNewerOptions(file);
   } else {
     ParseProtoFile(source.text, file, errors);
     CAIRN_RETURN_IF_ERROR(errors.status);
     file.set_name(source.name);
+    MarkSimilarFields(file);
+    if (pool.FindFileByName(options_file) == nullptr && UsesNewerOptions(file)) {
+      CAIRN_RETURN_IF_ERROR(LinkProtoFile({.name = options_file, .text = ""}, pool).status());
+    }
   }
   for (const std::string& name : file.dependency()) {
     if (pool.FindFileByName(name) != nullptr) continue;
@@ -215,7 +222,7 @@ absl::StatusOr<const pb::FileDescriptor*> LinkProtoFile(const NamedSchema& sourc
   const pb::FileDescriptor* const linked = pool.BuildFileCollectingErrors(file, &errors);
   if (linked != nullptr) return linked;
   errors.AddError(0, 0, "it cannot be linked");
-  return errors.status;
+  return absl::InvalidArgumentError(WithoutFieldMarks(std::string(errors.status.message())));
 }
 
 }  // namespace

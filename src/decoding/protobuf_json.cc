@@ -10,6 +10,7 @@
 
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "decoding/newer_protos.h"
 
 namespace cairn::decoding {
 namespace {
@@ -58,8 +59,8 @@ absl::Status WriteProtoValue(const ProtoMessage& in, const ProtoField* field, in
 }
 
 absl::Status WriteProtoField(const ProtoMessage& in, const ProtoField* field, JsonText& out) {
-  CAIRN_RETURN_IF_ERROR(
-      out.Key(field->is_extension() ? base::StrCat("[", field->full_name(), "]") : field->name()));
+  CAIRN_RETURN_IF_ERROR(out.Key(field->is_extension() ? base::StrCat("[", field->full_name(), "]")
+                                                      : WithoutFieldMarks(field->name())));
   if (!field->is_repeated()) return WriteProtoValue(in, field, -1, out);
   CAIRN_RETURN_IF_ERROR(out.Begin(field->is_map() ? '{' : '['));
   const int size = in.GetReflection()->FieldSize(in, field);

@@ -10,6 +10,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/json_text.h"
+#include "decoding/newer_protos.h"
 #include "decoding/protobuf_json.h"
 
 namespace cairn::decoding {
@@ -56,7 +57,8 @@ absl::StatusOr<ProtobufSchema> ProtobufSchema::Parse(const std::string& descript
   ProtobufSchema schema;
   schema.pool_ = std::make_unique<pb::DescriptorPool>();
   FirstError error;
-  for (const pb::FileDescriptorProto& file : files.file()) {
+  for (pb::FileDescriptorProto& file : *files.mutable_file()) {
+    MarkSimilarFields(file);
     schema.file_ = schema.pool_->BuildFileCollectingErrors(file, &error);
     if (schema.file_ == nullptr) {
       return absl::InvalidArgumentError(

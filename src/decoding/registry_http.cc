@@ -77,8 +77,11 @@ absl::StatusOr<std::string> GetFromRegistry(const RegistryOptions& options, cons
       .headers = {{"accept", "application/vnd.schemaregistry.v1+json, application/json"}},
       .max_answer_bytes = kMaxSchemaBytes};
   if (!authorization.empty()) request.headers["authorization"] = std::move(authorization);
-  auto answer =
-      env::HttpClient({.ca_file = options.ca_file, .timeout_ms = timeout_ms}).Send(request);
+  auto answer = env::HttpClient({.ca_file = options.ca_file,
+                                 .timeout_ms = timeout_ms,
+                                 .cert_file = options.cert_file,
+                                 .key_file = options.key_file})
+                    .Send(request);
   if (absl::IsResourceExhausted(answer.status())) {
     return absl::UnavailableError(
         base::StrCat("the registry's response exceeds ", kMaxSchemaBytes >> 20, " MiB"));

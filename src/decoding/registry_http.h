@@ -14,6 +14,9 @@ struct RegistryOptions {
   std::string url;               // "https://registry.example:8081"; "": there is no registry
   std::string credentials_file;  // USER:PASSWORD, or a bearer token; "": no authentication
   std::string ca_file;           // "": the system's CAs
+  // A client certificate and its key; "": none.
+  std::string cert_file = {};
+  std::string key_file = {};
 };
 
 // Checks the URL, and that the files can be read. Errors: INVALID_ARGUMENT, naming the flag.

@@ -37,14 +37,17 @@ struct Schema {
   }
 };
 
-// The MD5 of the text and the references, as Confluent's registry computes it.
+// The GUID that Confluent's registry computes for a schema without extras.
 base::Uuid GuidOf(const Schema& schema);
 
-// Reads "schema", "schemaType", "references" and the extras of a record or a request. Errors:
-// INVALID_ARGUMENT.
+// Reads "schema", "schemaType", "references", the extras and "guid" of a record or a request. A
+// missing GUID is computed. Errors: INVALID_ARGUMENT.
 absl::StatusOr<Schema> ReadSchema(const nlohmann::json& json);
-// The same members, and "guid".
+// The same members.
 nlohmann::json WriteSchema(const Schema& schema);
+
+// A rule may encrypt fields, so only a serializer can write such records. Errors: INVALID_ARGUMENT.
+absl::Status CheckHasNoRules(const Schema& schema);
 
 // Errors: INVALID_ARGUMENT with the position.
 absl::StatusOr<nlohmann::json> ParseObject(std::string_view text);
@@ -52,6 +55,13 @@ absl::StatusOr<nlohmann::json> ParseObject(std::string_view text);
 const nlohmann::json& Member(const nlohmann::json& object, const char* name);
 // nullopt unless it is an integer of 32 bits.
 std::optional<int32_t> Int32Of(const nlohmann::json& json);
+// "" unless it is a string.
+std::string TextOf(const nlohmann::json& json);
+
+// Whether the subject is in a context other than the default one. Each context has its own IDs.
+inline bool IsInContext(std::string_view subject) { return subject.starts_with(":."); }
+// Why cairn does not follow all of a subject's or a registry's config; "" if it does.
+std::string UnsupportedSettings(const nlohmann::json& config);
 
 enum class KeyType : uint8_t { kSchema, kConfig, kMode, kDeleteSubject, kClearSubject, kNoop };
 // The subject of the NOOP record that keeps the highest ID.
@@ -63,7 +73,7 @@ struct RecordKey {
   int32_t version = 0;       // of kSchema
 };
 std::string EncodeKey(const RecordKey& key);
-// Errors: INVALID_ARGUMENT.
+// Errors: INVALID_ARGUMENT; UNIMPLEMENTED for another type of record.
 absl::StatusOr<RecordKey> DecodeKey(std::string_view bytes);
 
 struct Record {

@@ -124,6 +124,9 @@ Reply Registry::Decide(Job& job, std::vector<Record>& records) {
   const auto view = node_.metadata();
   Call call{job.request, *job.guard, follower_.table(), view->metadata.quotas};
   if (const auto& topic = follower_.topic()) {
+    // A job whose handler fails ends.
+    const std::pair now(topic->id, follower_.position());
+    call.is_repeated = std::exchange(job.decided_at, now) == now;
     call.gaps = broker::ConfigText(topic->settings.kept, broker::kSchemaGapsConfig);
   }
   Reply reply = job.request.route->handle(call);
@@ -135,7 +138,8 @@ Reply Registry::Decide(Job& job, std::vector<Record>& records) {
 }
 
 void Registry::Finish(Job& job, Reply reply) {
-  if (reply.ok() && reply->size() > kLeastRequestBytes && job.request.route->method == "GET") {
+  if (reply.ok() && reply->size() > kLeastRequestBytes &&
+      (job.request.route->method == "GET" || job.request.route->handle == EncodeWithVersion)) {
     job.lease = nullptr;
     auto lease = pool_->Take(job.user, reply->size());
     if (!lease.ok()) return job.respond(ToResponse(lease.status()));
@@ -154,6 +158,9 @@ void Registry::UpdateTrouble() {
   } else if (trouble.empty() && (table.versions() >= kMaxVersions ||
                                  table.bytes() + kMaxSchemaTextBytes > kMaxTableBytes)) {
     trouble = "it is full; delete versions permanently";
+  } else if (const std::string* const mode = table.FindSetting(KeyType::kMode, "");
+             trouble.empty() && mode != nullptr && *mode == "IMPORT") {
+    trouble = "it is in IMPORT mode; after the import, run `cairn schema mode --reset`";
   }
   const auto view = node_.metadata();
   const cluster::Topic* const topic = view->metadata.FindTopic(broker::kSchemasTopic);

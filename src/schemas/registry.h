@@ -71,6 +71,8 @@ class Registry final : public broker::SchemaAuthority {
     base::Backoff backoff{2'000'000, 200'000'000};
     // The response of an append whose outcome is unknown.
     std::optional<std::string> unconfirmed = {};
+    // The topic and its end when the handler last succeeded.
+    std::optional<std::pair<base::Uuid, Offset>> decided_at = {};
   };
   using JobPtr = std::unique_ptr<Job>;
 

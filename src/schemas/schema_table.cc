@@ -32,12 +32,13 @@ const Version* Subject::Find(int32_t number) const {
 
 void SchemaTable::Apply(uint64_t offset, std::string_view key,
                         std::optional<std::string_view> value) {
-  overflowed_ =
-      overflowed_ || bytes_ > kForeignExcess * kMaxTableBytes ||
-      std::max({versions_, settings_.size(), spellings_.size()}) > kForeignExcess * kMaxVersions;
+  overflowed_ = overflowed_ || bytes_ > kForeignExcess * kMaxTableBytes ||
+                std::max({versions_, settings_.size(), spellings_.size(), unsupported_.size()}) >
+                    kForeignExcess * kMaxVersions;
   if (overflowed_) return;
   const std::string written(key.substr(0, kMaxKeyBytes));
   unapplied_.erase(written);
+  unsupported_.erase(written);
   const auto decoded = DecodeKey(written);
   if (decoded.ok() && decoded->type != KeyType::kNoop) {
     if (const std::string usual = EncodeKey(*decoded); usual != written) {
@@ -52,6 +53,10 @@ void SchemaTable::Apply(uint64_t offset, std::string_view key,
   }
   const absl::Status applied = decoded.ok() ? ApplyValue(*decoded, *value) : decoded.status();
   if (applied.ok()) return;
+  if (absl::IsUnimplemented(applied)) {
+    unsupported_[written] = {decoded.value_or(RecordKey()), std::string(applied.message())};
+    return;
+  }
   forgot_problems_ = forgot_problems_ || unapplied_.size() == kMaxUnapplied;
   if (forgot_problems_) return;
   Unapplied& problem = unapplied_[written] = {offset, std::string(applied.message()), {}};
@@ -79,8 +84,10 @@ absl::Status SchemaTable::ApplyValue(const RecordKey& key, std::string_view byte
     case KeyType::kMode: {
       const auto& name = Member(value, key.type == KeyType::kMode ? "mode" : "compatibilityLevel");
       settings_.erase({key.type, key.subject});
-      if (!name.is_string()) break;
-      settings_[{key.type, key.subject}] = name.get<std::string>().substr(0, kMaxSettingBytes);
+      if (name.is_string())
+        settings_[{key.type, key.subject}] = TextOf(name).substr(0, kMaxSettingBytes);
+      if (const std::string why = UnsupportedSettings(value); !why.empty())
+        return absl::UnimplementedError(why);
       break;
     }
     case KeyType::kDeleteSubject: {
@@ -112,22 +119,24 @@ absl::Status SchemaTable::ApplyValue(const RecordKey& key, std::string_view byte
 }
 
 absl::Status SchemaTable::PutVersion(const RecordKey& key, const nlohmann::json& value) {
-  // Each context has IDs of its own.
-  if (key.subject.starts_with(":."))
-    return absl::InvalidArgumentError("contexts are not supported");
   const int32_t id = Int32Of(Member(value, "id")).value_or(-1);
   if (id < 0) return absl::InvalidArgumentError("it has no ID");
   last_id_ = std::max(last_id_, id);
+  // Records may carry these IDs, too, so they stay reserved.
+  if (IsInContext(key.subject))
+    return absl::UnimplementedError("schema contexts are not supported");
+  if (const std::string type = TextOf(Member(value, "schemaType"));
+      !type.empty() && !ParseSchemaType(type)) {
+    return absl::UnimplementedError("the schema type " + Quoted(type) + " is not supported");
+  }
   CAIRN_ASSIGN_OR_RETURN(Schema schema, ReadSchema(value));
   EraseVersion(key.subject, key.version);
   const auto [entry, is_new] = schemas_.try_emplace(id);
   StoredSchema& stored = entry->second;
   if (is_new) {
-    const auto& given = Member(value, "guid");
-    const auto guid = base::Uuid::Parse(given.is_string() ? given.get<std::string>() : "");
-    schema.guid = guid.ok() ? *guid : GuidOf(schema);
     stored = {std::move(schema), id};
     guids_.emplace(stored.guid, id);
+    guids_.emplace(GuidOf(stored), id);
     bytes_ += BytesOf(stored);
     for (const Reference& to : stored.references) referrers_[{to.subject, to.version}].insert(id);
   } else if (!stored.HasContentOf(schema)) {
@@ -164,6 +173,7 @@ void SchemaTable::EraseVersion(const std::string& name, int32_t number) {
   }
   bytes_ -= BytesOf(stored);
   guids_.erase({stored.guid, id});
+  guids_.erase({GuidOf(stored), id});
   schemas_.erase(id);
 }
 
@@ -175,8 +185,13 @@ const StoredSchema* SchemaTable::Find(int32_t id) const {
 const StoredSchema* SchemaTable::Find(const base::SchemaTag& tag) const {
   if (tag.empty()) return nullptr;
   if (!tag.is_guid()) return Find(static_cast<int32_t>(tag.id));
-  const auto found = guids_.lower_bound({tag.guid, 0});
-  return found != guids_.end() && found->first == tag.guid ? Find(found->second) : nullptr;
+  const StoredSchema* found = nullptr;
+  for (auto at = guids_.lower_bound({tag.guid, 0}); at != guids_.end() && at->first == tag.guid;
+       ++at) {
+    if (Find(at->second)->guid == tag.guid) return Find(at->second);
+    if (found == nullptr) found = Find(at->second);
+  }
+  return found;
 }
 
 const Subject* SchemaTable::FindSubject(std::string_view name) const {
@@ -194,7 +209,7 @@ bool SchemaTable::IsVersionOf(std::string_view subject, const base::SchemaTag& t
   if (found == nullptr || Find(tag) == nullptr) return false;
   // Producers mostly use the newest versions.
   return std::any_of(found->versions.rbegin(), found->versions.rend(), [&](const Version& version) {
-    return !version.deleted && (tag.is_guid() ? Find(version.id)->guid == tag.guid
+    return !version.deleted && (tag.is_guid() ? guids_.contains({tag.guid, version.id})
                                               : std::cmp_equal(version.id, tag.id));
   });
 }

@@ -50,6 +50,12 @@ struct StoredSchema : Schema {
 
 size_t BytesOf(const Schema& schema);
 
+// A record of another registry that the table leaves out, in whole or in part.
+struct Unsupported {
+  RecordKey key;
+  std::string why;
+};
+
 // Pointers into the table are valid until the next Apply.
 class SchemaTable {
  public:
@@ -57,7 +63,8 @@ class SchemaTable {
   SchemaTable(const SchemaTable&) = delete;
   SchemaTable& operator=(const SchemaTable&) = delete;
 
-  // A record that cannot be applied is a problem until another record has its key.
+  // An invalid record is a problem until another record has its key. So long, a record that cairn
+  // does not support is listed in unsupported().
   void Apply(uint64_t offset, std::string_view key, std::optional<std::string_view> value);
 
   // These return null if there is none.
@@ -82,6 +89,12 @@ class SchemaTable {
   // The highest ID that was ever used, and the labels of the gaps that it includes.
   int32_t last_id() const { return last_id_; }
   const std::string& applied_gaps() const { return applied_gaps_; }
+  // By the keys of their records.
+  const std::map<std::string, Unsupported>& unsupported() const { return unsupported_; }
+  // The levels and modes, by subject.
+  const std::map<std::pair<KeyType, std::string>, std::string>& all_settings() const {
+    return settings_;
+  }
   // Why the table may be wrong; "" if it is not.
   std::string Problem() const;
   // The topic has far more than the limits allow, and the table lacks some of it.
@@ -101,11 +114,14 @@ class SchemaTable {
 
   Subjects subjects_;
   std::unordered_map<int32_t, StoredSchema> schemas_;
-  std::set<std::pair<base::Uuid, int32_t>> guids_;  // an import may give one schema several IDs
+  // An import may give one schema several IDs. A schema is also listed under GuidOf, which release
+  // 0.5 has handed out for schemas with extras.
+  std::set<std::pair<base::Uuid, int32_t>> guids_;
   std::map<std::pair<std::string, int32_t>, std::set<int32_t>> referrers_;
   std::map<std::pair<KeyType, std::string>, std::string> settings_;
   std::map<std::string, std::set<std::string>> spellings_;
   std::map<std::string, Unapplied> unapplied_;  // by key
+  std::map<std::string, Unsupported> unsupported_;
   size_t versions_ = 0;
   size_t bytes_ = 0;
   int32_t last_id_ = 0;

@@ -1,5 +1,5 @@
 // Two schemas, separated by a form feed, in each format. A stored text must parse again and accept
-// itself, and no comparison may crash or hang.
+// itself, and no comparison may crash or hang. The second is also encoded as a value of the first.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -21,6 +21,7 @@ void Exercise(SchemaType type, const std::string& first, const std::string& seco
   CAIRN_CHECK(stored.ok(), "a stored text can be parsed");
   CAIRN_CHECK((*stored)->Identity() == (*reader)->Identity(), "a stored text is the same schema");
   CAIRN_CHECK(ParseSchema(type, (*reader)->NormalizedText(), {}).ok(), "so is its normal form");
+  EncodeRecord(**reader, 1, second, "").IgnoreError();
   Budget budget;
   // In Avro, an alias may equal the name of another field.
   CAIRN_CHECK(!absl::IsFailedPrecondition((*reader)->Accepts(**stored, budget)) ||

@@ -8,71 +8,14 @@
 
 #include "base/json.h"
 #include "cluster/plan/command.h"
-#include "schemas/api/routes.h"
+#include "schemas/api/registry_testing.h"
 
 namespace cairn::schemas {
 namespace {
 
 using Json = nlohmann::json;
 
-Json Enum(std::string_view symbols) {
-  Json schema = {{"type", "enum"}, {"name", "E"}};
-  for (const char symbol : symbols) schema["symbols"].push_back(std::string(1, symbol));
-  return {{"schema", base::DumpJson(schema)}};
-}
-
-class SchemaApiTest : public testing::Test, public operations::Guard {
- protected:
-  absl::Status Check(const operations::Operation& /*operation*/,
-                     const operations::Target& /*target*/) const override {
-    return absl::OkStatus();
-  }
-  bool May(const operations::Operation& /*operation*/, std::string_view /*name*/) const override {
-    return true;
-  }
-  bool uses_acls() const override { return false; }
-
-  // The response, or its error code.
-  Json Ask(const std::string& method, const std::string& target, const Json& body = nullptr) {
-    const size_t mark = target.find('?');
-    const auto request =
-        AdmitRequest({.method = method,
-                      .path = target.substr(0, mark),
-                      .query = mark == target.npos ? "" : target.substr(mark + 1),
-                      .body = base::DumpJson(body),
-                      .headers = {{"content-type", "Application/JSON; charset=utf-8"}}},
-                     *this);
-    if (!request.ok()) return base::ParseJson(ToResponse(request.status()).body)["error_code"];
-    Call call{*request, *this, *table_, quotas_, gaps_};
-    const Reply reply = request->route->handle(call);
-    if (!reply.ok()) return base::ParseJson(ToResponse(reply).body)["error_code"];
-    for (const Record& record : call.records) Append(record);
-    return base::ParseJson(*reply);
-  }
-  // The ID, or the error code.
-  Json Add(const std::string& subject, const Json& body) {
-    const Json response = Ask("POST", "/subjects/" + subject + "/versions", body);
-    return response.is_object() ? response["id"] : response;
-  }
-  void Append(const Record& record) {
-    table_->Apply(log_.size(), record.key, record.value);
-    log_.push_back(record);
-  }
-  void CompactAndReload() {
-    const std::vector<Record> all = std::exchange(log_, {});
-    std::map<std::string, const Record*> last;
-    for (const Record& record : all) last[record.key] = &record;
-    table_.emplace();
-    for (const Record& record : all) {
-      if (record.value && last[record.key] == &record) Append(record);
-    }
-  }
-
-  std::optional<SchemaTable> table_{std::in_place};
-  std::vector<Record> log_;
-  cluster::QuotaTable quotas_;
-  std::string gaps_;
-};
+class SchemaApiTest : public testing::Test, public TestRegistry {};
 
 TEST_F(SchemaApiTest, EqualSchemasShareAnIdAndTypesDoNot) {
   EXPECT_EQ(Add("a", {{"schema", R"("string")"}}), 1);
@@ -214,6 +157,127 @@ TEST_F(SchemaApiTest, ForeignRecordsAreServedAndDeletedUnderTheirOwnKeys) {
   Ask("DELETE", "/subjects/s?permanent=true");
   CompactAndReload();
   EXPECT_EQ(table_->versions(), 0U);
+}
+
+TEST_F(SchemaApiTest, UnsupportedRecordsAffectOnlyTheirSubjectsAndKeepTheirIds) {
+  Store("s", 1, 1, Enum("A"));
+  Store(":.test:s", 1, 1, Enum("B"));
+  Store("xml", 1, 2, {{"schema", "<a/>"}, {"schemaType", "XSD"}});
+  Store(":.test:s", 2, 7, Enum("C"));
+  Append({R"({"keytype":"ASSOC"})", "{}"});
+  Append({EncodeKey({KeyType::kConfig, "s"}), R"({"alias":"t","compatibilityLevel":"FULL"})"});
+  EXPECT_EQ(table_->Problem(), "");
+  EXPECT_EQ(table_->unsupported().size(), 5U);
+  EXPECT_EQ(Add("t", Enum("D")), 8);
+  EXPECT_EQ(Add("xml", Enum("D")), 42205);
+  EXPECT_EQ(Ask("GET", "/config/s")["compatibilityLevel"], "FULL");
+}
+
+TEST_F(SchemaApiTest, ForeignMetadataCountsInTheGuidAndInLookups) {
+  const Json plain = {
+      {"schema", R"({"type":"record","name":"R","fields":[{"name":"v","type":"long"}]})"}};
+  const auto with = [&plain](const char* name, const char* value) {
+    Json json = plain;
+    json["metadata"]["properties"][name] = value;
+    return json;
+  };
+  Store("s", 1, 61, with("confluent:version", "1"));
+  Store("s", 2, 62, with("owner", "shop"));
+  Store("s", 3, 63, with("owner", "bulk"));
+  // The answers of Confluent Schema Registry 8.3.1, and of cairn 0.5.
+  for (const std::string& guid : {std::string("c28ddb7b-e1dc-573a-3478-50d7a5359c61"),
+                                  GuidOf(*table_->Find(61)).ToString()}) {
+    EXPECT_EQ(Ask("GET", "/schemas/guids/" + guid), Ask("GET", "/schemas/ids/61"));
+  }
+  Json sent = with("owner", "shop");
+  sent["metadata"]["tags"] = Json::object();
+  EXPECT_EQ(Add("s", sent), 62);
+  EXPECT_EQ(Add("s", with("confluent:version", "1")), 61);
+  EXPECT_EQ(Add("s", plain), 63);
+  EXPECT_EQ(Ask("POST", "/subjects/s", with("owner", "nobody")), 40403);
+  EXPECT_EQ(Add("s", with("owner", "nobody")), 42201);
+}
+
+TEST_F(SchemaApiTest, AvroWithItsReferencesWrittenOutIsTheSameVersion) {
+  Add("e", Enum("A"));
+  EXPECT_EQ(Add("u", Referring("e")), 2);
+  EXPECT_EQ(Add("u", {{"schema", "[" + TextOf(Enum("A")["schema"]) + "]"}}), 2);
+  EXPECT_EQ(Add("u", {{"schema", "[" + TextOf(Enum("AB")["schema"]) + "]"}}), 3);
+}
+
+TEST_F(SchemaApiTest, VersionsThatHaveBecomeEqualKeepTheirIds) {
+  Store("s", 1, 1, {{"schema", R"({"type":"array","items":"int","name":"a"})"}});
+  Store("s", 2, 2, {{"schema", R"({"type":"array","items":"int"})"}});
+  EXPECT_EQ(Add("s", {{"schema", R"({"name": "a", "type": "array", "items": "int"})"}}), 1);
+  EXPECT_EQ(Add("s", {{"schema", R"({"type": "array", "items": "int"})"}}), 2);
+}
+
+TEST_F(SchemaApiTest, ALevelLastsUntilItsSubjectIsDeletedPermanently) {
+  Ask("PUT", "/config/s", {{"compatibility", "FULL"}});
+  for (const char* path : {"/subjects/s/versions/1", "/subjects/s"}) {
+    Add("s", Enum("A"));
+    Ask("DELETE", path);
+    EXPECT_EQ(Ask("GET", "/config/s"), Json({{"compatibilityLevel", "FULL"}}));
+  }
+  Ask("DELETE", "/subjects/s?permanent=true");
+  EXPECT_EQ(Ask("GET", "/config/s"), 40408);
+}
+
+TEST_F(SchemaApiTest, AnEmptySubjectChangesNoGlobalSetting) {
+  EXPECT_EQ(Ask("PUT", "/config/", {{"compatibility", "NONE"}}), 42208);
+  EXPECT_EQ(Ask("PUT", "/mode/", {{"mode", "READONLY"}}), 42208);
+  EXPECT_EQ(Ask("DELETE", "/config/"), 42208);
+  EXPECT_EQ(Ask("GET", "/config/")["compatibilityLevel"], "BACKWARD");
+}
+
+TEST_F(SchemaApiTest, EachVersionHasItsOwnBudgetWithinALimitForTheHistory) {
+  // Each comparison takes a step for each alias and each use of the type: 900,000.
+  Json type = {{"type", "fixed"}, {"name", "F"}, {"size", 1}};
+  Json record = {{"type", "record"}, {"name", "R"}};
+  for (int i = 0; i < 3'000; ++i) type["aliases"].push_back(base::StrCat("A", i));
+  for (int i = 0; i < 300; ++i)
+    record["fields"].push_back(
+        {{"name", base::StrCat("f", i)}, {"type", i == 0 ? type : Json("F")}});
+  const Json body = {{"schema", base::DumpJson(record)}};
+  Ask("PUT", "/config", {{"compatibility", "BACKWARD_TRANSITIVE"}});
+  for (int version = 1; version <= 3; ++version) Store("s", version, 1, body);
+  EXPECT_EQ(Ask("POST", "/compatibility/subjects/s/versions", body),
+            Json({{"is_compatible", true}}));
+  for (int version = 4; version <= 13; ++version) Store("s", version, 1, body);
+  EXPECT_EQ(Ask("POST", "/compatibility/subjects/s/versions", body), 42201);
+}
+
+TEST_F(SchemaApiTest, AReaderMayReadReferencedVersionsButNotReferToThem) {
+  Add("deep", Enum("A"));
+  Add("deep", Enum("AB"));
+  Add("middle", Referring("deep"));
+  const Json own = Referring("middle", 1, R"(["null","E"])");
+  EXPECT_EQ(Add("shop-value", own), 4);
+  team_ = "shop";
+  EXPECT_EQ(Ask("GET", "/subjects/deep/versions/1")["id"], 1);
+  EXPECT_EQ(Ask("POST", "/subjects/deep", Enum("A"))["id"], 1);
+  EXPECT_TRUE(Ask("GET", "/schemas/ids/1").contains("schema"));
+  EXPECT_EQ(Add("shop-value", own), 4);
+  for (const char* path : {"/subjects/deep/versions/2", "/subjects/deep/versions/9",
+                           "/subjects/middle/versions/latest", "/subjects/none/versions/1/schema",
+                           "/subjects/deep/versions", "/schemas/ids/2"}) {
+    EXPECT_EQ(Ask("GET", path), 40301) << path;
+  }
+  for (const char* symbols : {"AB", "X"})
+    EXPECT_EQ(Ask("POST", "/subjects/deep", Enum(symbols)), 40301);
+  EXPECT_EQ(Ask("POST", "/subjects/none", Enum("A")), 40301);
+  EXPECT_EQ(Add("shop-other", own), 40301);
+  EXPECT_EQ(Ask("GET", "/subjects"), Json::array({"shop-value"}));
+}
+
+TEST_F(SchemaApiTest, EncodesAValueUnlessItsSchemaHasRules) {
+  Add("s", Enum("AB"));
+  EXPECT_EQ(Ask("POST", "/subjects/s/versions/latest/encode", {{"json", R"("B")"}})["base64"],
+            "AAAAAAEC");
+  EXPECT_EQ(Ask("POST", "/subjects/s/versions/1/encode", {{"json", R"("C")"}}), 400);
+  Store("t", 1, 2,
+        {{"schema", R"("int")"}, {"ruleSet", {{"domainRules", {{{"type", "ENCRYPT"}}}}}}});
+  EXPECT_EQ(Ask("POST", "/subjects/t/versions/1/encode", {{"json", "1"}}), 400);
 }
 
 TEST(SchemaFeatureTest, NodesThatWouldIgnoreASettingPreventIt) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -78,6 +79,34 @@ bool Call::MayRead(std::string_view subject) const {
   return guard.May(operations::kReadSchemas, TopicOfSubject(subject));
 }
 
+bool Call::MayRead(const std::string& subject, int32_t version) const {
+  if (MayRead(subject)) return true;
+  std::vector<int32_t> open = table.Referrers(subject, version);
+  std::set<int32_t> seen(open.begin(), open.end());
+  for (size_t next = 0; next < open.size(); ++next) {
+    for (const auto& [user, number] : table.Find(open[next])->uses) {
+      if (MayRead(user->first)) return true;
+      for (const int32_t id : table.Referrers(user->first, number)) {
+        if (seen.insert(id).second) open.push_back(id);
+      }
+    }
+  }
+  return false;
+}
+
+bool Call::MayRead(const StoredSchema& schema) const {
+  return std::ranges::any_of(
+      schema.uses, [this](const auto& use) { return MayRead(use.first->first, use.second); });
+}
+
+absl::Status Call::CheckIndirect(std::optional<int32_t> version) const {
+  if (!request.is_indirect || (version && MayRead(request.subject, *version)))
+    return absl::OkStatus();
+  if (may_be_stale) return absl::AbortedError("");
+  return guard.Check(operations::kReadSchemas,
+                     {.name = TopicOfSubject(request.subject), .item = request.subject});
+}
+
 absl::StatusOr<nlohmann::json> Call::Body() const {
   auto json = ParseObject(request.body);
   if (json.ok()) return json;
@@ -99,6 +128,7 @@ absl::StatusOr<Version> Call::FindVersion(Deleted shown) const {
     return ApiError(ApiCode::kInvalidVersion, "Invalid version ", Quoted(request.item),
                     "; expected a number from 1, or 'latest'");
   }
+  CAIRN_RETURN_IF_ERROR(CheckIndirect(number));
   CAIRN_ASSIGN_OR_RETURN(const std::vector<Version> versions, Versions(shown));
   if (number == -1) return versions.back();
   const auto found = std::ranges::find(versions, number, &Version::number);
@@ -122,6 +152,29 @@ absl::Status Call::CheckNotReadOnly() const {
                   " is in read-only mode");
 }
 
+absl::Status Call::CheckRoom(const Schema& schema) const {
+  // A new version could replace one that the table lacks.
+  for (const auto& [written, record] : table.unsupported()) {
+    if (record.key.type != KeyType::kSchema || record.key.subject != request.subject) continue;
+    return ApiError(ApiCode::kNotPermitted, "Subject ", Quoted(request.subject),
+                    " is read-only: ", record.why);
+  }
+  if (table.versions() >= kMaxVersions || table.bytes() + BytesOf(schema) > kMaxTableBytes) {
+    return ApiError(ApiCode::kNotPermitted, "The registry has reached its limit of ", kMaxVersions,
+                    " versions or ", kMaxTableBytes >> 20, " MiB; delete versions permanently");
+  }
+  constexpr auto kKey = cluster::QuotaKey::kSchemaBytes;
+  for (size_t size = 0; size <= request.subject.size(); ++size) {
+    const cluster::QuotaEntity entity{.topics = request.subject.substr(0, size)};
+    const std::optional<double> limit = FindLimit(quotas, entity, kKey);
+    if (!limit) continue;
+    const uint64_t bytes =
+        table.QuotaBytes(*entity.topics) + std::max(BytesOf(schema), kLeastVersionBytes);
+    if (static_cast<double>(bytes) > *limit) return QuotaExceeded(entity, kKey, *limit);
+  }
+  return absl::OkStatus();
+}
+
 void Call::Put(const RecordKey& key, const nlohmann::json& value) {
   Record record{.key = EncodeKey(key), .value = std::nullopt};
   for (std::string& other : table.OtherSpellings(record.key)) {
@@ -135,8 +188,16 @@ void Call::PutVersion(const Version& version, const Schema& schema) {
   nlohmann::json value = WriteVersion(request.subject, version, schema);
   value["deleted"] = version.deleted;
   // Earlier releases of other registries do not know the member.
-  if (schema.guid == GuidOf(schema)) value.erase("guid");
+  if (schema.extras.empty() && schema.guid == GuidOf(schema)) value.erase("guid");
   Put({KeyType::kSchema, request.subject, version.number}, value);
+}
+
+void Call::PutSetting(KeyType type, const std::string& value) {
+  const std::string* const before = table.FindSetting(type, request.subject);
+  if (before != nullptr && *before == value) return;
+  nlohmann::json record = {{type == KeyType::kMode ? "mode" : "compatibilityLevel", value}};
+  if (!request.subject.empty()) record["subject"] = request.subject;
+  Put({type, request.subject}, record);
 }
 
 void Call::PutLastId(int32_t id, std::string_view applied_gaps) {

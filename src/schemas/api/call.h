@@ -71,6 +71,8 @@ struct ApiRequest {
   std::string item = {};     // the version, ID or GUID in the path
   http::Query query = {};
   std::string body = {};
+  // The client may not read the subject, so the handler decides by the version.
+  bool is_indirect = false;
 
   std::string_view Parameter(std::string_view name) const;
   bool Flag(std::string_view name) const;
@@ -88,6 +90,7 @@ struct Call {
   const cluster::QuotaTable& quotas;
   std::string_view gaps = {};  // the topic's config broker::kSchemaGapsConfig
   bool may_be_stale = false;   // after an error, the handler runs again with a current table
+  bool is_repeated = false;    // the handler has succeeded with the same table
   Budget budget = {};
   std::vector<Record> records = {};
 
@@ -95,6 +98,11 @@ struct Call {
     return request.Flag("deleted") ? Deleted::kIncluded : Deleted::kHidden;
   }
   bool MayRead(std::string_view subject) const;
+  // These are also true if a schema that the client may read refers to it, directly or not.
+  bool MayRead(const std::string& subject, int32_t version) const;
+  bool MayRead(const StoredSchema& schema) const;
+  // For an indirect request: the denial, unless the client may read that version of its subject.
+  absl::Status CheckIndirect(std::optional<int32_t> version) const;
   absl::StatusOr<nlohmann::json> Body() const;
   // Of the request's subject: at least one, ascending.
   absl::StatusOr<std::vector<Version>> Versions(Deleted shown) const;
@@ -103,10 +111,14 @@ struct Call {
   // The level or mode that applies to the request's subject.
   std::string Setting(KeyType type) const;
   absl::Status CheckNotReadOnly() const;
+  // Whether the limits and quotas allow another version in the request's subject.
+  absl::Status CheckRoom(const Schema& schema) const;
 
   // Adds a record; a null value is a tombstone.
   void Put(const RecordKey& key, const nlohmann::json& value);
   void PutVersion(const Version& version, const Schema& schema);
+  // Sets the level or the mode of the request's subject, unless it has that value.
+  void PutSetting(KeyType type, const std::string& value);
   void PutLastId(int32_t id, std::string_view applied_gaps);
 };
 

@@ -38,13 +38,10 @@ void ErasePermanently(Call& call, std::span<const Version> versions) {
   }
   if (versions.size() == call.table.FindSubject(call.request.subject)->versions.size()) {
     call.Put({KeyType::kDeleteSubject, call.request.subject}, nullptr);
-  }
-}
-
-void EraseSettings(Call& call) {
-  for (const KeyType type : {KeyType::kConfig, KeyType::kMode}) {
-    if (call.table.FindSetting(type, call.request.subject) == nullptr) continue;
-    call.Put({type, call.request.subject}, nullptr);
+    for (const KeyType type : {KeyType::kConfig, KeyType::kMode}) {
+      if (call.table.FindSetting(type, call.request.subject) == nullptr) continue;
+      call.Put({type, call.request.subject}, nullptr);
+    }
   }
 }
 
@@ -70,7 +67,6 @@ Reply DeleteSubject(Call& call) {
     call.Put({KeyType::kDeleteSubject, subject},
              {{"subject", subject}, {"version", all.back().number}});
   }
-  EraseSettings(call);
   nlohmann::json numbers;
   for (const Version& version : versions) numbers.push_back(version.number);
   return JsonReply(numbers);
@@ -94,7 +90,6 @@ Reply DeleteVersion(Call& call) {
   } else {
     version.deleted = true;
     call.PutVersion(version, *call.table.Find(version.id));
-    if (call.Versions(Deleted::kHidden)->size() == 1) EraseSettings(call);
   }
   return JsonReply(version.number);
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -15,6 +16,8 @@ namespace cairn::schemas {
 namespace {
 
 using Json = nlohmann::json;
+
+constexpr size_t kMaxEncodedBytes = 1 << 20;  // defaults can make it far larger than the request
 
 // The part of a list that `offset` and `limit` select.
 class Page {
@@ -84,6 +87,7 @@ absl::StatusOr<const StoredSchema*> RequestedSchema(const Call& call) {
       schema->uses, [&](const auto& use) { return call.MayRead(use.first->first); });
   // Another subject of the schema may be on its way to this node.
   if (readable == schema->uses.end() && call.may_be_stale) return absl::AbortedError("");
+  if (readable == schema->uses.end() && call.MayRead(*schema)) return schema;
   const std::string& subject =
       (readable != schema->uses.end() ? *readable : schema->uses[0]).first->first;
   absl::Status permitted = call.guard.Check(operations::kReadSchemas,
@@ -150,6 +154,25 @@ Reply GetVersion(Call& call) {
 Reply GetVersionText(Call& call) {
   CAIRN_ASSIGN_OR_RETURN(const Version version, call.FindVersion(call.deleted()));
   return FormattedText(call, *call.table.Find(version.id));
+}
+
+Reply EncodeWithVersion(Call& call) {
+  CAIRN_ASSIGN_OR_RETURN(const Version version, call.FindVersion(Deleted::kHidden));
+  CAIRN_ASSIGN_OR_RETURN(const Json body, call.Body());
+  if (!Member(body, "json").is_string())
+    return ApiError(ApiCode::kBadRequest, "\"json\" must be a string");
+  CAIRN_RETURN_IF_ERROR(CheckHasNoRules(*call.table.Find(version.id)));
+  const Parsed parsed = ParseWithReferences(call.table, *call.table.Find(version.id), call.budget);
+  if (!parsed.ok())
+    return ApiError(ApiCode::kInvalidSchema,
+                    "The stored schema cannot be parsed: ", parsed.status().message());
+  CAIRN_ASSIGN_OR_RETURN(
+      const std::string bytes,
+      EncodeRecord(**parsed, version.id, TextOf(body["json"]), TextOf(Member(body, "message"))));
+  if (bytes.size() > kMaxEncodedBytes)
+    return ApiError(ApiCode::kBadRequest, "its encoding exceeds ", kMaxEncodedBytes >> 20, " MiB");
+  return JsonReply(
+      {{"id", version.id}, {"version", version.number}, {"base64", absl::Base64Escape(bytes)}});
 }
 
 Reply ListReferrers(Call& call) {

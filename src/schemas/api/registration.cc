@@ -1,9 +1,11 @@
 // The routes that take a schema: registration, lookup and the compatibility test.
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <tuple>
 #include <utility>
 
 #include "base/items.h"
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "broker/schema_topic.h"
 #include "operations/catalog.h"
@@ -14,10 +16,17 @@ namespace cairn::schemas {
 namespace {
 
 constexpr size_t kMaxReferenceNameBytes = 1024;
+// Of the comparisons with all versions. Other requests wait for them.
+constexpr int64_t kMaxHistorySteps = 10 * Budget::kSteps;
 
 absl::Status InvalidSchema(const absl::Status& why) {
   if (why.ok()) return why;
   return ApiError(ApiCode::kInvalidSchema, "Invalid schema: ", why.message());
+}
+
+absl::Status CheckMayReferTo(const Call& call, const Reference& reference) {
+  return call.guard.Require(operations::kReadSchemas,
+                            {.name = TopicOfSubject(reference.subject), .item = reference.subject});
 }
 
 // Replaces the version -1 by the latest one.
@@ -29,9 +38,8 @@ absl::Status CheckReferences(const Call& call, std::vector<Reference>& reference
                       " references, each with a subject and a name of at most ",
                       kMaxReferenceNameBytes, " bytes");
     }
-    CAIRN_RETURN_IF_ERROR(
-        call.guard.Require(operations::kReadSchemas,
-                           {.name = TopicOfSubject(reference.subject), .item = reference.subject}));
+    if (!call.MayRead(reference.subject, reference.version))
+      CAIRN_RETURN_IF_ERROR(CheckMayReferTo(call, reference));
     const Subject* const subject = call.table.FindSubject(reference.subject);
     if (subject != nullptr && reference.version == -1) {
       for (const Version& version : subject->versions) {
@@ -57,8 +65,8 @@ absl::StatusOr<Candidate> ReadCandidate(Call& call) {
   CAIRN_ASSIGN_OR_RETURN(const nlohmann::json body, call.Body());
   auto schema = ReadSchema(body);
   CAIRN_RETURN_IF_ERROR(InvalidSchema(schema.status()));
-  if (!schema->extras.empty() || !Member(body, "schemaTagsToAdd").empty()) {
-    return ApiError(ApiCode::kInvalidSchema, "Rule sets, metadata and tags are not supported");
+  if (!Member(body, "schemaTagsToAdd").empty()) {
+    return ApiError(ApiCode::kInvalidSchema, "Tags are not supported");
   }
   CAIRN_RETURN_IF_ERROR(CheckReferences(call, schema->references));
   // Clients send 0 or -1 for "none".
@@ -70,25 +78,62 @@ absl::StatusOr<Candidate> ReadCandidate(Call& call) {
   return Candidate{*std::move(schema), std::move(parsed), positive("id"), positive("version")};
 }
 
-// The newest version of the subject that equals the candidate. Those that are not deleted go first.
-absl::StatusOr<std::optional<Version>> FindEqual(Call& call, const Candidate& candidate) {
+// Removes what clients leave out when they send the extras of a schema back.
+void PruneExtras(nlohmann::json& part) {
+  if (!part.is_structured()) return;
+  if (part.is_object()) part.erase("confluent:version");
+  for (auto inner = part.begin(); inner != part.end();) {
+    PruneExtras(*inner);
+    inner = inner->empty() || *inner == false ? part.erase(inner) : std::next(inner);
+  }
+}
+
+// The versions that a schema with its extras may equal, the best first: not deleted, with the very
+// same extras, and new. A serializer's own schema has no extras, and finds any version.
+std::vector<Version> VersionsToSearch(const Call& call, const Schema& wanted) {
+  const auto pruned = [](const Schema& schema) {
+    nlohmann::json extras = base::ParseJson(schema.extras.empty() ? "{}" : schema.extras);
+    PruneExtras(extras);
+    return extras;
+  };
   std::vector<Version> versions =
       call.Versions(Deleted::kIncluded).value_or(std::vector<Version>());
-  std::ranges::reverse(versions);
-  std::ranges::stable_sort(versions, {}, &Version::deleted);
-  // Another registry may have stored equal schemas as different versions.
-  for (const Version& version : versions) {
-    if (!version.deleted && call.table.Find(version.id)->HasContentOf(candidate.schema))
-      return version;
+  const nlohmann::json extras = pruned(wanted);
+  std::erase_if(versions, [&](const Version& version) {
+    return !extras.empty() && pruned(*call.table.Find(version.id)) != extras;
+  });
+  std::ranges::sort(versions, {}, [&](const Version& version) {
+    return std::tuple(
+        version.deleted,
+        !wanted.extras.empty() && call.table.Find(version.id)->extras != wanted.extras,
+        -version.number);
+  });
+  return versions;
+}
+
+// The best version of the subject that equals the candidate.
+absl::StatusOr<std::optional<Version>> FindEqual(Call& call, const Candidate& candidate) {
+  const std::vector<Version> versions = VersionsToSearch(call, candidate.schema);
+  // Another registry or release may have stored equal schemas as different versions. Each spelling
+  // keeps its own.
+  Schema printed = candidate.schema;
+  if (candidate.parsed.ok()) printed.text = (*candidate.parsed)->text;
+  for (const Schema* spelling : {&candidate.schema, &std::as_const(printed)}) {
+    for (const Version& version : versions) {
+      if (!version.deleted && call.table.Find(version.id)->HasContentOf(*spelling)) return version;
+    }
   }
   CAIRN_RETURN_IF_ERROR(InvalidSchema(candidate.parsed.status()));
   const std::string identity = (*candidate.parsed)->Identity();
   const std::hash<std::string> hash;
   const size_t wanted = hash(identity);
+  // A generated Java class has the referenced types written out.
+  const bool may_be_inlined = printed.type == SchemaType::kAvro && printed.references.empty();
   for (const Version& version : versions) {
     const StoredSchema& stored = *call.table.Find(version.id);
     if (stored.type != candidate.schema.type || stored.identity.value_or(wanted) != wanted ||
-        !std::ranges::is_permutation(stored.references, candidate.schema.references)) {
+        (!may_be_inlined &&
+         !std::ranges::is_permutation(stored.references, candidate.schema.references))) {
       continue;
     }
     const Parsed other = ParseWithReferences(call.table, stored, call.budget);
@@ -107,7 +152,8 @@ absl::StatusOr<std::optional<Version>> FindEqual(Call& call, const Candidate& ca
 absl::StatusOr<std::string> FindIncompatibility(Call& call, const Candidate& candidate,
                                                 std::vector<Version> versions) {
   const std::string level = call.Setting(KeyType::kConfig);
-  if (level == "NONE") return "";
+  if (level == "NONE" || call.is_repeated) return "";
+  int64_t history_steps = 0;
   std::ranges::reverse(versions);
   for (const Version& version : versions) {
     const Schema& stored = *call.table.Find(version.id);
@@ -116,49 +162,42 @@ absl::StatusOr<std::string> FindIncompatibility(Call& call, const Candidate& can
       return base::StrCat(old, " has the type ", ToString(stored.type));
     }
     const Parsed parsed = ParseWithReferences(call.table, stored, call.budget);
+    if (history_steps > kMaxHistorySteps || absl::IsResourceExhausted(parsed.status())) {
+      return ApiError(ApiCode::kInvalidSchema,
+                      "The subject has too many large versions for the level ", level,
+                      "; soft-delete ", old, " and those before it");
+    }
+    Budget budget;
     absl::Status verdict = parsed.status();
     std::string claim = old + " cannot be parsed";
     if (verdict.ok() && !level.starts_with("FORWARD")) {
-      verdict = (*candidate.parsed)->Accepts(**parsed, call.budget);
+      verdict = (*candidate.parsed)->Accepts(**parsed, budget);
       claim = "a reader with the new schema cannot read what was written with " + old;
     }
     if (verdict.ok() && !level.starts_with("BACKWARD")) {
-      verdict = (*parsed)->Accepts(**candidate.parsed, call.budget);
+      verdict = (*parsed)->Accepts(**candidate.parsed, budget);
       claim =
           base::StrCat("a reader with ", old, " cannot read what is written with the new schema");
     }
     if (absl::IsResourceExhausted(verdict)) return InvalidSchema(verdict);
     if (!verdict.ok()) return base::StrCat(claim, ": ", verdict.message(), " (level ", level, ")");
     if (!level.ends_with("_TRANSITIVE")) break;
+    history_steps += Budget::kSteps - budget.left();
   }
   return "";
 }
 
 absl::Status CheckIsFitToRegister(const Call& call, const Candidate& candidate) {
+  if (!candidate.schema.extras.empty())
+    return ApiError(ApiCode::kInvalidSchema,
+                    "Rule sets and metadata are supported only in imported schemas");
   for (const Reference& reference : candidate.schema.references) {
+    CAIRN_RETURN_IF_ERROR(CheckMayReferTo(call, reference));
     if (!call.table.FindSubject(reference.subject)->Find(reference.version)->deleted) continue;
     return ApiError(ApiCode::kInvalidSchema, "Invalid schema: it refers to version ",
                     reference.version, " of ", Quoted(reference.subject), ", which is deleted");
   }
   return InvalidSchema((*candidate.parsed)->flaw);
-}
-
-absl::Status CheckRoom(const Call& call, const Schema& schema) {
-  if (call.table.versions() >= kMaxVersions ||
-      call.table.bytes() + BytesOf(schema) > kMaxTableBytes) {
-    return ApiError(ApiCode::kNotPermitted, "The registry has reached its limit of ", kMaxVersions,
-                    " versions or ", kMaxTableBytes >> 20, " MiB; delete versions permanently");
-  }
-  constexpr auto kKey = cluster::QuotaKey::kSchemaBytes;
-  for (size_t size = 0; size <= call.request.subject.size(); ++size) {
-    const cluster::QuotaEntity entity{.topics = call.request.subject.substr(0, size)};
-    const std::optional<double> limit = FindLimit(call.quotas, entity, kKey);
-    if (!limit) continue;
-    const uint64_t bytes =
-        call.table.QuotaBytes(*entity.topics) + std::max(BytesOf(schema), kLeastVersionBytes);
-    if (static_cast<double>(bytes) > *limit) return QuotaExceeded(entity, kKey, *limit);
-  }
-  return absl::OkStatus();
 }
 
 // The highest ID, including the gaps that are still to be applied.
@@ -186,7 +225,7 @@ const StoredSchema* AssignGuid(const SchemaTable& table, Schema& schema) {
 }
 
 Reply AddVersion(Call& call, const Schema& schema, int32_t id, std::optional<int32_t> number) {
-  CAIRN_RETURN_IF_ERROR(CheckRoom(call, schema));
+  CAIRN_RETURN_IF_ERROR(call.CheckRoom(schema));
   const Subject* const subject = call.table.FindSubject(call.request.subject);
   const int32_t last = subject != nullptr ? subject->versions.back().number : 0;
   if (last == INT32_MAX) return ApiError(ApiCode::kNotPermitted, "The versions are exhausted");
@@ -209,8 +248,8 @@ Reply Import(Call& call, Candidate candidate) {
   // Clients could not parse these forms.
   if (schema.text.starts_with("\xef\xbb\xbf") || decoding::IsProtoDescriptor(schema.text)) {
     schema.text = (*candidate.parsed)->text;
+    schema.guid = GuidOf(schema);
   }
-  schema.guid = GuidOf(schema);
   if (const StoredSchema* const stored = call.table.Find(*candidate.id)) {
     if (!stored->HasContentOf(schema)) schema.text = (*candidate.parsed)->text;
     if (!stored->HasContentOf(schema)) {
@@ -259,17 +298,30 @@ Reply Register(Call& call) {
   const ParsedSchema& parsed = **candidate.parsed;
   Schema& schema = candidate.schema;
   schema.text = call.request.Flag("normalize") ? parsed.NormalizedText() : parsed.text;
+  // A deleted version may have references that the client has not asked for.
+  const bool revives =
+      equal && call.table.Find(equal->id)->references.size() == schema.references.size();
   const StoredSchema* const stored =
-      equal ? call.table.Find(equal->id) : AssignGuid(call.table, schema);
+      revives ? call.table.Find(equal->id) : AssignGuid(call.table, schema);
   if (stored != nullptr) return AddVersion(call, *stored, stored->id, candidate.version);
   CAIRN_ASSIGN_OR_RETURN(const int32_t last_id, ApplyGaps(call));
   return AddVersion(call, schema, last_id + 1, candidate.version);
 }
 
 Reply LookUp(Call& call) {
+  // Neither the subject's existence nor its other versions concern an indirect reader.
+  if (call.request.is_indirect) {
+    const auto versions = call.Versions(call.deleted()).value_or(std::vector<Version>());
+    const auto is_readable = [&](const Version& one) {
+      return call.MayRead(call.request.subject, one.number);
+    };
+    if (std::ranges::none_of(versions, is_readable))
+      CAIRN_RETURN_IF_ERROR(call.CheckIndirect(std::nullopt));
+  }
   CAIRN_RETURN_IF_ERROR(call.Versions(call.deleted()).status());
   CAIRN_ASSIGN_OR_RETURN(const Candidate candidate, ReadCandidate(call));
   CAIRN_ASSIGN_OR_RETURN(const std::optional<Version> equal, FindEqual(call, candidate));
+  CAIRN_RETURN_IF_ERROR(call.CheckIndirect(equal ? std::optional(equal->number) : std::nullopt));
   if (!equal || (equal->deleted && call.deleted() == Deleted::kHidden)) {
     return ApiError(ApiCode::kNoSchema, "Schema not found");
   }

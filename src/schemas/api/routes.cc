@@ -31,6 +31,9 @@ constexpr Route kRoutes[] = {
     {"GET", "/schemas/ids/N/versions", kListSchemas, ListVersionsOfSchema},
     {"GET", "/schemas/types", kListSchemas, ListTypes, true},
     {"GET", "/schemas", kListSchemas, ListSchemas},
+    {"POST", "/schemas/compare/S", kListSchemas, CompareForeign},
+    {"POST", "/schemas/import", kAdministerSchemas, ImportForeign},
+    {"POST", "/schemas/import/S", kAdministerSchemas, ImportForeign},
     {"GET", "/subjects", kListSchemas, ListSubjects},
     {"POST", "/subjects/S", kReadSchemas, LookUp},
     {"DELETE", "/subjects/S", kDeleteSchemas, DeleteSubject},
@@ -40,6 +43,7 @@ constexpr Route kRoutes[] = {
     {"DELETE", "/subjects/S/versions/N", kDeleteSchemas, DeleteVersion},
     {"GET", "/subjects/S/versions/N/schema", kReadSchemas, GetVersionText},
     {"GET", "/subjects/S/versions/N/referencedby", kReadSchemas, ListReferrers},
+    {"POST", "/subjects/S/versions/N/encode", kReadSchemas, EncodeWithVersion},
     {"POST", "/compatibility/subjects/S/versions", kReadSchemas, TestCompatibility},
     {"POST", "/compatibility/subjects/S/versions/N", kReadSchemas, TestCompatibility},
     {"GET", "/config", kListSchemas, GetSetting},
@@ -134,9 +138,18 @@ absl::StatusOr<ApiRequest> AdmitRequest(const http::Request& request,
     return ApiError(ApiCode::kInvalidSubject, "Schema contexts are not supported");
   }
   const operations::Operation& operation = admitted.route->operation;
-  if (operation.admission != operations::Admission::kAuthenticated) {
-    CAIRN_RETURN_IF_ERROR(guard.Check(
-        operation, {.name = TopicOfSubject(admitted.subject), .item = admitted.subject}));
+  const bool is_global = &operation == &kAdministerSchemas;
+  // A script with an unset variable sends such a path.
+  if (is_global && admitted.subject.empty() && request.path.ends_with('/')) {
+    return ApiError(ApiCode::kInvalidSubject, "The subject is empty; for the whole registry, use ",
+                    admitted.route->path, " without a slash at its end");
+  }
+  const std::string_view topic = is_global ? std::string_view() : TopicOfSubject(admitted.subject);
+  const auto handle = admitted.route->handle;
+  admitted.is_indirect = (handle == GetVersion || handle == GetVersionText || handle == LookUp) &&
+                         !guard.May(operation, topic);
+  if (operation.admission != operations::Admission::kAuthenticated && !admitted.is_indirect) {
+    CAIRN_RETURN_IF_ERROR(guard.Check(operation, {.name = topic, .item = admitted.subject}));
   }
   if (&operation == &kDeleteSchemas && admitted.Flag("permanent")) {
     CAIRN_RETURN_IF_ERROR(guard.Check(kAdministerSchemas, {.item = admitted.subject}));

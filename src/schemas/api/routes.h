@@ -33,6 +33,7 @@ Reply ListVersions(Call& call);
 Reply ListSchemas(Call& call);
 Reply GetVersion(Call& call);
 Reply GetVersionText(Call& call);
+Reply EncodeWithVersion(Call& call);
 Reply ListReferrers(Call& call);
 Reply GetSchema(Call& call);
 Reply GetSchemaText(Call& call);
@@ -44,11 +45,16 @@ Reply Register(Call& call);
 Reply LookUp(Call& call);
 Reply TestCompatibility(Call& call);
 
+// ---- transfer.cc ----
+Reply CompareForeign(Call& call);
+Reply ImportForeign(Call& call);
+
 // ---- deletion.cc ----
 Reply DeleteSubject(Call& call);
 Reply DeleteVersion(Call& call);
 
 // ---- settings.cc: compatibility levels and modes ----
+bool IsCompatibilityLevel(std::string_view name);
 Reply GetSetting(Call& call);
 Reply PutSetting(Call& call);
 Reply DeleteSetting(Call& call);

@@ -13,7 +13,7 @@ namespace {
 struct SettingKind {
   KeyType type;
   const char* in_request;
-  const char* in_response;  // and in the record
+  const char* in_response;
   std::string_view values;
   ApiCode invalid;
   ApiCode missing;
@@ -71,6 +71,10 @@ absl::StatusOr<std::string> ReadSetting(const Call& call, const SettingKind& kin
 
 }  // namespace
 
+bool IsCompatibilityLevel(std::string_view name) {
+  return std::ranges::count(base::ItemsOf(kLevelSetting.values, ","), name) > 0;
+}
+
 Reply GetSetting(Call& call) {
   const SettingKind& kind = KindOf(call);
   const std::string& subject = call.request.subject;
@@ -96,11 +100,7 @@ Reply PutSetting(Call& call) {
     return ApiError(ApiCode::kNotPermitted, "The registry has ", kMaxVersions,
                     " settings; register a schema in the subject first");
   }
-  if (before == nullptr || *before != value) {
-    nlohmann::json record = {{kind.in_response, value}};
-    if (!subject.empty()) record["subject"] = subject;
-    call.Put({kind.type, subject}, record);
-  }
+  call.PutSetting(kind.type, value);
   return JsonReply({{kind.in_request, value}});
 }
 

@@ -310,17 +310,22 @@ class AvroPrinter {
 
 class ParsedAvro final : public ParsedSchema {
  public:
-  explicit ParsedAvro(decoding::AvroSchema schema) : schema_(std::move(schema)) {}
+  ParsedAvro(decoding::AvroSchema schema, std::vector<std::string> texts)
+      : schema_(std::move(schema)), texts_(std::move(texts)) {}
 
   absl::Status Accepts(const ParsedSchema& writer, Budget& budget) const override {
     return AvroAccepts(schema_.root(), static_cast<const ParsedAvro&>(writer).schema_.root(),
                        budget);
   }
-  std::string Identity() const override { return base::DumpJson(base::ParseJson(text)); }
+  std::string Identity() const override { return AvroIdentity(texts_); }
   std::vector<std::string> RecordNames() const override { return {schema_.root().name}; }
+  absl::Status Encode(const Value& value, Budget& budget, std::string& out) const override {
+    return EncodeAvro(schema_.root(), value.json, budget, out);
+  }
 
  private:
   const decoding::AvroSchema schema_;
+  const std::vector<std::string> texts_;  // of the references, and its own
 };
 
 }  // namespace
@@ -338,7 +343,8 @@ Parsed ParseAvro(const std::string& text, const std::vector<NamedSchema>& refere
   }
   CAIRN_ASSIGN_OR_RETURN(std::string stored, printer.Print(text));
   CAIRN_ASSIGN_OR_RETURN(auto schema, decoding::AvroSchema::Parse(stored, imported));
-  auto parsed = std::make_unique<ParsedAvro>(std::move(schema));
+  imported.push_back(stored);
+  auto parsed = std::make_unique<ParsedAvro>(std::move(schema), std::move(imported));
   parsed->text = std::move(stored);
   parsed->flaw = printer.flaw();
   return parsed;

@@ -17,4 +17,13 @@ Parsed ParseAvro(const std::string& text, const std::vector<NamedSchema>& refere
 absl::Status AvroAccepts(const decoding::AvroType& reader, const decoding::AvroType& writer,
                          Budget& budget);
 
+// As ParsedSchema::Identity, for stored texts: the references, and then the schema. It is equal if
+// Avro's Java library finds the schemas equal, and they have the same docs and aliases. So a type
+// may be written out or referred to.
+std::string AvroIdentity(const std::vector<std::string>& texts);
+
+// As ParsedSchema::Encode. A missing field gets its default.
+absl::Status EncodeAvro(const decoding::AvroType& type, const nlohmann::json& value, Budget& budget,
+                        std::string& out);
+
 }  // namespace cairn::schemas

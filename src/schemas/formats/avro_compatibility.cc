@@ -115,7 +115,7 @@ class AvroResolution {
         verdict = Incompatible("its name and aliases match several fields of the writer");
       } else if (!sources.empty()) {
         verdict = Resolve(*reader.of[i], *writer.of[*sources.begin()], depth);
-      } else if (!field.has_default) {
+      } else if (field.default_json.empty()) {
         verdict = Incompatible("the writer lacks this field, and the reader has no default for it");
       }
       CAIRN_RETURN_IF_ERROR(Within(reader.names[i], verdict));

@@ -1,4 +1,4 @@
-// What the compatibility checks of all formats share. Thread-compatible.
+// What the compatibility checks and the encoders of all formats share. Thread-compatible.
 #pragma once
 
 #include <cstddef>

@@ -8,6 +8,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/strings.h"
 #include "decoding/protobuf_schema.h"
+#include "decoding/record_format.h"
 #include "schemas/formats/parsed_schema.h"
 
 namespace cairn::schemas {
@@ -121,6 +122,170 @@ TEST(SchemaFormatsTest, JsonReadersAcceptEveryBranchOfTheWriter) {
        {"{'required':['a'],'properties':{'a':{'default':1}}}", '=', "{}"},
        {"{'items':{'$ref':'#'},'minimum':1}", '<', "{'items':{'$ref':'#'},'minimum':0}"},
        {"{'not':{'$ref':'#/a'},'a':{'const':1}}", 'x', "{'not':{'$ref':'#/a'},'a':{'const':2}}"}});
+}
+
+TEST(SchemaFormatsTest, AValueFitsOnlyOneBranchOfAOneOf) {
+  const std::string either =
+      "{'type':'object','required':['a']},{'type':'object','required':['b']}";
+  const auto event = [](const std::string& kind) {
+    return "{'type':'object','required':['kind'],'properties':{'kind':{'const':'" + kind + "'}}}";
+  };
+  ExpectRelations(
+      kJson, {{"{'oneOf':[" + either + "]}", '<', "{'anyOf':[" + either + "]}"},
+              {"{'oneOf':[" + either + "]}", '<', "{'oneOf':[{'type':'null'}," + either + "]}"},
+              {"{'oneOf':[" + either + "]}", 'x', "{'oneOf':[{'required':['c']}," + either + "]}"},
+              {event("a"), '<', "{'oneOf':[" + event("a") + "," + event("b") + "]}"},
+              {"{'type':'integer','maximum':0}", '<', "{'oneOf':[{'maximum':1},{'minimum':1}]}"},
+              {"{'type':'integer'}", 'x', "{'oneOf':[{'type':'integer'},{'type':'number'}]}"}});
+}
+
+TEST(SchemaFormatsTest, KeywordsThatADraftIgnoresPromiseNothing) {
+  const std::string old = "{'$schema':'http://json-schema.org/draft-07/schema#',";
+  ExpectRelations(
+      kJson,
+      {{"{'minimum':1}", '<', old + "'$ref':'#/definitions/a','minimum':1,'definitions':{'a':{}}}"},
+       {"{'additionalProperties':false}", '<', old + "'unevaluatedProperties':false}"},
+       {"{'patternProperties':{'(?!b)':false},'properties':{'a':false}}", '<',
+        "{'properties':{'a':true}}"}});
+}
+
+TEST(SchemaFormatsTest, AvroIsEqualAsInJava) {
+  const auto equal = [](const std::string& a, const std::string& b) {
+    const auto identity = [](const std::string& field) {
+      return Read(kAvro, AvroRecord("{'name':'f'," + field + "}")).value()->Identity();
+    };
+    return identity(a) == identity(b);
+  };
+  EXPECT_TRUE(equal("'type':{'type':'string','doc':'d','name':'n'}", "'type':'string'"));
+  EXPECT_TRUE(
+      equal("'type':{'type':'map','values':'R','items':1}", "'type':{'type':'map','values':'R'}"));
+  EXPECT_TRUE(equal("'type':'int','aliases':['a','b'],'order':'IGNORE'",
+                    "'type':'int','aliases':['b','a'],'order':'ignore'"));
+  for (const std::string more :
+       {"'doc':'d'", "'aliases':['a']", "'default':0", "'size':1", "'order':'ignore'"}) {
+    EXPECT_FALSE(equal("'type':'int'," + more, "'type':'int'")) << more;
+  }
+  EXPECT_FALSE(equal("'type':{'type':'int','logicalType':'date'}", "'type':'int'"));
+}
+
+TEST(SchemaFormatsTest, AcceptsTheFilesOfCurrentProtocAsTextAndAsDescriptors) {
+  for (const auto& [text, kept] : std::vector<std::pair<std::string, std::string>>{
+           {Message("string a = 1 [debug_redact = true];"), "debug_redact"},
+           {Message("enum E { A = 0 [debug_redact = true]; }"), "debug_redact"},
+           {Message("string username = 1; optional string user_name = 2;"), "user_name = 2"},
+           {Message("map<string, M> a_b = 1; bool ab = 2;"), "ab = 2"},
+           {"message M { extensions 4 to 9 [declaration = {number: 4, reserved: true}]; }",
+            "extensions 4"},
+           {"import 'google/protobuf/descriptor.proto'; extend google.protobuf.FieldOptions { "
+            "optional bool p = 5001 [targets = TARGET_TYPE_FIELD, retention = RETENTION_SOURCE]; }",
+            "TARGET_TYPE_FIELD"}}) {
+    ASSERT_EQ(Fault(kProto, text), "") << text;
+    const auto source = Read(kProto, text).value();
+    const auto again = Read(kProto, source->Serialized().value()).value();
+    EXPECT_THAT(again->text, HasSubstr(kept));
+    // The library prints no options of an extension range.
+    EXPECT_TRUE(again->Identity() == source->Identity() || kept == "extensions 4") << text;
+  }
+  EXPECT_THAT(Fault(kProto, Message("bool a_b = 1; bool aB = 2;")), HasSubstr("conflicts"));
+  EXPECT_THAT(Fault(kProto, Message("bool a = 1 [debug_redakt = true];")), HasSubstr("unknown"));
+  EXPECT_THAT(
+      Compare(kProto, Message("bool ab = 1; bool a_b = 2;"), Message("bool ab = 1; bytes a_b = 2;"))
+          .ToString(),
+      testing::Not(HasSubstr("Mark")));
+}
+
+// What the decoder makes of the encoded value, or the encoder's error.
+std::string RoundTrip(SchemaType type, const std::string& schema, const std::string& json,
+                      const std::string& message = "") {
+  const auto parsed = Read(type, schema).value();
+  const auto bytes = EncodeRecord(*parsed, 7, absl::StrReplaceAll(json, {{"'", "\""}}), message);
+  if (!bytes.ok()) return std::string(bytes.status().message());
+  const auto decoded = decoding::RecordFormat::OfRegistry(ToString(type), {{"s", parsed->text}})
+                           .value()
+                           ->DecodeAfterId(bytes->substr(5));
+  return absl::StrReplaceAll(decoded.json + decoded.note, {{"\"", "'"}});
+}
+
+TEST(SchemaEncodingTest, AvroTakesWhatTheDecoderPrints) {
+  const std::string money = "'logicalType':'decimal','precision':30,'scale':2}";
+  for (const auto& [items, json] : std::vector<std::pair<std::string, std::string>>{
+           {"'long'", "[-9223372036854775808,9223372036854775807,0]"},
+           {"'float'", "[0.1,-0,'NaN','-Infinity',3.4028235e+38]"},
+           {"['float','double','long','null']", "[0.123456789012,9007199254740993,null]"},
+           {"['string','bytes',{'type':'map','values':'int'}]",
+            "[{'string':'AA=='},{'bytes':'AA=='},{'map':1},{}]"},
+           {"{'type':'bytes'," + money,
+            "['0.00','1.27','1.28','-1.28','-1.29','-1234567890123456789012345.67']"},
+           {"{'type':'fixed','name':'F','size':16," + money, "['-0.01','2.56']"},
+           {"{'type':'fixed','name':'F','size':16,'logicalType':'uuid'}",
+            "['c28ddb7b-e1dc-573a-3478-50d7a5359c61']"},
+           {"[{'type':'int','logicalType':'date'},'long']", "['0001-01-01','2026-11-22',5]"},
+           {"{'type':'long','logicalType':'time-micros'}", "['23:59:59.000001',-1]"},
+           {"{'type':'long','logicalType':'timestamp-nanos'}",
+            "['1969-12-31T23:59:59.999999999Z']"}}) {
+    EXPECT_EQ(RoundTrip(kAvro, "{'type':'array','items':" + items + "}", json), json);
+  }
+}
+
+TEST(SchemaEncodingTest, AvroFillsInDefaultsAndRoundsNothing) {
+  const std::string schema = AvroRecord(
+      "{'name':'n','type':'int'},{'name':'next','type':['null','R'],'default':null},"
+      "{'name':'sum','type':{'type':'bytes','logicalType':'decimal','precision':4,'scale':2},'"
+      "default':'\\u00ff'}");
+  EXPECT_EQ(RoundTrip(kAvro, schema, "{'n':1,'sum':1.5,'next':{'R':{'n':2}}}"),
+            "{'n':1,'next':{'n':2,'next':null,'sum':'-0.01'},'sum':'1.50'}");
+  for (const auto& [json, fault] : std::vector<std::pair<std::string, std::string>>{
+           {"{'n':1,'next':{}}", "field /next/n: it is missing"},
+           {"{'m':1}", "field /m: 'R' has no such field"},
+           {"{'n':2147483648}", "field /n: expected an integer from"},
+           {"{'n':1.5}", "not 1.5"},
+           {"{'n':1,'sum':'0.001'}", "scale 2"},
+           {"{'n':1,'sum':100}", "precision 4"},
+           {"{'n':\n}", "line 2, column 1"}}) {
+    EXPECT_THAT(RoundTrip(kAvro, schema, json), HasSubstr(fault));
+  }
+  EXPECT_THAT(RoundTrip(kAvro, "{'type':'long','logicalType':'timestamp-millis'}",
+                        "'2026-01-01T00:00:00.0001Z'"),
+              HasSubstr("1ms"));
+  EXPECT_THAT(RoundTrip(kAvro, AvroRecord("{'name':'r','type':'R','default':{}}"), "{}"),
+              HasSubstr("too complex"));
+}
+
+TEST(SchemaEncodingTest, ProtobufTakesWhatTheDecoderPrints) {
+  const std::string schema =
+      Message(
+          "map<bool, bytes> m = 1; message N { uint64 ab = 1; int32 a_b = 2; } repeated N n = 2; "
+          "oneof o { E e = 3; float f = 4; } enum E { A = 0; }"
+          "google.protobuf.Timestamp t = 5; google.protobuf.Value v = 6; google.protobuf.Any any = "
+          "7;") +
+      "import 'google/protobuf/timestamp.proto'; import 'google/protobuf/struct.proto'; import "
+      "'google/protobuf/any.proto';";
+  for (const char* json :
+       {"{'m':{'true':'AA=='},'n':[{'ab':'18446744073709551615','a_b':-1}],'e':'A','t':'2026-11-"
+        "22T10:00:00Z','v':null}",
+        "{'m':{},'n':[],'e':9,'v':{'a':[1]},'any':{'type_url':'x/Unknown','value':'CAE='}}"}) {
+    EXPECT_EQ(RoundTrip(kProto, schema, json), json);
+  }
+  EXPECT_EQ(RoundTrip(kProto, schema, "{'ab':1,'aB':'2'}", "M.N"), "{'ab':'1','a_b':2}");
+  EXPECT_THAT(RoundTrip(kProto, schema, "{}", "X"), HasSubstr("no message 'X'"));
+  EXPECT_THAT(RoundTrip(kProto, schema, "{'n':[{'ab':-1}]}"),
+              HasSubstr("field /n/0/ab: expected an integer"));
+  EXPECT_THAT(RoundTrip(kProto, schema, "{'e':'A','f':1}"), HasSubstr("oneof"));
+  EXPECT_THAT(RoundTrip(kProto, schema, "{'t':'noon'}"), HasSubstr("field /t: "));
+  const std::string old =
+      "message M { required group G = 1 { optional bool b = 2; } extensions 9; } extend M { "
+      "optional string x = 9; }";
+  EXPECT_EQ(RoundTrip(kProto, old, "{'g':{'b':true},'[x]':'y'}"), "{'g':{'b':true},'[x]':'y'}");
+  EXPECT_EQ(RoundTrip(kProto, old, "{}"), "field /g: it is required");
+}
+
+TEST(SchemaEncodingTest, JsonIsValidatedAndKeepsItsDigits) {
+  const std::string schema = "{'properties':{'a':{'items':{'minimum':1}},'p':{'pattern':'(?!x)'}}}";
+  EXPECT_EQ(RoundTrip(kJson, schema, "{'z': 1.10,\n'a': [123456789012345678901]}"),
+            "{'z':1.10,'a':[123456789012345678901]}");
+  EXPECT_EQ(RoundTrip(kJson, schema, "{'a':[1,0]}"), "field /a/1: it violates the minimum of 1");
+  EXPECT_THAT(RoundTrip(kJson, schema, "{'p':''}"), HasSubstr("cannot check the pattern"));
+  EXPECT_THAT(RoundTrip(kJson, "{'not':{'$ref':'#'}}", "1"), HasSubstr("too complex"));
 }
 
 TEST(SchemaFormatsTest, ChangesInReferencesCount) {

@@ -7,8 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "schemas/formats/comparison.h"
+#include "schemas/formats/json_values.h"
 
 namespace cairn::schemas {
 namespace {
@@ -97,16 +99,25 @@ Bound BoundOf(const Json& schema, const BoundKeyword& keyword) {
   return {bound.second ? std::floor(bound.first) + 1 : std::ceil(bound.first), false};
 }
 
+bool Divides(double divisor, double number) {
+  // Decimal fractions are not exact in binary.
+  const double quotient = number / divisor;
+  return std::abs(quotient - std::round(quotient)) <= 1e-14 * std::abs(quotient);
+}
+
+// The number that the bounds of a value's type apply to.
+long double MeasureOf(const Json& value) {
+  if (value.is_number()) return value.get<long double>();
+  if (!value.is_string()) return value.size();
+  return std::ranges::count_if(value.get_ref<const std::string&>(),
+                               [](char byte) { return (byte & 0xc0) != 0x80; });
+}
+
 bool IsMultipleOf(const JsonBranch& writer, double divisor) {
-  const auto divides = [divisor](double number) {
-    // Decimal fractions are not exact in binary.
-    const double quotient = number / divisor;
-    return std::abs(quotient - std::round(quotient)) <= 1e-14 * std::abs(quotient);
-  };
-  return (writer.type == JsonType::kInteger && divides(1)) ||
+  return (writer.type == JsonType::kInteger && Divides(divisor, 1)) ||
          std::ranges::any_of(writer.schemas, [&](const Json* schema) {
            const Json* const step = FindKeyword(*schema, "multipleOf");
-           return step != nullptr && divides(step->get<double>());
+           return step != nullptr && Divides(divisor, step->get<double>());
          });
 }
 
@@ -115,6 +126,23 @@ bool IsMultipleOf(const JsonBranch& writer, double divisor) {
 const Json* FindKeyword(const Json& schema, const char* keyword) {
   const auto found = schema.find(keyword);
   return found == schema.end() ? nullptr : &*found;
+}
+
+const Json& KeywordOrEmpty(const Json& schema, const char* keyword) {
+  static const Json kEmpty = Json::object();
+  const Json* const found = FindKeyword(schema, keyword);
+  return found != nullptr ? *found : kEmpty;
+}
+
+const Json& TupleOf(const Json& schema) {
+  const Json& items = KeywordOrEmpty(schema, "items");
+  return items.is_array() ? items : KeywordOrEmpty(schema, "prefixItems");
+}
+
+const Json* DeclaredItem(const Json& schema, size_t index) {
+  if (index < TupleOf(schema).size()) return &TupleOf(schema)[index];
+  const Json* const rest = FindKeyword(schema, "items");
+  return rest != nullptr && rest->is_array() ? FindKeyword(schema, "additionalItems") : rest;
 }
 
 absl::Status ForEachBranch(const JsonSchemaGraph& graph, const Conjunction& schemas, Budget& budget,
@@ -178,6 +206,58 @@ absl::Status CheckTypeAndBounds(const Json& reader, const JsonBranch& writer) {
     return Incompatible("only the reader requires uniqueItems");
   }
   return absl::OkStatus();
+}
+
+bool RejectsAllValues(const Json& reader, const JsonBranch& writer, Budget& budget) {
+  if (!AllowsType(reader, writer.type)) return true;
+  if (writer.value != nullptr)
+    return absl::IsFailedPrecondition(CheckValue(reader, *writer.value, budget));
+  const auto is_never_written = [&](const Json& value) {
+    return budget.Spend(1).ok() &&
+           (TypeOfValue(value) != writer.type ||
+            std::ranges::any_of(writer.schemas, [&](const Json* schema) {
+              return absl::IsFailedPrecondition(CheckValue(*schema, value, budget));
+            }));
+  };
+  if (reader.contains("const") && is_never_written(reader["const"])) return true;
+  if (reader.contains("enum") &&
+      std::all_of(reader["enum"].begin(), reader["enum"].end(), is_never_written))
+    return true;
+  Bound lower = kUnbounded;
+  Bound upper = kUnbounded;
+  for (const BoundKeyword& keyword : kBoundKeywords) {
+    if (keyword.type != writer.type) continue;
+    Bound& bound = keyword.sign > 0 ? lower : upper;
+    bound = BoundOf(reader, keyword);
+    for (const Json* schema : writer.schemas) bound = std::max(bound, BoundOf(*schema, keyword));
+  }
+  return lower.first > -upper.first ||
+         (lower.first == -upper.first && (lower.second || upper.second));
+}
+
+absl::Status CheckValue(const Json& schema, const Json& value, Budget& budget) {
+  constexpr size_t kBytesPerStep = 64;
+  constexpr size_t kValuesPerStep = 8;
+  const Json& listed = KeywordOrEmpty(schema, "enum");
+  const size_t bytes = value.is_string() ? value.get_ref<const std::string&>().size() : 0;
+  CAIRN_RETURN_IF_ERROR(budget.Spend(1 + listed.size() / kValuesPerStep + bytes / kBytesPerStep));
+  const JsonType type = TypeOfValue(value);
+  if (!AllowsType(schema, type))
+    return Expected("the type " + base::DumpJson(schema["type"]), value);
+  if (schema.contains("const") && schema["const"] != value)
+    return Expected("the value of \"const\"", value);
+  if (listed.is_array() && std::find(listed.begin(), listed.end(), value) == listed.end())
+    return Expected("a value of the enum", value);
+  for (const BoundKeyword& keyword : kBoundKeywords) {
+    const Bound needed = keyword.type == type ? BoundOf(schema, keyword) : kUnbounded;
+    if (needed == kUnbounded || Bound(keyword.sign * MeasureOf(value), false) >= needed) continue;
+    return Incompatible("it violates the ", needed.second ? "exclusive " : "", keyword.inclusive,
+                        " of ", static_cast<double>(keyword.sign * needed.first));
+  }
+  const Json* const step = FindKeyword(schema, "multipleOf");
+  if (step == nullptr || !value.is_number() || Divides(step->get<double>(), value.get<double>()))
+    return absl::OkStatus();
+  return Expected("a multiple of " + base::DumpJson(*step), value);
 }
 
 }  // namespace cairn::schemas

@@ -25,6 +25,12 @@ struct JsonBranch {
 
 // Null if `schema` lacks the keyword.
 const nlohmann::json* FindKeyword(const nlohmann::json& schema, const char* keyword);
+// An empty object instead of null.
+const nlohmann::json& KeywordOrEmpty(const nlohmann::json& schema, const char* keyword);
+// The schemas of an array's first items.
+const nlohmann::json& TupleOf(const nlohmann::json& schema);
+// The schema of an item, apart from unevaluatedItems; null if there is none.
+const nlohmann::json* DeclaredItem(const nlohmann::json& schema, size_t index);
 
 // Visits the branches of `schemas`, which belong to `graph`. Errors: the first of `visit`; those of
 // the budget.
@@ -34,5 +40,12 @@ absl::Status ForEachBranch(const JsonSchemaGraph& graph, const Conjunction& sche
 // Whether the branch satisfies the reader's type, bounds, multipleOf and uniqueItems, keyword by
 // keyword: the values of an enum imply no bound. Errors: FAILED_PRECONDITION.
 absl::Status CheckTypeAndBounds(const nlohmann::json& reader, const JsonBranch& writer);
+
+// Whether the reader's type, bounds, enum or const reject every value of the branch.
+bool RejectsAllValues(const nlohmann::json& reader, const JsonBranch& writer, Budget& budget);
+
+// Whether one value satisfies those keywords, and multipleOf. Errors: FAILED_PRECONDITION; those of
+// the budget.
+absl::Status CheckValue(const nlohmann::json& schema, const nlohmann::json& value, Budget& budget);
 
 }  // namespace cairn::schemas

@@ -1,5 +1,3 @@
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
 #include <map>
@@ -12,6 +10,7 @@
 #include "base/status_macros.h"
 #include "schemas/formats/comparison.h"
 #include "schemas/formats/json_branch.h"
+#include "schemas/formats/json_patterns.h"
 #include "schemas/formats/json_schema.h"
 
 namespace cairn::schemas {
@@ -36,12 +35,6 @@ constexpr FixedAssertion kFixedAssertions[] = {
     {JsonType::kObject, {"dependentRequired"}},
     {JsonType::kObject, {"dependentSchemas"}}};
 
-const Json& KeywordOrEmpty(const Json& schema, const char* keyword) {
-  static const Json kEmpty = Json::object();
-  const Json* const found = FindKeyword(schema, keyword);
-  return found != nullptr ? *found : kEmpty;
-}
-
 // Whether other subschemas decide what unevaluatedProperties and unevaluatedItems apply to.
 bool IsComposed(const Json& schema) {
   return std::ranges::any_of(std::array{"$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf",
@@ -55,16 +48,9 @@ const Json* OtherProperties(const Json& schema) {
   return IsComposed(schema) ? nullptr : FindKeyword(schema, "unevaluatedProperties");
 }
 
-const Json& TupleOf(const Json& schema) {
-  const Json& items = KeywordOrEmpty(schema, "items");
-  return items.is_array() ? items : KeywordOrEmpty(schema, "prefixItems");
-}
-
 // Null: any value.
 const Json* ItemAt(const Json& schema, size_t index) {
-  if (index < TupleOf(schema).size()) return &TupleOf(schema)[index];
-  const Json* rest = FindKeyword(schema, "items");
-  if (rest != nullptr && rest->is_array()) rest = FindKeyword(schema, "additionalItems");
+  const Json* const rest = DeclaredItem(schema, index);
   return rest != nullptr || IsComposed(schema) ? rest : FindKeyword(schema, "unevaluatedItems");
 }
 
@@ -110,6 +96,7 @@ class JsonComparison {
     for (const char* keyword : {"anyOf", "oneOf"}) {
       if (reader.contains(keyword)) CAIRN_RETURN_IF_ERROR(FitsAny(reader[keyword], writer, depth));
     }
+    if (reader.contains("oneOf")) CAIRN_RETURN_IF_ERROR(CheckExclusive(reader, writer, depth));
     if (writer.type == JsonType::kArray) return CheckItems(reader, writer, depth);
     if (writer.type != JsonType::kObject) return absl::OkStatus();
     CAIRN_RETURN_IF_ERROR(CheckRequired(reader, writer));
@@ -125,6 +112,87 @@ class JsonComparison {
       if (base::StdView(verdict.message()).starts_with('/')) nearest = std::move(verdict);
     }
     return nearest;
+  }
+
+  absl::Status CheckExclusive(const Json& reader, const JsonBranch& writer, size_t depth) {
+    const auto has_it = [&](const Json* schema) {
+      return IsSameKeyword("oneOf", reader, *schema, depth);
+    };
+    if (std::ranges::any_of(writer.schemas, has_it)) return absl::OkStatus();
+    const Json& choices = reader["oneOf"];
+    std::optional<size_t> first;
+    for (size_t i = 0; i < choices.size(); ++i) {
+      if (Excludes(choices[i], writer, depth) || IsOtherChoice(choices[i], writer, depth)) continue;
+      if (first) {
+        return Incompatible(
+            "a value of the writer may fit both branches ", *first, " and ", i,
+            " of the reader's oneOf; use anyOf, or tell them apart by a required const");
+      }
+      first = i;
+    }
+    return absl::OkStatus();
+  }
+
+  // Whether a oneOf of the writer has the same choice, and the branch has taken another.
+  bool IsOtherChoice(const Json& reader, const JsonBranch& writer, size_t depth) {
+    for (const Json* schema : writer.schemas) {
+      const Json& choices = KeywordOrEmpty(*schema, "oneOf");
+      if (!budget_.Spend(choices.size()).ok()) return false;
+      const auto taken = std::find_if(choices.begin(), choices.end(), [&](const Json& choice) {
+        return std::ranges::count(writer.schemas, &choice) > 0;
+      });
+      for (auto other = choices.begin(); taken != choices.end() && other != choices.end();
+           ++other) {
+        if (other != taken && IsSame(reader, *other, depth)) return true;
+      }
+    }
+    return false;
+  }
+
+  // Whether the reader provably rejects every value of the branch. It looks into `levels` of nested
+  // objects, so that the search ends for recursive types.
+  bool Excludes(const Json& reader, const JsonBranch& writer, size_t depth, int levels = 3) {
+    if (!budget_.Spend(1 + writer.schemas.size(), ++depth).ok()) return false;
+    if (reader.is_boolean()) return reader == false;
+    if (RejectsAllValues(reader, writer, budget_)) return true;
+    const auto excludes = [&](const Json& part) { return Excludes(part, writer, depth, levels); };
+    if (reader_.targets.contains(&reader) && excludes(*reader_.targets.at(&reader))) return true;
+    const Json& parts = KeywordOrEmpty(reader, "allOf");
+    if (std::any_of(parts.begin(), parts.end(), excludes)) return true;
+    for (const char* keyword : {"anyOf", "oneOf"}) {
+      if (reader.contains(keyword) &&
+          std::all_of(reader[keyword].begin(), reader[keyword].end(), excludes))
+        return true;
+    }
+    if (writer.type != JsonType::kObject || levels == 0) return false;
+    Conjunction all = writer.schemas;
+    all.push_back(&reader);
+    for (const Json* requiring : all) {
+      for (const Json& name : KeywordOrEmpty(*requiring, "required")) {
+        if (!budget_.Spend(all.size()).ok()) return false;
+        if (ExcludesProperty(reader, writer, name.get<std::string>(), depth, levels - 1))
+          return true;
+      }
+    }
+    return false;
+  }
+
+  bool ExcludesProperty(const Json& reader, const JsonBranch& writer, const std::string& name,
+                        size_t depth, int levels) {
+    Conjunction read;
+    Conjunction written;
+    AddProperty(reader, name, Doubt::kAllowsMore, read);
+    for (const Json* schema : writer.schemas)
+      AddProperty(*schema, name, Doubt::kAllowsMore, written);
+    return ForEachBranch(writer_, written, budget_,
+                         [&](const JsonBranch& branch) {
+                           const auto excludes = [&](const Json* schema) {
+                             return Excludes(*schema, branch, depth, levels);
+                           };
+                           return std::ranges::any_of(read, excludes) ? absl::OkStatus()
+                                                                      : Incompatible("");
+                         })
+        .ok();
   }
 
   absl::Status CheckValues(const Json& reader, const JsonBranch& writer) {
@@ -202,41 +270,43 @@ class JsonComparison {
     return absl::OkStatus();
   }
 
-  // Adds the subschemas that `schema` has for a property. A pattern that RE2 does not support
-  // matches no declared property.
-  absl::Status AddProperty(const Json& schema, const std::string& name, Conjunction& found) {
-    constexpr size_t kCompilationSteps = 2'000;
-    constexpr int64_t kPatternBytes = 128 << 10;
-    const size_t before = found.size();
+  // What to assume of a pattern that RE2 does not support.
+  enum class Doubt : uint8_t { kAllowsMore, kAllowsLess };
+
+  // Adds the subschemas that `schema` has for a property.
+  void AddProperty(const Json& schema, const std::string& name, Doubt doubt, Conjunction& found) {
     const Json& properties = KeywordOrEmpty(schema, "properties");
-    if (properties.contains(name)) found.push_back(&properties[name]);
+    bool is_declared = properties.contains(name);
+    if (is_declared) found.push_back(&properties[name]);
     for (const auto& pattern : KeywordOrEmpty(schema, "patternProperties").items()) {
-      RE2::Options options(RE2::Quiet);
-      options.set_max_mem(kPatternBytes);
-      const auto [compiled, is_new] =
-          patterns_.try_emplace(&pattern.value(), pattern.key(), options);
-      const auto size = static_cast<size_t>(std::max(compiled->second.ProgramSize(), 0));
-      CAIRN_RETURN_IF_ERROR(
-          budget_.Spend((is_new ? kCompilationSteps : 1) + size * name.size() / kBytesPerStep));
-      if (RE2::PartialMatch(name, compiled->second)) found.push_back(&pattern.value());
+      const std::optional<bool> matches = patterns_.Matches(pattern.key(), name, budget_);
+      if (matches.value_or(doubt == Doubt::kAllowsLess)) found.push_back(&pattern.value());
+      is_declared = is_declared || matches.value_or(doubt == Doubt::kAllowsMore);
     }
-    if (found.size() == before) found.push_back(OtherProperties(schema));
-    return absl::OkStatus();
+    if (!is_declared && OtherProperties(schema) != nullptr)
+      found.push_back(OtherProperties(schema));
   }
 
   absl::Status CheckDeclared(const Json& reader, const JsonBranch& writer, size_t depth) {
     Conjunction all = writer.schemas;
     all.push_back(&reader);
+    const bool keeps_patterns = std::ranges::any_of(writer.schemas, [&](const Json* schema) {
+      return IsSameKeyword("patternProperties", reader, *schema, depth);
+    });
     for (const Json* declaring : all) {
       for (const auto& property : KeywordOrEmpty(*declaring, "properties").items()) {
         Conjunction read;
         Conjunction written;
-        CAIRN_RETURN_IF_ERROR(AddProperty(reader, property.key(), read));
-        for (const Json* schema : writer.schemas) {
-          CAIRN_RETURN_IF_ERROR(AddProperty(*schema, property.key(), written));
-        }
-        const bool is_open = std::ranges::all_of(
-            written, [](const Json* schema) { return schema == nullptr || *schema == true; });
+        // CheckUndeclared compares the patterns that both sides have.
+        const bool is_settled =
+            keeps_patterns && KeywordOrEmpty(reader, "properties").contains(property.key());
+        AddProperty(reader, property.key(), is_settled ? Doubt::kAllowsMore : Doubt::kAllowsLess,
+                    read);
+        for (const Json* schema : writer.schemas)
+          AddProperty(*schema, property.key(), Doubt::kAllowsMore, written);
+        CAIRN_RETURN_IF_ERROR(budget_.Spend(writer.schemas.size()));
+        const bool is_open =
+            std::ranges::all_of(written, [](const Json* schema) { return *schema == true; });
         for (const Json* schema : read) {
           absl::Status verdict = Accepts(schema, written, depth);
           if (is_open && absl::IsFailedPrecondition(verdict)) {
@@ -330,7 +400,7 @@ class JsonComparison {
   Verdicts<std::pair<const Json*, Conjunction>> verdicts_;
   Verdicts<std::pair<const Json*, const Json*>> same_;
   std::map<const Json*, std::set<Json>> enums_;
-  std::map<const Json*, RE2> patterns_;  // by their subschemas
+  JsonPatterns patterns_;
 };
 
 }  // namespace

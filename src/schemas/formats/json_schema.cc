@@ -15,6 +15,7 @@
 #include "base/strings.h"
 #include "decoding/schema_json.h"
 #include "http/query.h"
+#include "schemas/formats/json_validator.h"
 
 namespace cairn::schemas {
 namespace {
@@ -95,6 +96,40 @@ const Json* FollowPointer(const Json* at, const std::string& pointer) {
   return at;
 }
 
+// "04", "06", "07", "2019" or "2020", if the schema declares its draft.
+std::string DraftOf(const Json& schema, const std::string& otherwise) {
+  const auto uri = schema.find("$schema");
+  if (uri == schema.end() || !uri->is_string()) return otherwise;
+  for (const std::string_view name :
+       {"draft-04", "draft-06", "draft-07", "draft/2019", "draft/2020"}) {
+    if (uri->get_ref<const std::string&>().find(name) != std::string::npos)
+      return std::string(name.substr(std::size("draft")));
+  }
+  return otherwise;
+}
+
+// Whether the validators of a draft ignore an assertion.
+bool IsIgnoredIn(std::string_view draft, const Json& schema, std::string_view keyword) {
+  constexpr std::pair<std::string_view, std::string_view> kFirstDrafts[] = {
+      {"const", "06"},
+      {"contains", "06"},
+      {"propertyNames", "06"},
+      {"if", "07"},
+      {"dependentRequired", "2019"},
+      {"dependentSchemas", "2019"},
+      {"minContains", "2019"},
+      {"maxContains", "2019"},
+      {"unevaluatedItems", "2019"},
+      {"unevaluatedProperties", "2019"},
+      {"prefixItems", "2020"}};
+  if (draft.empty() || ValueOfKeyword(keyword) == KeywordValue::kAnnotation) return false;
+  if (draft < "2019" ? keyword != "$ref" && schema.contains("$ref") : keyword == "dependencies")
+    return true;
+  return std::ranges::any_of(kFirstDrafts, [&](const auto& first) {
+    return keyword == first.first && draft < first.second;
+  });
+}
+
 // Checks the keywords of documents, and resolves their $ref.
 class JsonLinker {
  public:
@@ -118,6 +153,22 @@ class JsonLinker {
       }
     }
     return absl::OkStatus();
+  }
+
+  // Removes the assertions that mean nothing in the declared draft. Their values keep their
+  // addresses in `hidden`, because a $ref may point into them.
+  void HideIgnoredKeywords(Json& part, const std::string& outer_draft,
+                           std::vector<Json::object_t::node_type>& hidden) const {
+    if (!part.is_structured()) return;
+    const bool is_schema = visited_.contains(&part);
+    const std::string draft = is_schema ? DraftOf(part, outer_draft) : outer_draft;
+    for (Json& inner : part) HideIgnoredKeywords(inner, draft, hidden);
+    if (!is_schema) return;
+    auto& members = part.get_ref<Json::object_t&>();
+    for (auto next = members.begin(); next != members.end();) {
+      if (const auto member = next++; IsIgnoredIn(draft, part, member->first))
+        hidden.push_back(members.extract(member));
+    }
   }
 
  private:
@@ -232,13 +283,20 @@ class ParsedJsonSchema final : public ParsedSchema {
     }
     CAIRN_RETURN_IF_ERROR(add("", source));
     text = decoding::MinifyJson(source);
-    return linker.Link(graph_, flaw);
+    CAIRN_RETURN_IF_ERROR(linker.Link(graph_, flaw));
+    const std::string draft = DraftOf(*graph_.root, "");
+    for (Json& document : documents_) linker.HideIgnoredKeywords(document, draft, ignored_);
+    return absl::OkStatus();
   }
 
   absl::Status Accepts(const ParsedSchema& writer, Budget& budget) const override {
     return JsonSchemaAccepts(graph_, static_cast<const ParsedJsonSchema&>(writer).graph_, budget);
   }
-  std::string Identity() const override { return base::DumpJson(*graph_.root); }
+  std::string Identity() const override { return base::DumpJson(base::ParseJson(text)); }
+  absl::Status Encode(const Value& value, Budget& budget, std::string& out) const override {
+    out += decoding::MinifyJson(value.text);
+    return ValidateJson(graph_, patterns_, value.json, budget);
+  }
   std::string NormalizedText() const override {
     std::string sorted = Identity();
     return sorted.size() <= kMaxSchemaTextBytes ? sorted : text;
@@ -251,7 +309,9 @@ class ParsedJsonSchema final : public ParsedSchema {
 
  private:
   std::deque<Json> documents_;
+  std::vector<Json::object_t::node_type> ignored_;
   JsonSchemaGraph graph_;
+  mutable JsonPatterns patterns_;
 };
 
 }  // namespace

@@ -44,8 +44,8 @@ struct JsonSchemaGraph {
   std::map<const nlohmann::json*, const nlohmann::json*> targets;
 };
 
-// As ParsedSchema::Accepts: each branch of the writer must fit a branch of the reader. An assertion
-// that cannot be compared must stay the same.
+// As ParsedSchema::Accepts: each branch of the writer must fit a branch of the reader, and no
+// second branch of a oneOf. An assertion that cannot be compared must stay the same.
 absl::Status JsonSchemaAccepts(const JsonSchemaGraph& reader, const JsonSchemaGraph& writer,
                                Budget& budget);
 

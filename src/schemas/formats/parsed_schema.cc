@@ -1,9 +1,11 @@
 #include "schemas/formats/parsed_schema.h"
 
 #include <array>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "base/json.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -31,6 +33,13 @@ std::optional<SchemaType> ParseSchemaType(std::string_view name) {
   return std::nullopt;
 }
 
+Budget Budget::ForValue(size_t bytes) {
+  constexpr int64_t kStepsPerByte = 4;
+  Budget budget;
+  budget.left_ += kStepsPerByte * static_cast<int64_t>(bytes);
+  return budget;
+}
+
 absl::Status Budget::Spend(size_t steps, size_t depth) {
   left_ = depth > kMaxDepth ? -1 : left_ - static_cast<int64_t>(steps);
   if (left_ >= 0) return absl::OkStatus();
@@ -52,6 +61,20 @@ Parsed ParseSchema(SchemaType type, std::string text, const std::vector<NamedSch
   if (!parsed.ok() || (*parsed)->text.size() <= kMaxSchemaTextBytes) return parsed;
   return absl::InvalidArgumentError(base::StrCat(
       "the stored form of the schema exceeds the limit of ", kMaxSchemaTextBytes, " bytes"));
+}
+
+absl::StatusOr<std::string> EncodeRecord(const ParsedSchema& schema, int32_t id,
+                                         std::string_view json, std::string_view message) {
+  CAIRN_RETURN_IF_ERROR(decoding::CheckSchemaJson(json));
+  std::string out(1, '\0');
+  for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(id >> shift);
+  Budget budget = Budget::ForValue(json.size());
+  const absl::Status encoded = schema.Encode({base::ParseJson(json), json, message}, budget, out);
+  if (budget.left() < 0)
+    return absl::InvalidArgumentError("it is too complex to encode with this schema");
+  if (encoded.ok()) return out;
+  const std::string_view why = base::StdView(encoded.message());
+  return absl::InvalidArgumentError((why.starts_with('/') ? "field " : "") + base::Printable(why));
 }
 
 std::string Quoted(std::string_view text) {

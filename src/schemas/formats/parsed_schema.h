@@ -1,10 +1,11 @@
 // ParsedSchema: a schema of any format with its references resolved, and what the registry asks of
-// it: its stored form, equality, and compatibility. Immutable; any thread.
+// it: its stored form, equality, compatibility, and the encoding of values. Immutable; any thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,8 +35,12 @@ class Budget {
   // Named types and $ref nest further than the text does.
   static constexpr size_t kMaxDepth = 400;
 
+  // For the encoding of a value, whose work grows with its size.
+  static Budget ForValue(size_t bytes);
+
   // Errors: RESOURCE_EXHAUSTED, from then on.
   absl::Status Spend(size_t steps, size_t depth = 0);
+  int64_t left() const { return left_; }
 
  private:
   int64_t left_ = kSteps;
@@ -56,6 +61,15 @@ class ParsedSchema {
   virtual std::optional<std::string> Serialized() const { return std::nullopt; }
   // The names from which serializers derive a subject with the record name strategies.
   virtual std::vector<std::string> RecordNames() const = 0;
+  // Appends what follows the schema's ID in a record. `message` selects a Protobuf message; "": the
+  // first. Errors: FAILED_PRECONDITION with the field and the cause; INVALID_ARGUMENT for an
+  // unknown message; those of the budget.
+  struct Value {
+    const nlohmann::json& json;
+    std::string_view text;
+    std::string_view message;
+  };
+  virtual absl::Status Encode(const Value& value, Budget& budget, std::string& out) const = 0;
 
   std::string text;  // to store
   // A fault that other registries tolerate. It prevents a new registration, but no comparison.
@@ -67,6 +81,11 @@ using decoding::NamedSchema;
 // `text` may have a byte order mark and any line ends. Each reference follows its own references.
 // Errors: INVALID_ARGUMENT with a line and column, or with a JSON pointer.
 Parsed ParseSchema(SchemaType type, std::string text, const std::vector<NamedSchema>& references);
+
+// A key or value in the wire format of the serializers, from JSON as `decoding` prints it. Errors:
+// INVALID_ARGUMENT with the position or the field.
+absl::StatusOr<std::string> EncodeRecord(const ParsedSchema& schema, int32_t id,
+                                         std::string_view json, std::string_view message);
 
 // A user's text for a message: quoted, printable and short.
 std::string Quoted(std::string_view text);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "decoding/newer_protos.h"
 
 namespace cairn::schemas {
 namespace {
@@ -98,13 +99,19 @@ class ParsedProtobuf final : public ParsedSchema {
   }
 
   absl::Status Accepts(const ParsedSchema& writer, Budget& budget) const override {
-    return ProtobufAccepts(*file_, *static_cast<const ParsedProtobuf&>(writer).file_, budget);
+    return Unmarked(
+        ProtobufAccepts(*file_, *static_cast<const ParsedProtobuf&>(writer).file_, budget));
+  }
+
+  absl::Status Encode(const Value& value, Budget& budget, std::string& out) const override {
+    return Unmarked(EncodeProtobuf(*file_, factory_, value, budget, out));
   }
 
   std::string Identity() const override {
     const pb::LogSilencer silence;
     pb::FileDescriptorProto file = Copy();
     file_->CopyJsonNameTo(&file);
+    decoding::UnmarkFields(file);
     for (pb::DescriptorProto& message : *file.mutable_message_type()) SortMessage(message);
     for (pb::ServiceDescriptorProto& service : *file.mutable_service()) {
       for (pb::MethodDescriptorProto& method : *service.mutable_method()) method.mutable_options();
@@ -118,9 +125,8 @@ class ParsedProtobuf final : public ParsedSchema {
     if (pool_.FindFileByName(pb::FileDescriptorProto::descriptor()->file()->name()) == nullptr) {
       return bytes;
     }
-    pb::DynamicMessageFactory factory(&pool_);
     const std::unique_ptr<pb::Message> typed(
-        factory.GetPrototype(pool_.FindMessageTypeByName(file.GetTypeName()))->New());
+        factory_.GetPrototype(pool_.FindMessageTypeByName(file.GetTypeName()))->New());
     return typed->ParsePartialFromString(bytes) ? typed->ShortDebugString() : bytes;
   }
 
@@ -133,9 +139,10 @@ class ParsedProtobuf final : public ParsedSchema {
     }
     CAIRN_ASSIGN_OR_RETURN(const auto marked,
                            Link(absl::Base64Escape(file.SerializeAsString()), references_));
-    return Link(absl::StrReplaceAll(marked->file_->DebugString(), {{"option map_entry = false;\n",
-                                                                    "option map_entry = true;\n"}}),
-                references_);
+    return Link(
+        absl::StrReplaceAll(decoding::WithoutFieldMarks(marked->file_->DebugString()),
+                            {{"option map_entry = false;\n", "option map_entry = true;\n"}}),
+        references_);
   }
 
   std::string NormalizedText() const override {
@@ -156,14 +163,20 @@ class ParsedProtobuf final : public ParsedSchema {
   }
 
  private:
+  static absl::Status Unmarked(const absl::Status& status) {
+    return {status.code(), decoding::WithoutFieldMarks(std::string(status.message()))};
+  }
+
   pb::FileDescriptorProto Copy() const {
     pb::FileDescriptorProto file;
     file_->CopyTo(&file);
+    decoding::UnmarkFields(file);
     if (file.options().ByteSizeLong() == 0) file.clear_options();
     return file;
   }
 
   pb::DescriptorPool pool_;
+  mutable pb::DynamicMessageFactory factory_{&pool_};  // thread-safe
   const pb::FileDescriptor* file_ = nullptr;
   std::vector<NamedSchema> references_;
 };

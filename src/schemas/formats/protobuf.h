@@ -8,6 +8,7 @@
 
 namespace google::protobuf {
 class Descriptor;
+class MessageFactory;
 }  // namespace google::protobuf
 
 namespace cairn::schemas {
@@ -22,5 +23,10 @@ std::vector<const google::protobuf::Descriptor*> MessagesOf(
 // As ParsedSchema::Accepts.
 absl::Status ProtobufAccepts(const google::protobuf::FileDescriptor& reader,
                              const google::protobuf::FileDescriptor& writer, Budget& budget);
+
+// As ParsedSchema::Encode: the message indexes, and the message from its canonical JSON mapping.
+absl::Status EncodeProtobuf(const google::protobuf::FileDescriptor& file,
+                            google::protobuf::MessageFactory& factory,
+                            const ParsedSchema::Value& value, Budget& budget, std::string& out);
 
 }  // namespace cairn::schemas

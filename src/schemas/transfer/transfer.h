@@ -1,0 +1,92 @@
+// Transfer: brings the schemas of another registry into cairn's, for an import, a restore and the
+// mirror (docs/adr/0065).
+//
+// It reserves the source's IDs, and then stores one version at a time, each after its references.
+// So it can be interrupted and repeated, and the registry stays in use. Thread-compatible; it
+// blocks in `post`.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "schemas/transfer/bundle.h"
+
+namespace cairn::schemas {
+
+// The response to a POST to the destination. Errors: as decoding::ReadRegistryResponse.
+using RegistryPost = std::function<absl::StatusOr<nlohmann::json>(const std::string& target,
+                                                                  const nlohmann::json& body)>;
+
+struct TransferOptions {
+  enum class Mode : uint8_t {
+    kCompare,  // changes nothing
+    kReplace,  // the source's levels and deletions apply; a version whose number is taken fails
+    kMerge,    // adds versions; they are soft-deleted if the subject has another history here
+    kSaveIds,  // changes no existing subject: its missing IDs go to one with `suffix`
+  };
+  Mode mode = Mode::kCompare;
+  std::string suffix = {};
+  int32_t id_gap = 0;  // further IDs to reserve, which the source may have handed out since
+};
+
+// Why versions are not at the destination: ALREADY_EXISTS if their ID names, or may name, another
+// schema there; otherwise FAILED_PRECONDITION. Each message names its version.
+using TransferFailures = std::map<VersionKey, absl::Status>;
+
+struct TopicToCopy {
+  std::string name;
+  bool uses_record_names = false;  // its configs name RecordNameStrategy
+};
+enum class SubjectScope : uint8_t { kOfTopics, kAll };
+struct TopicVerdicts {
+  // The worst failure of each topic that has one, with the codes of TransferFailures.
+  std::map<std::string, absl::Status> topics;
+  std::vector<std::string> others;  // failures that concern no known topic
+};
+
+class Transfer {
+ public:
+  Transfer(RegistryPost post, TransferOptions options)
+      : post_(std::move(post)), options_(std::move(options)) {}
+
+  // `wanted` includes its references. If the destination refuses imports, this only compares. A
+  // later call skips the versions that have arrived. Errors: those of `post`, unless they concern
+  // one version; UNIMPLEMENTED for a node before 0.6.
+  absl::StatusOr<TransferFailures> Run(const Bundle& bundle, const VersionKeys& wanted);
+  // The same for the schemas that the records of these topics may use.
+  absl::StatusOr<TopicVerdicts> RunFor(const Bundle& bundle, const std::vector<TopicToCopy>& topics,
+                                       SubjectScope scope);
+
+  // Why the last run could not reserve the source's IDs or store schemas; OK if it could.
+  const absl::Status& refusal() const { return refusal_; }
+  size_t stored() const { return stored_; }
+
+ private:
+  struct Arrived {
+    int32_t id = 0;
+    base::Uuid guid;
+    VersionKey here;
+  };
+
+  absl::StatusOr<nlohmann::json> Post(const std::string& target, const nlohmann::json& body) const;
+  absl::Status Reserve(const Bundle& bundle, bool is_whole);
+  absl::Status Visit(const Bundle& bundle, const VersionKey& key, size_t depth,
+                     TransferFailures& failures);
+  absl::StatusOr<VersionKey> Bring(const Bundle& bundle, const VersionKey& key);
+  absl::StatusOr<nlohmann::json> Store(const Bundle& bundle, const VersionKey& key,
+                                       nlohmann::json body, const nlohmann::json& state);
+
+  const RegistryPost post_;
+  const TransferOptions options_;
+  absl::Status refusal_;
+  int32_t reserved_ = 0;
+  size_t stored_ = 0;
+  std::map<VersionKey, Arrived> arrived_;
+  std::map<std::string, bool> existed_;  // whether the destination had the subject at first
+  std::set<std::string> diverged_;       // subjects with another history at the destination
+};
+
+}  // namespace cairn::schemas

@@ -1,0 +1,162 @@
+#include "schemas/transfer/transfer.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/status_macros.h"
+#include "decoding/registry_http.h"
+#include "schemas/api/registry_testing.h"
+#include "schemas/transfer/rest_source.h"
+#include "schemas/transfer/review.h"
+
+namespace cairn::schemas {
+namespace {
+
+using Json = nlohmann::json;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+class SchemaTransferTest : public testing::Test {
+ protected:
+  using Mode = TransferOptions::Mode;
+
+  static absl::StatusOr<Json> Send(TestRegistry& registry, const char* method,
+                                   const std::string& target, const Json& body) {
+    const http::Response response = registry.Serve(method, target, body);
+    CAIRN_ASSIGN_OR_RETURN(const std::string text,
+                           decoding::ReadRegistryResponse(response.status, response.body));
+    return absl::StatusOr<Json>(absl::in_place, base::ParseJson(text));
+  }
+  RegistryGet Source() {
+    return [this](const std::string& target) { return Send(old_, "GET", target, nullptr); };
+  }
+  // It fails after that many requests.
+  static Transfer To(TestRegistry& registry, const TransferOptions& options, int requests = 1'000) {
+    return {[&registry, requests](const std::string& target,
+                                  const Json& body) mutable -> absl::StatusOr<Json> {
+              if (requests-- <= 0) return absl::UnavailableError("interrupted");
+              return Send(registry, "POST", target, body);
+            },
+            options};
+  }
+  TopicVerdicts Merge(const std::vector<TopicToCopy>& topics) {
+    return To(new_, {.mode = Mode::kMerge, .id_gap = 100})
+        .RunFor(BundleOf(*old_.table_), topics, SubjectScope::kOfTopics)
+        .value();
+  }
+
+  TestRegistry old_;
+  TestRegistry new_;
+};
+
+TEST_F(SchemaTransferTest, AnImportThatIsInterruptedAnywhereFreesNoIdAndResumes) {
+  old_.Add("z", Enum("A"));
+  old_.Add("a", Referring("z"));
+  old_.Store("odd", 3, 9,
+             {{"schema", "?"}, {"deleted", true}, {"metadata", {{"sensitive", {"x"}}}}});
+  old_.Store(":.other:x", 1, 20, Enum("B"));
+  old_.Ask("PUT", "/config/a", {{"compatibility", "FULL"}});
+  const Bundle bundle = ReadBundle(WriteBundle(FetchRegistry(Source()).value())).value();
+  for (int requests = 1; requests < 9; ++requests) {
+    TestRegistry target;
+    EXPECT_FALSE(To(target, {.mode = Mode::kReplace}, requests).Run(bundle, bundle.All()).ok());
+    EXPECT_EQ(target.Add("zz", Enum("C")), 21);
+    EXPECT_THAT(To(target, {.mode = Mode::kReplace}).Run(bundle, bundle.All()).value(), IsEmpty());
+    target.CompactAndReload();
+    for (const char* path : {"/schemas?deleted=true&limit=3", "/config/a"})
+      EXPECT_EQ(target.Ask("GET", path), old_.Ask("GET", path));
+  }
+}
+
+TEST_F(SchemaTransferTest, SavingIdsChangesNoSubjectOrLevel) {
+  for (TestRegistry* site : {&old_, &new_}) {
+    site->Add("e", Enum("A"));
+    site->Add("gone", Enum("G"));
+  }
+  old_.Add("e", Enum("AB"));
+  old_.Add("u", Referring("e", 2));
+  old_.Ask("DELETE", "/subjects/gone");
+  for (const char* path : {"/config", "/config/e"})
+    old_.Ask("PUT", path, {{"compatibility", "NONE"}});
+  const Bundle bundle = BundleOf(*old_.table_);
+  for (const size_t stored : {2U, 0U}) {
+    Transfer transfer = To(new_, {.mode = Mode::kSaveIds, .suffix = ".old"});
+    EXPECT_THAT(transfer.Run(bundle, bundle.All()).value(), IsEmpty());
+    EXPECT_EQ(transfer.stored(), stored);
+  }
+  EXPECT_EQ(new_.Ask("GET", "/subjects"), Json::array({"e", "e.old", "gone", "u"}));
+  EXPECT_EQ(new_.Ask("GET", "/subjects/e/versions"), Json::array({1}));
+  EXPECT_EQ(new_.table_->settings(), 0U);
+  EXPECT_EQ(new_.table_->Find(4)->references[0].subject, "e.old");
+  EXPECT_EQ(new_.table_->Find(4)->guid, old_.table_->Find(4)->guid);
+}
+
+TEST_F(SchemaTransferTest, AConflictConcernsOnlyTheTopicsThatUseItsId) {
+  old_.Add("Name", Enum("A"));
+  old_.Add("a-value", Referring("Name"));
+  old_.Add("b-value", Enum("B"));
+  old_.Add("b-c-value", Enum("C"));
+  new_.Add("other", Enum("X"));
+  const TopicVerdicts verdicts = Merge({{"a"}, {"b"}, {"named", true}, {"plain"}});
+  EXPECT_THAT(verdicts.topics, ElementsAre(testing::Key("a"), testing::Key("named")));
+  EXPECT_EQ(verdicts.topics.at("a"),
+            absl::AlreadyExistsError("Name version 1: the ID 1 names another schema here"));
+  EXPECT_THAT(Merge({{"plain"}}).others, ElementsAre(HasSubstr("Name version 1")));
+  EXPECT_EQ(new_.Ask("GET", "/subjects"), Json::array({"b-value", "other"}));
+  EXPECT_EQ(new_.Add("next", Enum("N")), 105);
+}
+
+TEST_F(SchemaTransferTest, EqualTextsWithDifferentReferencesConflict) {
+  old_.Store("e", 1, 1, Enum("A"));
+  new_.Store("e", 1, 2, Enum("B"));
+  for (TestRegistry* site : {&old_, &new_}) site->Store("t-value", 1, 3, Referring("e"));
+  EXPECT_TRUE(absl::IsAlreadyExists(Merge({{"t"}}).topics.at("t")));
+}
+
+TEST_F(SchemaTransferTest, ASubjectWithAnotherHistoryKeepsItsLatestVersion) {
+  old_.Add("t-value", Enum("A"));
+  old_.Add("t-value", Enum("AB"));
+  new_.Store("t-value", 1, 50, Enum("X"));
+  for (int i = 0; i < 2; ++i) EXPECT_THAT(Merge({{"t"}}).topics, IsEmpty());
+  EXPECT_EQ(new_.Ask("GET", "/subjects/t-value/versions/latest")["id"], 50);
+  EXPECT_EQ(new_.Ask("GET", "/schemas/ids/2"), old_.Ask("GET", "/schemas/ids/2"));
+  EXPECT_EQ(new_.table_->versions(), 3U);
+}
+
+TEST_F(SchemaTransferTest, ATeamOnlyComparesAndLearnsNothingOfOtherSchemas) {
+  for (const std::string name : {"A", "B", "C"}) old_.Add("shop" + name + "-value", Enum(name));
+  new_.Store("shopA-value", 1, 1, {{"schema", " " + TextOf(Enum("A")["schema"])}});
+  new_.Add("bulk", Enum("B"));
+  new_.team_ = "shop";
+  const TopicVerdicts verdicts = Merge({{"shopA"}, {"shopB"}, {"shopC"}});
+  EXPECT_FALSE(verdicts.topics.contains("shopA"));
+  EXPECT_THAT(verdicts.topics.at("shopB").ToString(), HasSubstr("may not read"));
+  EXPECT_THAT(verdicts.topics.at("shopC").ToString(), HasSubstr("cannot be imported: denied"));
+  EXPECT_EQ(new_.log_.size(), 2U);
+}
+
+TEST_F(SchemaTransferTest, ATeamsBundleHasItsReferencesAndTheHighestId) {
+  old_.Add("shared", Enum("A"));
+  old_.Add("shop-value", Referring("shared"));
+  old_.Add("shop-other-value", Enum("B"));
+  old_.Add("bulk-value", Enum("C"));
+  old_.team_ = "shop";
+  const Bundle bundle = FetchForTopics(Source(), {"shop"}).value();
+  EXPECT_EQ(bundle.All(), VersionKeys({{"shared", 1}, {"shop-value", 1}}));
+  EXPECT_EQ(bundle.last_id, 4);
+}
+
+TEST_F(SchemaTransferTest, AReviewNamesEachUnsupportedSubject) {
+  old_.Add("fine", Enum("A"));
+  old_.Store(":.test:x", 1, 1, Enum("B"));
+  old_.Store("new", 1, 2, {{"schema", "edition = '2023';"}, {"schemaType", "PROTOBUF"}});
+  EXPECT_THAT(ReviewTable(*old_.table_).warnings,
+              ElementsAre(HasSubstr("':.test:x': schema contexts"), HasSubstr("editions")));
+  EXPECT_EQ(ReviewTable(*old_.table_).problem, "");
+  old_.Store("twin", 1, 1, Enum("C"));
+  EXPECT_THAT(ReviewTable(*old_.table_).problem, HasSubstr("second schema"));
+}
+
+}  // namespace
+}  // namespace cairn::schemas
