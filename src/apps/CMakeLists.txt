@@ -22,7 +22,8 @@ cairn_layer(apps EXCEPTIONS
        separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc why_text.cc
        backup/backup_state.cc backup/restore_state.cc state/apply_plan.cc state/cairn_state.cc
        commands/state.cc state/kafka_state.cc state/source_state.cc mirror/mirror_access.cc
-       commands/schema.cc schema/registry_client.cc schema/schema_import.cc
+       commands/schema.cc schema/registry_client.cc schema/schema_import.cc schema/record_encoder.cc schema/topic_review.cc
+       backup/restore_schemas.cc backup/saved_schemas.cc mirror/mirror_schemas.cc mirror/source_schemas.cc
   DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::mirror cairn::archive cairn::security cairn::json absl::time absl::strings
           CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
 

@@ -157,16 +157,20 @@ absl::StatusOr<std::string> PasswordOf(const ClientFlags& flags) {
   return security::ReadPasswordFile(*env::NewPosixFileSystem(), flags.password_file);
 }
 
-absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags) {
+absl::StatusOr<ClientOptions> OptionsOf(const ClientFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(std::string password, PasswordOf(flags));
-  CAIRN_ASSIGN_OR_RETURN(auto client,
-                         Client::Create({.address = flags.address,
-                                         .tls = flags.tls,
-                                         .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
-                                         .user = flags.user,
-                                         .password = std::move(password),
-                                         .rack = flags.rack,
-                                         .token = TokenSourceOf(flags)}));
+  return ClientOptions{.address = flags.address,
+                       .tls = flags.tls,
+                       .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
+                       .user = flags.user,
+                       .password = std::move(password),
+                       .rack = flags.rack,
+                       .token = TokenSourceOf(flags)};
+}
+
+absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(ClientOptions options, OptionsOf(flags));
+  CAIRN_ASSIGN_OR_RETURN(auto client, Client::Create(std::move(options)));
   if (isatty(STDERR_FILENO) == 1) {
     client->OnWaiting([timeout_s = flags.timeout_s](const absl::Status& why) {
       std::cerr << OneLine(base::StdView(why.message()))

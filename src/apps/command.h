@@ -59,6 +59,7 @@ void OnChosen(CLI::App& command, Chosen& chosen, const OutputFormat& output,
 
 // The content of --password-file; "" without --user. Errors: INVALID_ARGUMENT; those of reading.
 absl::StatusOr<std::string> PasswordOf(const ClientFlags& flags);
+absl::StatusOr<ClientOptions> OptionsOf(const ClientFlags& flags);
 absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags);
 
 // How long a reading command looks for another node after it has lost its node. With --follow it

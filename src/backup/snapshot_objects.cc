@@ -50,6 +50,15 @@ std::optional<SnapshotObject> ParseSnapshotName(std::string_view name) {
   return object;
 }
 
+std::string SchemasFolder(const base::Uuid& cluster) { return cluster.ToString() + "/schemas/"; }
+
+bool IsSchemasObject(std::string_view name) {
+  const auto cluster = base::Uuid::Parse(name.substr(0, name.find('/')));
+  uint64_t number = 0;
+  return cluster.ok() && name.starts_with(SchemasFolder(*cluster)) &&
+         absl::SimpleAtoi(base::AbslView(name.substr(SchemasFolder(*cluster).size())), &number);
+}
+
 std::string SealSnapshot(std::string_view document) {
   return base::StrCat(SealOf(document), document);
 }

@@ -27,6 +27,11 @@ SnapshotObject NextSnapshot(const base::Uuid& cluster, const std::vector<Snapsho
 // Nullopt for the name of any other object.
 std::optional<SnapshotObject> ParseSnapshotName(std::string_view name);
 
+// Where a backup keeps the schemas of topics that it copies without _schemas, with a slash at its
+// end. They are sealed like snapshots.
+std::string SchemasFolder(const base::Uuid& cluster);
+bool IsSchemasObject(std::string_view name);
+
 // `document` after a comment with its checksum.
 std::string SealSnapshot(std::string_view document);
 // Errors: DATA_LOSS.

@@ -115,7 +115,8 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
     if (object.name.ends_with(kOwnerName)) {
       CAIRN_RETURN_IF_ERROR(TakeOwner(store, object.name, verifier));
     }
-    if (deep && topic.empty() && ParseSnapshotName(object.name)) {
+    if (deep &&
+        ((topic.empty() && ParseSnapshotName(object.name)) || IsSchemasObject(object.name))) {
       CAIRN_RETURN_IF_ERROR(VerifySnapshot(store, object.name, verifier));
     }
     // The cluster has a few other objects beside the chains.

@@ -127,8 +127,8 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
     }
   }
   const std::string schemas(broker::kSchemasTopic);
-  if (inventory.source_topics.contains(schemas) && !inventory.mirror_topics.contains(schemas) &&
-      !selection.Matches(schemas)) {
+  if (goes_back && inventory.source_topics.contains(schemas) &&
+      !inventory.mirror_topics.contains(schemas) && !selection.Matches(schemas)) {
     found.warnings.push_back(base::StrCat(schemas, ": is not ", copied,
                                           ", and records with schema IDs are unreadable without it",
                                           advice));
@@ -163,6 +163,8 @@ absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelec
     (topic.settings.mirror ? inventory.mirror_topics : inventory.writable_topics)
         .insert(topic.name);
   }
+  if (MergesSchemas(selection, local))
+    inventory.source_topics.erase(std::string(broker::kSchemasTopic));
   return FindWithGroups(*SourceGroups(kafka, PendingCommits::kIgnore), std::move(inventory),
                         selection);
 }

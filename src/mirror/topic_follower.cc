@@ -93,9 +93,9 @@ std::vector<std::string> TopicFollower::SelectNames(const SourceMetadata& metada
 }
 
 absl::StatusOr<FollowedTopics> TopicFollower::Refresh() {
-  CAIRN_ASSIGN_OR_RETURN(std::vector<broker::TopicInfo> listed, context_.target.ListTopics());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<broker::TopicInfo> listed, context_.target.ListTopics());
   LocalTopics local;
-  for (broker::TopicInfo& topic : listed) local[topic.name] = std::move(topic);
+  for (const broker::TopicInfo& topic : listed) local[topic.name] = topic;
   const bool all_due = context_.NowMs() >= configs_due_ms_;
   // A mirror topic that another process has created must not seem deleted at the source.
   if (all_due || std::exchange(local_topics_, local.size()) != local.size()) known_names_.clear();
@@ -131,6 +131,14 @@ absl::StatusOr<FollowedTopics> TopicFollower::Refresh() {
     followed.routes.resize(
         std::min(followed.routes.size(), static_cast<size_t>(topic->partition_count)));
     followed.topic = std::make_shared<const broker::TopicInfo>(*std::move(topic));
+  }
+  if (options_.admit) options_.admit(result, listed);
+  for (const std::string& name : names) {
+    if (!result.contains(name)) {
+      ignored_.insert(name);
+    } else if (!result[name].status.ok()) {
+      result[name].topic = nullptr;
+    }
   }
   return result;
 }

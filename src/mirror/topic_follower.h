@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -19,15 +20,6 @@
 
 namespace cairn::mirror {
 
-struct FollowOptions {
-  TopicSelection topics;
-  Retention retention = Retention::kAsSource;
-  // Makes writable topics mirror topics, if they are a prefix of their source topics.
-  bool adopt = false;
-  // Changes nothing, and logs what it would do.
-  bool dry_run = false;
-};
-
 struct FollowedTopic {
   absl::Status status;                             // why the topic cannot be copied at present
   std::shared_ptr<const broker::TopicInfo> topic;  // null after an error, and in a dry run
@@ -35,6 +27,18 @@ struct FollowedTopic {
   bool has_mirror = false;                         // a mirror topic existed before this refresh
 };
 using FollowedTopics = std::map<std::string, FollowedTopic>;
+
+struct FollowOptions {
+  TopicSelection topics;
+  Retention retention = Retention::kAsSource;
+  // Makes writable topics mirror topics, if they are a prefix of their source topics.
+  bool adopt = false;
+  // Changes nothing, and logs what it would do.
+  bool dry_run = false;
+  // Sees the result of each refresh before a record of it is copied, and the topics that this
+  // cluster had before it. It may hold a topic back with an error, or remove it. May be null.
+  std::function<void(FollowedTopics&, const std::vector<broker::TopicInfo>&)> admit = nullptr;
+};
 
 class TopicFollower {
  public:

@@ -5,6 +5,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "mirror/errors.h"
 
 namespace cairn::mirror {
@@ -45,6 +46,18 @@ absl::StatusOr<std::vector<broker::TopicInfo>> FindMirrorTopics(const client::Mi
   if (topics.empty()) return not_found("that matches");
   std::ranges::sort(topics, {}, &broker::TopicInfo::name);
   return topics;
+}
+
+bool MergesSchemas(const TopicSelection& selection, const std::vector<broker::TopicInfo>& local) {
+  const auto is_registry = [](const broker::TopicInfo& topic) {
+    return !topic.settings.mirror && broker::IsWrittenByRegistry(topic.name, topic.settings);
+  };
+  const auto is_adopted = [](const broker::TopicInfo& topic) {
+    return topic.settings.mirror && topic.settings.mirror->epoch > broker::TopicMirror::kFirstEpoch;
+  };
+  return selection.Matches(broker::kSchemasTopic) &&
+         std::ranges::count(selection.names(), broker::kSchemasTopic) == 0 &&
+         std::ranges::any_of(local, is_registry) && std::ranges::none_of(local, is_adopted);
 }
 
 std::vector<std::string> NamesOf(const std::vector<broker::TopicInfo>& topics) {

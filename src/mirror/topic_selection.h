@@ -35,6 +35,11 @@ class TopicSelection {
 absl::StatusOr<std::vector<broker::TopicInfo>> FindMirrorTopics(const client::MirrorTarget& target,
                                                                 const TopicSelection& selection);
 
+// Whether the selected _schemas is merged into this cluster's own registry instead of being
+// mirrored, as after a mirror of some topics. Never after an adoption: a failback needs an exact
+// copy.
+bool MergesSchemas(const TopicSelection& selection, const std::vector<broker::TopicInfo>& local);
+
 std::vector<std::string> NamesOf(const std::vector<broker::TopicInfo>& topics);
 
 // The source topic of the mirror topic `topic`; it lives as long as `metadata`. Errors:

@@ -57,7 +57,7 @@ install_clients() {
     go-tests) list=go-tests/go.sum ;;
     mvn) list=java/pom.xml ;;
     connect) list=connect/pom.xml ;; # by Maven, too
-    mirrormaker | flink | kafka-tests | streams-tests) list=$manager/pom.xml ;;
+    avro | mirrormaker | flink | kafka-tests | streams-tests) list=$manager/pom.xml ;;
     make) list=librdkafka/package-lock.json ;;
   esac
   mkdir -p "$directory"
@@ -74,7 +74,7 @@ install_clients() {
           go test -c -vet=off -o "$directory/kafka-go" github.com/segmentio/kafka-go &&
           go test -c -vet=off -tags functional -o "$directory/sarama" github.com/IBM/sarama
         ;;
-      mvn | connect | mirrormaker | flink | kafka-tests | streams-tests) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
+      mvn | avro | connect | mirrormaker | flink | kafka-tests | streams-tests) mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory" ;;
       make)
         cp "$sources"/librdkafka/package*.json "$directory"
         cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts

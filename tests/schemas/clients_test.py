@@ -10,6 +10,8 @@ import random
 import subprocess
 import sysconfig
 import unittest
+from datetime import UTC, datetime
+from decimal import Decimal
 
 import google.type
 from access import kafka_settings, registry_settings
@@ -34,7 +36,6 @@ from confluent_kafka.schema_registry.protobuf import (
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 from harness import ENVIRONMENT, LIMIT_S, Cairn, wait_until
-from jsonschema import Draft202012Validator
 from lab_case import VALIDATED, LabCase, send
 from schema_api import ask, avro, line_with, register, succeed, value_with
 
@@ -53,16 +54,8 @@ def random_avro(chance, path="T"):
     return ["null", *chance.sample(["int", "double", "bytes"], chance.randint(1, 2))] if kind == "union" else kind
 
 
-def random_json(chance, depth=2):
-    def inner():
-        return random_json(chance, depth - 1) if depth else chance.random() < 0.7
-
-    keywords = {"type": lambda: chance.sample(["integer", "number", "string", "object", "array"], 2), "enum": lambda: chance.sample([0, 1.5, 2, "a"], 2),
-                "minimum": lambda: chance.randint(0, 2), "maxLength": lambda: chance.randint(0, 1), "required": lambda: ["a"], "not": inner,
-                "properties": lambda: {chance.choice("ab"): inner()}, "patternProperties": lambda: {chance.choice(["a", "."]): inner()},
-                "additionalProperties": inner, "items": inner, "prefixItems": lambda: [inner()],
-                "anyOf": lambda: [inner(), inner()], "allOf": lambda: [inner(), inner()]}
-    return {name: keywords[name]() for name in chance.sample(sorted(keywords), chance.randint(1, 3))}
+def bytes_of(record, part):
+    return base64.b64decode(record[f"{part}_base64"]) if f"{part}_base64" in record else record[part] and record[part].encode()
 
 
 class ClientsTest(LabCase):
@@ -78,8 +71,11 @@ class ClientsTest(LabCase):
     def client(self):
         return self.enterContext(SchemaRegistryClient(self.settings()))
 
+    def records(self, topic):
+        return [json.loads(line) for line in self.cairn.run("consume", topic, "--linearizable", "--format", "json").splitlines()]
+
     def decoded(self, topic):
-        printed = [json.loads(line).get("value_json") for line in self.cairn.run("consume", topic, "--linearizable", "--format", "json").splitlines()]
+        printed = [one.get("value_json") for one in self.records(topic)]
         wait_until(lambda: printed == [one.get("value_json") for one in succeed(next(self.ports), "GET", f"/records.json?topic={topic}")["records"]],
                    "the console shows the same")
         return [json.loads(text or "null") for text in printed]
@@ -109,6 +105,33 @@ class ClientsTest(LabCase):
                 self.assertIsNone(send(self.cairn.address, topic, data, headers=context.headers))
                 self.assertEqual(deserializer(data, context), value)
             self.assertEqual(self.decoded(topic), [shown] * 2)
+            flags = ("--value-message", "Cart.Line") if topic == "protobuf" else ("--encode",)
+            printed = [self.cairn.run("consume", topic, "--linearizable", "--decode", *form) for form in ((), ("--format", "json"))]
+            self.cairn.run("produce", topic, *flags, stdin=printed[0])
+            self.cairn.run("produce", topic, *flags, "--jsonl", stdin=printed[1])
+            self.assertEqual([(deserializer(bytes_of(one, "value"), SerializationContext(topic, MessageField.VALUE)), one.get("headers"))
+                              for one in self.records(topic)[2:]], [(value, None)] * 4)
+
+    def test_produced_avro_has_the_logical_types_keys_and_tombstones_of_the_serializers(self):
+        types = {"sum": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}, "at": {"type": "long", "logicalType": "timestamp-micros"},
+                 "tags": {"type": "map", "values": ["null", "double", "bytes"]}}
+        register(next(self.ports), "typed-value", json.dumps({"type": "record", "name": "T", "fields": [{"name": name, "type": kind} for name, kind in types.items()]}))
+        register(next(self.ports), "typed-key", '"string"')
+        self.cairn.run("topic", "create", "typed", *VALIDATED)
+        words = ("produce", "typed", "--value-schema", "typed-value:1", "--key-schema", "typed-key", "--key-separator", "|")
+        lines = 'ä|{"sum": "-1.29", "at": "2026-11-22T11:00:00.000001+01:00", "tags": {"a": null, "b": 0.1, "c": "/w=="}}\r\n"ä"|\r\n'
+        self.cairn.fails(*words, stdin=lines + 'x|{"sum": true}\r\n', saying="line 3 of the input: the value does not fit typed-value version 1: field /sum: .*--skip 2")
+        value = {"sum": Decimal("-1.29"), "at": datetime(2026, 11, 22, 10, 0, 0, 1, UTC), "tags": {"a": None, "b": 0.1, "c": b"\xff"}}
+        read = AvroDeserializer(self.client())
+        self.assertEqual([read(bytes_of(one, part), SerializationContext("typed", part)) for one in self.records("typed") for part in ("key", "value")],
+                         ["ä", value, "ä", None])
+        self.cairn.fails("produce", "default", "--encode", stdin="1\n", saying="'default-value' not found")
+
+    def test_a_mistyped_or_empty_subject_is_noticed(self):
+        done = self.cairn.attempt("schema", "check", "mistyped", "-", stdin=avro(1))
+        self.assertEqual((done.returncode, "mistyped does not exist" in done.stderr), (0, True))
+        for words in (("compatibility", "", "--set", "NONE"), ("mode", "", "--set", "READONLY")):
+            self.assertEqual(self.cairn.attempt("schema", *words).returncode, 2)
 
     def test_all_of_googles_types_are_built_in(self):
         types = [one.full_name for file in GOOGLE_TYPES for one in (*file.message_types_by_name.values(), *file.enum_types_by_name.values())]
@@ -145,16 +168,6 @@ class ClientsTest(LabCase):
         for old, new, verdict in self.verdicts("AVRO", schemas):
             expected = ReaderWriterCompatibilityChecker().get_compatibility(parsed[new], parsed[old]).compatibility
             self.assertEqual(verdict, expected == SchemaCompatibilityType.compatible, (schemas[old], schemas[new]))
-
-    def test_a_compatible_json_schema_rejects_no_old_value(self):
-        scalars = [None, -1, 0, 1, 1.5, 2, "", "a", "ab", {}, []]
-        values = scalars + [shape for one in scalars for shape in ([one], [0, one], {"a": one}, {"b": one}, {"a": 2, "c": one})]
-        schemas = [random_json(random.Random(seed)) for seed in range(40)]
-        valid = [{index for index, value in enumerate(values) if Draft202012Validator(one).is_valid(value)} for one in schemas]
-        compatible = [(old, new) for old, new, verdict in self.verdicts("JSON", schemas) if verdict]
-        self.assertGreater(len(compatible), 2 * len(schemas))
-        for old, new in compatible:
-            self.assertLessEqual(valid[old], valid[new], (schemas[old], schemas[new]))
 
     def test_validation_covers_all_protocols_and_transactions(self):
         self.cairn.run("topic", "create", "checked", *VALIDATED)

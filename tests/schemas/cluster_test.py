@@ -130,6 +130,9 @@ class ClusterTest(LabCase):
         self.assertEqual(cairn.run("schema", "register", "a", "-", stdin=avro(1)), "a: version 1, ID 1\n")
         self.assertEqual(cairn.run("schema", "compatibility", "a", "--set", "full"), "FULL\n")
         self.assertEqual(cairn.json("schema", "delete", "a", "latest", "--yes"), {"deleted": [1]})
+        source = ("schema", "import", f"https://{cairn.address}")
+        self.assertEqual(cairn.run(*source, f"--schema-registry-ca-file={folder}/ca.pem"), "imported 1 version\n")
+        self.assertEqual(Cairn(self.lab, "importer").run(*source, *files("--schema-registry", "ann")), "imported 1 version\n")
 
 
 unittest.main()

@@ -1,10 +1,13 @@
 """An ID names one schema across backups, the archive, the mirror and an import."""
+import json
+import shutil
 import unittest
 
 from access import registry_settings
-from harness import Cairn
+from harness import Cairn, wait_until
 from lab_case import VALIDATED, LabCase
 from schema_api import ask, avro, line_with, register, succeed
+from teams import Teams, password_of
 
 GAP = 100_000
 
@@ -40,7 +43,7 @@ class SitesTest(LabCase):
 
     def test_a_restore_keeps_the_ids_and_continues_after_a_gap(self):
         lost, backup = self.site("lost"), str(self.lab.directory / "backup")
-        self.assertIn("has not copied _schemas", lost.attempt("backup", backup, "orders").stderr)
+        lost.run("backup", backup, "orders")
         lost.run("backup", backup)
         saved = everything(lost)
         self.assertEqual(evolve(lost, "not saved"), 2)
@@ -55,8 +58,91 @@ class SitesTest(LabCase):
 
         other = Cairn(self.lab, "other")
         register(other.ports[0], "other", avro("other"))
-        other.fails("restore", "--from", backup, "--copy", saying="might name other schemas")
+        other.fails("restore", "--from", backup, "--copy", saying="'orders' lacks its schemas: orders-value version 1: the ID 1 names another schema")
         self.assertEqual(other.ends("orders"), [])
+        other.run("restore", "--from", backup, "--copy", "--topic", "orders", "--without-schemas")
+
+    def test_topics_that_are_restored_one_by_one_bring_their_schemas(self):
+        lost, new, backup = self.site("whole"), Cairn(self.lab, "stepwise"), str(self.lab.directory / "whole")
+        register(lost.ports[0], "users-value", avro("users"))
+        lost.run("backup", backup)
+        self.assertIn("restored 1 schema version\n", new.run("restore", "--from", backup, "--copy", "--topic", "orders"))
+        self.assertEqual(new.run("consume", "orders", "--decode"), 'old\n{"n":21}\n')
+        evolve(lost, "only in a later run")
+        lost.run("backup", backup, "orders")
+        self.assertIn("_schemas  merged", new.run("restore", "--from", backup, "--copy"))
+        self.assertEqual(everything(new), everything(lost))
+        self.assertEqual(evolve(new, "new"), GAP + 4)
+
+    def test_a_team_copies_its_schemas_and_only_an_administrator_imports_them(self):
+        east, west, backup = Teams(self.lab, "shop-east"), Teams(self.lab, "shop-west"), self.lab.directory / "team"
+        east.shop.run("topic", "create", "shop-orders")
+        east.admin.run("schema", "register", "shared", "-", stdin=avro("shared"))
+        east.admin.run("schema", "register", "shop-orders-value", "-", "--type", "avro", "--reference", "Order=shared:1", stdin='["Order"]')
+        east.shop.run("produce", "shop-orders", "--encode", stdin='{"n":7}\n')
+        for _ in range(2):
+            east.shop.run("backup", str(backup), "shop-orders", "--verify-all")
+        (saved,) = backup.glob("*/schemas/*")
+        restore = ("restore", "--from", str(backup), "--copy", "--topic", "shop-orders", "--as")
+        mirror = ("mirror", "run", "--once", "shop-orders", "--from", east.admin.address, "--from-user", "shop",
+                  "--from-password-file", self.lab.write("shop-login", password_of("shop")))
+        west.manage("acl", "allow", "shop", "describe", "--cluster")
+        west.shop.fails(*restore, "shop-a", saying="is missing here, and cannot be imported")
+        self.assertIn("shop-orders: is copied without schema", west.shop.attempt(*mirror).stderr)
+        west.admin.run(*mirror)
+        west.shop.run(*restore, "shop-a")
+        self.assertEqual(west.shop.run("consume", "shop-a", "--decode"), '{"n":7}\n')
+
+        saved.write_text(saved.read_text().replace("Order", "Other"))
+        west.admin.fails(*restore, "shop-b", saying="wrong checksum")
+        east.shop.fails("backup", str(backup), "shop-orders", "--verify-all", saying="wrong checksum")
+        shutil.rmtree(saved.parent)  # as before release 0.6
+        self.assertIn("the backup does not have them", west.admin.json(*restore, "shop-b")["warnings"][0])
+
+    def test_a_mirror_of_some_topics_follows_their_schemas(self):
+        source, standby = self.site("partial"), Cairn(self.lab, "following")
+        mirror = standby.start_mirror("run", "--from", source.address, "orders")
+        mirror.await_output("schema versions copied: 1")
+        evolve(source, "later")
+        wait_until(lambda: everything(standby) == everything(source), "the new version is copied")
+        mirror.stop()
+        register(source.ports[0], "users-value", avro("users"))
+        self.assertIn("_schemas: is merged", standby.attempt("mirror", "run", "--once", "--from", source.address).stderr)
+        standby.run("mirror", "verify", "*", "--data-only")
+        register(source.ports[0], "orders-value", avro("last"))
+        standby.fails("mirror", "verify", "orders", saying="orders: schema orders-value version 3: the ID 4 is missing here")
+        standby.run("mirror", "promote", "*", "--quiet-ms", "100")
+        self.assertEqual(everything(standby), everything(source))
+        self.assertGreater(evolve(standby, "new"), GAP + 4)
+
+    def test_a_conflicting_id_stops_its_topic_before_the_first_record(self):
+        source, taken = self.site("conflicting"), Cairn(self.lab, "taken")
+        source.run("topic", "create", "plain")
+        source.run("produce", "plain", stdin="text\n")
+        register(taken.ports[0], "weather-value", avro("weather"))
+        for words in (("run", "--dry-run"), ("run", "--once"), ("promote",)):
+            taken.fails("mirror", *words, "orders", "plain", "--from", source.address, saying="orders: .*the ID 1 names another schema here")
+        self.assertEqual((taken.ends("orders"), taken.ends("plain")), ([0], [1]))
+
+    def test_verify_names_what_a_takeover_would_not_support(self):
+        old, new = Cairn(self.lab, "foreign"), Cairn(self.lab, "heir-of-foreign")
+        old.run("topic", "create", "_schemas", "--config", "cleanup.policy=compact")
+
+        def store(subject, schema):
+            key = {"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1}
+            old.run("produce", "_schemas", "--jsonl", stdin=json.dumps({"key": json.dumps(key), "value": schema and json.dumps({"id": 5, "schema": schema})}))
+            new.run("mirror", "run", "--once", "--from", old.address)
+
+        for subject in ("a", ":.test:a", "twin"):
+            store(subject, avro(subject))
+        for site, *words in ((old, "schema", "verify"), (new, "mirror", "verify"), (new, "mirror", "promote", "*")):
+            site.fails(*words, saying="gives the ID 5 to a second schema")
+        store("twin", None)
+        for said in (old.run("schema", "verify"), new.attempt("mirror", "verify").stderr):
+            self.assertRegex(said, "':.test:a': schema contexts are not supported\n.*has no default level")
+        new.run("mirror", "promote", "*", "--quiet-ms", "100")
+        new.run("topic", "alter", "_schemas", "--config", "cairn.schema.registry=true")
+        self.assertEqual(register(new.ports[0], "b", avro("b")), 6)
 
     def test_the_archive_has_the_schemas(self):
         archive = self.lab.directory / "archive"
@@ -74,9 +160,6 @@ class SitesTest(LabCase):
 
     def test_a_failback_replaces_diverged_schemas_and_can_save_their_ids(self):
         east, west = self.site("east"), Cairn(self.lab, "west")
-        west.run("mirror", "run", "--once", "--from", east.address, "orders")
-        status = west.attempt("mirror", "status", "orders")
-        self.assertIn("_schemas: is not mirrored", status.stdout + status.stderr)
         west.run("mirror", "run", "--once", "--from", east.address)
         self.assertEqual(everything(west), everything(east))
         west.fails("schema", "register", "new", "-", stdin=avro("new"), saying="mirror topic")
@@ -97,7 +180,7 @@ class SitesTest(LabCase):
 
     def test_a_standby_without_the_schemas_does_not_repeat_their_ids(self):
         source, standby = self.site("source"), Cairn(self.lab, "standby")
-        standby.run("mirror", "run", "--once", "--from", source.address, "orders")
+        standby.run("mirror", "run", "--once", "--from", source.address, "orders", "--without-schemas")
         standby.run("mirror", "promote", "*", "--force", "--yes")
         self.assertEqual(evolve(standby, "new"), GAP + 1)
 
@@ -112,6 +195,12 @@ class SitesTest(LabCase):
         self.assertEqual(everything(new), everything(old))
         self.assertEqual(ask(new.ports[0], "GET", "/config/a%2Fb"), (200, {"compatibilityLevel": "NONE"}))
         self.assertEqual(register(new.ports[0], "next", avro("next")), 4)
+        new.run("schema", "mode", "--set", "READONLY")
+        old.run("schema", "delete", "a/b", "--yes")
+        new.run("schema", "import", *registry_of(old))
+        self.assertEqual((new.run("schema", "list"), new.run("schema", "mode")), ("next\norders-value\n", "READONLY\n"))
+        succeed(new.ports[0], "PUT", "/mode?force=true", {"mode": "IMPORT"})
+        new.run_until_ok("cluster", "why", saying="IMPORT mode")
 
 
 unittest.main()

@@ -14,7 +14,6 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
-#include "broker/schema_topic.h"
 #include "broker/topic.h"
 #include "client/client_impl.h"
 
@@ -211,12 +210,6 @@ absl::StatusOr<RestoreWork> ChooseTopics(env::ObjectStore& store, const RestoreC
   CAIRN_ASSIGN_OR_RETURN(archive::TopicList list, backup::ReadTopicList(store, work.cluster));
   if (choice.until_ms) list = ListAt(list, *choice.until_ms);
   CAIRN_ASSIGN_OR_RETURN(work.topics, Choose(list, choice));
-  if (list.Find(std::string(broker::kSchemasTopic)) != nullptr &&
-      std::ranges::count(work.topics, broker::kSchemasTopic, &TopicWork::name) == 0) {
-    work.notes.emplace_back(
-        "_schemas  not restored: records with schema IDs need the registry that they were written "
-        "with");
-  }
   return work;
 }
 
@@ -294,28 +287,6 @@ absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore&
           base::StrCat("the settings of topic '", name, "': ", base::StdView(altered.message())));
     }
   }
-  return absl::OkStatus();
-}
-
-absl::Status CopySchemas(const std::shared_ptr<Client>& client, env::ObjectStore& store,
-                         RestoreWork& work) {
-  const auto topic = std::ranges::find(work.topics, broker::kSchemasTopic, &TopicWork::name);
-  if (topic == work.topics.end() || topic->how != TopicWork::How::kCopy) return absl::OkStatus();
-  const std::vector<PartitionWork*> partitions =
-      work.PartitionsOf(static_cast<size_t>(topic - work.topics.begin()));
-  RestoreWork alone{.cluster = work.cluster, .topics = {*topic}};
-  for (const PartitionWork* one : partitions) alone.partitions.emplace_back(*one).topic = 0;
-  CAIRN_RETURN_IF_ERROR(CopyTopics(client, store, /*keep_all=*/false, alone));
-  if (!alone.findings.empty()) {
-    return absl::FailedPreconditionError(
-        base::StrCat("no other topic was restored, because its schema IDs might name other schemas "
-                     "here; select topics with --topic to restore them anyway. The cause: ",
-                     alone.findings.front()));
-  }
-  for (size_t i = 0; i < partitions.size(); ++i)
-    partitions[i]->written = alone.partitions[i].written;
-  work.notes.insert(work.notes.end(), alone.notes.begin(), alone.notes.end());
-  topic->how = TopicWork::How::kThere;
   return absl::OkStatus();
 }
 

@@ -26,7 +26,7 @@ struct TopicWork {
   enum class How : uint8_t {
     kCopy,
     kLink,
-    kThere,  // was linked by an earlier run, or copied by CopySchemas
+    kThere,  // was linked by an earlier run, or is _schemas after RestoreSchemas
   };
   archive::ArchivedTopic archived;
   std::string name;  // in the cluster
@@ -50,6 +50,7 @@ struct RestoreWork {
   std::vector<std::string> findings;  // what was not restored, which did not stop the others
   std::vector<std::string> notes;     // what the user should know of the topics that were restored
   std::vector<std::string> state;     // the groups, users, ACLs and quotas that were restored
+  std::vector<std::string> warnings;  // what could not be checked
 
   // By partition.
   std::vector<PartitionWork*> PartitionsOf(size_t topic);
@@ -69,7 +70,8 @@ struct RestoreChoice {
   std::optional<int64_t> until_ms;  // as they were then
   bool allow_incomplete = false;    // also compacted topics that may lack keys
   Offsets offsets = Offsets::kConsistent;
-  bool access = false;  // also users, ACLs and quotas
+  bool access = false;           // also users, ACLs and quotas
+  bool without_schemas = false;  // they are neither compared nor imported
 };
 
 // What follows waits for the store, and for the cluster, and has their errors. What concerns one
@@ -85,11 +87,6 @@ absl::Status PlanPartitions(env::ObjectStore& store, const RestoreChoice& choice
 // switched off.
 absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore& store,
                         bool keep_all, RestoreWork& work);
-
-// Copies _schemas, if it is chosen, before any other topic. Errors: also FAILED_PRECONDITION if the
-// cluster has other schemas.
-absl::Status CopySchemas(const std::shared_ptr<Client>& client, env::ObjectStore& store,
-                         RestoreWork& work);
 
 // Chooses which topics are linked: those that the cluster does not have yet.
 absl::Status ChooseLinked(Admin& admin, RestoreWork& work);

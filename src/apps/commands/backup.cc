@@ -14,6 +14,7 @@
 #include "apps/backup/backup_state.h"
 #include "apps/backup/copy_partitions.h"
 #include "apps/backup/remote_partition.h"
+#include "apps/backup/saved_schemas.h"
 #include "apps/backup/topic_settings.h"
 #include "apps/command.h"
 #include "apps/opened_store.h"
@@ -67,7 +68,7 @@ struct BackupResult {
   bool is_new = false;  // the store had no backup of this cluster
   std::vector<PartitionRow> partitions;
   std::vector<std::string> findings;  // faults of single partitions; the other partitions went on
-  std::vector<std::string> warnings;  // about the state
+  std::vector<std::string> warnings;  // about the state and the schemas
 };
 
 // The topics to copy. Errors: NOT_FOUND (UNKNOWN_TOPIC).
@@ -346,13 +347,13 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
         rows.begin(), rows.end(),
         [](const PartitionRow& row) { return row.topic != broker::kSchemasTopic; });
     const std::span schemas(first_schema, rows.end());
+    // An interrupted run has the schemas as of its start. The second call repeats any warning.
+    if (std::vector<std::string> repeated; schemas.empty())
+      CAIRN_RETURN_IF_ERROR(SaveSchemas(*client, store, cluster, *topics, repeated));
     CAIRN_RETURN_IF_ERROR(
         BackUpPartitions(*client, store, flags.verify, {rows.begin(), first_schema}, result));
     CAIRN_RETURN_IF_ERROR(BackUpPartitions(*client, store, flags.verify, schemas, result));
-    if (schemas.empty() && admin.DescribeTopic(std::string(broker::kSchemasTopic)).ok()) {
-      result.warnings.emplace_back(
-          "this run has not copied _schemas, without which records with schema IDs are unreadable");
-    }
+    CAIRN_RETURN_IF_ERROR(SaveSchemas(*client, store, cluster, *topics, result.warnings));
     WarnIfBehind(snapshot, result);
     return flags.verify_all ? VerifyAll(store, cluster, flags.topics, result) : absl::OkStatus();
   }();

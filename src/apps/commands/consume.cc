@@ -302,7 +302,12 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
   client.timeout_s = decoding::SchemaRegistry::kTimeoutMs / 1000.0;
   using Role = decoding::SchemaRegistry::Role;
   sources.registry = std::make_shared<decoding::SchemaRegistry>(
-      [registry = std::make_shared<RegistryClient>(client)](const std::string& path, int64_t) {
+      [client, registry = std::shared_ptr<RegistryClient>()](
+          const std::string& path, int64_t) mutable -> absl::StatusOr<std::string> {
+        if (registry == nullptr) {
+          CAIRN_ASSIGN_OR_RETURN(ClientOptions options, OptionsOf(client));
+          registry = std::make_shared<RegistryClient>(std::move(options));
+        }
         return registry->Send("GET", path + "?deleted=true");
       },
       env::SystemClock(), flags.decode ? Role::kConfigured : Role::kDefault);

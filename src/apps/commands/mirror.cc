@@ -18,12 +18,14 @@
 #include "apps/mirror/metrics_server.h"
 #include "apps/mirror/mirror_access.h"
 #include "apps/mirror/mirror_output.h"
+#include "apps/mirror/mirror_schemas.h"
 #include "apps/mirror/source_flags.h"
 #include "apps/number_flag.h"
 #include "apps/workers.h"
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/schema_topic.h"
 #include "env/task_thread.h"
 #include "mirror/back/back_copier.h"
 #include "mirror/back/new_topics.h"
@@ -48,6 +50,7 @@ struct MirrorFlags {
   bool adopt = false;
   bool yes = false;
   bool data_only = false;
+  bool without_schemas = false;
   bool copies_access = false;
   AccessCopy access;
   mirror::PromoteOptions promote;
@@ -66,6 +69,7 @@ struct MirrorJob {
   mirror::StopSignal& stop;
   ConsoleLog& log;
   MirrorAccess& access;
+  MirrorSchemas* schemas;  // null: --without-schemas
 };
 
 // A process that copies in one direction.
@@ -145,7 +149,11 @@ absl::Status RunMirror(const MirrorJob& job) {
                         {.topics = mirror::TopicSelection(flags.topics),
                          .retention = flags.retention(),
                          .adopt = flags.adopt,
-                         .dry_run = flags.dry_run},
+                         .dry_run = flags.dry_run,
+                         .admit =
+                             [&job](mirror::FollowedTopics& followed, const auto& local) {
+                               if (job.schemas != nullptr) job.schemas->Admit(followed, local);
+                             }},
                         flags.rate);
   std::optional<env::TaskThread> access_thread;  // joined after the stop
   const absl::Cleanup stop = [&job] { job.stop.Set(); };
@@ -168,7 +176,12 @@ absl::Status RunMirror(const MirrorJob& job) {
                    {.step = [] { WaitInterrupted(kMirrorPollMs); },
                     .stats = [&] { return mirror.Stats(); },
                     .last_failure = [&] { return mirror.last_failure(); },
-                    .finish = [&] { return with_access(mirror.SyncOnce()); }},
+                    .finish =
+                        [&] {
+                          absl::Status status = with_access(mirror.SyncOnce());
+                          if (job.schemas != nullptr) status.Update(job.schemas->Finish());
+                          return status;
+                        }},
                    watch);
 }
 
@@ -234,6 +247,35 @@ void WarnOfAccess(const MirrorJob& job) {
   for (const std::string& line : found->warnings) job.log.Line("warning: " + line);
 }
 
+absl::StatusOr<MirrorSchemas::Findings> CheckSchemas(const MirrorJob& job) {
+  if (job.schemas == nullptr) return MirrorSchemas::Findings();
+  return job.schemas->Check(job.topics);
+}
+
+// Logs all findings. Errors: also MIRROR_STOPPED for a conflict.
+absl::Status WarnOfSchemas(const MirrorJob& job, mirror::Notes& notes) {
+  CAIRN_ASSIGN_OR_RETURN(const MirrorSchemas::Findings found, CheckSchemas(job));
+  for (const auto* lines : {&found.conflicts, &found.missing, &found.warnings, &found.unchecked}) {
+    for (const std::string& line : *lines) notes.Once("warning: " + line);
+  }
+  if (found.conflicts.empty()) return absl::OkStatus();
+  return mirror::Stopped(found.conflicts.front() + "; --without-schemas skips this check");
+}
+
+absl::Status VerifySchemas(const MirrorJob& job, mirror::Verification& result) {
+  constexpr int kRepeats = 4;  // a running mirror copies new schemas within this many pauses
+  constexpr int64_t kPauseMs = 2'000;
+  CAIRN_ASSIGN_OR_RETURN(MirrorSchemas::Findings found, CheckSchemas(job));
+  for (int i = 0; i < kRepeats && !found.missing.empty() && job.stop.Pause(kPauseMs); ++i) {
+    CAIRN_ASSIGN_OR_RETURN(found, CheckSchemas(job));
+  }
+  for (const auto* lines : {&found.conflicts, &found.missing})
+    result.differences.insert(result.differences.end(), lines->begin(), lines->end());
+  for (const auto* lines : {&found.warnings, &found.unchecked})
+    result.warnings.insert(result.warnings.end(), lines->begin(), lines->end());
+  return absl::OkStatus();
+}
+
 absl::Status ShowMirrorStatus(const MirrorJob& job) {
   const mirror::MirrorStatus status = mirror::ReadStatus(job.context, job.topics);
   PrintMirrorStatus(status, job.flags.client.output);
@@ -268,6 +310,7 @@ absl::Status VerifyMirror(const MirrorJob& job) {
   });
   job.log.EndProgress();
   CAIRN_RETURN_IF_ERROR(result.status());
+  CAIRN_RETURN_IF_ERROR(VerifySchemas(job, *result));
   for (const std::string& warning : result->warnings) job.log.Line("warning: " + warning);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
   result->differences.insert(result->differences.end(), missing.begin(), missing.end());
@@ -282,6 +325,7 @@ absl::Status VerifyMirror(const MirrorJob& job) {
 }
 
 absl::Status PromoteMirror(const MirrorJob& job) {
+  mirror::Notes notes(job.context);
   if (job.flags.promote.force) {
     CAIRN_RETURN_IF_ERROR(
         Confirm(base::StrCat("Promote ", base::JoinItems(mirror::NamesOf(job.topics), ", "),
@@ -289,12 +333,17 @@ absl::Status PromoteMirror(const MirrorJob& job) {
                 job.flags.client, job.flags.yes));
   } else {
     CAIRN_RETURN_IF_ERROR(RequireComplete(job, "nothing was promoted"));
+    CAIRN_RETURN_IF_ERROR(mirror::About("nothing was promoted", WarnOfSchemas(job, notes)));
     WarnOfAccess(job);
   }
   CAIRN_ASSIGN_OR_RETURN(const auto promoted,
                          mirror::Promote(job.context, job.topics, job.flags.promote));
   PrintPromoted(promoted, job.flags.client.output);
-  return absl::OkStatus();
+  if (job.flags.promote.force ||
+      std::ranges::count(promoted, broker::kSchemasTopic, &broker::TopicInfo::name) > 0)
+    return absl::OkStatus();
+  // Producers may have registered schemas while the promotion waited for them.
+  return mirror::About("after the promotion", WarnOfSchemas(job, notes));
 }
 
 using MirrorWork = absl::Status (*)(const MirrorJob&);
@@ -321,7 +370,12 @@ absl::Status DoMirrorWork(MirrorWork work, const MirrorFlags& flags) {
   ConsoleLog log;
   const mirror::Context context{access, target, [&log](const auto& line) { log.Line(line); }};
   MirrorAccess rules(context, source, connection, mirror::TopicSelection(flags.topics));
-  return work({flags, context, topics, stop, log, rules});
+  MirrorSchemas schemas(context, source,
+                        {.selection = mirror::TopicSelection(flags.topics),
+                         .imports = work != VerifyMirror && !flags.dry_run,
+                         .adopts = flags.adopt});
+  return work(
+      {flags, context, topics, stop, log, rules, flags.without_schemas ? nullptr : &schemas});
 }
 
 std::pair<CLI::App*, std::shared_ptr<MirrorFlags>> AddMirrorSubcommand(
@@ -330,6 +384,11 @@ std::pair<CLI::App*, std::shared_ptr<MirrorFlags>> AddMirrorSubcommand(
   CLI::App* const command = parent.add_subcommand(name, what);
   command->add_option("TOPIC", flags->topics, "Topic names, or prefixes that end with *")
       ->required(work == PromoteMirror || work == CopyBack);
+  if (work != ShowMirrorStatus && work != CopyBack) {
+    command->add_flag("--without-schemas", flags->without_schemas,
+                      "Neither import nor check the schemas of the topics. A selected _schemas is "
+                      "still mirrored");
+  }
   AddSourceFlags(*command, flags->source);
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output, [&chosen, flags, work] {

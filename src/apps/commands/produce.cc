@@ -19,11 +19,13 @@
 #include "apps/number_flag.h"
 #include "apps/records/produce_source.h"
 #include "apps/report.h"
+#include "apps/schema/record_encoder.h"
 #include "apps/separator_flag.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/producer.h"
+#include "client/client_impl.h"
 #include "log/compression.h"
 
 namespace cairn::apps {
@@ -37,6 +39,9 @@ struct ProduceFlags {
   std::optional<std::string> key;
   std::vector<std::string> headers;  // NAME=VALUE
   SourceOptions source;
+  bool encode = false;
+  SchemaChoice key_schema;
+  SchemaChoice value_schema;
   uint64_t skip = 0;
   std::string codec = "none";
   int64_t linger_ms = 5;
@@ -131,9 +136,24 @@ absl::StatusOr<ProducerOptions> MakeOptions(const ProduceFlags& flags, Tally& ta
   };
 }
 
+absl::Status EncodeLine(RecordEncoder& encoder, uint64_t line, Record& record) {
+  const absl::StatusOr<Record> encoded = encoder.Encode(record);
+  if (!encoded.ok())
+    return absl::DataLossError(
+        base::StrCat("line ", line, " of the input: ", encoded.status().message()));
+  record = *encoded;
+  return absl::OkStatus();
+}
+
 // Everything of the input that could be read is on disk when it returns OK.
 absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
+  std::optional<RecordEncoder> encoder;
+  if (flags.source.encoded.key || flags.source.encoded.value) {
+    RegistryClient registry(client->impl().options());
+    CAIRN_ASSIGN_OR_RETURN(encoder,
+                           RecordEncoder::Create(registry, flags.key_schema, flags.value_schema));
+  }
   Tally tally;
   CAIRN_ASSIGN_OR_RETURN(const ProducerOptions options, MakeOptions(flags, tally));
   CAIRN_ASSIGN_OR_RETURN(const auto producer, Producer::Create(std::move(client), options));
@@ -160,7 +180,8 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
     if (flags.key) record.key = *flags.key;
     if (!headers.empty()) record.headers = headers;
     record.traceparent = records < kMaxTracedRecords ? traceparent : std::string_view();
-    failure = producer->Produce(record);
+    if (encoder) failure = EncodeLine(*encoder, source.position(), record);
+    if (failure.ok()) failure = producer->Produce(record);
     if (!failure.ok()) break;
     ++records;
     taken = source.position();
@@ -202,7 +223,43 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   return told;
 }
 
-int Run(const ProduceFlags& flags, const Chosen& chosen) {
+void AddEncodingFlags(CLI::App& command, ProduceFlags& flags, CLI::Option* raw) {
+  command
+      .add_flag("--encode", flags.encode,
+                "Encode JSON values with the latest schema of the subject TOPIC-value")
+      ->excludes(raw);
+  for (const auto& [part, choice] :
+       {std::pair("value", &flags.value_schema), {"key", &flags.key_schema}}) {
+    command
+        .add_option(
+            base::StrCat("--", part, "-schema"), choice->subject,
+            base::StrCat("Encode JSON ", part, "s with this subject of the schema registry"))
+        ->type_name("SUBJECT[:VERSION]")
+        ->check([](const std::string& text) { return text.empty() ? "must not be empty" : ""; })
+        ->excludes(raw);
+    command
+        .add_option(base::StrCat("--", part, "-message"), choice->message,
+                    base::StrCat("Protobuf message of the ", part,
+                                 "s. By default, the first of the schema"))
+        ->type_name("NAME");
+  }
+}
+
+// Derives the subjects and the form of the input.
+void ChooseEncoding(ProduceFlags& flags) {
+  if (flags.value_schema.subject.empty() && (flags.encode || !flags.value_schema.message.empty()))
+    flags.value_schema.subject = flags.topic + "-value";
+  if (flags.key_schema.subject.empty() && !flags.key_schema.message.empty())
+    flags.key_schema.subject = flags.topic + "-key";
+  SourceOptions& source = flags.source;
+  source.encoded = {.key = !flags.key_schema.subject.empty(),
+                    .value = !flags.value_schema.subject.empty()};
+  if (source.encoded.value && !source.jsonl && source.key_separator.empty())
+    source.json_value = true;
+}
+
+int Run(ProduceFlags& flags, const Chosen& chosen) {
+  ChooseEncoding(flags);
   CatchInterrupts();
   int fd = STDIN_FILENO;
   if (!flags.file.empty() && flags.file != "-") {
@@ -267,6 +324,7 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
   raw->excludes(separator)->excludes(jsonl)->excludes(json_value);
   jsonl->excludes(separator)->excludes(json_value);
   json_value->excludes(separator);
+  AddEncodingFlags(*command, *flags, raw);
   AddNumber(
       *command, "--skip", flags->skip,
       "Skip this many lines of input (blocks with --raw). A failed run prints the number to use")

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "apps/backup/restore_schemas.h"
 #include "apps/backup/restore_state.h"
 #include "apps/backup/restore_work.h"
 #include "apps/backup/store_list.h"
@@ -59,7 +60,8 @@ void PrintJson(const RestoreWork& work, bool dry_run) {
                                    {"partitions", std::move(rows)},
                                    {"findings", work.findings},
                                    {"notes", work.notes},
-                                   {"state", work.state}})
+                                   {"state", work.state},
+                                   {"warnings", work.warnings}})
             << '\n';
 }
 
@@ -84,6 +86,8 @@ void PrintText(const RestoreWork& work, bool dry_run) {
   for (const std::string& subject : work.state) {
     std::cout << (dry_run ? "would restore " : "restored ") << subject << '\n';
   }
+  for (const std::string& warning : work.warnings)
+    std::cerr << "warning: " << Printable(warning) << '\n';
   for (const std::string& note : work.notes) std::cout << Printable(note) << '\n';
   for (const std::string& finding : work.findings) {
     std::cout << "NOT RESTORED  " << Printable(finding) << '\n';
@@ -156,9 +160,11 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
   CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
   CAIRN_ASSIGN_OR_RETURN(flags.choice.into, base::Uuid::Parse(cluster.id));
   CAIRN_ASSIGN_OR_RETURN(RestoreWork work, ChooseTopics(store, flags.choice));
+  // A copy needs this only to word a warning.
+  const absl::StatusOr<bool> is_archive = IsArchive(store, work.cluster);
   if (!flags.copy) {
-    CAIRN_ASSIGN_OR_RETURN(const bool is_archive, IsArchive(store, work.cluster));
-    if (!is_archive) {
+    CAIRN_RETURN_IF_ERROR(is_archive.status());
+    if (!*is_archive) {
       return absl::InvalidArgumentError(
           "this is a backup: use --copy to copy its records into the cluster, or --list to list "
           "its contents");
@@ -167,7 +173,9 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
     CAIRN_RETURN_IF_ERROR(ChooseLinked(admin, work));
   }
   CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
-  CAIRN_RETURN_IF_ERROR(CopySchemas(client, store, work));
+  CAIRN_RETURN_IF_ERROR(RestoreSchemas(
+      client, store, is_archive.value_or(false) ? StoreKind::kArchive : StoreKind::kBackup,
+      flags.choice, work));
   CAIRN_RETURN_IF_ERROR(LinkTopics(admin, store, flags.keep_all, flags.choice.into, work));
   CAIRN_RETURN_IF_ERROR(CopyTopics(client, store, flags.keep_all, work));
   CAIRN_ASSIGN_OR_RETURN(auto state, ChooseState(store, flags.choice, work));
@@ -260,6 +268,9 @@ void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
       ->transform(CLI::IsMember({"consistent", "newest", "none"}, CLI::ignore_case))
       ->capture_default_str();
   restore->add_flag("--access", flags->choice.access, "Also restore users, ACLs and quotas");
+  restore->add_flag("--without-schemas", flags->choice.without_schemas,
+                    "Neither import nor compare the schemas of the topics. Their records may then "
+                    "be decoded wrongly");
   AddStoreFlags(*restore, flags->store);
   AddClientFlags(*restore, flags->client);
   OnChosen(*restore, chosen, flags->client.output,

@@ -12,6 +12,7 @@
 #include "apps/interactive.h"
 #include "apps/report.h"
 #include "apps/schema/schema_import.h"
+#include "apps/schema/topic_review.h"
 #include "base/json.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
@@ -188,9 +189,16 @@ absl::Status RegisterSchemaFile(RegistryClient& registry, const SchemaFlags& fla
 absl::Status CheckSchemaFile(RegistryClient& registry, const SchemaFlags& flags) {
   const std::string path =
       flags.version.empty() ? flags.SubjectPath() + "/versions" : flags.VersionPath();
-  CAIRN_ASSIGN_OR_RETURN(const SchemaJson verdict,
+  CAIRN_ASSIGN_OR_RETURN(SchemaJson verdict,
                          PostSchema(registry, flags, "/compatibility" + path + "?verbose=true"));
   const bool is_compatible = schemas::Member(verdict, "is_compatible") == true;
+  const absl::Status listed = registry.Send("GET", flags.SubjectPath() + "/versions").status();
+  if (!absl::IsNotFound(listed)) CAIRN_RETURN_IF_ERROR(listed);
+  if (verdict.is_object()) verdict["subject_exists"] = listed.ok();
+  if (!listed.ok()) {
+    std::cerr << "warning: the subject " << base::Printable(flags.subject)
+              << " does not exist, so the schema was compared with nothing\n";
+  }
   flags.Print(verdict, is_compatible ? "compatible\n" : "");
   std::string why = "incompatible";
   for (const SchemaJson& message : schemas::Member(verdict, "messages"))
@@ -227,18 +235,35 @@ absl::Status ChangeSchemaSetting(RegistryClient& registry, const SchemaFlags& fl
 }
 
 absl::Status ImportSchemaRegistry(RegistryClient& registry, const SchemaFlags& flags) {
-  SchemaImportOptions options = flags.import;
-  options.timeout_ms = static_cast<int64_t>(flags.client.timeout_s * 1000);
+  const SchemaImportOptions& options = flags.import;
   CAIRN_RETURN_IF_ERROR(decoding::CheckRegistryOptions(options.source));
   CAIRN_ASSIGN_OR_RETURN(const SchemaImportResult result, ImportSchemas(options, registry));
   std::string text;
   for (const std::string& finding : result.findings)
     text += "NOT IMPORTED  " + OneLine(finding) + "\n";
-  flags.Print({{"versions", result.versions}, {"findings", result.findings}},
-              base::StrCat(text, "imported ", WithCommas(result.versions),
-                           result.versions == 1 ? " version\n" : " versions\n"));
+  for (const std::string& warning : result.warnings)
+    std::cerr << "warning: " << OneLine(warning) << '\n';
+  flags.Print(
+      {{"versions", result.versions}, {"findings", result.findings}, {"warnings", result.warnings}},
+      base::StrCat(text, "imported ", WithCommas(result.versions),
+                   result.versions == 1 ? " version\n" : " versions\n"));
   return result.findings.empty() ? absl::OkStatus()
                                  : absl::FailedPreconditionError("the import is incomplete");
+}
+
+absl::Status VerifySchemaTopic(RegistryClient& registry, const SchemaFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const auto client, Client::Create(registry.options()));
+  CAIRN_ASSIGN_OR_RETURN(const schemas::Review review, ReviewOwnTopic(client));
+  std::string text;
+  for (const std::string& warning : review.warnings) text += "warning: " + OneLine(warning) + "\n";
+  if (review.problem.empty()) text += "cairn's registry can use _schemas\n";
+  flags.Print({{"usable", review.problem.empty()}, {"warnings", review.warnings}}, text);
+  return review.problem.empty() ? absl::OkStatus() : absl::FailedPreconditionError(review.problem);
+}
+
+// An unset shell variable must not select all versions or subjects.
+std::string RejectEmptyArgument(const std::string& text) {
+  return text.empty() ? "must not be empty" : "";
 }
 
 void AddSchemaFileFlags(CLI::App& command, SchemaFlags& flags) {
@@ -255,8 +280,11 @@ void AddSchemaFileFlags(CLI::App& command, SchemaFlags& flags) {
 }
 
 void AddSchemaSettingFlags(CLI::App& command, SchemaFlags& flags, const char* values) {
-  command.add_option("SUBJECT", flags.subject, "Subject. Without it, the default of all subjects");
-  CLI::Option* const set = command.add_option("--set", flags.value, values)->type_name("VALUE");
+  command.add_option("SUBJECT", flags.subject, "Subject. Without it, the default of all subjects")
+      ->check(RejectEmptyArgument);
+  CLI::Option* const set = command.add_option("--set", flags.value, values)
+                               ->type_name("VALUE")
+                               ->check(RejectEmptyArgument);
   command.add_flag("--reset", flags.reset, "Return to the default")->excludes(set);
 }
 
@@ -270,10 +298,23 @@ void AddSchemaImportFlags(CLI::App& command, SchemaImportOptions& options) {
       .add_option("--schema-registry-ca-file", options.source.ca_file,
                   "CA certificate (PEM) that verifies the other registry")
       ->type_name("FILE");
+  CLI::Option* const certificate =
+      command
+          .add_option("--schema-registry-cert-file", options.source.cert_file,
+                      "Client certificate (PEM) for the other registry. By default, that of "
+                      "--tls-cert-file if the registry requires one")
+          ->type_name("FILE");
   command
-      .add_option("--conflict-suffix", options.conflict_suffix,
-                  "If a version number is taken here, keep the ID in a subject with this suffix")
-      ->type_name("SUFFIX");
+      .add_option("--schema-registry-key-file", options.source.key_file,
+                  "Private key for that certificate (PEM)")
+      ->type_name("FILE")
+      ->needs(certificate);
+  command
+      .add_option(
+          "--conflict-suffix", options.conflict_suffix,
+          "Change no existing subject or level: keep its missing IDs in a subject with this suffix")
+      ->type_name("SUFFIX")
+      ->check(RejectEmptyArgument);
 }
 
 }  // namespace
@@ -288,22 +329,20 @@ void AddSchemaCommand(CLI::App& app, Chosen& chosen) {
     CLI::App* const command = schema->add_subcommand(name, help);
     AddClientFlags(*command, flags->client);
     OnChosen(*command, chosen, flags->client.output, [&chosen, flags, run] {
-      RegistryClient registry(flags->client);
+      const auto options = OptionsOf(flags->client);
+      if (!options.ok()) return Fail(chosen, options.status());
+      RegistryClient registry(*options);
       const absl::Status status = run(registry, *flags);
       return status.ok() ? kDone : Fail(chosen, status);
     });
     return command;
   };
-  // An unset shell variable must not select all versions.
-  const auto not_empty = [](const std::string& text) {
-    return text.empty() ? "must not be empty" : "";
-  };
   const auto add_subject = [&](CLI::App* command) {
     return command->add_option("SUBJECT", flags->subject, "Subject, such as orders-value")
-        ->check(not_empty);
+        ->check(RejectEmptyArgument);
   };
   const auto add_version = [&](CLI::App* command, const char* help) {
-    command->add_option("VERSION", flags->version, help)->check(not_empty);
+    command->add_option("VERSION", flags->version, help)->check(RejectEmptyArgument);
   };
 
   CLI::App* const list = add("list", "List subjects", ListSchemaSubjects);
@@ -351,6 +390,10 @@ void AddSchemaCommand(CLI::App& app, Chosen& chosen) {
       *add("import", "Copy another registry with its IDs, versions and compatibility levels",
            ImportSchemaRegistry),
       flags->import);
+  add("verify",
+      "Name what cairn does not support in the topic _schemas. Exit with status 1 if it would "
+      "block registrations",
+      VerifySchemaTopic);
 }
 
 }  // namespace cairn::apps

@@ -1,12 +1,16 @@
 #include "apps/mirror/source_flags.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "client/channel.h"
+#include "env/ca_bundle.h"
+#include "env/host_port.h"
 #include "env/posix.h"
 #include "env/text_file.h"
 #include "s3/credential_process.h"
@@ -45,6 +49,13 @@ absl::Status SetLogin(const SourceFlags& flags, mirror::SourceAccess& access) {
     return access.secret().status();
   }
   return absl::OkStatus();
+}
+
+bool IsOnThisMachine(const mirror::SourceAccess& access) {
+  return std::ranges::all_of(access.bootstrap, [](const std::string& address) {
+    const auto parsed = env::ParseHostPort(address);
+    return parsed.ok() && env::IsLoopback(parsed->host);
+  });
 }
 
 }  // namespace
@@ -106,6 +117,32 @@ absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t 
   }
   CAIRN_RETURN_IF_ERROR(SetLogin(flags, access));
   return access;
+}
+
+absl::StatusOr<ClientOptions> ClientOptionsOf(const SourceFlags& flags,
+                                              const mirror::SourceAccess& access) {
+  const security::TlsFiles& files = flags.tls_files;
+  ClientOptions options{.address = base::JoinItems(access.bootstrap, ","),
+                        .tls = {files.authorities, files.certificate, files.key},
+                        .timeout_ms = access.timeout_ms,
+                        .user = access.user};
+  if (access.tls && options.tls.ca_file.empty()) {
+    options.tls.ca_file = env::SystemCaBundle();
+    if (options.tls.ca_file.empty()) return absl::NotFoundError("the system has no CA bundle");
+  }
+  if (access.secret) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string secret, access.secret());
+    if (access.user.empty()) {
+      options.token = [secret] { return absl::StatusOr<std::string>(secret); };
+    } else if (access.tls || access.mechanism == mirror::kPlainMechanism ||
+               IsOnThisMachine(access)) {
+      options.password = secret;
+    } else {
+      // SCRAM does not reveal the password, but gRPC and HTTP would.
+      return absl::FailedPreconditionError("reading them requires TLS, or --from-mechanism PLAIN");
+    }
+  }
+  return options;
 }
 
 }  // namespace cairn::apps

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "apps/program.h"
+#include "cairn/client.h"
 #include "mirror/source/source_access.h"
 #include "security/tls/tls_context.h"
 
@@ -28,5 +29,10 @@ void AddSourceFlags(CLI::App& command, SourceFlags& flags);
 // INVALID_ARGUMENT for flags that do not fit together; those of reading the files.
 absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t timeout_ms,
                                               const mirror::StopSignal& stop);
+
+// For gRPC and HTTP requests to a cairn source. Errors: those of reading the secret;
+// FAILED_PRECONDITION if they would reveal a password that SCRAM protects.
+absl::StatusOr<ClientOptions> ClientOptionsOf(const SourceFlags& flags,
+                                              const mirror::SourceAccess& access);
 
 }  // namespace cairn::apps

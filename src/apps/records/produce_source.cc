@@ -94,8 +94,8 @@ absl::StatusOr<bool> ProduceSource::Next(Record& record) {
 
 absl::Status ProduceSource::ReadLine(std::string_view text, Record& record) {
   if (options_.is_json()) {
-    const absl::Status parsed =
-        options_.jsonl ? json_.Parse(text) : json_.ParseAsValue(text, options_.key_field);
+    const absl::Status parsed = options_.jsonl ? json_.Parse(text, options_.encoded)
+                                               : json_.ParseAsValue(text, options_.key_field);
     if (!parsed.ok()) {
       return absl::DataLossError(base::StrCat(": ", base::StdView(parsed.message())));
     }

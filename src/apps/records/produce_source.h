@@ -19,6 +19,7 @@ struct SourceOptions {
   bool json_value = false;  // lines are values, which are JSON
   std::string key_field;    // with json_value
   std::string key_separator;
+  EncodedParts encoded = {};
 
   bool is_json() const { return jsonl || json_value; }
 };

@@ -13,6 +13,7 @@
 #include "base/nearest_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "decoding/schema_json.h"
 
 namespace cairn::apps {
 namespace {
@@ -44,7 +45,15 @@ absl::Status TakeBytes(const nlohmann::json& object, const std::string& name,
   return absl::OkStatus();
 }
 
-// The fields that schemas decoded are ignored when records are stored again.
+absl::Status TakeJson(const nlohmann::json& object, const std::string& name,
+                      std::optional<std::string>& text) {
+  const auto given = object.find(object.contains(name + "_json") ? name + "_json" : name);
+  if (given == object.end() || given->is_null()) return TakeBytes(object, name, text);
+  text = given->is_string() ? given->get<std::string>() : base::DumpJson(*given);
+  return absl::OkStatus();
+}
+
+// The fields that schemas decoded are ignored, unless records are encoded again.
 constexpr std::array<std::string_view, 13> kFields = {
     "key",       "value", "headers",  "timestamp_ms", "key_base64", "value_base64", "offset",
     "partition", "topic", "key_json", "value_json",   "key_note",   "value_note"};
@@ -127,7 +136,7 @@ void AppendJson(const ConsumedRecord& record, int32_t partition, std::string& ou
   out += "}\n";
 }
 
-absl::Status JsonRecord::Parse(std::string_view line) {
+absl::Status JsonRecord::Parse(std::string_view line, EncodedParts encoded) {
   const nlohmann::json object = base::ParseJson(line);
   if (!object.is_object()) {
     return absl::InvalidArgumentError(base::StrCat(
@@ -135,8 +144,11 @@ absl::Status JsonRecord::Parse(std::string_view line) {
   }
   const bool kcat = object.contains("payload");
   CAIRN_RETURN_IF_ERROR(kcat ? CheckFields(object, kKcatFields) : CheckFields(object, kFields));
-  CAIRN_RETURN_IF_ERROR(TakeBytes(object, "key", key_));
-  CAIRN_RETURN_IF_ERROR(TakeBytes(object, kcat ? "payload" : "value", value_));
+  if (encoded.key || encoded.value)
+    CAIRN_RETURN_IF_ERROR(decoding::CheckSchemaJson(line));  // its depth
+  CAIRN_RETURN_IF_ERROR((encoded.key ? TakeJson : TakeBytes)(object, "key", key_));
+  CAIRN_RETURN_IF_ERROR(
+      (encoded.value ? TakeJson : TakeBytes)(object, kcat ? "payload" : "value", value_));
   owned_headers_.clear();
   const auto headers = object.find("headers");
   if (headers != object.end() && !headers->is_null()) {

@@ -20,13 +20,20 @@ namespace cairn::apps {
 // Appends the object of `record` and a newline. `partition` is shown when it is not negative.
 void AppendJson(const ConsumedRecord& record, int32_t partition, std::string& out);
 
+// The parts that a schema will encode. They are taken from "key_json" and "value_json" if the line
+// has these, and "key" and "value" may be any JSON.
+struct EncodedParts {
+  bool key = false;
+  bool value = false;
+};
+
 // A record parsed from JSON: its text, and a Record that borrows from it.
 class JsonRecord {
  public:
   // "topic", "partition" and "offset" are ignored, what a schema made of key and value, and where
   // kcat read the record from. Errors:
   // INVALID_ARGUMENT saying which field is wrong, or not known.
-  absl::Status Parse(std::string_view line);
+  absl::Status Parse(std::string_view line, EncodedParts encoded = {});
   // Makes the line, which is any JSON, the value, and its field `key_field` the key; no key when
   // that is empty. `line` outlives the record. Errors: INVALID_ARGUMENT.
   absl::Status ParseAsValue(std::string_view line, const std::string& key_field);

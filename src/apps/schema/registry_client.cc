@@ -5,7 +5,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/time/clock.h"
-#include "apps/token_source.h"
 #include "base/items.h"
 #include "base/json.h"
 #include "base/status_macros.h"
@@ -15,27 +14,27 @@
 
 namespace cairn::apps {
 
-RegistryClient::RegistryClient(const ClientFlags& flags)
-    : flags_(flags),
-      token_(TokenSourceOf(flags)),
-      http_({.ca_file = flags.tls.ca_file,
-             .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
+RegistryClient::RegistryClient(ClientOptions options)
+    : options_(std::move(options)),
+      http_({.ca_file = options_.tls.ca_file,
+             .timeout_ms = options_.timeout_ms,
              .bypass_proxy = true,
-             .cert_file = flags.tls.cert_file,
-             .key_file = flags.tls.key_file}) {
-  const bool has_tls = !flags.tls.ca_file.empty() || !flags.tls.cert_file.empty();
-  for (const std::string_view address : base::ItemsOf(flags.address, ",")) {
+             .cert_file = options_.tls.cert_file,
+             .key_file = options_.tls.key_file}) {
+  const bool has_tls = !options_.tls.ca_file.empty() || !options_.tls.cert_file.empty();
+  for (const std::string_view address : base::ItemsOf(options_.address, ",")) {
     urls_.push_back(base::StrCat(has_tls ? "https://" : "http://", address));
   }
 }
 
 absl::StatusOr<std::string> RegistryClient::Authorization() const {
-  if (token_) {
-    CAIRN_ASSIGN_OR_RETURN(const std::string token, token_());
+  if (options_.token) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string token, options_.token());
     return "Bearer " + token;
   }
-  CAIRN_ASSIGN_OR_RETURN(const std::string password, PasswordOf(flags_));
-  return flags_.user.empty() ? "" : "Basic " + absl::Base64Escape(flags_.user + ":" + password);
+  return options_.user.empty()
+             ? ""
+             : "Basic " + absl::Base64Escape(options_.user + ":" + options_.password);
 }
 
 absl::StatusOr<std::string> RegistryClient::Send(const std::string& method,
@@ -52,12 +51,9 @@ absl::StatusOr<std::string> RegistryClient::Send(const std::string& method,
                            .headers = {{"content-type", "application/vnd.schemaregistry.v1+json"}},
                            .content = body.empty() ? nullptr : &content,
                            .max_answer_bytes = kMaxResponseBytes};
-  // A password file may be a pipe, which can be read only once.
-  if (token_ || authorization_.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(authorization_, Authorization());
-  }
-  if (!authorization_.empty()) request.headers["authorization"] = authorization_;
-  const absl::Time deadline = absl::Now() + absl::Seconds(flags_.timeout_s);
+  CAIRN_ASSIGN_OR_RETURN(const std::string authorization, Authorization());
+  if (!authorization.empty()) request.headers["authorization"] = authorization;
+  const absl::Time deadline = absl::Now() + absl::Milliseconds(options_.timeout_ms);
   for (size_t tries = 1;; ++tries) {
     const std::string& url = urls_[current_];
     request.url = url + target;
@@ -80,6 +76,16 @@ absl::StatusOr<nlohmann::json> RegistryClient::Call(const std::string& method,
                                                     const std::string& target,
                                                     const nlohmann::json& body) {
   return ParseRegistryJson(Send(method, target, body.is_null() ? "" : base::DumpJson(body)));
+}
+
+schemas::RegistryGet RegistryClient::Getter() {
+  return [this](const std::string& target) { return ParseRegistryJson(Send("GET", target)); };
+}
+
+schemas::RegistryPost RegistryClient::Poster() {
+  return [this](const std::string& target, const nlohmann::json& body) {
+    return Call("POST", target, body);
+  };
 }
 
 absl::StatusOr<nlohmann::json> ParseRegistryJson(const absl::StatusOr<std::string>& body) {

@@ -1,23 +1,24 @@
-// RegistryClient: requests to the schema registry of the cluster that the client flags name.
+// RegistryClient: requests to the schema registry of the cluster that the client options name.
 // Blocking; thread-compatible.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "apps/command.h"
+#include "cairn/client.h"
 #include "env/http_client.h"
+#include "schemas/transfer/rest_source.h"
+#include "schemas/transfer/transfer.h"
 
 namespace cairn::apps {
 
 class RegistryClient {
  public:
   // Sends nothing yet.
-  explicit RegistryClient(const ClientFlags& flags);
+  explicit RegistryClient(ClientOptions options);
 
   // Tries the addresses until one responds or the timeout ends. A DELETE is sent once. Errors: as
   // decoding::ReadRegistryResponse and env::HttpClient::Send.
@@ -27,14 +28,17 @@ class RegistryClient {
   absl::StatusOr<nlohmann::json> Call(const std::string& method, const std::string& target,
                                       const nlohmann::json& body);
 
+  const ClientOptions& options() const { return options_; }
+  // These borrow the client.
+  schemas::RegistryGet Getter();
+  schemas::RegistryPost Poster();
+
  private:
   absl::StatusOr<std::string> Authorization() const;
 
-  const ClientFlags flags_;
-  const std::function<absl::StatusOr<std::string>()> token_;
+  const ClientOptions options_;
   std::vector<std::string> urls_;
   size_t current_ = 0;
-  std::string authorization_;
   env::HttpClient http_;
 };
 

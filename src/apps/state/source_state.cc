@@ -4,10 +4,7 @@
 
 #include "apps/state/cairn_state.h"
 #include "apps/state/kafka_state.h"
-#include "base/items.h"
 #include "base/status_macros.h"
-#include "env/ca_bundle.h"
-#include "env/host_port.h"
 #include "mirror/context.h"
 
 namespace cairn::apps {
@@ -16,13 +13,6 @@ namespace {
 // The source has just answered a Kafka request, so it is not worth the whole timeout to find out
 // that its port has no gRPC.
 constexpr int64_t kSourceGrpcTimeoutMs = 5'000;
-
-bool IsOnThisMachine(const mirror::SourceAccess& access) {
-  return std::ranges::all_of(access.bootstrap, [](const std::string& address) {
-    const auto parsed = env::ParseHostPort(address);
-    return parsed.ok() && env::IsLoopback(parsed->host);
-  });
-}
 
 }  // namespace
 
@@ -63,28 +53,8 @@ absl::StatusOr<StateReading> SourceState::ReadOnce(const StateRequest& request) 
 }
 
 absl::StatusOr<std::shared_ptr<Client>> SourceState::ConnectByGrpc() const {
-  const mirror::SourceAccess& access = kafka_.access();
-  const security::TlsFiles& files = flags_.tls_files;
-  ClientOptions options{.address = base::JoinItems(access.bootstrap, ","),
-                        .tls = {files.authorities, files.certificate, files.key},
-                        .timeout_ms = std::min(access.timeout_ms, kSourceGrpcTimeoutMs),
-                        .user = access.user};
-  if (access.tls && options.tls.ca_file.empty()) {
-    options.tls.ca_file = env::SystemCaBundle();
-    if (options.tls.ca_file.empty()) return absl::NotFoundError("the system has no CA bundle");
-  }
-  if (access.secret) {
-    CAIRN_ASSIGN_OR_RETURN(const std::string secret, access.secret());
-    if (access.user.empty()) {
-      options.token = [secret] { return absl::StatusOr<std::string>(secret); };
-    } else if (access.tls || access.mechanism == mirror::kPlainMechanism ||
-               IsOnThisMachine(access)) {
-      options.password = secret;
-    } else {
-      // SCRAM does not reveal the password, but gRPC would.
-      return absl::FailedPreconditionError("reading them requires TLS, or --from-mechanism PLAIN");
-    }
-  }
+  CAIRN_ASSIGN_OR_RETURN(ClientOptions options, ClientOptionsOf(flags_, kafka_.access()));
+  options.timeout_ms = std::min(options.timeout_ms, kSourceGrpcTimeoutMs);
   CAIRN_ASSIGN_OR_RETURN(auto client, Client::Create(options));
   CAIRN_RETURN_IF_ERROR(Admin(client).ListTopics().status());
   return client;

@@ -1,0 +1,233 @@
+#include "apps/backup/restore_schemas.h"
+
+#include <algorithm>
+#include <map>
+
+#include "apps/backup/saved_schemas.h"
+#include "apps/schema/registry_client.h"
+#include "apps/schema/topic_review.h"
+#include "archive/object_check.h"
+#include "archive/object_names.h"
+#include "base/items.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "broker/schema_topic.h"
+#include "env/waiting.h"
+#include "log/compression.h"
+#include "log/records.h"
+
+namespace cairn::apps {
+namespace {
+
+absl::Status ApplyArchivedBatch(const log::EntryHeader& header, std::string_view body,
+                                schemas::SchemaTable& table) {
+  if (header.kind != log::EntryKind::kBatch || header.is_marker() || header.hidden() ||
+      header.records_left() == 0)
+    return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const std::string section,
+                         log::Decompress(header.codec(), body, log::kMaxBodyBytes));
+  log::RecordsReader reader(section, 0);
+  for (log::RecordView record;;) {
+    CAIRN_ASSIGN_OR_RETURN(const bool found, reader.Next(record));
+    if (!found) return absl::OkStatus();
+    table.Apply(header.base_offset.value() + reader.offset_delta(), record.key.value_or(""),
+                record.value);
+  }
+}
+
+class SchemaRestore {
+ public:
+  SchemaRestore(const std::shared_ptr<Client>& client, env::ObjectStore& store,
+                const RestoreChoice& choice, RestoreWork& work)
+      : client_(client), store_(store), choice_(choice), work_(work) {}
+
+  absl::Status Run(StoreKind kind) {
+    CAIRN_RETURN_IF_ERROR(CopyTopic());
+    if (choice_.without_schemas) return absl::OkStatus();
+    std::set<std::string> open;
+    for (const TopicWork& topic : work_.topics) {
+      if (!topic.refused && topic.archived.name != broker::kSchemasTopic)
+        open.insert(topic.archived.id.ToString());
+    }
+    CAIRN_ASSIGN_OR_RETURN(auto saved, FindSavedSchemas(store_, work_.cluster, open));
+    std::erase_if(
+        saved, [](const SavedSchemas& one) { return one.bundle.ok() && !one.bundle->has_value(); });
+    for (const SavedSchemas& one : saved) {
+      for (const std::string& id : one.topic_ids) open.erase(id);
+    }
+    if (state_ == State::kToMerge || (state_ != State::kCopied && !open.empty()))
+      CAIRN_RETURN_IF_ERROR(BringFromTopic(kind, open));
+    for (const SavedSchemas& one : saved) {
+      if (!one.bundle.ok()) Refuse(one.topic_ids, one.bundle.status());
+      if (one.bundle.ok())
+        CAIRN_RETURN_IF_ERROR(Bring(**one.bundle, one.topic_ids, schemas::SubjectScope::kOfTopics));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  enum class State : uint8_t { kNotCopied, kCopied, kToMerge };  // of _schemas
+
+  absl::Status CopyTopic() {
+    const auto topic = std::ranges::find(work_.topics, broker::kSchemasTopic, &TopicWork::name);
+    if (topic == work_.topics.end() || topic->refused) return absl::OkStatus();
+    state_ = State::kCopied;
+    if (topic->how != TopicWork::How::kCopy) return absl::OkStatus();
+    const auto index = static_cast<size_t>(topic - work_.topics.begin());
+    const std::vector<PartitionWork*> partitions = work_.PartitionsOf(index);
+    RestoreWork alone{.cluster = work_.cluster, .topics = {*topic}};
+    for (const PartitionWork* one : partitions) alone.partitions.emplace_back(*one).topic = 0;
+    CAIRN_RETURN_IF_ERROR(CopyTopics(client_, store_, /*keep_all=*/false, alone));
+    if (alone.findings.empty()) {
+      for (size_t i = 0; i < partitions.size(); ++i)
+        partitions[i]->written = alone.partitions[i].written;
+      work_.notes.insert(work_.notes.end(), alone.notes.begin(), alone.notes.end());
+      topic->how = TopicWork::How::kThere;
+      return absl::OkStatus();
+    }
+    not_copied_ = alone.findings.front();
+    work_.Refuse(index, absl::FailedPreconditionError(not_copied_));
+    const auto here = Admin(client_).DescribeTopic(topic->name);
+    state_ = here.ok() && broker::HasRegistryConfig({.kept = here->settings.kafka_configs})
+                 ? State::kToMerge
+                 : State::kNotCopied;
+    return absl::OkStatus();
+  }
+
+  // With --at, too, it reads all records: a later ID must stay reserved.
+  absl::StatusOr<schemas::Bundle> ReadTopic(const archive::ArchivedTopic& topic) {
+    CAIRN_ASSIGN_OR_RETURN(
+        const backup::ChainPlan chain,
+        backup::PlanChain(store_,
+                          archive::ChainFolder(work_.cluster, topic.folder(), PartitionId(0)),
+                          std::nullopt));
+    if (chain.may_lack_keys || chain.objects.empty())
+      work_.warnings.emplace_back("the stored copy of _schemas may be incomplete");
+    schemas::SchemaTable table;
+    for (size_t i = 0; i < chain.objects.size(); ++i) {
+      CAIRN_ASSIGN_OR_RETURN(const std::string content,
+                             env::GetObject(store_, chain.objects[i].name));
+      // The object after a base may begin within it.
+      const uint64_t from = i == 0 ? 0 : chain.object_ends[i - 1];
+      absl::Status status;
+      const auto tail =
+          archive::CheckObject(content, [&](const log::EntryHeader& header, std::string_view body) {
+            if (header.end_offset().value() > from)
+              status.Update(ApplyArchivedBatch(header, body, table));
+          });
+      status.Update(tail.status());
+      if (!status.ok())
+        return absl::DataLossError(base::StrCat(chain.objects[i].name, ": ", status.message()));
+    }
+    if (const std::string problem = table.Problem(); !problem.empty())
+      work_.warnings.push_back(problem);
+    return BundleOf(table);
+  }
+
+  absl::Status BringFromTopic(StoreKind kind, const std::set<std::string>& ids) {
+    CAIRN_ASSIGN_OR_RETURN(const archive::TopicList list,
+                           backup::ReadTopicList(store_, work_.cluster));
+    const archive::ArchivedTopic* const topic = list.Find(std::string(broker::kSchemasTopic));
+    // An archive has all topics, so its cluster had no schemas.
+    if (topic == nullptr && kind == StoreKind::kBackup) Warn(ids, "the backup does not have them");
+    if (topic == nullptr) return absl::OkStatus();
+    const auto bundle = ReadTopic(*topic);
+    if (bundle.ok())
+      return Bring(*bundle, ids,
+                   state_ == State::kToMerge ? schemas::SubjectScope::kAll
+                                             : schemas::SubjectScope::kOfTopics);
+    if (!absl::IsDataLoss(bundle.status())) return bundle.status();
+    Refuse(ids, bundle.status());
+    return absl::OkStatus();
+  }
+
+  absl::Status Bring(const schemas::Bundle& bundle, const std::set<std::string>& ids,
+                     schemas::SubjectScope scope) {
+    const bool is_whole = scope == schemas::SubjectScope::kAll;
+    std::vector<schemas::TopicToCopy> topics;
+    for (const size_t i : IndexesOf(ids)) {
+      const archive::ArchivedTopic& topic = work_.topics[i].archived;
+      topics.push_back(TopicToCopyOf(topic.name, topic.kafka_settings));
+      if (is_whole && !bundle.HasSubject(topic.name + "-value"))
+        topics.back().uses_record_names = true;
+    }
+    const bool is_same_cluster = work_.cluster == choice_.into;
+    RegistryClient registry(client_->impl().options());
+    schemas::Transfer transfer(registry.Poster(),
+                               {.mode = schemas::TransferOptions::Mode::kMerge,
+                                .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap});
+    const auto verdicts = transfer.RunFor(bundle, topics, scope);
+    if (!verdicts.ok()) {
+      if (!absl::IsUnimplemented(verdicts.status()))
+        return absl::Status(
+            verdicts.status().code(),
+            base::StrCat("cannot restore the schemas: ", verdicts.status().message(), kAdvice));
+      // A different _schemas is a reason to expect conflicts.
+      not_copied_.empty() ? Warn(ids, base::StdView(verdicts.status().message()))
+                          : Refuse(ids, verdicts.status());
+      return absl::OkStatus();
+    }
+    for (const size_t i : IndexesOf(ids)) {
+      const auto verdict = verdicts->topics.find(work_.topics[i].archived.name);
+      if (verdict != verdicts->topics.end()) RefuseTopic(i, verdict->second);
+    }
+    for (const std::string& line : verdicts->others)
+      (is_whole ? work_.findings : work_.warnings).push_back("schema " + line);
+    if (!transfer.refusal().ok() && !is_same_cluster) {
+      work_.warnings.push_back(base::StrCat("the schema IDs of the source are not reserved: ",
+                                            transfer.refusal().message()));
+    }
+    if (transfer.stored() > 0)
+      work_.state.push_back(base::StrCat(
+          transfer.stored(), transfer.stored() == 1 ? " schema version" : " schema versions"));
+    if (is_whole && transfer.refusal().ok()) {
+      std::erase(work_.findings, not_copied_);
+      work_.notes.emplace_back(
+          "_schemas  merged into this cluster's registry, which has other records");
+    }
+    return absl::OkStatus();
+  }
+
+  std::vector<size_t> IndexesOf(const std::set<std::string>& ids) const {
+    std::vector<size_t> indexes;
+    for (size_t i = 0; i < work_.topics.size(); ++i) {
+      if (ids.contains(work_.topics[i].archived.id.ToString())) indexes.push_back(i);
+    }
+    return indexes;
+  }
+
+  void RefuseTopic(size_t topic, const absl::Status& why) {
+    work_.Refuse(topic, absl::FailedPreconditionError(
+                            base::StrCat("topic '", work_.topics[topic].name,
+                                         "' lacks its schemas: ", why.message(), kAdvice)));
+  }
+  void Refuse(const std::set<std::string>& ids, const absl::Status& why) {
+    for (const size_t i : IndexesOf(ids)) RefuseTopic(i, why);
+  }
+
+  void Warn(const std::set<std::string>& ids, std::string_view why) {
+    std::vector<std::string> names;
+    for (const size_t i : IndexesOf(ids)) names.push_back(work_.topics[i].name);
+    work_.warnings.push_back(
+        base::StrCat("if the records of ", base::JoinItems(names, ", "),
+                     " have schema IDs, their schemas are neither restored nor checked: ", why));
+  }
+
+  static constexpr std::string_view kAdvice = "; --without-schemas restores the records anyway";
+
+  const std::shared_ptr<Client>& client_;
+  env::ObjectStore& store_;
+  const RestoreChoice& choice_;
+  RestoreWork& work_;
+  State state_ = State::kNotCopied;
+  std::string not_copied_;  // the finding about _schemas
+};
+
+}  // namespace
+
+absl::Status RestoreSchemas(const std::shared_ptr<Client>& client, env::ObjectStore& store,
+                            StoreKind kind, const RestoreChoice& choice, RestoreWork& work) {
+  return SchemaRestore(client, store, choice, work).Run(kind);
+}
+
+}  // namespace cairn::apps

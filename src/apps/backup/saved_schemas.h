@@ -1,0 +1,34 @@
+// The schemas that a backup keeps for its topics (docs/formats/schemas.md). Blocking.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cairn/admin.h"
+#include "env/object_store.h"
+#include "schemas/transfer/bundle.h"
+
+namespace cairn::apps {
+
+struct SavedSchemas {
+  std::set<std::string> topic_ids;
+  // nullopt: they are in the backup of _schemas. DATA_LOSS: a corrupt object may have had them.
+  absl::StatusOr<std::optional<schemas::Bundle>> bundle;
+};
+
+// For each of `topic_ids`, the newest object that covers it, if there is one. Errors: those of the
+// store.
+absl::StatusOr<std::vector<SavedSchemas>> FindSavedSchemas(env::ObjectStore& store,
+                                                           const base::Uuid& cluster,
+                                                           std::set<std::string> topic_ids);
+
+// Stores the schemas of a run's topics, unless the backup has the same. A registry that cannot be
+// read is a warning. Errors: those of the store.
+absl::Status SaveSchemas(const std::shared_ptr<Client>& client, env::ObjectStore& store,
+                         const base::Uuid& cluster, const std::vector<TopicInfo>& topics,
+                         std::vector<std::string>& warnings);
+
+}  // namespace cairn::apps
