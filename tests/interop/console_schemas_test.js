@@ -1,4 +1,4 @@
-// The console lists subjects, shows the differences of versions, and decodes records without configuration.
+// The console lists subjects, shows the differences of versions, registers schemas, and decodes and encodes records without configuration.
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
@@ -68,4 +68,52 @@ test("records are decoded by their schema IDs", async () => {
   await page.goto(`http://${node.rpc}/?topic=default#records`);
   await page.getByText(/"id":\s*4711/).first().waitFor();
   assert.deepEqual(page.faults, []);
+});
+
+const dialog = () => page.getByRole("dialog");
+const press = (name) => page.getByRole("button", { name, exact: true }).click();
+
+test("a schema is checked before it is registered, at the level of its subject", async () => {
+  await page.goto(`http://${node.rpc}/#schemas`);
+  await press("Register…");
+  await dialog().locator("[name=subject]").fill("default-value");
+  await dialog().locator("[name=schema]").fill(JSON.stringify(kVersions[1]));
+  await dialog().getByText("The subject does not exist yet").waitFor();
+  await press("Register");
+  await press("New version…");
+  await dialog().locator("[name=schema]").fill(JSON.stringify(kVersions[0]));
+  await dialog().getByText(/Incompatible: .*'long' cannot be read as 'int'/).waitFor();
+  await page.screenshot({ path: `${kScreenshots}/register-schema.png` });
+  await press("Cancel");
+  await press("Compatibility…");
+  await dialog().locator("[name=level]").selectOption("FORWARD");
+  await press("Set");
+  await page.locator("#subject-tiles").getByText("FORWARD").waitFor();
+  await press("New version…");
+  await dialog().locator("[name=schema]").fill(JSON.stringify(kVersions[0]));
+  await dialog().getByText("Compatible.", { exact: true }).waitFor();
+  await press("Register");
+  await page.getByText("from version 1 to 2").waitFor();
+  await page.getByRole("link", { name: "Schemas" }).click();
+  await press("Default compatibility…");
+  await dialog().locator("[name=level]").selectOption("FULL");
+  await press("Set");
+  await page.getByText("The level is now FULL.").waitFor();
+  assert.deepEqual(await (await fetch(`http://${node.rpc}/config`)).json(), { compatibilityLevel: "FULL" });
+});
+
+test("a record is encoded with its topic's schema, and an error names the field", async () => {
+  await page.goto(`http://${node.rpc}/?topic=default#records`);
+  await press("Produce…");
+  await dialog().locator("[name=value]").fill('{"customer": "Bo", "items": [1], "id": 8}');
+  await press("Produce");
+  await dialog().getByText("field /items/0: expected a string, not 1").waitFor();
+  await dialog().getByText("--value-schema default-value").waitFor();
+  await page.screenshot({ path: `${kScreenshots}/produce-with-schema.png` });
+  await dialog().locator("[name=value]").fill('{"customer": "Bo",\n"items": ["fig"], "id": 8}');
+  await press("Produce");
+  await page.getByText("Produced to partition 0 at offset 1.").waitFor();
+  const { records: [record] } = await (await fetch(`http://${node.rpc}/records.json?topic=default&offset=1`)).json();
+  const bytes = record.value_base64 === undefined ? Buffer.from(record.value) : Buffer.from(record.value_base64, "base64");
+  assert.deepEqual({ ...avro.Type.forSchema(kVersions[0]).fromBuffer(bytes.subarray(5)) }, { customer: "Bo", items: ["fig"], id: 8 });
 });

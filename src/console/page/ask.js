@@ -29,6 +29,16 @@ export async function call(method, request) {
   return answer;
 }
 
+/** A request to the schema registry; an error has the HTTP `status`. @param {string} method @param {string} path @param {object} [body] @param {AbortSignal} [signal] */
+export async function askRegistry(method, path, body, signal) {
+  const response = await fetchAsUser(path, { method, signal, cache: "no-store",
+    ...(body && { headers: { "Content-Type": "application/vnd.schemaregistry.v1+json" }, body: JSON.stringify(body) }) });
+  const answer = await response.json().catch(() => undefined);
+  signal?.throwIfAborted();
+  if (response.ok && answer !== undefined) return answer;
+  throw Object.assign(new Error(answer?.message ?? `the node returned ${response.status}`), { status: response.status });
+}
+
 export const isCut = (record) => [record, ...(record.headers ?? [])].some((part) =>
   ["key", "value", "name", "key_json", "value_json"].some((name) => part[`${name}_bytes`] !== undefined)) || record.headers_count !== undefined;
 

@@ -1,14 +1,15 @@
 // The subjects of the schema registry, and the versions of one with their differences.
+import { askRegistry } from "./ask.js";
 import { difference, linesOf } from "./diff.js";
 import { byId, el, inputById, setText } from "./dom.js";
 import { count } from "./format.js";
-import { fetchAsUser } from "./login.js";
 import { kPageSize, makePager } from "./pager.js";
+import { kTypes, registerSchema, setLevel } from "./schema_actions.js";
+import { actionsOn } from "./session.js";
 import { makeTable, showTiles } from "./tables.js";
 import { currentView, viewArgument } from "./views.js";
 
 const kMostLines = 20_000;
-const kTypes = { AVRO: "Avro", PROTOBUF: "Protobuf", JSON: "JSON Schema" };
 
 /** @type {ReturnType<typeof makeTable>} */
 let table;
@@ -16,6 +17,8 @@ let table;
 let pager;
 /** @type {string[]} */
 let subjects = [];
+/** The version on the page. @type {any} */
+let current;
 let question = new AbortController();
 
 /** @typedef {(path: string) => Promise<any>} Get */
@@ -24,13 +27,7 @@ async function load(note, work) {
   question.abort();
   const { signal } = question = new AbortController();
   try {
-    await work(async (path) => {
-      const response = await fetchAsUser(path, { signal, cache: "no-store" });
-      const answer = await response.json().catch(() => undefined);
-      signal.throwIfAborted();
-      if (!response.ok || answer === undefined) throw new Error(answer?.message ?? `the node returned ${response.status}`);
-      return answer;
-    });
+    await work((path) => askRegistry("GET", path, undefined, signal));
   } catch (error) {
     if (!signal.aborted) setText(byId(note), `The schemas cannot be shown: ${error.message}`);
   }
@@ -63,6 +60,10 @@ const showVersion = () => load("subject-note", async (get) => {
   const [added, removed] = ["+", "-"].map((kind) => count(lines.filter(({ sign }) => sign === kind).length));
   setText(byId("subject-note"), (other ? `Lines from version ${base} to ${number}: ${added} added, ${removed} removed. ` : "") +
     (lines.length > kMostLines ? `Only ${count(kMostLines)} lines are shown; \`cairn schema get\` prints all.` : ""));
+  current = shown;
+  const actions = await actionsOn(shown.subject.replace(/(.)-(key|value)$/, "$1"));
+  byId("subject-register").hidden = !actions.includes("produce");
+  byId("subject-level").hidden = !actions.includes("alter");
   byId("subject-body").hidden = false;
 });
 
@@ -78,6 +79,7 @@ export async function loadSchemas() {
   if (currentView() === "schemas") {
     await load("schemas-note", async (get) => {
       subjects = await get("/subjects");
+      byId("schemas-level").hidden = !(await actionsOn("*")).includes("cluster");
       await showSubjects();
     });
   } else if (currentView() === "subject") {
@@ -114,4 +116,13 @@ export function setUpSchemas() {
   });
   byId("subject-version").addEventListener("change", chooseVersion);
   byId("subject-base").addEventListener("change", showVersion);
+  const open = (subject) => {
+    location.hash = `#subject/${encodeURIComponent(subject)}`;
+    loadSchemas();
+  };
+  byId("schemas-register").addEventListener("click", () => registerSchema({}, open));
+  byId("subject-register").addEventListener("click", () =>
+    registerSchema({ ...current, schema: linesOf({ ...current, references: [] }).join("\n") }, open));
+  byId("schemas-level").addEventListener("click", () => load("schemas-note", () => setLevel(null, loadSchemas)));
+  byId("subject-level").addEventListener("click", () => load("subject-note", () => setLevel(current.subject, showVersion)));
 }
