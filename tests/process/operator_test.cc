@@ -17,6 +17,7 @@
 #include "cairn/producer.h"
 #include "process/await.h"
 #include "process/cluster_process.h"
+#include "process/conditions.h"
 #include "process/server_process.h"
 
 namespace cairn::testing {
@@ -253,7 +254,7 @@ TEST(OperatorClusterTest, ANodeThatIsGoneIsARowAndALineOfTheManifest) {
     return status.find("active, does not answer") != std::string::npos;
   })) << status;
   EXPECT_THAT(status, HasSubstr("UNDER-REPLICATED"));
-  EXPECT_THAT(status, HasSubstr("holds 1"));
+  EXPECT_THAT(status, HasSubstr(IsRequested("aged") ? "holds 3" : "holds 1"));
   EXPECT_THAT(status, HasSubstr("run `cairn cluster why` to see what is pending"));
 }
 
