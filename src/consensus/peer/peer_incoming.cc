@@ -75,6 +75,7 @@ absl::Status PeerIncoming::OnFrame(Frame frame) {
     const GroupId group = frame.group;
     CAIRN_ASSIGN_OR_RETURN(Message message, DecodeMessage(std::move(frame)));
     context_->messages_received.fetch_add(1, std::memory_order_relaxed);
+    if (std::holds_alternative<NodeHeartbeat>(message)) owner_.OnNodeHeartbeat(peer_.node);
     context_->deps.handler->OnMessage(peer_.node, group, std::move(message));
     return absl::OkStatus();
   }

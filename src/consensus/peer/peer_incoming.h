@@ -22,6 +22,8 @@ class PeerIncoming : public std::enable_shared_from_this<PeerIncoming> {
     virtual void OnIncomingUp(const std::shared_ptr<PeerIncoming>& incoming) = 0;
     // Last; never within a call of the owner's, and not after Close.
     virtual void OnIncomingClosed(const std::shared_ptr<PeerIncoming>& incoming) = 0;
+    // Before the handler gets it.
+    virtual void OnNodeHeartbeat(NodeId /*from*/) {}
   };
 
   // `owner` lives until this is closed; `id` is the owner's.

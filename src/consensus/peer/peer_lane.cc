@@ -57,12 +57,30 @@ void PeerLane::Connect(const PeerIdentity& peer, const std::string& address,
     for (auto& waiter : std::exchange(outgoing_.at(node).waiters, {}))
       NotifyWritable(node, std::move(waiter));
   };
+  outgoing_[node].on_state = on_state;
   auto& link = outgoing_[node].link;
   link = std::make_shared<PeerOutgoing>(
       context_,
       PeerOutgoing::Target{.address = address, .purpose = PeerPurpose::kPeer, .node = node},
       PeerOutgoing::Events{.up = up, .down = down, .drained = drained});
   link->Start();
+}
+
+// It counts checks, not time, so that a pause of either shard adds only one.
+void PeerLane::CheckSilence(NodeId node) {
+  constexpr int kChecksPerPing = 4;
+  constexpr int kMaxSilentChecks = 9;  // an idle end sends a ping within six
+  const auto found = outgoing_.find(node);
+  if (found == outgoing_.end() || !found->second.link->up()) return;
+  Outgoing& lane = found->second;
+  const int64_t now_ns = context_->deps.clock->MonotonicNs();
+  if (now_ns - lane.checked_ns < context_->options.ping_after_ns / kChecksPerPing) return;
+  const bool is_heard =
+      lane.link->channel()->last_heard_ns() >= std::exchange(lane.checked_ns, now_ns);
+  lane.silent_checks = is_heard ? 0 : lane.silent_checks + 1;
+  if (lane.silent_checks == kMaxSilentChecks)
+    lane.on_state(
+        absl::UnavailableError("a shard's connection is silent, although the shard runs"));
 }
 
 void PeerLane::Disconnect(NodeId node) {

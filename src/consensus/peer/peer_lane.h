@@ -38,6 +38,9 @@ class PeerLane final : private PeerIncoming::Owner, private PeerTransport::Handl
   void Connect(const PeerIdentity& peer, const std::string& address,
                const std::function<void(const absl::Status&)>& on_state);
   void Disconnect(NodeId node);
+  // A heartbeat shows that all shards of the node run. If its lane stays silent all the same, the
+  // connection is broken rather than busy, and fails early.
+  void CheckSilence(NodeId node);
   // Calls back at once if there is no connection, and also when it ends.
   void NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback);
 
@@ -55,6 +58,9 @@ class PeerLane final : private PeerIncoming::Owner, private PeerTransport::Handl
   struct Outgoing {
     std::shared_ptr<PeerOutgoing> link;
     std::vector<absl::AnyInvocable<void()>> waiters;
+    std::function<void(const absl::Status&)> on_state;
+    int64_t checked_ns = 0;
+    int silent_checks = 0;  // in a row
   };
 
   void OnIncomingUp(const std::shared_ptr<PeerIncoming>& incoming) override;

@@ -284,6 +284,10 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     }
   }
 
+  void OnNodeHeartbeat(NodeId from) override {
+    OnEachLane([from](PeerLane& lane) { lane.CheckSilence(from); });
+  }
+
   void OnIncomingClosed(const std::shared_ptr<PeerIncoming>& incoming) override {
     incoming_.erase(incoming->id());
     if (const auto at = incoming_by_node_.find(incoming->peer().node);

@@ -167,6 +167,37 @@ TEST_F(PeerTransportTest, ALaneOfVersion4GetsNoNewerMessages) {
   executor_.RunFor(100 * kMs);
 }
 
+TEST_F(PeerTransportTest, ASilentLaneFailsEarlyOnlyWhileItsShardRuns) {
+  Connect();
+  const PeerIdentity peer = HelloToB().from;
+  const auto network = fabric_.AddHost(peer.name, executor_);
+  const auto listener = network->Listen(peer.address).value();
+  std::unique_ptr<env::Connection> connection;
+  listener->Accept([&](auto accepted) { connection = std::move(accepted).value(); });
+  PlainDialer dialer(a_->network(), FirstByteOfLane(0));
+  const auto main = std::make_shared<PeerContext>();
+  main->deps = {&executor_, &clock_, &random_, &dialer, a_.get()};
+  main->options.identity = a_->identity();
+  PeerLane lane(main, {.loop = &executor_, .dialer = &dialer});
+  absl::Status state = absl::UnknownError("not connected");
+  lane.Connect(peer, peer.address, [&](const absl::Status& now) { state = now; });
+  executor_.RunFor(100 * kMs);
+  env::SliceBuffer welcome;
+  EncodeWelcome({.version = 5, .from = peer}, welcome);
+  connection->Write(Join(welcome.Take()), [](const absl::Status&) {});
+
+  executor_.RunFor(8'000 * kMs);
+  for (int queued = 0; queued < 80; ++queued) lane.CheckSilence(peer.node);
+  EXPECT_EQ(state, absl::OkStatus());
+  for (int heartbeat = 0; heartbeat < 30; ++heartbeat) {
+    executor_.RunFor(100 * kMs);
+    lane.CheckSilence(peer.node);
+  }
+  EXPECT_TRUE(absl::IsUnavailable(state)) << state;
+  lane.Stop();
+  executor_.RunFor(100 * kMs);
+}
+
 TEST_F(PeerTransportTest, TheHandlerMayRefuse) {
   b_ = NewNode(2);
   b_->validate = [](const PeerIdentity& peer) {
