@@ -30,6 +30,7 @@ namespace cairn::port {
 struct ConnectionLimits {
   size_t total = 0;        // of everybody; 0: unbounded
   size_t per_address = 0;  // of one IPv4 address, or one /64 of IPv6; 0: unbounded
+  size_t extra_peers = 0;  // connections of other nodes that the port admits beyond `total`
 };
 
 class ConnectionCensus : public std::enable_shared_from_this<ConnectionCensus> {

@@ -37,7 +37,8 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
         handlers_(std::move(handlers)),
         options_(options),
         census_(options.census != nullptr ? options.census : ConnectionCensus::New(options.limits)),
-        guests_(ConnectionCensus::New({.total = kMaxGuests})) {}
+        guests_(ConnectionCensus::New({.total = kMaxGuests})),
+        max_extra_peers_(options.limits.extra_peers) {}
 
   void AcceptNext() {
     if (stopped_) return;
@@ -60,7 +61,10 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
     listener_.reset();
   }
 
-  void SetLimits(ConnectionLimits limits) { census_->SetLimits(limits); }
+  void SetLimits(ConnectionLimits limits) {
+    census_->SetLimits(limits);
+    max_extra_peers_ = limits.extra_peers;
+  }
   const std::shared_ptr<ConnectionCensus>& census() const { return census_; }
   MultiplexerCounters counters() const {
     return {.accepted = count_.accepted,
@@ -257,8 +261,8 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
     }
     const bool guest = pending.verdict != ConnectionCensus::Verdict::kAdmitted;
     if (protocol == Protocol::kPeer) {
-      if (guest) return RefuseAtLimit(std::move(pending));
-      census_->SettleAsPeer(pending.place);
+      if (guest && !AdmitExtraPeer(pending)) return RefuseAtLimit(std::move(pending));
+      if (!guest) census_->SettleAsPeer(pending.place);
     } else {
       if (!guest) pending.verdict = census_->SettleAsClient(pending.place);
       if (pending.verdict != ConnectionCensus::Verdict::kAdmitted) {
@@ -287,6 +291,18 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   bool IsGuest(Pending& pending) {
     return handlers_.refused && guests_->Enter(pending.connection->peer_address(), pending.place) ==
                                     ConnectionCensus::Verdict::kAdmitted;
+  }
+
+  // Clients must not keep a node from replicating.
+  bool AdmitExtraPeer(Pending& guest) {
+    guest.place.Release();
+    extra_peers_->SetLimits({.total = max_extra_peers_});
+    if (max_extra_peers_ == 0 ||
+        extra_peers_->Enter(guest.connection->peer_address(), guest.place) !=
+            ConnectionCensus::Verdict::kAdmitted)
+      return false;
+    extra_peers_->SettleAsPeer(guest.place);
+    return true;
   }
 
   void RefuseAtLimit(Pending pending) {
@@ -343,6 +359,8 @@ class PortMultiplexer::Impl : public std::enable_shared_from_this<Impl> {
   const MultiplexerOptions options_;
   const std::shared_ptr<ConnectionCensus> census_;  // shared with the connections handed over
   const std::shared_ptr<ConnectionCensus> guests_;  // those beyond the limits, likewise
+  const std::shared_ptr<ConnectionCensus> extra_peers_ = ConnectionCensus::New({});
+  std::atomic<size_t> max_extra_peers_;
 
   bool stopped_ = false;
   env::Executor::TimerId backoff_timer_ = 0;

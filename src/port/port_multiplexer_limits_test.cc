@@ -139,6 +139,18 @@ TEST_F(PortMultiplexerLimitsTest, ClosesAClientBeyondThoseOfItsAddressUntilOneEn
   EXPECT_EQ(Open("PRI "), "grpc");
 }
 
+TEST_F(PortMultiplexerLimitsTest, ClientsAtTheLimitDoNotKeepPeersOut) {
+  Start({.limits = {.total = 1, .extra_peers = 2}},
+        {.http = Greet("http"),
+         .peer = Greet("peer"),
+         .refused = [](Protocol, std::unique_ptr<env::Connection> connection, const std::string&,
+                       const Refusal&) { connection->Close(); }});
+  EXPECT_EQ(Open("GET "), "http");
+  EXPECT_EQ(Open("GET "), "");
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Open("\x01"), "peer");
+  EXPECT_EQ(Open("\x01"), "");
+}
+
 TEST_F(PortMultiplexerLimitsTest, ClientsOfAnAddressDoNotKeepPeersOut) {
   StartLimited({.limits = {.per_address = 1}});
   EXPECT_EQ(Open("GET "), "http");

@@ -11,6 +11,7 @@
 #include "cluster/peers/peer_calls.h"
 #include "consensus/peer/peer_transport.h"
 #include "groups/group_calls.h"
+#include "groups/pending_transactions.h"
 #include "server/access_table_testing.h"
 #include "server/secure_dialer.h"
 #include "server/secure_testing.h"
@@ -57,6 +58,8 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"QuotaUsage", cluster::calls::QuotaUsage::kMethod},
     {"ListEnds", cluster::calls::ListEnds::kMethod},
     {"AcceptEnds", cluster::calls::AcceptEnds::kMethod},
+    {"NoteLoss", cluster::calls::NoteLoss::kMethod},
+    {"PendingTransactions", groups::PendingTransactionsCall::kMethod},
     {"FindMetadataEnd", cluster::calls::FindMetadataEnd::kMethod},
     {"ReportChanges", cluster::calls::ReportChanges::kMethod},
 };
