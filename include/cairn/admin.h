@@ -311,13 +311,22 @@ class CAIRN_EXPORT Admin {
     std::string topic;                   // empty: all partitions, and the controller's group
     std::vector<int32_t> without_nodes;  // not waited for, although their logs may have more
     bool dry_run = false;
+    bool without_archive = false;  // continue without the records that only the archive has
+    bool without_gap = false;      // reuse the lost offsets; readers can then skip new records
   };
   struct LossGroup {
     std::string name;                    // "partition orders/2"
     int32_t source_node = 0;             // has the most up-to-date log; 0: no replica is left
-    uint64_t end_offset = 0;             // of that log
+    uint64_t end_offset = 0;             // of that log, or of the archive
     std::vector<int32_t> awaited_nodes;  // may have more, so the group is unchanged
     std::vector<int32_t> fenced_nodes;   // can never connect again, once the group continues
+    uint64_t next_offset = 0;            // of the first new record; 0 before 0.6
+    bool loads_from_archive = false;
+    std::string archive_error = {};              // in a dry run: why the archive could not be read
+    std::vector<std::string> transactions = {};  // may end up partial
+    std::string transactions_error = {};         // why that list may be incomplete
+    std::vector<std::string> affected_topics = {};  // others that need the fenced nodes
+    uint64_t unconfirmed_records = 0;               // before end_offset; not known to be committed
   };
   // Lets partitions with too few intact or surviving voters continue from their most up-to-date
   // log. Acknowledged records may be lost. Errors: NOT_FOUND; FAILED_PRECONDITION (MIXED_VERSIONS);

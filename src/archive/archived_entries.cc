@@ -29,7 +29,8 @@ absl::StatusOr<ArchivedEntries> Pick(std::string object, const EntryRange& range
           found.entries.push_back({.header = entry, .buffer = bytes, .body_position = position});
         }
       }));
-  if (found.entries.empty() || found.entries.front().header.index != range.from) {
+  if (found.entries.empty() ||
+      (range.from != Index() && found.entries.front().header.index != range.from)) {
     return absl::NotFoundError(
         base::StrCat("the archive does not have index ", range.from.value()));
   }

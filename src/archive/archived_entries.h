@@ -13,6 +13,7 @@
 namespace cairn::archive {
 
 // Of a log: the entries [from, limit). The first one has, or would have, this offset.
+// With `from` 0, the range begins with the object that has the offset.
 struct EntryRange {
   Offset offset;
   Index from;

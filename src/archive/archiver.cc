@@ -164,8 +164,14 @@ void Archiver::ReadOn(const std::shared_ptr<Building>& building) {
 
 absl::Status Archiver::Begin(Building& building) const {
   const log::Log& log = *building.committed.log;
-  const ChainEnd& end = building.end;
-  CAIRN_RETURN_IF_ERROR(CheckContinues(log, end));
+  ChainEnd& end = building.end;
+  std::optional<log::Entry> gap;
+  if (absl::Status continues = CheckContinues(log, end); !continues.ok()) {
+    // After a loss that was accepted without the archive, the chain is ahead of the surviving log.
+    CAIRN_ASSIGN_OR_RETURN(gap, FindGapAtEnd(log, end));
+    if (!gap && !BeginsAfterGap(log, end)) return continues;
+    end.index = gap ? gap->header.index : log.first().index;
+  }
   CAIRN_ASSIGN_OR_RETURN(auto trail, dependencies_.producers(building.producers));
   const ObjectBuilder::Writer writer{.node = options_.node,
                                      .now_ms = dependencies_.clock->WallMs()};
@@ -179,6 +185,7 @@ absl::Status Archiver::Begin(Building& building) const {
     return absl::OkStatus();
   }
   building.builder = BeginObject(options_.chain, end, log, writer, std::move(trail));
+  if (gap) building.builder->Add(*gap);  // an empty object takes any batch
   return absl::OkStatus();
 }
 

@@ -58,7 +58,9 @@ void ChainVerifier::Take(const env::ObjectInfo& object, const absl::StatusOr<Obj
       !place->folder.starts_with(summary.chain.cluster.ToString())) {
     Find(object.name, base::StrCat("holds offset ", summary.first_offset.value(), " of ",
                                    summary.chain.topic, " ", summary.chain.partition.value()));
-  } else if (continues && (summary.first_index < end_.index || summary.end.term < end_.term)) {
+  } else if (continues &&
+             std::pair(summary.end.term, summary.first_index) < std::pair(end_.term, end_.index)) {
+    // In a later term, indexes go back after an accepted loss.
     Find(object.name, "its entries are older than those before it");
   }
   chain.records += summary.records;

@@ -3,6 +3,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "log/loss_gap.h"
 
 namespace cairn::archive {
 namespace {
@@ -48,6 +49,22 @@ absl::Status CheckContinues(const log::Log& log, const ChainEnd& end) {
   }
   return Conflict(end, base::StrCat("one of term ", header.term.value(), " that ends at offset ",
                                     header.end_offset().value()));
+}
+
+absl::StatusOr<std::optional<log::Entry>> FindGapAtEnd(const log::Log& log, const ChainEnd& end) {
+  if (end.offset < log.start_offset() || end.offset >= log.end_offset()) return std::nullopt;
+  CAIRN_ASSIGN_OR_RETURN(auto batches, log.ReadAllBatches(end.offset, log.end_offset(), 1));
+  if (batches.empty()) return std::nullopt;
+  log::EntryHeader& header = batches.front().header;
+  if (!log::IsLossGap(header) || header.term <= end.term) return std::nullopt;
+  header.record_count = header.removed = static_cast<uint32_t>(header.end_offset() - end.offset);
+  header.base_offset = end.offset;
+  return batches.front();
+}
+
+bool BeginsAfterGap(const log::Log& log, const ChainEnd& end) {
+  const log::LogStart first = log.first();
+  return first.term > end.term && first.offset >= end.offset + log::kLossGapBatchOffsets;
 }
 
 }  // namespace cairn::archive

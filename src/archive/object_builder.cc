@@ -26,7 +26,9 @@ ObjectBuilder::ObjectBuilder(ChainIdentity chain, const ChainEnd& end, Index fir
 bool ObjectBuilder::Add(const log::Entry& entry) {
   const log::EntryHeader& header = entry.header;
   CAIRN_CHECK(header.index == next_, "entries of a log are contiguous");
-  if (!empty() && size_bytes() + held_bytes_ + entry.size_bytes() > kObjectBytes) {
+  // The index has 32 bits for an offset within its object.
+  if (!empty() && (size_bytes() + held_bytes_ + entry.size_bytes() > kObjectBytes ||
+                   header.base_offset - summary_.first_offset > UINT32_MAX)) {
     return false;
   }
   ++next_;

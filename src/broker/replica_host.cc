@@ -131,6 +131,8 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   hosted->spec = spec;
   hosted->loop = shard.executors.loop;
   hosted->opened_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
+  hosted->status = spec.may_open;
+  if (!hosted->status.ok()) return hosted;
   log::RecoveryReport report;
   const size_t cache = consensus::SpreadOf(spec.group) % shards_.size() % tail_caches_.size();
   auto opened = store_.Open(spec, tail_caches_[cache], report);
@@ -171,6 +173,10 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   partition.topic = spec.topic.name;
   partition.tracer = dependencies_.tracer;
   partition.deleted_before = spec.deleted_before;
+  partition.gap_end = opened->state->gap_end;
+  if (dependencies_.admit_on_one_disk && opened->state->recovered_alone) {
+    partition.admit_on_one_disk = std::bind_front(dependencies_.admit_on_one_disk, spec.group);
+  }
   if (dependencies_.admit_append && !IsInternal(spec.topic)) {
     partition.admit_append = std::bind_front(dependencies_.admit_append, spec.topic.name);
   }
@@ -218,6 +224,18 @@ void ReplicaHost::Open(const ReplicaSpec& spec, NodeId self) {
   if (hosted->replica != nullptr) {
     hosted->loop->Post([hosted] { hosted->replica->Start(); });
   }
+}
+
+absl::Status ReplicaHost::EditLog(ReplicaSpec spec, LogEdit edit) {
+  spec.forced = {};
+  log::RecoveryReport report;
+  auto opened = store_.Open(spec, nullptr, report);
+  options_.on_recovery(spec.topic.name, spec.partition, report);
+  CAIRN_RETURN_IF_ERROR(opened.status());
+  CAIRN_RETURN_IF_ERROR(opened->state.status());
+  absl::Status edited = edit(*opened->log, *opened->state);
+  edited.Update(opened->log->Close());
+  return edited;
 }
 
 void ReplicaHost::Close(GroupId group, const absl::Status& reason,

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "base/backoff.h"
 #include "base/memory_pool.h"
 #include "base/mutex.h"
@@ -102,6 +103,8 @@ class ReplicaHost {
     telemetry::Tracer* tracer = nullptr;  // null: nothing is traced
     // Asked on a shard's loop before a leader appends a batch to a topic that is not internal.
     std::function<absl::Status(std::string_view topic, const log::Batch& batch)> admit_append = {};
+    // The same, and only while a recovery leaves the partition one voter.
+    std::function<absl::Status(GroupId group)> admit_on_one_disk = {};
   };
 
   ReplicaHost(Dependencies dependencies, const BrokerOptions& options,
@@ -119,6 +122,10 @@ class ReplicaHost {
   // Opens the replica, as node `self`, and takes part in its group. A replica that cannot be opened
   // is in the table with its error. Blocking; on the group's opener.
   void Open(const ReplicaSpec& spec, NodeId self);
+  // Opens the log of a closed replica for `edit`, and closes it. Blocking; on the group's opener.
+  // Errors: those of `edit`, and of ReplicaStore::Open.
+  using LogEdit = absl::FunctionRef<absl::Status(log::Log&, const consensus::CoreState&)>;
+  absl::Status EditLog(ReplicaSpec spec, LogEdit edit);
   // Takes the replica out of the table, answers what waits with `reason` and closes it; then
   // `done`, on the group's opener.
   void Close(GroupId group, const absl::Status& reason, absl::AnyInvocable<void()> done);

@@ -50,6 +50,8 @@ struct ReplicaSpec {
   absl::StatusOr<std::string> producers = std::string();
   // Applied whenever the replica is opened.
   consensus::ForcedConfiguration forced = {};
+  // An error: why the replica must stay closed for now.
+  absl::Status may_open = absl::OkStatus();
 };
 
 class ReplicaStore {

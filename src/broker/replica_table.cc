@@ -14,7 +14,8 @@ bool IsTroubled(const HostedReplica& hosted) {
   const consensus::RaftReplica& replica = *hosted.replica;
   const NodeId leader = replica.leader();
   return leader.value() == 0 || (leader == replica.self() && !replica.serves()) ||
-         replica.closed() || replica.awaits_lost_entries() || hosted.damaged();
+         replica.closed() || replica.awaits_lost_entries() || hosted.damaged() ||
+         replica.recovered_alone();
 }
 
 }  // namespace

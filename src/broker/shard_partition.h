@@ -5,6 +5,7 @@
 // unless they are marked. Lives in a shared_ptr, because streams outlive a deleted topic.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -56,6 +57,9 @@ class ShardPartition final : public Partition,
     // For a topic that validates schema IDs.
     const SchemaAuthoritySlot* schemas = nullptr;
     std::string topic = {};
+    Offset gap_end = {};  // as consensus::CoreState's
+    // May reject a new batch while a recovery leaves the partition one voter. May be empty.
+    std::function<absl::Status()> admit_on_one_disk = {};
   };
 
   // `producers` holds the states from the replica's log. Its batches count as committed only when
@@ -100,6 +104,19 @@ class ShardPartition final : public Partition,
   void DescribeProducers(absl::AnyInvocable<void(Producers)> done);
   // No replica has an aborted record before `offset` any more.
   void ForgetAbortedBefore(Offset offset);
+
+  // ---- after an accepted loss (docs/adr/0063); any thread ----
+
+  // True until the gap is committed. Meanwhile the partition has no known end, and rejects writes.
+  bool awaits_gap() const { return high_watermark() < dependencies_.gap_end; }
+  // Appends the gap and these markers, if this replica leads and has not done so. `done` runs on
+  // the loop, and gets the offset of the next record. Errors: as consensus::Replica::Propose.
+  void AppendGap(std::vector<log::Batch> markers,
+                 absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
+  // Unlike the high watermark, it includes what the last run has saved. On the loop.
+  Offset committed_end() const { return std::max(high_watermark(), states_end_); }
+  // The transactions that are open at the end of the log, committed or not. On the loop.
+  std::vector<TransactionStates::Producer> OpenAtEnd() const { return transactions_.OpenAtEnd(); }
 
   // Of RecordWait.
   void Cancel(uint64_t wait);
@@ -205,6 +222,13 @@ class ShardPartition final : public Partition,
   void Count(const Waiter& waiter, int64_t now_ns);
   void EndReadersLater();
   void LookForEnd(Ready ready);
+
+  // ---- in shard_recovery.cc ----
+  absl::Status CheckGapCommitted() const;  // any thread
+  absl::Status CheckRecovered(const log::Batch& batch) const;
+  // Adds the remedy to the error of a producer whose earlier batches may be lost.
+  absl::Status WithLossHint(absl::Status error) const;
+  absl::StatusOr<Offset> ProposeGap(std::vector<log::Batch> markers);
 
   // ---- in shard_producer_upkeep.cc ----
   consensus::Replica::LogOperation SnapshotProducers(Offset end);

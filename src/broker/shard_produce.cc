@@ -184,7 +184,7 @@ void ShardPartition::Settle(Request& request, Wave& wave) {
     waiter.until = *until;
     return;
   }
-  waiter.result = until.status();
+  waiter.result = WithLossHint(until.status());
   if (base::HasReason(until.status(), base::reason::kQuotaExceeded) ||
       (!absl::IsUnavailable(until.status()) && !absl::IsResourceExhausted(until.status()))) {
     waiter.proof = std::make_shared<std::optional<absl::Status>>();
@@ -201,6 +201,7 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   if (!wave.has_room) {
     CAIRN_RETURN_IF_ERROR(replica_->CheckProposable(wave.batches.size() + 1));
   }
+  CAIRN_RETURN_IF_ERROR(CheckRecovered(batch));
   if (batch.transaction.is_marker()) {
     if (const auto until = PrepareMarker(batch, wave.next)) return *until;
   } else if (batch.producer_id != log::kNoProducerId) {

@@ -69,6 +69,8 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
   FetchResult result = Bounds(isolation);
   result.from = from;
   if (from > std::max(result.high_watermark, high_watermark()) || from < result.log_start) {
+    // A reader that has seen lost records must keep its position, which the gap will cover.
+    if (from > result.high_watermark) CAIRN_RETURN_IF_ERROR(CheckGapCommitted());
     return OffsetOutOfRange(from);
   }
   if (from >= result.high_watermark) return result;
@@ -161,6 +163,7 @@ absl::StatusOr<Offset> ShardPartition::Find(LogPlace place) const {
     case LogPlace::Kind::kEnd:
       CAIRN_RETURN_IF_ERROR(CheckOpen());
       CAIRN_RETURN_IF_ERROR(replica_->CheckCommitKnown());
+      CAIRN_RETURN_IF_ERROR(CheckGapCommitted());
       return high_watermark();
     case LogPlace::Kind::kOffset:
       return place.offset;
@@ -180,7 +183,10 @@ void ShardPartition::AwaitPlace(LogPlace /*place*/, EndIs end, Ready ready) {
   dependencies_.loop->Post([self = shared_from_this(), end, ready = std::move(ready)]() mutable {
     if (end == EndIs::kKnown) return self->LookForEnd(std::move(ready));
     if (absl::Status status = self->CheckOpen(); !status.ok()) return ready(std::move(status));
-    self->replica_->ReadBarrier(std::move(ready));
+    if (!self->awaits_gap()) return self->replica_->ReadBarrier(std::move(ready));
+    self->replica_->ReadBarrier([self, then = std::move(ready)](const absl::Status& leads) mutable {
+      then(leads.ok() ? self->CheckGapCommitted() : leads);
+    });
   });
 }
 

@@ -71,10 +71,12 @@ void StateLog::TakeIn(const absl::StatusOr<FetchResult>& fetched, Offset from) {
     return on_lost_(fetched.status());
   }
   if (fetched->entries.empty()) {
-    next_ = from;
+    next_ = std::max(from, fetched->from);
+    if (next_ > from) state_.OnLoss();
     return WriteFirst();
   }
   for (const log::Entry& entry : fetched->entries) {
+    if (entry.header.base_offset > from) state_.OnLoss();
     if (const absl::Status applied = ApplyEntry(entry); !applied.ok()) return on_lost_(applied);
     from = entry.header.end_offset();
   }

@@ -39,6 +39,9 @@ class StateLog {
     virtual ~State() = default;
     // Applies a committed record. An error means that the record is unreadable, and ends the log.
     virtual absl::Status Apply(std::string_view record) = 0;
+    // Records may be missing here, after an accepted loss. It may be called repeatedly for one
+    // loss.
+    virtual void OnLoss() {}
     // The approximate size of the whole state as records.
     virtual size_t size_bytes() const = 0;
     // Returns about `max_bytes` of records for the part of the state after `after`, in a fixed

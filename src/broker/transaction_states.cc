@@ -1,6 +1,7 @@
 #include "broker/transaction_states.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/bytes.h"
@@ -44,6 +45,17 @@ TransactionStates::Producer TransactionStates::Appended(int64_t producer) const 
   }
   const auto known = producers_.find(producer);
   return known == producers_.end() ? Producer() : known->second;
+}
+
+std::vector<TransactionStates::Producer> TransactionStates::OpenAtEnd() const {
+  std::set<int64_t> ids;
+  for (const auto& [first, id] : open_) ids.insert(id);
+  for (const auto& [id, newest] : newest_pending_) ids.insert(id);
+  std::vector<Producer> all;
+  for (const int64_t id : ids) {
+    if (const Producer producer = Appended(id); producer.open) all.push_back(producer);
+  }
+  return all;
 }
 
 absl::Status TransactionStates::Check(const log::Batch& batch) const {

@@ -54,6 +54,8 @@ class TransactionStates {
   // ---- appended entries ----
 
   Producer Appended(int64_t producer) const;
+  // The producers with an open transaction, in the order of their IDs.
+  std::vector<Producer> OpenAtEnd() const;
   // Whether a new batch of a producer may be appended. Errors: FAILED_PRECONDITION with reason
   // TRANSACTION_OVER or INVALID_TRANSACTION_STATE; RESOURCE_EXHAUSTED.
   absl::Status Check(const log::Batch& batch) const;

@@ -146,15 +146,25 @@ absl::StatusOr<std::vector<Admin::LossGroup>> Admin::AcceptLoss(const LossReques
   request.set_topic(loss.topic);
   for (const int32_t node : loss.without_nodes) request.add_without_nodes(node);
   request.set_dry_run(loss.dry_run);
+  request.set_without_archive(loss.without_archive);
+  request.set_without_gap(loss.without_gap);
   CAIRN_ASSIGN_OR_RETURN(const auto response,
                          AskAnyNode(client_->impl(), &AdminStub::AcceptLoss, request));
   std::vector<LossGroup> groups;
   for (const auto& group : response.groups()) {
-    groups.push_back({.name = group.name(),
-                      .source_node = group.source_node(),
-                      .end_offset = group.end_offset(),
-                      .awaited_nodes = {group.awaited_nodes().begin(), group.awaited_nodes().end()},
-                      .fenced_nodes = {group.fenced_nodes().begin(), group.fenced_nodes().end()}});
+    groups.push_back(
+        {.name = group.name(),
+         .source_node = group.source_node(),
+         .end_offset = group.end_offset(),
+         .awaited_nodes = {group.awaited_nodes().begin(), group.awaited_nodes().end()},
+         .fenced_nodes = {group.fenced_nodes().begin(), group.fenced_nodes().end()},
+         .next_offset = group.next_offset(),
+         .loads_from_archive = group.loads_from_archive(),
+         .archive_error = group.archive_error(),
+         .transactions = {group.transactions().begin(), group.transactions().end()},
+         .transactions_error = group.transactions_error(),
+         .affected_topics = {group.affected_topics().begin(), group.affected_topics().end()},
+         .unconfirmed_records = group.unconfirmed_records()});
   }
   return groups;
 }

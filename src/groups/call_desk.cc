@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "groups/group_calls.h"
+#include "groups/pending_transactions.h"
 #include "groups/share/share_group.h"
 
 namespace cairn::groups {
@@ -203,6 +204,16 @@ void ServeAtNode(Coordinators& coordinators, FindOffsetsCall call,
       });
 }
 
+PendingTransactions PendingIn(const GroupTable& table) {
+  PendingTransactions pending;
+  for (const auto& [group, entry] : table.entries()) {
+    for (const auto& [id, producer] : entry.producers) {
+      if (!producer.pending.empty()) pending.aborts.push_back({group, id, producer.number, false});
+    }
+  }
+  return pending;
+}
+
 template <typename Call>
 void ServeGroupCall(cluster::Peers& peers, const std::function<Coordinators*()>& find) {
   peers.Serve<GroupMethod<Call>>([find](NodeId /*from*/, Call call, AnswerDone<Call> respond) {
@@ -223,6 +234,15 @@ void ServeRoutedCalls(cluster::Peers& peers, const std::function<Coordinators*()
 
 void ServeGroupCalls(cluster::Peers& peers, const std::function<Coordinators*()>& find) {
   ServeRoutedCalls(peers, find, std::type_identity<AnyPendingCall>());
+  peers.Serve<PendingTransactionsCall>([find](NodeId /*from*/, cluster::NoPayload, auto respond) {
+    Coordinators* const coordinators = find();
+    if (coordinators == nullptr) return respond(absl::UnavailableError("this node is starting"));
+    coordinators->ServeAll<PendingTransactionsCall>(
+        {}, std::move(respond),
+        [](const Coordinator& coordinator, int32_t /*partition*/, const auto& then) {
+          then(PendingIn(coordinator.table()));
+        });
+  });
   ServeGroupCall<ListCall>(peers, find);
   ServeGroupCall<ShareExchangeCall>(peers, find);
   ServeGroupCall<ShareWatchCall>(peers, find);

@@ -49,6 +49,7 @@ ErrorCode CodeOf(const absl::Status& status) {
   if (status.ok()) return ErrorCode::kNone;
   if (const auto info = base::GetErrorInfo(status)) {
     if (info->metadata.contains("outcome")) return ErrorCode::kNotEnoughReplicasAfterAppend;
+    if (info->metadata.contains("min_insync_replicas")) return ErrorCode::kNotEnoughReplicas;
     // Of all that can be wrong with a batch, clients know this by a code of its own.
     if (info->metadata.contains("timestamp_ms")) return ErrorCode::kInvalidTimestamp;
     for (const ReasonRow& row : kReasons) {

@@ -104,6 +104,8 @@ bool Log::NeedsRoll(uint64_t more_bytes) const {
   // Empty, or with nothing in it that takes an offset: the next one would have its name.
   if (active_->end_offset() == active_->base_offset()) return false;
   if (size + more_bytes > options_.segment_bytes) return true;
+  // The index has 32 bits for an offset within its segment. Only gaps take that many.
+  if (active_->end_offset() - active_->base_offset() > INT32_MAX) return true;
   return IsActiveOlderThan(options_.segment_ms);
 }
 

@@ -1,12 +1,14 @@
 // The part of AdminService for the cluster.
+#include <algorithm>
 #include <utility>
 
 #include "base/error_info.h"
+#include "base/escaped_name.h"
 #include "base/strings.h"
+#include "cluster/loss/loss_acceptance.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/node/clock_desk.h"
 #include "cluster/node/leadership.h"
-#include "cluster/node/loss_acceptance.h"
 #include "cluster/node/reports.h"
 #include "cluster/plan/drain_warnings.h"
 #include "rpc/admin/describe_archive.h"
@@ -171,7 +173,10 @@ void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* 
 
 void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* request,
                               v1::AcceptLossResponse* response) {
-  cluster::LossAcceptance::Request loss{.topic = request->topic(), .dry_run = request->dry_run()};
+  cluster::LossAcceptance::Request loss{.topic = request->topic(),
+                                        .dry_run = request->dry_run(),
+                                        .choice = {.loads_archive = !request->without_archive(),
+                                                   .leaves_gap = !request->without_gap()}};
   for (const int32_t node : request->without_nodes()) loss.without.emplace(node);
   context_.node.loss_acceptance().Accept(
       std::move(loss), [view = context_.node.metadata(), call, response](
@@ -181,7 +186,17 @@ void AdminService::AcceptLoss(UnaryCall* call, const v1::AcceptLossRequest* requ
           auto& group = *response->add_groups();
           group.set_name(view->metadata.GroupText(decision.end.group));
           group.set_source_node(decision.source.value());
-          group.set_end_offset(decision.end.end_offset.value());
+          group.set_end_offset(decision.kept_end().value());
+          group.set_unconfirmed_records(decision.kept_end() -
+                                        std::min(decision.committed_end(), decision.kept_end()));
+          group.set_next_offset(decision.next_offset.value());
+          group.set_loads_from_archive(decision.archived_end.has_value());
+          group.set_archive_error(decision.archive_error);
+          for (const std::string& id : decision.transactions)
+            group.add_transactions(base::EscapeName(id));
+          group.set_transactions_error(decision.transactions_error);
+          for (const std::string& topic : decision.affected_topics)
+            group.add_affected_topics(topic);
           for (const NodeId node : decision.awaited) group.add_awaited_nodes(node.value());
           for (const NodeId node : decision.lost) group.add_fenced_nodes(node.value());
         }

@@ -138,9 +138,13 @@ absl::Status ResponseBuilder::CheckSparse(const log::EntryHeader& header) const 
   const Offset missing = header.base_offset > position_ ? position_ : header.base_offset;
   return base::MakeError(
       absl::StatusCode::kFailedPrecondition,
-      base::StrCat("compaction or a transaction has left a gap at offset ", missing.value(),
+      base::StrCat("compaction, a transaction or a recovery has left a gap at offset ",
+                   missing.value(),
                    ", and this client reads only complete batches; use version 0.3 or later of the "
-                   "client library, or read records instead of batches"),
+                   "client library, or read records instead of batches",
+                   header.removed > 0
+                       ? ""
+                       : base::StrCat("; the next record has offset ", header.base_offset.value())),
       base::reason::kSparseLog, {{"offset", base::StrCat(missing.value())}});
 }
 

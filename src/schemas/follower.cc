@@ -8,6 +8,7 @@
 #include "broker/schema_topic.h"
 #include "cluster/plan/features.h"
 #include "log/compression.h"
+#include "log/loss_gap.h"
 #include "log/records.h"
 
 namespace cairn::schemas {
@@ -93,6 +94,16 @@ bool Follower::Follows(const cluster::Topic* topic) const {
              broker::ConfigText(topic_->settings.kept, broker::kSchemaGapsConfig);
 }
 
+std::string Follower::IdGaps() const {
+  constexpr uint64_t kMaxLossLabels = 1'000;
+  std::string labels(topic_ ? broker::ConfigText(topic_->settings.kept, broker::kSchemaGapsConfig)
+                            : "");
+  const uint64_t last = position().value() / log::kLossGapOffsets;
+  for (uint64_t gap = last - std::min(last, kMaxLossLabels); gap < last; ++gap)
+    labels += base::StrCat(labels.empty() ? "" : ",", "loss-", gap);
+  return labels;
+}
+
 void Follower::BeginRound() {
   if (std::exchange(in_round_, true)) return;
   ++round_;
@@ -173,7 +184,11 @@ void Follower::OnRead(const absl::StatusOr<broker::FetchResult>& read) {
   if (absl::IsOutOfRange(read.status()) && proves_end_) Reload();
   if (!read.ok()) return EndRound(read.status());
   if (!position_) position_ = read->from;
-  if (MayLackTombstones(*read)) {
+  // After an accepted loss, the table may have records that the log has lost.
+  const bool passes_loss =
+      loading_ == nullptr && read->high_watermark.value() / log::kLossGapOffsets >
+                                 position_->value() / log::kLossGapOffsets;
+  if (passes_loss || MayLackTombstones(*read)) {
     Reload();
     return Read();
   }

@@ -48,6 +48,8 @@ class Follower {
   const std::optional<broker::TopicInfo>& topic() const { return topic_; }
   const std::shared_ptr<broker::Partition>& partition() const { return partition_; }
   Offset position() const { return position_.value_or(Offset()); }
+  // The labels of broker::kSchemaGapsConfig, and further ones for the accepted losses in the log.
+  std::string IdGaps() const;
   // Why all rounds have failed for at least `duration_ns`; OK if they have not.
   absl::Status FailureFor(int64_t duration_ns) const;
 

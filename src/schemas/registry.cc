@@ -127,8 +127,9 @@ Reply Registry::Decide(Job& job, std::vector<Record>& records) {
     // A job whose handler fails ends.
     const std::pair now(topic->id, follower_.position());
     call.is_repeated = std::exchange(job.decided_at, now) == now;
-    call.gaps = broker::ConfigText(topic->settings.kept, broker::kSchemaGapsConfig);
   }
+  const std::string gaps = follower_.IdGaps();
+  call.gaps = gaps;
   Reply reply = job.request.route->handle(call);
   if (reply.ok()) records = std::move(call.records);
   if (base::HasReason(reply.status(), base::reason::kQuotaExceeded)) {

@@ -27,6 +27,7 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config, const MemoryBudg
   node.description = std::move(description);
   node.join_addresses = config.start_join_addrs;
   node.bootstrap = config.bootstrap;
+  node.has_archive = !config.archive.url.empty();
   node.bootstrap_expect = config.bootstrap_expect;
   // A node that leaves waits for its removal.
   node.stay_when_drained = config.stay_when_drained && !config.leave_on_stop;

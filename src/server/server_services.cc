@@ -305,9 +305,14 @@ void Server::Impl::StartPort(std::unique_ptr<env::Listener> listener,
 }
 
 port::ConnectionLimits Server::Impl::LimitsOf(const ServerConfig& config) const {
-  return {.total = config.max_connections != 0 ? config.max_connections
-                                               : static_cast<size_t>(descriptors_.max_connection()),
-          .per_address = config.max_connections_per_address};
+  constexpr size_t kMaxExtraPeers = 1024;  // 60 nodes with all their lanes
+  const auto available = static_cast<size_t>(descriptors_.max_connection());
+  const size_t total = config.max_connections != 0 ? config.max_connections : available;
+  // If the limit leaves no descriptors, they come out of those for files.
+  const size_t spare = available - std::min(total, available) + available / 16;
+  return {.total = total,
+          .per_address = config.max_connections_per_address,
+          .extra_peers = std::min(spare, kMaxExtraPeers)};
 }
 
 }  // namespace cairn::server

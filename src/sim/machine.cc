@@ -196,6 +196,7 @@ void Machine::Boot() {
   cluster::NodeOptions node;
   if ((!options_.founds || founded_) && founding_ != Founding::kAlone) node.join_addresses = join_;
   node.broker = options_.broker;
+  node.has_archive = world_.archives && has_archive_;
   // Small enough to wrap often. A restart may change the size, or switch the journal off.
   constexpr std::array<uint64_t, 5> kJournalKiB = {1024, 1024, 512, 128, 0};
   node.broker.journal_bytes = kJournalKiB[boot_number_ <= 1 ? 0 : dice_.Below(kJournalKiB.size())]

@@ -4,18 +4,26 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "cluster/plan/features.h"
+#include "groups/pending_transactions.h"
 
 namespace cairn::transactions {
 namespace {
 
 constexpr int64_t kHangingCheckNs = 60'000'000'000;
-constexpr int kChecksUntilSuspect = 5;
+constexpr int kChecksUntilSuspect = 1;
+constexpr int64_t kAbortOffsetsNs = 10'000'000'000;
 
 }  // namespace
 
-HangingTransactions::HangingTransactions(cluster::Node& node, env::Executor& executor,
-                                         ListUnfinished list, cluster::EventSink events)
-    : node_(node), list_(std::move(list)), events_(std::move(events)), scope_(executor) {
+HangingTransactions::HangingTransactions(cluster::Node& node, groups::CallRoute& groups,
+                                         env::Executor& executor, ListUnfinished list,
+                                         cluster::EventSink events)
+    : node_(node),
+      groups_(groups),
+      list_(std::move(list)),
+      events_(std::move(events)),
+      scope_(executor) {
   scope_.Every(kHangingCheckNs, [this] {
     Check();
     return true;
@@ -23,6 +31,16 @@ HangingTransactions::HangingTransactions(cluster::Node& node, env::Executor& exe
 }
 
 void HangingTransactions::Check() {
+  // Without current metadata, the list of transactions could be empty by mistake.
+  if (!node_.gate().caught_up()) return;
+  if (cluster::UsesTransactions(node_.metadata()->metadata)) {
+    // The next check repeats a failed attempt.
+    node_.CallPeer<groups::PendingTransactionsCall>(
+        node_.id(), {}, scope_.Bind([this](absl::StatusOr<groups::PendingTransactions> pending) {
+          if (pending.ok() && !pending->aborts.empty()) CheckOffsets(std::move(pending->aborts));
+        }),
+        kAbortOffsetsNs);
+  }
   std::map<GroupId, std::pair<Offset, int>> seen;
   std::vector<Suspect> suspects;
   for (const auto& hosted : node_.host().All()) {
@@ -40,6 +58,22 @@ void HangingTransactions::Check() {
     // The next check repeats a failed attempt.
     for (const Suspect& suspect : suspects) {
       AbortIfUnknown(suspect, list, [](ErrorCode, const Transaction*) {});
+    }
+  }));
+}
+
+// A coordinator lists a transaction until the group has its marker, after which the group ignores
+// the abort.
+void HangingTransactions::CheckOffsets(std::vector<groups::TransactionEndRecord> aborts) {
+  list_(scope_.Bind([this, all = std::move(aborts)](const ListAnswer& list) {
+    if (list.error != ErrorCode::kNone) return;
+    std::map<int64_t, int64_t> numbers;  // by producer
+    for (const Transaction& one : list.transactions)
+      numbers[(one.phase == Phase::kEnding ? one.marked : one.producer).id] = one.number;
+    for (const groups::TransactionEndRecord& abort : all) {
+      if (numbers[abort.producer] == abort.number) continue;
+      groups::Ask(groups_, groups::EndTransactionCall{abort.group, abort, {}}, kAbortOffsetsNs,
+                  [](const absl::StatusOr<groups::Outcome>& /*repeated*/) {});
     }
   }));
 }

@@ -1,16 +1,18 @@
-// HangingTransactions: aborts transactions that are open in a partition, but that no coordinator
-// knows. They would stop committed reads forever.
+// HangingTransactions: aborts transactions that are open in a partition or a consumer group, but
+// that no coordinator knows. They would stop committed reads forever.
 //
-// One can arise when `__transactions` is recovered with data loss. Thread-safe.
+// One can arise when an internal topic is recovered with data loss. Thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "cluster/node/node.h"
 #include "env/scope.h"
+#include "groups/group_calls.h"
 #include "transactions/transaction_calls.h"
 
 namespace cairn::transactions {
@@ -22,9 +24,10 @@ class HangingTransactions {
   // Lists the open and ending transactions of all coordinators.
   using ListUnfinished = std::function<void(absl::AnyInvocable<void(ListAnswer)>)>;
 
-  // Checks the partitions that the node leads every minute. The referents outlive this object.
-  HangingTransactions(cluster::Node& node, env::Executor& executor, ListUnfinished list,
-                      cluster::EventSink events);
+  // Checks the partitions and groups that the node leads every minute. The referents outlive this
+  // object.
+  HangingTransactions(cluster::Node& node, groups::CallRoute& groups, env::Executor& executor,
+                      ListUnfinished list, cluster::EventSink events);
   void Stop() { scope_.Stop(); }
 
   // Aborts the producer's open transaction on the partition's leader, if no coordinator knows it.
@@ -38,10 +41,12 @@ class HangingTransactions {
   };
 
   void Check();
+  void CheckOffsets(std::vector<groups::TransactionEndRecord> aborts);
   // `list` must be younger than the suspect.
   void AbortIfUnknown(const Suspect& suspect, const ListAnswer& list, Done done);
 
   cluster::Node& node_;
+  groups::CallRoute& groups_;
   const ListUnfinished list_;
   const cluster::EventSink events_;
   // For how many checks a partition's oldest transaction has had this first offset.

@@ -93,11 +93,13 @@ struct Answer {
 struct ListRequest {
   std::vector<std::string> ids = {};  // empty: all
   bool unfinished_only = false;
+  kafka::Tagged<std::vector<int64_t>> producers = {};  // sorted; listed even if they are idle
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("ids", self.ids);
     v("unfinished_only", self.unfinished_only);
+    v("producers", self.producers, kafka::FieldRule().Tag(0));
   }
 };
 struct ListAnswer {

@@ -296,7 +296,10 @@ void TransactionCoordinator::List(ListRequest request, absl::AnyInvocable<void(L
     if (!leads) return done({.error = ErrorCode::kNotCoordinator});
     ListAnswer answer;
     const auto add = [&](const Transaction* state) {
-      if (state == nullptr || (request.unfinished_only && state->phase == Phase::kIdle)) return;
+      if (state == nullptr) return;
+      const bool is_named =
+          request.producers && std::ranges::binary_search(*request.producers, state->producer.id);
+      if (request.unfinished_only && state->phase == Phase::kIdle && !is_named) return;
       answer.transactions.push_back(*state);
     };
     for (const std::string& id : request.ids) add(table_.Find(id));

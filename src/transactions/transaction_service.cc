@@ -6,10 +6,12 @@
 
 #include "base/escaped_name.h"
 #include "base/strings.h"
+#include "cluster/loss/loss_acceptance.h"
 #include "cluster/plan/features.h"
 #include "groups/group_errors.h"
 #include "groups/groups_topic.h"
 #include "transactions/hanging_transactions.h"
+#include "transactions/loss_settler.h"
 
 namespace cairn::transactions {
 namespace {
@@ -38,9 +40,12 @@ TransactionService::TransactionService(Dependencies dependencies, const Transact
       options_(options),
       topic_(Define()),
       hanging_(std::make_unique<HangingTransactions>(
-          dependencies_.node, dependencies_.executor,
+          dependencies_.node, dependencies_.groups, dependencies_.executor,
           [this](ListDone done) { List({.unfinished_only = true}, std::move(done)); },
-          dependencies_.events)) {
+          dependencies_.events)),
+      settler_(std::make_shared<LossSettler>(*this, dependencies_.node.clock(),
+                                             dependencies_.executor)) {
+  dependencies_.node.loss_acceptance().SetTransactions(settler_);
   ServePeers();
   scope_.Every(kStartEveryNs, [this] {
     for (const int32_t partition : topic_.LedPartitions()) {
@@ -50,11 +55,13 @@ TransactionService::TransactionService(Dependencies dependencies, const Transact
   });
 }
 
-TransactionService::~TransactionService() = default;
+TransactionService::~TransactionService() { settler_->Stop(); }
 
 void TransactionService::Stop() {
   scope_.Stop();
   hanging_->Stop();
+  settler_->Stop();
+  dependencies_.node.loss_acceptance().SetTransactions(nullptr);
   topic_.Stop();
 }
 

@@ -20,6 +20,7 @@
 namespace cairn::transactions {
 
 class HangingTransactions;
+class LossSettler;
 
 class TransactionService final : private CoordinatorPeers {
  public:
@@ -97,6 +98,7 @@ class TransactionService final : private CoordinatorPeers {
   std::atomic<int64_t> next_line_ns_{INT64_MIN};
   cluster::CoordinatedTopic<TransactionCoordinator> topic_;
   const std::unique_ptr<HangingTransactions> hanging_;
+  const std::shared_ptr<LossSettler> settler_;  // shared with the node
   env::Scope scope_{dependencies_.executor};
 };
 

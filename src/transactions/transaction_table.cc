@@ -64,6 +64,18 @@ absl::Status TransactionTable::Apply(std::string_view record) {
   return absl::OkStatus();
 }
 
+void TransactionTable::OnLoss() {
+  for (auto& [id, state] : entries_) {
+    if (state.phase == Phase::kOpen) {
+      state.phase = Phase::kEnding;
+      state.ending = Ending::kAborted;
+      state.marked = {state.producer.id, static_cast<int16_t>(state.producer.epoch + 1)};
+    }
+    state.producer.epoch = INT16_MAX;  // beyond the last epoch that a producer gets
+    state.previous = {};
+  }
+}
+
 void TransactionTable::Put(Transaction transaction) {
   const auto [entry, is_new] = entries_.try_emplace(transaction.id);
   if (!is_new) Discount(entry->second);

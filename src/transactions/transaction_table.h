@@ -26,6 +26,9 @@ class TransactionTable final : public broker::StateLog::State {
  public:
   // Errors: those of DecodeRecord.
   absl::Status Apply(std::string_view record) override;
+  // Partitions may know later epochs and numbers than the table. So it aborts the open transactions
+  // and fences all producers, whose next instances get new producer IDs.
+  void OnLoss() override;
   size_t size_bytes() const override { return id_pool_->used() + open_pool_->used(); }
   std::vector<std::string> RecordsBehind(std::string& after, size_t max_bytes) const override;
 

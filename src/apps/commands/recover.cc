@@ -10,6 +10,7 @@
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"
+#include "log/loss_gap.h"
 
 namespace cairn::apps {
 namespace {
@@ -30,7 +31,7 @@ constexpr const char* kFooter =
     "Never restart a lost node with its old data directory. With an empty data directory, it\n"
     "joins as a new node.";
 
-struct RecoverFlags : LocalRecovery {
+struct RecoverFlags : cluster::RecoveryRequest {
   OutputFormat output = OutputFormat::kText;
 };
 
@@ -49,6 +50,7 @@ void PrintJson(const cluster::RecoveryPlan& plan, bool dry_run) {
                                    {"healthy", plan.healthy},
                                    {"gone", plan.gone},
                                    {"damaged", plan.damaged},
+                                   {"gaps", plan.gaps},
                                    {"dry_run", dry_run}})
             << '\n';
 }
@@ -64,6 +66,10 @@ void PrintText(const cluster::RecoveryPlan& plan, bool dry_run) {
               << group.after.ToString()
               << (group.whole ? "; no acknowledged record is missing\n"
                               : "; records stored only on the lost nodes are lost\n");
+  }
+  for (const std::string& name : plan.gaps) {
+    std::cout << "  " << name << ": new records follow a gap of at least "
+              << WithCommas(log::kLossGapOffsets) << " offsets\n";
   }
   for (const std::string& name : plan.gone) {
     std::cout << "  " << name
@@ -114,6 +120,9 @@ void AddRecoverCommand(CLI::App& cluster, Chosen& chosen) {
   command->add_flag("--without-journal", flags->without_journal,
                     "Replay the readable part of a corrupt journal and discard the rest. "
                     "Acknowledged records may be lost");
+  command->add_flag("--without-gap", flags->without_gap,
+                    "Reuse the lost offsets, for consumers with a client library before 0.3. "
+                    "Readers can then skip new records, and transactions are not settled");
   AddOutputFlag(*command, flags->output);
   OnChosen(*command, chosen, flags->output, [&chosen, flags] {
     const absl::Status status = Recover(*flags);

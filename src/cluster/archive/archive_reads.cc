@@ -57,6 +57,13 @@ void ArchiveReads::ReadEntries(const std::string& folder, const archive::EntryRa
   });
 }
 
+void ArchiveReads::FindLastObject(const std::string& folder, Offset hint,
+                                  archive::LastObjectDone done) {
+  ReadLater(std::move(done), [folder, hint](env::ObjectStore& store, auto then) {
+    archive::FindLastObject(store, folder, hint, std::move(then));
+  });
+}
+
 void ArchiveReads::SetTrouble(std::string words) {
   const base::MutexLock lock(mutex_);
   trouble_ = std::move(words);

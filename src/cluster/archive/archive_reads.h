@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "archive/archived_entries.h"
 #include "archive/block_cache.h"
+#include "archive/chain_end.h"
 #include "archive/chain_reader.h"
 #include "base/mutex.h"
 #include "base/types.h"
@@ -49,6 +50,9 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
   // answer is unknown. `done` runs on the loop, unless Stop comes first.
   void ReadEntries(const std::string& folder, const archive::EntryRange& range,
                    archive::EntriesDone done);
+
+  // The same for archive::FindLastObject.
+  void FindLastObject(const std::string& folder, Offset hint, archive::LastObjectDone done);
 
   // Sets the archive's problem for `cairn cluster why`; "" means none.
   void SetTrouble(std::string words);

@@ -1,16 +1,20 @@
-#include "cluster/node/loss_acceptance.h"
+#include "cluster/loss/loss_acceptance.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "archive/log_extension.h"
 #include "base/error_info.h"
 #include "base/gather.h"
 #include "base/strings.h"
+#include "cluster/loss/loss_mark.h"
+#include "cluster/loss/sole_voters.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/plan/voter_notes.h"
+#include "cluster/replicas/arranger.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
@@ -19,8 +23,15 @@ namespace {
 // Keeps an answer within kafka::kMaxElements. The next run finds the rest.
 constexpr size_t kMaxListedEnds = 10'000;
 
-// On the replica's loop.
-void AddEndOf(const consensus::RaftReplica& replica, Term announced, ReplicaEnds& ends) {
+constexpr size_t kMaxListedProducers = 100;  // of one replica, likewise
+constexpr size_t kArchiveLookupsAtOnce = 64;
+constexpr int64_t kGapWaitMs = 5'000;  // `cluster why` reports a longer recovery
+// For a replica that loads its records from the archive first.
+constexpr env::Polling kReopenPolling{.interval_ns = 100'000'000, .timeout_ns = 3'600'000'000'000};
+
+// On the replica's loop. `hosted` is null for the controller's.
+void AddEndOf(const consensus::RaftReplica& replica, const broker::HostedReplica* hosted,
+              Term announced, ReplicaEnds& ends) {
   const consensus::ReplicaStatus status = replica.Status();
   if (!status.open) return;
   ReplicaEnd end{.group = replica.group(),
@@ -29,26 +40,65 @@ void AddEndOf(const consensus::RaftReplica& replica, Term announced, ReplicaEnds
                  .awaits_lost_entries = replica.awaits_lost_entries(),
                  .voters = VotersOf(status.configuration),
                  .term = std::max(status.term, announced)};
+  if (hosted != nullptr && hosted->partition != nullptr && !replica.serves()) {
+    end.committed_end.emplace(static_cast<int64_t>(hosted->partition->committed_end().value()));
+    for (const auto& producer : hosted->partition->OpenAtEnd()) {
+      if (!end.open_producers) end.open_producers.emplace();
+      if (end.open_producers->size() < kMaxListedProducers)
+        end.open_producers->push_back(producer.open->producer);
+    }
+  }
   ends.replicas.push_back(std::move(end));
 }
 
 }  // namespace
+
+struct LossAcceptance::Round {
+  Round(Request asked, Done then) : request(std::move(asked)), done(std::move(then)) {}
+  Round(const Round&) = delete;
+  Round& operator=(const Round&) = delete;
+  // A node that stops drops its callbacks.
+  ~Round() {
+    if (done) Finish(ShuttingDown());
+  }
+  void Finish(absl::StatusOr<std::vector<LossDecision>> result) {
+    std::exchange(done, nullptr)(std::move(result));
+  }
+
+  Request request;
+  Done done;
+  bool is_supported = false;  // the nodes know LossChoice
+  std::map<NodeId, ReplicaEnds> ends = {};
+  std::vector<LossDecision> decisions = {};
+  std::string store_failure = {};  // applies to the remaining lookups, too
+};
 
 LossAcceptance::LossAcceptance(NodeCore& core, Commands& commands)
     : core_(core), commands_(commands) {
   core.peers.Serve<calls::ListEnds>(
       core.scope, [this](NodeId, NoPayload, auto respond) { ListEnds(std::move(respond)); });
   core.peers.Listen<calls::AcceptEnds>(core.scope, [this](NodeId, const ReplicaEnds& accepted) {
-    for (const ReplicaEnd& end : accepted.replicas) {
-      const auto replica = ReplicaOf(end.group);
-      if (replica == nullptr || !replica->awaits_lost_entries()) continue;
-      core_.Event(EventLevel::kWarn, "possible loss accepted",
-                  {{"group", core_.metadata()->metadata.GroupText(end.group)},
-                   {"end_offset", base::StrCat(end.end_offset.value())}});
-      core_.host->executors(end.group).loop->Post(
-          [replica, last = end.last] { replica->AcceptLoss(last); });
-    }
+    for (const ReplicaEnd& end : accepted.replicas) AcceptEnd(end);
   });
+  core.peers.Serve<calls::NoteLoss>(core.scope,
+                                    [this](NodeId, const LossNotice& notice, auto respond) {
+                                      NoteLoss(notice, std::move(respond));
+                                    });
+}
+
+void LossAcceptance::SetTransactions(std::shared_ptr<LossTransactions> transactions) {
+  const base::MutexLock lock(mutex_);
+  transactions_ = std::move(transactions);
+}
+
+std::shared_ptr<LossTransactions> LossAcceptance::transactions() const {
+  const base::MutexLock lock(mutex_);
+  return transactions_;
+}
+
+std::vector<std::string> LossAcceptance::Troubles() const {
+  return {loader_.Trouble(), gaps_.Trouble(),
+          SoleVoterTrouble(core_.metadata()->metadata, *core_.host)};
 }
 
 std::shared_ptr<consensus::RaftReplica> LossAcceptance::ReplicaOf(GroupId group) const {
@@ -66,13 +116,53 @@ void LossAcceptance::ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds
     return replica->awaits_lost_entries() || replica->leader() == NodeId();
   });
   replicas.resize(std::min(replicas.size(), kMaxListedEnds));
-  const base::Gather<ReplicaEnds> ends(std::move(done));
+  const base::Gather<ReplicaEnds> ends(std::move(done), ReplicaEnds{loader_.Waiting()});
   for (const auto& replica : replicas) {
     const Term announced = core_.leaders.Find(replica->group()).term;
     core_.host->executors(replica->group())
-        .loop->Post(ends.Part(
-            [replica, announced](ReplicaEnds& all) { AddEndOf(*replica, announced, all); }));
+        .loop->Post(
+            ends.Part([replica, announced, hosted = core_.host->Find(replica->group())](
+                          ReplicaEnds& all) { AddEndOf(*replica, hosted.get(), announced, all); }));
   }
+}
+
+void LossAcceptance::NoteLoss(const LossNotice& notice,
+                              absl::AnyInvocable<void(absl::Status)> done) {
+  for (const GroupId group : notice.groups) loader_.Choose(group, notice.choice);
+  const base::Gather<absl::Status> marked(std::move(done));
+  const auto view = core_.metadata();
+  for (const ReplicaEnd& best : notice.elected) {
+    const GroupId group = best.group;
+    const auto replica = ReplicaOf(group);
+    if (replica == nullptr) continue;
+    consensus::StableStore::Changes changes(group);
+    changes.SetAcceptedLoss(
+        LossMark(std::max(best.term, replica->published_term()) + 1, best.end_offset,
+                 notice.choice.leaves_gap && TakesLossGap(view->metadata, group)));
+    core_.stable->Write(std::move(changes), core_.loop(),
+                        core_.scope.Guard(marked.Part(
+                            [this, group](absl::Status& all, const absl::Status& written) {
+                              all.Update(written);
+                              if (!written.ok()) return;
+                              if (group == kControllerGroup) return commands_.SkipLostProducerIds();
+                              core_.arranger->Reopen(group);
+                            })));
+  }
+}
+
+void LossAcceptance::AcceptEnd(const ReplicaEnd& best) {
+  const auto is_running = [this, group = best.group] { return ReplicaOf(group) != nullptr; };
+  core_.scope.WaitUntil(kReopenPolling, is_running, [this, best](bool /*runs*/) {
+    const auto replica = ReplicaOf(best.group);
+    if (replica == nullptr || !replica->awaits_lost_entries()) return;
+    core_.Event(EventLevel::kWarn, "possible loss accepted",
+                {{"group", core_.metadata()->metadata.GroupText(best.group)},
+                 {"end_offset", base::StrCat(best.end_offset.value())}});
+    // By way of the opener, which may be about to start the replica.
+    core_.host->opener(best.group)
+        .Post(env::On(*core_.host->executors(best.group).loop,
+                      [replica, last = best.last] { replica->AcceptLoss(last); }));
+  });
 }
 
 void LossAcceptance::Accept(Request request, Done done) {
@@ -96,57 +186,164 @@ void LossAcceptance::Accept(Request request, Done done) {
     only = topic->number;
   }
   using Ends = std::map<NodeId, ReplicaEnds>;
-  const base::Gather<Ends> round([this, view, only, asked = std::move(request),
-                                  then = std::move(done)](const Ends& ends) mutable {
-    std::vector<LossDecision> decisions = PlanLoss(view->metadata, ends, asked.without);
-    std::erase_if(decisions,
-                  [&](const LossDecision& one) { return only && TopicOf(one.end.group) != *only; });
-    if (asked.dry_run) return then(std::move(decisions));
-    Announce(ends, asked.without, std::move(decisions), std::move(then));
-  });
+  const auto round = std::make_shared<Round>(std::move(request), std::move(done));
+  round->is_supported = Require(view->metadata, feature::kLossGaps, absent).ok();
+  const base::Gather<Ends> listed(core_.scope.Bind([this, view, only, round](Ends ends) {
+    round->ends = std::move(ends);
+    round->decisions = PlanLoss(view->metadata, round->ends, round->request.without);
+    if (only) KeepTopic(view->metadata, *only, round->decisions);
+    CompareArchive(round, 0);
+  }));
   std::vector<NodeId> nodes = core_.KnownOthers();
   nodes.push_back(core_.id());
   for (const NodeId node : nodes) {
     // The plan names the voters that do not answer.
     core_.peers.Call<calls::ListEnds>(
-        node, {}, round.Part([node](Ends& ends, absl::StatusOr<ReplicaEnds> answer) {
+        node, {}, listed.Part([node](Ends& ends, absl::StatusOr<ReplicaEnds> answer) {
           if (answer.ok()) ends[node] = *std::move(answer);
         }));
   }
 }
 
-void LossAcceptance::Announce(const std::map<NodeId, ReplicaEnds>& ends,
-                              const std::set<NodeId>& without, std::vector<LossDecision> decisions,
-                              Done done) {
+void LossAcceptance::CompareArchive(const SharedRound& round, size_t first) {
+  std::vector<LossDecision>& decisions = round->decisions;
+  if (first == decisions.size() || !round->is_supported || !round->request.choice.loads_archive)
+    return NameTransactions(round);
+  const size_t end = std::min(first + kArchiveLookupsAtOnce, decisions.size());
+  const base::Gather<bool> compared(
+      [this, round, end](bool /*unused*/) { CompareArchive(round, end); });
+  for (size_t i = first; i < end; ++i) {
+    LossDecision& decision = decisions[i];
+    if (!decision.continues()) continue;
+    decision.archive_error = round->store_failure;
+    if (!decision.continues()) continue;
+    archive_.FindEnd(
+        decision.end.group, decision.end.end_offset,
+        compared.Part([round, &decision](bool /*unused*/,
+                                         const absl::StatusOr<archive::ChainEnd>& chain) {
+          if (!chain.ok()) {
+            decision.archive_error = std::string(chain.status().message());
+            if (!absl::IsDataLoss(chain.status())) round->store_failure = decision.archive_error;
+          } else if (archive::IsAhead(*chain, decision.end.last.term, decision.end.last.index)) {
+            decision.archived_end = chain->offset;
+          }
+        }));
+  }
+}
+
+void LossAcceptance::NameTransactions(const SharedRound& round) {
+  const auto view = core_.metadata();
+  for (LossDecision& one : round->decisions) {
+    const bool has_gap = round->is_supported && round->request.choice.leaves_gap &&
+                         TakesLossGap(view->metadata, one.end.group);
+    one.next_offset = has_gap ? log::OffsetAfterLossGap(one.kept_end()) : one.kept_end();
+  }
+  auto then = [this, round](std::vector<LossDecision> named) {
+    if (round->request.dry_run) return round->Finish(std::move(named));
+    round->decisions = std::move(named);
+    SendNotices(round);
+  };
+  const auto coordinators = transactions();
+  if (coordinators == nullptr || round->decisions.empty()) return then(std::move(round->decisions));
+  coordinators->Name(std::move(round->decisions), core_.scope.Bind(std::move(then)));
+}
+
+// No replica may be elected before all of them know of the loss.
+void LossAcceptance::SendNotices(const SharedRound& round) {
+  if (!round->is_supported) return Announce(round);
+  std::map<GroupId, const LossDecision*> continuing;
+  for (const LossDecision& one : round->decisions) {
+    if (!one.archive_error.empty()) {
+      return round->Finish(base::MakeError(
+          absl::StatusCode::kFailedPrecondition,
+          base::StrCat("nothing was changed, because the archive may have more records, and cannot "
+                       "be read: ",
+                       one.archive_error, "; restore access to it, or use --without-archive"),
+          base::reason::kArchiveUnreachable));
+    }
+    if (one.continues()) continuing[one.end.group] = &one;
+  }
+  const base::Gather<absl::Status> noted(
+      core_.scope.Bind([this, round](const absl::Status& status) {
+        status.ok() ? Announce(round) : round->Finish(status);
+      }));
+  for (const auto& [node, ends] : round->ends) {
+    LossNotice notice{.choice = round->request.choice};
+    for (const ReplicaEnd& end : ends.replicas) {
+      const auto found = continuing.find(end.group);
+      if (found == continuing.end()) continue;
+      const LossDecision& decision = *found->second;
+      notice.groups.push_back(end.group);
+      if (decision.lost.empty() && !decision.end.awaits_archive)
+        notice.elected.push_back(decision.end);
+    }
+    if (notice.groups.empty()) continue;
+    core_.CallNode<calls::NoteLoss>(
+        node, std::move(notice),
+        noted.Part([](absl::Status& all, const absl::Status& one) { all.Update(one); }));
+  }
+}
+
+void LossAcceptance::Announce(const SharedRound& round) {
   std::map<NodeId, ReplicaEnds> accepted;
-  for (const LossDecision& decision : decisions) {
-    if (!decision.awaited.empty() || !decision.lost.empty()) continue;
+  for (const LossDecision& decision : round->decisions) {
+    if (!decision.continues() || !decision.lost.empty()) continue;
     for (const NodeId voter : decision.end.voters) {
-      if (ends.contains(voter)) accepted[voter].replicas.push_back(decision.end);
+      if (round->ends.contains(voter)) accepted[voter].replicas.push_back(decision.end);
     }
   }
-  using Decisions = absl::StatusOr<std::vector<LossDecision>>;
-  std::optional<RecoverPartitions> recovery = RecoveryOf(decisions);
-  const base::Gather<Decisions> round(std::move(done), std::move(decisions));
+  std::optional<RecoverPartitions> recovery = RecoveryOf(round->decisions);
+  const base::Gather<absl::Status> announced(
+      core_.scope.Bind([this, round](const absl::Status& status) {
+        status.ok() ? AwaitGaps(round, core_.NowMs() + kGapWaitMs) : round->Finish(status);
+      }));
   if (recovery) {
     // A node that the operator has given up, and that could not apply the command, is fenced too.
     const auto view = core_.metadata();
-    for (const NodeId node : without) {
+    for (const NodeId node : round->request.without) {
       if (view->metadata.FindNode(node) != nullptr && !Contains(recovery->nodes, node) &&
           !Supports(view->metadata, node, recovery->Needs())) {
         recovery->nodes.push_back(node);
       }
     }
-    commands_.Run(*std::move(recovery), CommitOptions(),
-                  round.Part([](Decisions& result, const absl::StatusOr<CommandResult>& applied) {
-                    if (!applied.ok()) result = applied.status();
-                  }));
+    commands_.Run(
+        *std::move(recovery), CommitOptions(),
+        announced.Part([](absl::Status& all, const absl::StatusOr<CommandResult>& applied) {
+          all.Update(applied.status());
+        }));
   }
   for (auto& [node, of_node] : accepted) {
-    core_.CallNode<calls::AcceptEnds>(node, std::move(of_node),
-                                      round.Part([](Decisions& result, const absl::Status& status) {
-                                        if (!status.ok()) result = status;
-                                      }));
+    core_.CallNode<calls::AcceptEnds>(
+        node, std::move(of_node),
+        announced.Part([](absl::Status& all, const absl::Status& one) { all.Update(one); }));
+  }
+}
+
+// A transaction that begins before the gap is fenced, so the operator's next step should come
+// later.
+void LossAcceptance::AwaitGaps(const SharedRound& round, int64_t deadline_ms) {
+  std::map<NodeId, std::map<GroupId, Offset>> gaps;
+  for (const LossDecision& one : round->decisions) {
+    if (one.continues() && one.next_offset > one.kept_end())
+      gaps[one.source][one.end.group] = one.next_offset;
+  }
+  const base::Gather<size_t> missing(core_.scope.Bind([this, round, deadline_ms](size_t count) {
+    if (count == 0 || core_.NowMs() >= deadline_ms)
+      return round->Finish(std::move(round->decisions));
+    core_.scope.After(kReopenPolling.interval_ns,
+                      [this, round, deadline_ms] { AwaitGaps(round, deadline_ms); });
+  }));
+  for (auto& [node, of_node] : gaps) {
+    auto count_missing = [due = std::move(of_node)](size_t& count,
+                                                    const absl::StatusOr<ReplicaEnds>& ends) {
+      count += due.size();
+      if (!ends.ok()) return;
+      for (const ReplicaEnd& end : ends->replicas) {
+        const auto gap = due.find(end.group);
+        if (gap != due.end() && end.end_offset >= gap->second) --count;
+      }
+    };
+    core_.peers.Call<calls::ListEnds>(node, {}, missing.Part(std::move(count_missing)));
   }
 }
 

@@ -291,6 +291,13 @@ void Commands::OnControllerLeader(NodeId leader) {
     const auto view = core_.metadata();
     if (!core_.controller->replica().is_leader()) return;
     const auto ignore = [](const absl::StatusOr<CommandResult>&, Offset) {};
+    constexpr int kSkippedBlocks = 16;
+    for (int i = 0; skips_producer_ids_ && i < kSkippedBlocks; ++i) {
+      RunHere(AllocateProducerIds{.count = kMaxProducerIdBlock},
+              [this](const absl::StatusOr<CommandResult>& result, Offset) {
+                skips_producer_ids_ = !result.ok();
+              });
+    }
     if (view->metadata.cluster_id.is_nil()) {
       InitCluster init;
       init.cluster_id = core_.directory->identity().cluster_id;

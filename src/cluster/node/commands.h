@@ -4,6 +4,7 @@
 // Thread-safe, except the marked functions. Callbacks run on any thread.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -61,6 +62,10 @@ class Commands {
   void OnControllerLeader(NodeId leader);
   PendingCommands& pending() { return pending_; }
 
+  // The controller's log may have lost blocks of producer IDs that are in use. So this node skips
+  // some when it becomes the controller. Thread-safe.
+  void SkipLostProducerIds() { skips_producer_ids_ = true; }
+
  private:
   // Where a command that this node proposes comes from. Empty unless it came by calls::Commit.
   struct Origin {
@@ -88,6 +93,7 @@ class Commands {
   const std::shared_ptr<base::SharedPool> pending_shares_ =
       base::SharedPool::New("changes that wait for the controller", kMaxPendingCommands);
   PendingCommands pending_{core_};
+  std::atomic<bool> skips_producer_ids_{false};
 };
 
 }  // namespace cairn::cluster

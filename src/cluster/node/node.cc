@@ -1,6 +1,7 @@
 #include "cluster/node/node.h"
 
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <utility>
 
@@ -12,13 +13,14 @@
 #include "broker/wait_group.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
+#include "cluster/loss/loss_acceptance.h"
+#include "cluster/loss/sole_voters.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/node/archive_references.h"
 #include "cluster/node/clock_desk.h"
 #include "cluster/node/health_check.h"
 #include "cluster/node/joining.h"
 #include "cluster/node/leadership.h"
-#include "cluster/node/loss_acceptance.h"
 #include "cluster/node/metadata_end.h"
 #include "cluster/node/peer_handler.h"
 #include "cluster/node/reassignments.h"
@@ -132,6 +134,10 @@ absl::Status Node::Start() {
                 return tenants_.storage_quotas().AdmitAppend(
                     topic, batch.records.size(),
                     batch.deletes_keys ? Append::kTombstones : Append::kRecords);
+              },
+          .admit_on_one_disk =
+              [this](GroupId group) {
+                return AdmitOnOneDisk(core_.gate->newest()->metadata, group);
               }},
       core_.options.broker, core_.options.timeouts);
   core_.disk_watch = std::make_shared<DiskWatch>(DiskWatch::Dependencies{
@@ -241,6 +247,8 @@ absl::Status Node::StartMember(NodeId first_voter) {
                          core_.controller->Open(*core_.stable, identity.cluster_id, first_voter));
   CAIRN_ASSIGN_OR_RETURN(const Offset floor, core_.stable->MetadataFloor());
   CAIRN_ASSIGN_OR_RETURN(core_.lost, core_.stable->LostNodes());
+  CAIRN_ASSIGN_OR_RETURN(const auto loss, core_.stable->AcceptedLossOf(kControllerGroup));
+  if (loss.term != Term()) commands_.SkipLostProducerIds();
   CAIRN_RETURN_IF_ERROR(standing_->Load());
   CAIRN_ASSIGN_OR_RETURN(core_.clock_watch, clock_desk_->MakeWatch());
   core_.self = identity.node.value();
@@ -261,7 +269,8 @@ absl::Status Node::StartMember(NodeId first_voter) {
                 core_.Event(EventLevel::kWarn, "replica not removed yet",
                             {{"group", core_.metadata()->metadata.GroupText(group)},
                              {"error", std::string(why.message())}});
-              }},
+              },
+          .prepare = std::bind_front(&LossLoader::Prepare, &loss_acceptance_->loader())},
       core_.held, floor);
   core_.others_at_start.clear();
   const Metadata foreseen = Foreseen(*core_.controller->view(), *opened.log);
@@ -340,7 +349,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             core_.host->RetryJournal();
             core_.clock_watch->Look(core_.metadata()->metadata);
             tenants_.Look();
-            shortage_teller_->TellShortage();
+            shortage_teller_->TellShortage(loss_acceptance_->Troubles());
             repair_desk_->Look();
             core_.compactor->Look(core_.gate->newest()->metadata,
                                   Has(core_.metadata()->metadata, feature::kCompaction));

@@ -33,6 +33,7 @@ struct NodeOptions {
   MetadataLogOptions metadata_log;
   CompactionLimits compaction;
   consensus::CopyLimits copies;
+  bool has_archive = false;           // an ArchiveService will start after the node
   size_t response_bytes = 256 << 20;  // records on their way to the clients of all protocols
   size_t forwarded_bytes = 64 << 20;  // records that were read from other nodes for them
   const ReplicationSteps* replication_steps =

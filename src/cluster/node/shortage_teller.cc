@@ -91,10 +91,11 @@ void ShortageTeller::LookAtDisk() {
 }
 
 // Tells every other node, because operators may ask any node about the cluster.
-void ShortageTeller::TellShortage() {
+void ShortageTeller::TellShortage(std::vector<std::string> more_lines) {
   std::string words = Shortage();
-  if (const std::string quotas = tenants_.Trouble(); !quotas.empty()) {
-    words += base::StrCat(words.empty() ? "" : "\n", quotas);
+  more_lines.push_back(tenants_.Trouble());
+  for (const std::string& line : more_lines) {
+    if (!line.empty()) words += base::StrCat(words.empty() ? "" : "\n", line);
   }
   if (words.empty() && !std::exchange(told_shortage_, false)) return;
   told_shortage_ = !words.empty();

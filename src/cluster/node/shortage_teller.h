@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "cluster/node/node_core.h"
 #include "cluster/node/tenants.h"
@@ -17,7 +18,7 @@ class ShortageTeller {
 
   // Call both functions every second.
   void LookAtDisk();
-  void TellShortage();
+  void TellShortage(std::vector<std::string> more_lines);
 
  private:
   std::string Shortage() const;

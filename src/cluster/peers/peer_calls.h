@@ -102,6 +102,8 @@ using QuotaUsage = PeerCall<31, UsageReport, NoPayload, 5'000>;
 using ListEnds = PeerCall<32, NoPayload, ReplicaEnds, 5'000>;
 // An operator has accepted that these groups continue from these ends.
 using AcceptEnds = PeerCall<33, ReplicaEnds, NoPayload, 5'000>;
+// Precedes AcceptEnds and the recovery of a partition.
+using NoteLoss = PeerCall<35, LossNotice, NoPayload, 10'000>;
 // Between new nodes that wait to form a cluster.
 using Form = PeerCall<34, FormRequest, FormAnswer, 2'000, PeerCallers::kAnyone>;
 // As Report. After an error, the sender reports all its groups.

@@ -15,6 +15,7 @@ constexpr size_t kProbeBytes = 4096;
 constexpr int64_t kProbeEveryMs = 5'000;
 // A restarted node loses one probe.
 constexpr int kProbeFailures = 2;
+constexpr int64_t kProbeHungMs = 1'000;
 // Gossip marks a paused node as failed for a short time.
 constexpr int64_t kGossipMs = 10'000;
 
@@ -50,7 +51,7 @@ ReachReport ReachWatch::Look(const Metadata& metadata,
     }
     Probe(id, now_ms);
     if (probes.failures >= kProbeFailures) {
-      const bool connects = dependencies_.peers->transport().Trouble(id).empty();
+      const bool connects = probes.has_hung && dependencies_.peers->transport().Trouble(id).empty();
       add(connects ? LinkFault::kSmallOnly : LinkFault::kSilent, node.description.rpc_address,
           probes.failing_since_ms);
       continue;
@@ -80,6 +81,7 @@ void ReachWatch::OnProbed(NodeId node, int64_t sent_ms, const absl::Status& answ
   if (found == probes_.end()) return;
   Probes& probes = found->second;
   probes.under_way = false;
+  probes.has_hung = (probes.failures > 0 && probes.has_hung) || NowMs() - sent_ms >= kProbeHungMs;
   // Any answer proves that the probe arrived, also the error of a version without this call.
   if (!absl::IsUnavailable(answer) && !absl::IsDeadlineExceeded(answer)) {
     probes.failures = 0;

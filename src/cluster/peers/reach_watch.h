@@ -38,7 +38,8 @@ class ReachWatch {
   struct Probes {
     int64_t sent_ms = 0;
     int64_t failing_since_ms = 0;
-    int failures = 0;  // in a row
+    int failures = 0;       // in a row
+    bool has_hung = false;  // one of those was lost, rather than rejected
     bool under_way = false;
   };
 

@@ -8,10 +8,6 @@
 namespace cairn::cluster {
 namespace {
 
-// The lost voters may have held elections that no survivor has heard of. Clients and the archive
-// must see a later term than any of theirs.
-constexpr int32_t kUnseenTerms = 100;
-
 using EndsByNode = std::map<NodeId, const ReplicaEnd*>;
 
 class LossPlanner {
@@ -21,6 +17,9 @@ class LossPlanner {
       : metadata_(metadata), ends_(ends), without_(without) {}
 
   std::optional<LossDecision> Decide(GroupId group, const EndsByNode& replicas) const {
+    for (const auto& [node, end] : replicas) {
+      if (end->awaits_archive) return LossDecision{.source = node, .end = *end, .awaited = {}};
+    }
     // A standby cannot be elected.
     const auto best = std::ranges::max_element(replicas, {}, [](const auto& replica) {
       return std::pair(Contains(replica.second->voters, replica.first), replica.second->last);
@@ -108,10 +107,33 @@ std::vector<LossDecision> PlanLoss(const Metadata& metadata,
   return decisions;
 }
 
+void KeepTopic(const Metadata& metadata, TopicNumber topic, std::vector<LossDecision>& decisions) {
+  const auto is_other = [topic](const LossDecision& one) {
+    return TopicOf(one.end.group) != topic;
+  };
+  std::map<NodeId, std::set<std::string>> needed_by;
+  for (const LossDecision& one : decisions) {
+    const PartitionInfo* const partition = metadata.FindPartition(one.end.group);
+    if (partition == nullptr || !is_other(one)) continue;
+    for (const auto* nodes : {&partition->replicas, &one.end.voters}) {
+      for (const NodeId node : *nodes)
+        needed_by[node].insert(metadata.FindTopic(TopicOf(one.end.group))->name);
+    }
+  }
+  std::erase_if(decisions, is_other);
+  for (LossDecision& one : decisions) {
+    std::set<std::string> affected;
+    for (const NodeId node : one.lost) affected.merge(std::exchange(needed_by[node], {}));
+    one.affected_topics.assign(affected.begin(), affected.end());
+  }
+}
+
 std::optional<RecoverPartitions> RecoveryOf(const std::vector<LossDecision>& decisions) {
   RecoverPartitions command{.nodes = {}, .fence = Fence::kLost};
   for (const LossDecision& decision : decisions) {
-    if (decision.lost.empty() || command.partitions.size() == kMaxPartitionsPerRecovery) continue;
+    if (decision.lost.empty() || !decision.continues() ||
+        command.partitions.size() == kMaxPartitionsPerRecovery)
+      continue;
     for (const NodeId node : decision.lost) {
       if (!Contains(command.nodes, node)) command.nodes.push_back(node);
     }

@@ -6,14 +6,20 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "base/types.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/recovery_commands.h"
 #include "consensus/raft/raft_core.h"
+#include "kafka/fields.h"
 
 namespace cairn::cluster {
+
+// The lost voters may have held elections that no survivor has heard of. Clients and the archive
+// must see a later term than any of theirs.
+inline constexpr int32_t kUnseenTerms = 100;
 
 // The end of one replica's log.
 struct ReplicaEnd {
@@ -23,6 +29,11 @@ struct ReplicaEnd {
   bool awaits_lost_entries = false;
   std::vector<NodeId> voters = {};
   Term term = {};  // the highest that its node knows of the group
+  kafka::Tagged<std::vector<int64_t>> open_producers = {};  // with an open transaction
+  // A loss is accepted, and the replica stays closed until it has loaded the archive's records.
+  kafka::Tagged<bool> awaits_archive = {};
+  // Later entries may be uncommitted, and a lost leader may have replaced them.
+  kafka::Tagged<int64_t> committed_end = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -33,6 +44,9 @@ struct ReplicaEnd {
     v("awaits_lost_entries", self.awaits_lost_entries);
     v("voters", self.voters);
     v("term", self.term);
+    v("open_producers", self.open_producers, kafka::FieldRule().Tag(0));
+    v("awaits_archive", self.awaits_archive, kafka::FieldRule().Tag(1));
+    v("committed_end", self.committed_end, kafka::FieldRule().Tag(2));
   }
 };
 
@@ -45,6 +59,27 @@ struct ReplicaEnds {
   }
 };
 
+// What the operator has chosen for a loss (docs/adr/0063).
+struct LossChoice {
+  bool loads_archive = true;
+  bool leaves_gap = true;
+};
+
+// Sent to the surviving replicas before their groups continue.
+struct LossNotice {
+  LossChoice choice;
+  std::vector<GroupId> groups = {};
+  // The best logs of those that continue by an election. Their replicas are opened again.
+  std::vector<ReplicaEnd> elected = {};
+
+  static void Fields(auto& self, auto& v) {
+    v("loads_archive", self.choice.loads_archive);
+    v("leaves_gap", self.choice.leaves_gap);
+    v("groups", self.groups);
+    v("elected", self.elected);
+  }
+};
+
 struct LossDecision {
   NodeId source;  // has the most up-to-date log; 0: no replica is left
   ReplicaEnd end;
@@ -54,6 +89,25 @@ struct LossDecision {
   // If the other voters are no majority: the nodes that are fenced, so that `source` can continue
   // alone. ReplicaEnd::term is then the highest of all replicas.
   std::vector<NodeId> lost = {};
+
+  // The end of the records that will be loaded from the archive; nullopt: it has no newer ones.
+  std::optional<Offset> archived_end = {};
+  std::string archive_error = {};  // why that is unknown; the group does not continue then
+  Offset next_offset = {};         // of the first new record
+  // Transactions that may end up partial, or why they are unknown.
+  std::vector<std::string> transactions = {};
+  std::string transactions_error = {};
+  // Other topics that stay offline, and need one of the nodes in `lost` for a quorum.
+  std::vector<std::string> affected_topics = {};
+
+  bool continues() const { return source != NodeId() && awaited.empty() && archive_error.empty(); }
+  // Records from here on are lost.
+  Offset kept_end() const { return archived_end.value_or(end.end_offset); }
+  // The records before it are certainly those that were acknowledged.
+  Offset committed_end() const {
+    if (archived_end || !end.committed_end) return kept_end();
+    return Offset(static_cast<uint64_t>(*end.committed_end));
+  }
 };
 
 // One decision for each group that its intact replicas cannot continue. Silent nodes in `without`
@@ -61,6 +115,9 @@ struct LossDecision {
 std::vector<LossDecision> PlanLoss(const Metadata& metadata,
                                    const std::map<NodeId, ReplicaEnds>& ends,
                                    const std::set<NodeId>& without);
+
+// Keeps the decisions of one topic. The first that fences a node gets the topics that this affects.
+void KeepTopic(const Metadata& metadata, TopicNumber topic, std::vector<LossDecision>& decisions);
 
 // The command for the decisions that have lost nodes and a source; nullopt if there are none.
 std::optional<RecoverPartitions> RecoveryOf(const std::vector<LossDecision>& decisions);

@@ -104,7 +104,7 @@ std::optional<GroupId> Arranger::WaitsForArchive() const {
 void Arranger::Reopen(GroupId group) {
   const auto found = lives_.find(group);
   if (found == lives_.end() || found->second.state != State::kOpen) return;
-  Close(group, absl::UnavailableError("the replica's log was repaired and is being reopened"), 0);
+  Close(group, absl::UnavailableError("the replica is being reopened"), 0);
 }
 
 void Arranger::BeginAnew(GroupId group) {
@@ -213,9 +213,12 @@ void Arranger::OpenHere(broker::ReplicaSpec spec, bool founds) {
   if (scope_.stopped()) return;
   env::Executor& opener = dependencies_.host->opener(spec.group);
   opener.Post([self = shared_from_this(), spec = std::move(spec), founds] {
-    const Dependencies& d = self->dependencies_;
-    if (!self->scope_.stopped()) d.host->Open(spec, d.self);
-    self->scope_.Post([self, group = spec.group, founds] { self->OnOpened(group, founds); });
+    if (self->scope_.stopped()) return;
+    self->dependencies_.prepare(spec, [self, founds](const broker::ReplicaSpec& prepared) {
+      const Dependencies& d = self->dependencies_;
+      if (!self->scope_.stopped()) d.host->Open(prepared, d.self);
+      self->scope_.Post([self, group = prepared.group, founds] { self->OnOpened(group, founds); });
+    });
   });
 }
 

@@ -58,6 +58,9 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     std::function<void(const broker::ReplicaSpec&, ProducersDone)> producers_before;
     // Called once when the disk refuses to remove a replica.
     std::function<void(GroupId, const absl::Status&)> not_removed;
+    // Runs on the opener before a replica is opened, and passes its spec on to `open`, there too.
+    std::function<void(broker::ReplicaSpec, std::function<void(const broker::ReplicaSpec&)> open)>
+        prepare;
   };
   // `held` lists the groups whose replicas are on disk. Metadata older than `floor` may list
   // replicas that this node has already given up, so no replica is created until the metadata
@@ -68,8 +71,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   void Follow(std::shared_ptr<const MetadataView> view);
   // Retries unfinished steps. Call it about once a second.
   void Tidy();
-  // Reopens a replica after the repair of its log, because it was opened with only a part of the
-  // log.
+  // Reopens a replica after the repair of its log, or after an accepted loss.
   void Reopen(GroupId group);
   // Restarts a replica with an empty log. The group has removed this node and is to add it again,
   // and the old log must not come back. The log is deleted once the leader has confirmed the

@@ -9,7 +9,10 @@
 #include "base/strings.h"
 #include "broker/data_directory.h"
 #include "broker/replica_store.h"
+#include "cluster/loss/loss_mark.h"
 #include "cluster/metadata/controller.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/loss_plan.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/foreseen.h"
 #include "consensus/raft/core_state.h"
@@ -48,25 +51,21 @@ Configuration WithoutLost(const Configuration& configuration, const std::set<Nod
 class Recoverer {
  public:
   Recoverer(const RecoveryDependencies& with, consensus::StableStore& stable,
-            broker::DataDirectory& directory, bool without_journal)
+            broker::DataDirectory& directory, const RecoveryRequest& request)
       : with_(with),
         stable_(stable),
         directory_(directory),
         self_(directory.identity().node),
-        without_journal_(without_journal) {}
+        request_(request) {}
 
   absl::StatusOr<RecoveryPlan> Plan(const std::vector<std::string>& lost) {
     CAIRN_ASSIGN_OR_RETURN(const consensus::CoreState state, LoadMetadata());
     CAIRN_RETURN_IF_ERROR(FindLost(lost));
     plan_.cluster = directory_.identity().cluster_id;
     plan_.self = metadata_.NodeText(self_);
-    CAIRN_RETURN_IF_ERROR(Judge(kControllerGroup, state, /*wanted=*/true));
-    // Without the newest metadata, a group may have continued on other nodes unnoticed.
-    const bool informed = plan_.groups.empty() || plan_.groups.front().whole;
+    CAIRN_RETURN_IF_ERROR(Judge(kControllerGroup, state, Offset(), /*wanted=*/true));
+    informed_ = plan_.groups.empty() || plan_.groups.front().whole;
     CAIRN_RETURN_IF_ERROR(JudgePartitions());
-    if (!informed) {
-      for (RecoveredGroup& group : plan_.groups) group.whole = false;
-    }
     return std::move(plan_);
   }
 
@@ -129,7 +128,7 @@ class Recoverer {
   }
 
   // `wanted`: the metadata wants a replica here, so the group has not continued without this node.
-  absl::Status Judge(GroupId group, const consensus::CoreState& state, bool wanted) {
+  absl::Status Judge(GroupId group, const consensus::CoreState& state, Offset end, bool wanted) {
     if (state.configurations.empty()) return absl::OkStatus();  // the replica is no member yet
     const Configuration& now = state.configurations.rbegin()->second;
     if (!now.Contains(self_)) return absl::OkStatus();
@@ -137,6 +136,9 @@ class Recoverer {
     const size_t left = VotersLeft(now, lost_);
     if (left * 2 > voters) {
       ++plan_.healthy;
+      if (request_.without_journal && state.sole_voter == self_) {
+        MarkLoss(group, state, end, changes_.emplace_back(group));
+      }
       return absl::OkStatus();
     }
     CAIRN_ASSIGN_OR_RETURN(const auto stored, stable_.Load(group));
@@ -145,13 +147,27 @@ class Recoverer {
       changes.SetConfiguration(index, stored.configurations.at(index).term,
                                WithoutLost(configuration, lost_, self_));
     }
+    changes.SetForcedIndex(state.configurations.rbegin()->first);
+    const bool whole =
+        informed_ && wanted && left > 0 && left * 2 == voters && state.lost_term == Term();
+    if (!whole) MarkLoss(group, state, end, changes);
     changes_.push_back(std::move(changes));
-    plan_.groups.push_back(
-        {.name = metadata_.GroupText(group),
-         .before = now,
-         .after = WithoutLost(now, lost_, self_),
-         .whole = wanted && left > 0 && left * 2 == voters && state.lost_term == Term()});
+    plan_.groups.push_back({.name = metadata_.GroupText(group),
+                            .before = now,
+                            .after = WithoutLost(now, lost_, self_),
+                            .whole = whole});
     return absl::OkStatus();
+  }
+
+  void MarkLoss(GroupId group, const consensus::CoreState& state, Offset end,
+                consensus::StableStore::Changes& changes) {
+    if (!Require(metadata_, feature::kLossGaps, std::vector(lost_.begin(), lost_.end())).ok())
+      return;
+    const Term term = state.term + kUnseenTerms;
+    const bool leaves_gap = !request_.without_gap && TakesLossGap(metadata_, group);
+    changes.SetVote(term, NodeId());
+    changes.SetAcceptedLoss(LossMark(term, end, leaves_gap));
+    if (leaves_gap) plan_.gaps.push_back(metadata_.GroupText(group));
   }
 
   absl::Status JudgePartitions() {
@@ -159,7 +175,7 @@ class Recoverer {
                                   env::JoinPath(directory_.path(), "topics"),
                                   &directory_.journal());
     CAIRN_ASSIGN_OR_RETURN(const auto here,
-                           replicas.Load({.self = self_, .discard = without_journal_}));
+                           replicas.Load({.self = self_, .discard = request_.without_journal}));
     const std::set<GroupId> held(here.begin(), here.end());
     for (const auto& [number, topic] : metadata_.topics) {
       const broker::TopicInfo info = ToTopicInfo(metadata_, topic);
@@ -194,7 +210,7 @@ class Recoverer {
       NoteDamaged(spec.group, status);
       return absl::OkStatus();
     }
-    CAIRN_RETURN_IF_ERROR(Judge(spec.group, *opened->state, wanted));
+    CAIRN_RETURN_IF_ERROR(Judge(spec.group, *opened->state, opened->log->end_offset(), wanted));
     return opened->log->Close();
   }
 
@@ -202,7 +218,9 @@ class Recoverer {
   consensus::StableStore& stable_;
   broker::DataDirectory& directory_;
   const NodeId self_;
-  const bool without_journal_;
+  const RecoveryRequest& request_;
+  // Without the newest metadata, a group may have continued on other nodes unnoticed.
+  bool informed_ = true;
   Metadata metadata_;
   std::set<NodeId> lost_;
   RecoveryPlan plan_;
@@ -211,12 +229,12 @@ class Recoverer {
 
 }  // namespace
 
-absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& given, const std::string& data_dir,
-                                     const std::vector<std::string>& lost, bool dry_run,
-                                     bool without_journal) {
+absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& given,
+                                     const RecoveryRequest& request) {
+  const std::string& data_dir = request.data_dir;
   RecoveryDependencies with = given;
   const auto overlay = env::NewOverlayFileSystem(*given.fs, data_dir);
-  if (dry_run) with.fs = overlay.get();
+  if (request.dry_run) with.fs = overlay.get();
   // Check first, because Open would create a missing directory.
   if (!with.fs->Stat(env::JoinPath(data_dir, "cairn.json")).ok()) {
     return absl::NotFoundError(
@@ -230,9 +248,9 @@ absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& given, const st
   }
   CAIRN_ASSIGN_OR_RETURN(const auto store, with.open_store(directory->stable_path()));
   consensus::StableStore stable(*store, *with.disk);
-  Recoverer recoverer(with, stable, *directory, without_journal);
-  CAIRN_ASSIGN_OR_RETURN(RecoveryPlan plan, recoverer.Plan(lost));
-  if (!dry_run) CAIRN_RETURN_IF_ERROR(recoverer.CarryOut());
+  Recoverer recoverer(with, stable, *directory, request);
+  CAIRN_ASSIGN_OR_RETURN(RecoveryPlan plan, recoverer.Plan(request.lost));
+  if (!request.dry_run) CAIRN_RETURN_IF_ERROR(recoverer.CarryOut());
   return plan;
 }
 

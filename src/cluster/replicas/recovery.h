@@ -39,6 +39,8 @@ struct RecoveryPlan {
   size_t healthy = 0;                // local groups that still have a majority
   std::vector<std::string> gone;     // partitions whose replicas all were on lost nodes
   std::vector<std::string> damaged;  // replicas that cannot be judged: name and why
+  // The partitions that will skip a gap of offsets, because they may have lost records.
+  std::vector<std::string> gaps;
 };
 
 struct RecoveryDependencies {
@@ -49,14 +51,19 @@ struct RecoveryDependencies {
   std::function<absl::StatusOr<std::unique_ptr<env::KeyValueStore>>(const std::string&)> open_store;
 };
 
-// `lost` holds names or ids; removed nodes count as lost, too. `dry_run` only makes the plan, and
-// changes no file if `open_store` does not. `without_journal` first replays what can be read of a
-// corrupt journal, and discards the rest. Blocking. Errors: NOT_FOUND when there is no data
-// directory, or no such node; INVALID_ARGUMENT when this node is among the lost;
-// FAILED_PRECONDITION when it belongs to no cluster, and as DataDirectory::Open; DATA_LOSS when the
-// metadata is damaged.
-absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with, const std::string& data_dir,
-                                     const std::vector<std::string>& lost, bool dry_run,
-                                     bool without_journal = false);
+struct RecoveryRequest {
+  std::string data_dir;
+  std::vector<std::string> lost = {};  // names or IDs; removed nodes count as lost, too
+  bool dry_run = false;                // changes no file, if `open_store` does not
+  // Replays what can be read of a corrupt journal, and discards the rest.
+  bool without_journal = false;
+  bool without_gap = false;  // partitions that may have lost records reuse their offsets
+};
+
+// Blocking. Errors: NOT_FOUND when there is no data directory, or no such node; INVALID_ARGUMENT
+// when this node is among the lost; FAILED_PRECONDITION when it belongs to no cluster, and as
+// DataDirectory::Open; DATA_LOSS when the metadata is damaged.
+absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& with,
+                                     const RecoveryRequest& request);
 
 }  // namespace cairn::cluster

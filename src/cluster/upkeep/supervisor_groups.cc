@@ -67,6 +67,11 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
         if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
             view->metadata.FindPartition(group) == nullptr) {
           kept.not_led.push_back(group);
+        } else if (hosted->partition->awaits_gap()) {
+          // A new voter would not know of the loss, and could take over too early.
+          GroupKeeper observer = keeper;
+          observer.informed = false;
+          observer.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
         } else {
           keeper.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
         }

@@ -87,6 +87,8 @@ absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& 
     }
     return term;
   };
+  state.gap_end = stored.accepted_loss.gap_end;
+  state.recovered_alone = stored.forced_index != Index();
   for (const auto& [index, one] : stored.configurations) {
     if (index <= state.snapshot_index) {
       // The last of these is in force at the log's beginning.
@@ -94,6 +96,10 @@ absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& 
       state.configurations.emplace(index, one.configuration);
     } else if (index <= state.last_index && term_at(index) == one.term) {
       state.configurations.emplace(index, one.configuration);
+    }
+    if (index >= stored.forced_index && state.configurations.contains(index) &&
+        one.configuration.voter_count() > 1) {
+      state.recovered_alone = false;
     }
   }
   if (state.last_index.value() > 0 && state.configurations.empty()) {

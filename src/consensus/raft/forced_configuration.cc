@@ -24,6 +24,7 @@ absl::StatusOr<bool> DropVoter(const ForcedConfiguration& forced, const CoreStat
                              at->second.Without(forced.dropped));
   }
   if (changes.empty()) return false;
+  changes.SetForcedIndex(state.configurations.rbegin()->first);
   CAIRN_RETURN_IF_ERROR(store.WriteNow(std::move(changes)));
   return true;
 }
@@ -42,6 +43,7 @@ absl::StatusOr<bool> VoteAlone(const ForcedConfiguration& forced, const CoreStat
   }
   StableStore::Changes changes(group);
   changes.SetVote(forced.term, NodeId());
+  changes.SetForcedIndex(newest_index);
   // With those whose entries the log has lost: they decide whether the replica waits for them.
   for (const auto& [index, one] : stored.configurations) {
     if (index >= newest_index || one.term >= stored.configurations.at(newest_index).term) {

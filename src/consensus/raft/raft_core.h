@@ -77,6 +77,10 @@ struct CoreState {
   Term lost_term;
   // With lost_term, the group's only voter, or 0. No other node could restore its entries.
   NodeId sole_voter;
+  // The core ignores these two. As StableStore::AcceptedLoss::gap_end:
+  Offset gap_end = {};
+  // A recovery has left the group one voter, and it has had no second one since.
+  bool recovered_alone = false;
 
   bool AwaitsLostEntries(NodeId self) const { return lost_term != Term() && sole_voter != self; }
 };

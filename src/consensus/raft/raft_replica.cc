@@ -68,6 +68,7 @@ void RaftReplica::StartCore(const CoreState& state) {
   persisted_ = stored_last_;
   if (commit_index_ < state.snapshot_index) commit_index_ = state.snapshot_index;
   awaits_lost_entries_ = state.AwaitsLostEntries(options_.self);
+  recovered_alone_ = state.recovered_alone;
   // Everything on a sole voter's disk is committed, because it led when its configuration and all
   // later entries became durable. Other replicas learn the commit index from the leader.
   const bool alone = !awaits_lost_entries() && !state.configurations.empty() &&
@@ -293,6 +294,7 @@ ReplicaStatus RaftReplica::Status() const {
 // ---- actions ----
 
 void RaftReplica::Drain() {
+  if (recovered_alone()) recovered_alone_ = core_->configuration().voter_count() <= 1;
   if (awaits_lost_entries()) awaits_lost_entries_ = core_->awaits_lost_entries();
   for (Action& action : core_->TakeActions()) {
     if (auto* store = std::get_if<StoreEntries>(&action)) NoteStored(*store);

@@ -98,6 +98,7 @@ class RaftReplica final : public Replica,
   absl::Status Propose(std::span<log::Entry> batches) override;
   absl::Status CheckProposable(size_t batches) const override;
   Offset next_offset() const override { return next_offset_; }
+  bool recovered_alone() const override { return recovered_alone_.load(std::memory_order_relaxed); }
   std::shared_ptr<const log::Log> log() const override;
   void ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) override;
   absl::Status CheckCommitKnown() const override;
@@ -349,6 +350,7 @@ class RaftReplica final : public Replica,
   std::atomic<bool> may_read_{false};  // as RaftCore::may_read, and published
   std::atomic<bool> closed_{false};
   std::atomic<bool> awaits_lost_entries_{initial_.AwaitsLostEntries(options_.self)};
+  std::atomic<bool> recovered_alone_{initial_.recovered_alone};
   std::atomic<bool> waits_alone_{false};
   ReplicaStatus status_when_full_;  // valid while waits_alone_
   // True once a leader has told the end of the log in this run. All earlier commits are then

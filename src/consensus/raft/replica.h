@@ -68,6 +68,9 @@ class Replica {
   // The offset that the next proposal gets.
   virtual Offset next_offset() const = 0;
 
+  // As CoreState::recovered_alone. Any thread.
+  virtual bool recovered_alone() const = 0;
+
   // Where committed entries are read. The object changes when the log is opened again after a disk
   // fault; readers keep theirs. Thread-safe.
   virtual std::shared_ptr<const log::Log> log() const = 0;

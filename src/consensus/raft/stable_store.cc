@@ -32,6 +32,8 @@ std::string ConfigurationKey(GroupId group, Index index) {
 std::string DepartureKey(GroupId group) { return absl::StrFormat("d%016x", group.value()); }
 
 std::string LossKey(GroupId group) { return absl::StrFormat("f%016x", group.value()); }
+std::string AcceptedLossKey(GroupId group) { return absl::StrFormat("r%016x", group.value()); }
+std::string ForcedIndexKey(GroupId group) { return absl::StrFormat("s%016x", group.value()); }
 
 std::optional<uint64_t> ParseHex(std::string_view digits) {
   uint64_t value = 0;
@@ -86,7 +88,24 @@ absl::StatusOr<StableStore::GroupState> StableStore::Load(GroupId group) const {
   }
   CAIRN_ASSIGN_OR_RETURN(const uint64_t lost_term, Number(LossKey(group)));
   state.lost_term = Term(static_cast<int32_t>(lost_term));
+  CAIRN_ASSIGN_OR_RETURN(state.accepted_loss, AcceptedLossOf(group));
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t forced_index, Number(ForcedIndexKey(group)));
+  state.forced_index = Index(forced_index);
   return state;
+}
+
+absl::StatusOr<StableStore::AcceptedLoss> StableStore::AcceptedLossOf(GroupId group) const {
+  absl::StatusOr<AcceptedLoss> loss = AcceptedLoss();
+  CAIRN_RETURN_IF_ERROR(store_.ForEach(AcceptedLossKey(group), [&](std::string_view key,
+                                                                   std::string_view value) {
+    if (value.size() == kTermBytes + sizeof(uint64_t)) {
+      loss = AcceptedLoss{Term(base::LoadLittleEndian<int32_t>(value.data())),
+                          Offset(base::LoadLittleEndian<uint64_t>(value.data() + kTermBytes))};
+    } else {
+      loss = absl::DataLossError(base::StrCat("the stable store's value of ", key, " is damaged"));
+    }
+  }));
+  return loss;
 }
 
 NodeId StableStore::GroupState::SoleVoter() const {
@@ -140,6 +159,19 @@ void StableStore::Changes::SetConfiguration(Index index, Term term,
   changes_.push_back({ConfigurationKey(group_, index), value + configuration.Encode()});
 }
 
+void StableStore::Changes::SetAcceptedLoss(AcceptedLoss loss) {
+  std::string value;
+  base::AppendLittleEndian(value, loss.term.value());
+  base::AppendLittleEndian(value, loss.gap_end.value());
+  changes_.push_back({AcceptedLossKey(group_), std::move(value)});
+}
+
+void StableStore::Changes::SetForcedIndex(Index index) {
+  std::string value;
+  base::AppendLittleEndian(value, index.value());
+  changes_.push_back({ForcedIndexKey(group_), std::move(value)});
+}
+
 void StableStore::Write(Changes changes, env::Executor& loop,
                         absl::AnyInvocable<void(absl::Status)> done) {
   {
@@ -188,7 +220,9 @@ absl::Status StableStore::ApplyTogether(std::vector<env::KeyValueStore::Change> 
 }
 
 absl::Status StableStore::Remove(GroupId group) {
-  std::vector<env::KeyValueStore::Change> changes = {{LossKey(group), std::nullopt}};
+  std::vector<env::KeyValueStore::Change> changes = {{LossKey(group), std::nullopt},
+                                                     {AcceptedLossKey(group), std::nullopt},
+                                                     {ForcedIndexKey(group), std::nullopt}};
   CAIRN_RETURN_IF_ERROR(
       store_.ForEach(GroupKey(group), [&](std::string_view key, std::string_view) {
         changes.push_back({std::string(key), std::nullopt});

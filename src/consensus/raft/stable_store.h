@@ -10,6 +10,8 @@
 //   key    "g" group (16 hex digits) "c" index (16 hex)   value   term (4) Configuration::Encode
 //   key    "d" group (16 hex digits)                      value   term (4) index (8)
 //   key    "f" group (16 hex digits)                      value   term (8)
+//   key    "r" group (16 hex digits)                      value   term (4) offset (8)
+//   key    "s" group (16 hex digits)                      value   index (8)
 //   key    "metadata-floor"                               value   offset (8)
 //   key    "lost" node (8 hex digits)                     value   empty
 //   key    "run"                                          value   ms (8)
@@ -51,6 +53,12 @@ class StableStore {
     Term term;
     Index index;
   };
+  // An operator has let the group continue from a log that may lack committed entries
+  // (docs/adr/0063). Both conditions end as the log grows, so the mark is never cleared.
+  struct AcceptedLoss {
+    Term term;       // until the log has an entry of this term, the archive may be ahead of it
+    Offset gap_end;  // the leader accepts no writes below this offset
+  };
   struct GroupState {
     Term term;
     NodeId vote;
@@ -58,6 +66,9 @@ class StableStore {
     Departure departure;
     // The log may have lost entries that this node acknowledged in terms up to this one. 0: none.
     Term lost_term;
+    AcceptedLoss accepted_loss;
+    // Of the configuration that a recovery has changed last. 0: none.
+    Index forced_index;
 
     // A replica is recorded before its first entry is written, and until it is removed.
     bool has_replica() const { return term.value() != 0 || !configurations.empty(); }
@@ -72,6 +83,9 @@ class StableStore {
   // value that does not decode, naming the group; those of the store.
   absl::StatusOr<GroupState> Load(GroupId group) const;
 
+  // Only that part of Load. Blocking.
+  absl::StatusOr<AcceptedLoss> AcceptedLossOf(GroupId group) const;
+
   // The groups that have a replica, in order. Blocking.
   absl::StatusOr<std::vector<GroupId>> Groups() const;
   // Sets the lost_term of these groups, none of which is running. Durable on return. Blocking.
@@ -83,6 +97,8 @@ class StableStore {
     explicit Changes(GroupId group) : group_(group) {}
     void SetVote(Term term, NodeId vote);
     void SetConfiguration(Index index, Term term, const Configuration& configuration);
+    void SetAcceptedLoss(AcceptedLoss loss);
+    void SetForcedIndex(Index index);
     bool empty() const { return changes_.empty(); }
 
    private:

@@ -56,7 +56,7 @@ constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] =
     {"min.cleanable.dirty.ratio", "The uncompacted share of a log at which compaction begins."},
     {"min.compaction.lag.ms", "The shortest time for which a record is left uncompacted."},
     {"min.insync.replicas",
-     "Has no effect, because a majority of the replicas is always required."},
+     "A majority is always required. Above 1, writes also wait while a recovery leaves one voter."},
     {"node.id", "The id of this node."},
     {"num.partitions", "The partitions of a new topic."},
     {"offsets.retention.minutes", "How long a group without members keeps its offsets."},

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/node/loss_acceptance.h"
+#include "cluster/loss/loss_acceptance.h"
 #include "env/files.h"
 #include "sim/sim_cluster_testing.h"
 

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/internal_topic.h"
-#include "cluster/node/loss_acceptance.h"
+#include "cluster/loss/loss_acceptance.h"
 #include "env/files.h"
 #include "groups/groups_topic.h"
 #include "sim/scenarios/quorums/quorum_testing.h"
@@ -33,6 +33,34 @@ TEST_F(LostQuorumTest, OneOfTwoContinuesWhenTheOtherIsReplaced) {
   EXPECT_FALSE(WritesWithin(60)) << "the node may return";
   Replace(1);
   EXPECT_TRUE(WritesWithin(30)) << WhatIsSaidBy(0);
+  ExpectNothingLost();
+}
+
+TEST_F(LostQuorumTest, MinInsyncReplicasHoldsWritesBackWhileARecoveryLeavesOneVoter) {
+  Create("t", {{2, 1}});
+  const auto require = [&](const std::string& replicas) {
+    cluster::AlterTopic alter{.name = "t"};
+    alter.settings.kept["min.insync.replicas"] = replicas;
+    cluster_.OrderAndWait(alter);
+  };
+  require("2");
+  StartClients();
+  // No other replica can join, because all other nodes reject its data.
+  for (const size_t number : {0U, 3U, 4U}) cluster_.machine(number).SetFreeBytes(2 << 20);
+  cluster_.machine(1).Retire();
+  Drain(1);
+  ASSERT_TRUE(Within(90, [&] { return Says(0, "writes wait for a second replica"); }))
+      << WhatIsSaidBy(0);
+  EXPECT_FALSE(WritesWithin(5));
+  cluster_.machine(2).Crash(false);
+  cluster_.machine(2).Boot();
+  EXPECT_FALSE(WritesWithin(10));
+  require("1");
+  EXPECT_TRUE(WritesWithin(10));
+  EXPECT_TRUE(Within(10, [&] { return Says(0, "acknowledged from one disk"); })) << WhatIsSaidBy(0);
+  require("2");
+  for (const size_t number : {0U, 3U, 4U}) cluster_.machine(number).SetFreeBytes(UINT64_MAX);
+  EXPECT_TRUE(WritesWithin(90)) << WhatIsSaidBy(0);
   ExpectNothingLost();
 }
 
