@@ -117,6 +117,15 @@ void History::ReadBatch(GroupId id, Offset base, Offset end, std::string_view re
 
 void History::Deleted(GroupId id) { groups_[id].deleted = true; }
 
+void History::Lost(GroupId id) {
+  Group& group = groups_[id];
+  group.by_index.clear();
+  group.index_by_offset.clear();
+  group.keys.clear();
+  group.records.clear();
+  group.acks.clear();
+}
+
 void History::AskedToDelete(GroupId id, Offset offset) {
   Offset& asked = groups_[id].asked_to_delete;
   asked = std::max(asked, offset);

@@ -50,6 +50,9 @@ class History {
   void ReadBatch(GroupId group, Offset base, Offset end, std::string_view records);
   // The topic is being deleted: nothing is owed any more.
   void Deleted(GroupId group);
+  // The replicas with the newest entries are lost, so the log is learned again. Floor() stays: no
+  // offset may be acknowledged twice.
+  void Lost(GroupId group);
 
   // A client asks to delete the records before `offset`; and was told that nobody sees them.
   void AskedToDelete(GroupId group, Offset offset);

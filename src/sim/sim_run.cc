@@ -39,7 +39,7 @@ constexpr std::array<size_t, 10> kNodeCounts = {1, 2, 3, 3, 3, 3, 4, 5, 5, 6};
 constexpr std::array kWorkloadFactories = {
     NewClientWorkload, NewCompactionWorkload, NewTransactionWorkload, NewBackupWorkload,
     NewRackWorkload,   NewAclWorkload,        NewQuotaWorkload,       NewQueueWorkload,
-    NewSchemaWorkload, NewSettingsWorkload,   NewArchiveWorkload};
+    NewSchemaWorkload, NewSettingsWorkload,   NewLossWorkload,        NewArchiveWorkload};
 static_assert(kWorkloadFactories.size() == kWorkloadKinds);
 
 class Run {

@@ -72,6 +72,7 @@ std::unique_ptr<FeatureWorkload> NewQuotaWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewQueueWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewSchemaWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewSettingsWorkload(const RunParts& run);
+std::unique_ptr<FeatureWorkload> NewLossWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewArchiveWorkload(const RunParts& run);
 
 }  // namespace cairn::sim

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::array<std::string_view, kWorkloadKinds> kWorkloadNames = {
     "clients", "compaction", "transactions", "backups",  "racks",  "acls",
-    "quotas",  "queues",     "schemas",      "settings", "archive"};
+    "quotas",  "queues",     "schemas",      "settings", "losses", "archive"};
 
 }  // namespace
 

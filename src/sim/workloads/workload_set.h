@@ -22,9 +22,10 @@ enum class WorkloadKind : uint8_t {
   kQueues,
   kSchemas,
   kSettings,
+  kLosses,
   kArchive,  // the last one, because its check ends the cluster
 };
-inline constexpr size_t kWorkloadKinds = 11;
+inline constexpr size_t kWorkloadKinds = 12;
 
 class WorkloadSet {
  public:
