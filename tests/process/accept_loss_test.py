@@ -88,6 +88,7 @@ class OnlineTest(LossTest):
         self.leave_survivor_behind("t", "payments")
         self.put(ARCHIVED)
         cluster.run_until_ok("archive", "flush", "t")
+        flushed = set(self.archive.glob("*/topics/t~*/0/*"))
         self.put(LOST)
         readers = [lambda: self.read("--group", "native"), lambda: self.read("--queue", "jobs"),
                    lambda: self.kcat("-X", "auto.offset.reset=earliest", "-G", "kafka", "t")]
@@ -98,6 +99,8 @@ class OnlineTest(LossTest):
         cluster.run("backup", str(backup), "t")
         wait_until(lambda: standby.ends("t") == [30], "the mirror has copied all records")
         self.lose()
+        for path in set(self.archive.glob("*/topics/t~*/0/*")) - flushed:
+            path.unlink()  # a new leader may archive before its delay has passed
 
         plan = self.accept("--dry-run", saying="(?s)would continue.*payments")
         self.assertRegex(plan, f"node 3 and the archive; any records from offset 20 on are lost\n.* begin at offset {AFTER_GAP}")

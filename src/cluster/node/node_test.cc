@@ -477,7 +477,7 @@ TEST_F(NodeTest, APartitionThatCountsOnARemovedNodeComesBackByRecovery) {
                     .random = &env::SystemRandom(),
                     .disk = loops_.front().get(),
                     .open_store = env::OpenLmdbStore},
-                   options_.data_dir, lost, dry_run);
+                   {.data_dir = options_.data_dir, .lost = lost, .dry_run = dry_run});
   };
   EXPECT_TRUE(absl::IsInvalidArgument(recover({"n"}, true).status()));
   EXPECT_TRUE(absl::IsNotFound(recover({"third"}, true).status()));
