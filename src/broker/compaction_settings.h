@@ -25,6 +25,6 @@ struct CompactionSettings {
 CompactionSettings CompactionOf(const TopicSettings& settings);
 
 // The age at which the last store file of a partition is closed: only then it can be compacted.
-int64_t RollAfterMs(const TopicSettings& settings);
+int64_t RollAfterMs(const TopicSettings& settings, GroupId group);
 
 }  // namespace cairn::broker

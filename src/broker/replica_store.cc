@@ -122,7 +122,7 @@ log::LogOptions ReplicaStore::LogOptionsFor(const ReplicaSpec& spec, std::string
   options.topic_id = spec.topic.id;
   options.partition = spec.partition;
   options.segment_bytes = static_cast<uint64_t>(spec.topic.settings.segment_bytes);
-  options.segment_ms = RollAfterMs(spec.topic.settings);
+  options.segment_ms = RollAfterMs(spec.topic.settings, spec.group);
   options.tail_cache = std::move(tail_cache);
   options.index_cache = index_cache_;
   options.damage_counter = damage_counter_;

@@ -13,8 +13,8 @@ namespace cairn::broker {
 namespace {
 
 // Drops the texts, which BatchRules and segment_ms have taken in.
-TopicSettings WithoutKept(TopicSettings settings) {
-  settings.segment_ms = RollAfterMs(settings);
+TopicSettings WithoutKept(TopicSettings settings, GroupId group) {
+  settings.segment_ms = RollAfterMs(settings, group);
   settings.kept.clear();
   return settings;
 }
@@ -28,7 +28,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
       compacted_(IsCompacted(settings)),
       may_lack_records_(MayLackRecords(settings)),
       batch_rules_(BatchRulesOf(settings)),
-      settings_(WithoutKept(std::move(settings))),
+      settings_(WithoutKept(std::move(settings), dependencies_.group)),
       states_(std::move(producers.states)),
       transactions_(std::move(producers.transactions)),
       states_end_(producers.end),
@@ -107,7 +107,7 @@ void ShardPartition::OnLeader(NodeId leader) {
 
 void ShardPartition::ChangeSettings(TopicSettings changed) {
   const BatchRules rules = BatchRulesOf(changed);
-  const TopicSettings settings = WithoutKept(std::move(changed));
+  const TopicSettings settings = WithoutKept(std::move(changed), dependencies_.group);
   {
     base::MutexLock lock(mutex_);
     batch_rules_ = rules;

@@ -57,6 +57,7 @@ class ShardPartition final : public Partition,
     // For a topic that validates schema IDs.
     const SchemaAuthoritySlot* schemas = nullptr;
     std::string topic = {};
+    GroupId group = {};
     Offset gap_end = {};  // as consensus::CoreState's
     // May reject a new batch while a recovery leaves the partition one voter. May be empty.
     std::function<absl::Status()> admit_on_one_disk = {};

@@ -64,6 +64,7 @@ constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] =
     {"retention.bytes", "Old segments are deleted when a partition is larger; -1: no limit."},
     {"retention.ms", "Segments are deleted when their records are older; -1: no limit."},
     {"segment.bytes", "The size at which a new segment begins."},
+    {"segment.jitter.ms", "The most by which each partition shortens segment.ms."},
     {"segment.ms", "The age at which a new segment begins."},
 };
 
