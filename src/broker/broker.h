@@ -27,6 +27,8 @@ struct ShardExecutors {
   env::Executor* loop = nullptr;
   env::Executor* disk = nullptr;
   env::Executor* reader = nullptr;  // reads old entries for followers; nullptr: `disk` does
+  // Roll, trim and checkpoint the logs; empty: `disk` does.
+  std::vector<env::Executor*> housekeepers = {};
 };
 
 struct BrokerOptions {

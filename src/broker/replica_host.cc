@@ -171,6 +171,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   partition.write_shares = write_shares_.get();
   partition.schemas = &schemas_;
   partition.topic = spec.topic.name;
+  partition.group = spec.group;
   partition.tracer = dependencies_.tracer;
   partition.deleted_before = spec.deleted_before;
   partition.gap_end = opened->state->gap_end;
@@ -372,6 +373,7 @@ void ReplicaHost::HandOver() {
 }
 
 void ReplicaHost::DropWaiting() {
+  for (const auto& shard : shards_) shard->group_commit.DropWaiting();
   const ReplicaList open = All();
   ReplicaList::Elements replicas(open.begin(), open.end());
   {
@@ -387,11 +389,12 @@ void ReplicaHost::DropWaiting() {
 
 void ReplicaHost::Drain() {
   std::vector<env::Executor*> loops;
-  std::vector<env::Executor*> disks;
+  std::vector<env::Executor*> disks = {&dependencies_.stable->executor()};
   std::vector<env::Executor*> readers;
   for (const auto& shard : shards_) {
     loops.push_back(shard->executors.loop);
     disks.push_back(shard->executors.disk);
+    for (env::Executor* housekeeper : shard->executors.housekeepers) disks.push_back(housekeeper);
     if (shard->executors.reader != nullptr) readers.push_back(shard->executors.reader);
   }
   // The order follows the tasks: each executor posts to the next.

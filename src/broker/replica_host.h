@@ -189,10 +189,10 @@ class ReplicaHost {
 
  private:
   struct Shard {
-    Shard(const Dependencies& d, ShardExecutors e, consensus::RaftCounters& counters,
+    Shard(const Dependencies& d, const ShardExecutors& e, consensus::RaftCounters& counters,
           log::LogSyncer::Options syncing)
         : executors(e),
-          group_commit(*d.fs, *d.clock, *e.loop, *e.disk, counters, std::move(syncing)) {}
+          group_commit(*d.fs, *d.clock, *e.loop, *e.disk, e.housekeepers, counters, std::move(syncing)) {}
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
     consensus::ShardHeartbeats* heartbeats = nullptr;

@@ -13,7 +13,7 @@ constexpr uint64_t kSnapshotIntervalBytes = 64 << 20;
 constexpr int64_t kSnapshotDelayNs = 10'000'000'000;
 constexpr uint64_t kLeastSnapshotGainBytes = 256 << 10;
 constexpr uint64_t kSnapshotGainFactor = 8;
-// A snapshot takes two syncs, which delay the shard's writes. So a node's partitions take turns.
+// A snapshot takes two syncs, which compete with writes. So a node's partitions take turns.
 constexpr int64_t kSnapshotTurnNs = 200'000'000;
 
 // Reserves the node's first free turn from `earliest_ns` on.

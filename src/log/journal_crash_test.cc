@@ -59,7 +59,7 @@ class JournalScript {
       case 9:
       case 10:
         run_->clock.now_ms += static_cast<int64_t>(random.Below(4'000));
-        run_->syncer->Tick();
+        run_->Tick();
         return;
       default:
         return WriteRound();
@@ -132,7 +132,7 @@ class JournalScript {
         expected_[i].optional_end = log.end_index().value();
       }
     }
-    const LogSyncer::Round round = run_->syncer->Sync(written);
+    const LogSyncer::Round round = run_->Sync(written);
     journaled += round.journaled;
     for (size_t i = 0; i < written.size(); ++i) {
       if (round.results[i].ok()) expectations[i]->required_end = expectations[i]->optional_end;

@@ -35,7 +35,7 @@ class JournalTest : public ::testing::Test {
       EXPECT_EQ(run_->logs[i]->Write({&entry, 1}), absl::OkStatus());
       written.push_back(run_->logs[i]);
     }
-    const LogSyncer::Round round = run_->syncer->Sync(written);
+    const LogSyncer::Round round = run_->Sync(written);
     for (const absl::Status& result : round.results) EXPECT_EQ(result, absl::OkStatus());
     for (Expectation& expected : expected_) expected.required_end = expected.optional_end;
     return round.journaled;
@@ -47,7 +47,7 @@ class JournalTest : public ::testing::Test {
   void StayIdle() {
     for (int64_t ms = 0; ms < 5'000; ms += LogSyncer::kTickMs) {
       run_->clock.now_ms += LogSyncer::kTickMs;
-      if (!run_->syncer->Tick()) return;
+      if (!run_->Tick()) return;
     }
     FAIL() << "the checkpoints do not end";
   }
@@ -185,7 +185,7 @@ TEST_F(JournalTest, TheNextFrameNamesTheVictimsOfALostFrame) {
   Rounds(1);
   const Entry entry = run_->Next(0, 10);
   ASSERT_TRUE(run_->logs[0]->Write({&entry, 1}).ok());
-  ASSERT_EQ(run_->syncer->Sync({run_->logs.data(), 1}).journaled, 1u);
+  ASSERT_EQ(run_->Sync({run_->logs.data(), 1}).journaled, 1u);
   const auto disk = PowerCut();
   Zero(*disk, kFile, FrameAt(0), kJournalBlockBytes);
   EXPECT_EQ(Recover(*disk), Outcome::kReported);

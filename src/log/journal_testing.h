@@ -64,8 +64,7 @@ class JournaledLogs {
     syncer = std::make_unique<LogSyncer>(
         fs_, clock,
         LogSyncer::Options{.journal = journal.get(),
-                           .on_journal_error = [this](const absl::Status&) { ++journal_errors; }},
-        [this](const std::shared_ptr<Log>&, const absl::Status&) { ++failed_checkpoints; });
+                           .on_journal_error = [this](const absl::Status&) { ++journal_errors; }});
   }
 
   absl::Status Start() {
@@ -97,10 +96,33 @@ class JournaledLogs {
     return absl::OkStatus();
   }
 
-  void Release(size_t i) { syncer->Release({&logs[i], 1}); }
+  void Checkpoint(LogSyncer::Logs due) {
+    for (const absl::Status& status : LogSyncer::Checkpoint(fs_, due)) {
+      if (!status.ok()) ++failed_checkpoints;
+    }
+    syncer->Forget(due);
+  }
+
+  LogSyncer::Round Sync(LogSyncer::Logs written) {
+    LogSyncer::Round round = syncer->Sync(written);
+    Checkpoint(round.due);
+    return round;
+  }
+
+  // Returns whether another tick is needed.
+  bool Tick() {
+    const LogSyncer::LogList due = syncer->Tick();
+    const bool again = syncer->needs_ticks();
+    Checkpoint(due);
+    return again;
+  }
+
+  void Release(size_t i) {
+    if (logs[i] != nullptr) Checkpoint({&logs[i], 1});
+  }
 
   absl::Status Stop() {
-    syncer->Close();
+    Checkpoint(syncer->Close());
     absl::Status status;
     for (const auto& log : logs) status.Update(log->Close());
     status.Update(journal->Stop());

@@ -98,15 +98,39 @@ void Log::SetLimits(uint64_t segment_bytes, int64_t segment_ms) {
 
 // ---- append ----
 
+// The index has 32 bits for an offset within its segment. Only gaps take that many.
+bool Log::MustRoll() const {
+  return active_->damaged_tail() || active_->end_offset() - active_->base_offset() > INT32_MAX;
+}
+
 bool Log::NeedsRoll(uint64_t more_bytes) const {
-  const uint64_t size = active_->size_bytes();
-  if (active_->damaged_tail()) return true;
+  if (MustRoll()) return true;
   // Empty, or with nothing in it that takes an offset: the next one would have its name.
   if (active_->end_offset() == active_->base_offset()) return false;
-  if (size + more_bytes > options_.segment_bytes) return true;
-  // The index has 32 bits for an offset within its segment. Only gaps take that many.
-  if (active_->end_offset() - active_->base_offset() > INT32_MAX) return true;
+  if (active_->size_bytes() + more_bytes > options_.segment_bytes) return true;
   return IsActiveOlderThan(options_.segment_ms);
+}
+
+WriteCost Log::CostOf(std::span<const Entry> entries) const {
+  if (failed_) return WriteCost::kAppend;
+  uint64_t size = active_->size_bytes();
+  for (const Entry& entry : entries) size += entry.size_bytes();
+  if (overlay_ != nullptr || active_->closed() || active_->RaisesFormat(entries) || MustRoll() ||
+      size > std::min(2 * options_.segment_bytes, kMaxSegmentBytes)) {
+    return WriteCost::kSyncs;
+  }
+  return size > options_.segment_bytes || NeedsRoll(0) ? WriteCost::kOptionalRoll
+                                                       : WriteCost::kAppend;
+}
+
+absl::Status Log::RollIfDue() {
+  CAIRN_RETURN_IF_ERROR(CheckWritable());
+  return NeedsRoll(0) ? Roll() : absl::OkStatus();
+}
+
+uint64_t Log::NewStamp() const {
+  Journal* const journal = options_.journal;
+  return journal != nullptr && journal->enabled() ? journal->NewStamp() : 0;
 }
 
 // A clock that stepped back gives a negative age, which is not old.
@@ -130,7 +154,7 @@ bool Log::OutgrowsRetention(const RetentionPolicy& policy) const {
 absl::StatusOr<std::shared_ptr<Segment>> Log::CreateSegment(Offset base_offset, Index base_index,
                                                             Term base_term) {
   auto created =
-      Segment::Create(fs_, options_.directory, HeaderFor(base_offset, base_index, base_term));
+      Segment::Create(fs_, options_.directory, HeaderFor(base_offset, base_index, base_term), NewStamp());
   // Half a segment must not come back: entries that the previous segment gets instead would be
   // taken for damage.
   if (!created.ok() && !absl::IsAlreadyExists(created.status())) {
@@ -160,17 +184,19 @@ absl::Status Log::Roll() {
   return old->Close(/*sealed=*/true);
 }
 
-absl::Status Log::WriteRuns(std::span<const Entry> entries) {
+absl::Status Log::WriteRuns(std::span<const Entry> entries, Rolls rolls) {
+  const bool may_roll = rolls == Rolls::kWhenDue;
+  const uint64_t max_bytes = may_roll ? options_.segment_bytes : kMaxSegmentBytes;
   while (!entries.empty()) {
-    if (NeedsRoll(entries.front().size_bytes())) CAIRN_RETURN_IF_ERROR(Roll());
+    if (may_roll && NeedsRoll(entries.front().size_bytes())) CAIRN_RETURN_IF_ERROR(Roll());
     CAIRN_RETURN_IF_ERROR(active_->Reopen());
-    if (!active_->has_stamp() && options_.journal != nullptr && options_.journal->enabled()) {
-      CAIRN_RETURN_IF_ERROR(active_->WriteStamp(options_.journal->NewStamp()));
+    if (const uint64_t stamp = active_->has_stamp() ? 0 : NewStamp(); stamp != 0) {
+      CAIRN_RETURN_IF_ERROR(active_->WriteStamp(stamp));
     }
     size_t count = 1;
     uint64_t bytes = active_->size_bytes() + entries.front().size_bytes();
     while (count < entries.size() &&
-           bytes + entries[count].size_bytes() <= options_.segment_bytes) {
+           bytes + entries[count].size_bytes() <= max_bytes) {
       bytes += entries[count++].size_bytes();
     }
     CAIRN_RETURN_IF_ERROR(active_->Write(entries.first(count)));
@@ -188,7 +214,7 @@ absl::Status Log::PrepareToWrite() {
   return failed_ || active_->damaged_tail() ? absl::OkStatus() : active_->Reopen();
 }
 
-absl::Status Log::Write(std::span<const Entry> entries) {
+absl::Status Log::Write(std::span<const Entry> entries, Rolls rolls) {
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (entries.empty()) return absl::OkStatus();
   Index index = end_index();
@@ -202,7 +228,7 @@ absl::Status Log::Write(std::span<const Entry> entries) {
     offset = entry.header.end_offset();
     term = entry.header.term;
   }
-  if (absl::Status status = WriteRuns(entries); !status.ok()) {
+  if (absl::Status status = WriteRuns(entries, rolls); !status.ok()) {
     if (!failed_ && !Rollback(entries.front().header.index).ok()) failed_ = true;
     return status;
   }

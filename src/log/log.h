@@ -82,6 +82,13 @@ struct TermStart {
   Offset first_offset;
 };
 
+enum class WriteCost : uint8_t {
+  kAppend,        // needs no sync of its own
+  kOptionalRoll,  // likewise with Rolls::kNever; the segment then exceeds its size or age limit
+  kSyncs,
+};
+enum class Rolls : uint8_t { kWhenDue, kNever };
+
 class Log {
  public:
   // Creates an empty log in `options.directory`, which exists and is empty; the first entry gets
@@ -126,7 +133,12 @@ class Log {
   // Appends entries; indexes, offsets and terms continue the log (checked). All or none.
   // Errors: RESOURCE_EXHAUSTED when the disk is full (the log is unchanged and stays usable);
   // others, after which failed() tells whether the log must be opened again.
-  absl::Status Write(std::span<const Entry> entries);
+  // Rolls::kNever requires a cost below WriteCost::kSyncs.
+  absl::Status Write(std::span<const Entry> entries, Rolls rolls = Rolls::kWhenDue);
+  // Does not block.
+  WriteCost CostOf(std::span<const Entry> entries) const;
+  // Begins a new segment if the last one has exceeded a limit.
+  absl::Status RollIfDue();
 
   // Makes everything written durable. Also see LogSyncer.
   absl::Status Sync();
@@ -281,10 +293,12 @@ class Log {
                                                          Term base_term);
   absl::Status AppendSegment(Offset base_offset, Index base_index, Term base_term);
   absl::Status Roll();
+  bool MustRoll() const;
+  uint64_t NewStamp() const;  // 0 without a journal
   bool NeedsRoll(uint64_t more_bytes) const;
   bool OutgrowsRetention(const RetentionPolicy& policy) const;
   bool IsActiveOlderThan(int64_t age_ms) const;
-  absl::Status WriteRuns(std::span<const Entry> entries);
+  absl::Status WriteRuns(std::span<const Entry> entries, Rolls rolls);
   absl::Status Rollback(Index from);
   absl::Status CutFiles(Index from);
   absl::Status BeginGeneration(LogStart start);
@@ -327,6 +341,7 @@ class Log {
   std::shared_ptr<Segment> active_;
   std::atomic<bool> failed_{false};
   bool closed_ = false;
+  bool awaits_checkpoint_ = false;  // set and cleared by LogSyncer
   // A write of the start failed: the old or the new start may be durable.
   bool start_unsure_ = false;
   std::vector<Offset> victims_;  // bases of segments that are out of the log, and to be removed

@@ -9,6 +9,7 @@
 #include "env/overlay_file_system.h"
 #include "log/journal.h"
 #include "log/log.h"
+#include <array>
 
 namespace cairn::log {
 namespace {
@@ -110,8 +111,12 @@ absl::Status Log::CreateStaged(env::FileSystem& fs, env::Clock& clock, const Log
                                            log.HeaderFor(start.offset, start.index, start.term)));
   log.Publish({log.active_});
   CAIRN_RETURN_IF_ERROR(log.Write(entries));
+  const std::array<env::File*, 2> files = {&log.active_->store_file(), start_file.get()};
+  std::array<absl::Status, 2> synced;
+  fs.SyncAll(files, synced);
+  CAIRN_RETURN_IF_ERROR(log.active_->FinishSync(synced[0]));
+  CAIRN_RETURN_IF_ERROR(synced[1]);
   CAIRN_RETURN_IF_ERROR(log.Close());
-  CAIRN_RETURN_IF_ERROR(start_file->Sync());
   return fs.SyncDir(options.directory);
 }
 

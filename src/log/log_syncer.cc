@@ -19,18 +19,19 @@ constexpr uint64_t kMaxUnsyncedStoreBytes = 1 << 20;
 constexpr size_t kMaxLoneJournaledBytes = 20 << 10;
 // A log without writes for this long is idle.
 constexpr int64_t kIdleLogMs = 2'000;
-// Checkpoints in one tick. Writes wait for them, so a busy shard takes few idle logs.
+// Checkpoints in one tick. They compete with writes for the disk, so a busy shard takes few idle logs.
 constexpr size_t kCheckpointsPerTick = 64;
 constexpr size_t kIdleCheckpointsPerTick = 16;
 constexpr size_t kIdleCheckpointsPerBusyTick = 1;
-// A round runs the checkpoints itself when the ticks have fallen behind by this part of a pass.
+// A round makes logs due when the ticks have fallen behind by this part of a pass.
 constexpr size_t kOverduePart = 16;
+// The last logs of a pass have this part of its bytes for their checkpoints.
+constexpr uint64_t kSparePart = 8;
 
 }  // namespace
 
-LogSyncer::LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options,
-                     FailureCallback on_failure)
-    : fs_(fs), clock_(clock), options_(std::move(options)), on_failure_(std::move(on_failure)) {}
+LogSyncer::LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options)
+    : fs_(fs), clock_(clock), options_(std::move(options)) {}
 
 LogSyncer::~LogSyncer() = default;
 
@@ -47,9 +48,10 @@ LogSyncer::Round LogSyncer::Sync(Logs logs) {
   std::vector<size_t> direct(logs.size());
   std::iota(direct.begin(), direct.end(), 0);
   const std::vector<size_t> journaled = WriteFrame(logs, direct);
-  SyncFiles(logs, direct, round.results, journaled.empty() ? nullptr : ring_.get());
+  JournalRing* const ring = journaled.empty() ? nullptr : ring_.get();
+  if (const auto synced = SyncFiles(fs_, logs, direct, round.results, ring)) OnRingSynced(*synced);
   if (ring_ == nullptr) {
-    SyncFiles(logs, journaled, round.results, nullptr);
+    SyncFiles(fs_, logs, journaled, round.results, nullptr);
   } else {
     for (const size_t i : journaled) logs[i]->active_->NoteJournaled();
     round.journaled = journaled.size();
@@ -58,14 +60,14 @@ LogSyncer::Round LogSyncer::Sync(Logs logs) {
   StartPassIfDone();
   const size_t overdue = OverdueByBytes();
   if (overdue > 0 && (overdue == pass_.left || overdue > pass_.total / kOverduePart)) {
-    Checkpoint(Oldest(overdue));
+    round.due = MakeOldestDue(overdue);
   }
   return round;
 }
 
 std::vector<size_t> LogSyncer::WriteFrame(Logs logs, std::vector<size_t>& direct) {
   std::vector<size_t> journaled;
-  if (ring_ == nullptr) return journaled;
+  if (ring_ == nullptr || IsPassLate()) return journaled;
   std::vector<JournalRow> rows;
   std::string bytes;
   std::erase_if(direct, [&](size_t i) {
@@ -96,7 +98,7 @@ std::vector<size_t> LogSyncer::WriteFrame(Logs logs, std::vector<size_t>& direct
   return journaled;
 }
 
-void LogSyncer::SyncFiles(Logs logs, std::span<const size_t> which, std::span<absl::Status> results,
+std::optional<absl::Status> LogSyncer::SyncFiles(env::FileSystem& fs, Logs logs, std::span<const size_t> which, std::span<absl::Status> results,
                           JournalRing* ring) {
   std::vector<env::File*> files;
   std::vector<size_t> owners;
@@ -110,26 +112,30 @@ void LogSyncer::SyncFiles(Logs logs, std::span<const size_t> which, std::span<ab
     }
   }
   if (ring != nullptr) files.push_back(&ring->file());
-  if (files.empty()) return;
+  if (files.empty()) return std::nullopt;
   std::vector<absl::Status> synced(files.size());
-  fs_.SyncAll(files, synced);
+  fs.SyncAll(files, synced);
   for (size_t i = 0; i < owners.size(); ++i) {
     Log& log = *logs[owners[i]];
     results[owners[i]] = log.FailUnlessOk(log.active_->FinishSync(synced[i]));
   }
-  if (ring == nullptr) return;
-  if (!synced.back().ok()) return RetireRing(synced.back());
-  ring->NoteSynced();
+  if (ring == nullptr) return std::nullopt;
+  return synced.back();
 }
 
 // ---- the ring ----
+
+void LogSyncer::OnRingSynced(const absl::Status& status) {
+  if (!status.ok()) return RetireRing(status);
+  ring_->NoteSynced();
+}
 
 uint64_t LogSyncer::OldestNeededFrame() const {
   return first_frames_.empty() ? ring_->next_number() : *first_frames_.begin();
 }
 
 void LogSyncer::RenewRing() {
-  if (options_.journal == nullptr || !first_frames_.empty() || NowMs() < renew_ms_) return;
+  if (closed_ || options_.journal == nullptr || !first_frames_.empty() || NowMs() < renew_ms_) return;
   auto ring = options_.journal->TakeRing(options_.file);
   if (!ring.ok()) return RetireRing(ring.status());
   ring_ = *std::move(ring);
@@ -150,6 +156,7 @@ void LogSyncer::Track(const std::shared_ptr<Log>& log, int64_t now_ms) {
   const auto [place, is_new] = places_.try_emplace(log.get());
   if (is_new) place->second = queue_.insert(queue_.end(), {.log = log, .pass = pass_.number});
   place->second->written_ms = now_ms;
+  log->awaits_checkpoint_ = true;
 }
 
 void LogSyncer::Untrack(const Log& log) {
@@ -181,84 +188,82 @@ size_t LogSyncer::Overdue(uint64_t done, uint64_t whole) const {
 
 size_t LogSyncer::OverdueByBytes() const {
   if (ring_ == nullptr) return 0;
-  return Overdue(ring_->written_bytes() - pass_.start_bytes,
-                 ring_->capacity_bytes() / kPassesPerRing);
+  const uint64_t whole = ring_->capacity_bytes() / kPassesPerRing;
+  return Overdue(ring_->written_bytes() - pass_.start_bytes, whole - whole / kSparePart);
 }
 
-std::vector<std::shared_ptr<Log>> LogSyncer::Oldest(size_t count) const {
-  std::vector<std::shared_ptr<Log>> logs;
-  for (auto one = queue_.begin(); one != queue_.end() && logs.size() < count; ++one) {
-    logs.push_back(one->log);
+bool LogSyncer::IsPassLate() const {
+  return pass_.left > 0 &&
+         ring_->written_bytes() - pass_.start_bytes >= ring_->capacity_bytes() / kPassesPerRing;
+}
+
+LogSyncer::LogList LogSyncer::MakeOldestDue(size_t count) {
+  LogList logs;
+  for (auto one = queue_.begin(); one != queue_.end() && count > 0; ++one, --count) {
+    if (!std::exchange(one->is_due, true)) logs.push_back(one->log);
   }
   return logs;
 }
 
-void LogSyncer::Checkpoint(Logs logs) {
-  // The owner of a log that has failed earlier knows about it already.
+std::vector<absl::Status> LogSyncer::Checkpoint(env::FileSystem& fs, Logs logs) {
   std::vector<size_t> healthy;
   for (size_t i = 0; i < logs.size(); ++i) {
-    if (!logs[i]->failed()) healthy.push_back(i);
+    if (std::exchange(logs[i]->awaits_checkpoint_, false) && !logs[i]->failed())
+      healthy.push_back(i);
   }
   std::vector<absl::Status> results(logs.size());
-  SyncFiles(logs, healthy, results, nullptr);
+  SyncFiles(fs, logs, healthy, results, nullptr);
 
   // Without a durable mark, recovery would take corruption of these entries for a torn tail.
   std::erase_if(healthy, [&](size_t i) { return logs[i]->failed(); });
   std::vector<SparseIndex*> indexes;
   indexes.reserve(healthy.size());
   for (const size_t i : healthy) indexes.push_back(&logs[i]->active_->index());
-  const std::vector<absl::Status> marked = SparseIndex::SyncAll(fs_, indexes);
+  const std::vector<absl::Status> marked = SparseIndex::SyncAll(fs, indexes);
   for (size_t i = 0; i < marked.size(); ++i) {
     results[healthy[i]] = logs[healthy[i]]->FailUnlessOk(marked[i]);
   }
+  return results;
+}
 
-  for (size_t i = 0; i < logs.size(); ++i) {
-    Untrack(*logs[i]);
-    if (!results[i].ok()) on_failure_(logs[i], results[i]);
+void LogSyncer::Forget(Logs logs) {
+  for (const auto& log : logs) {
+    if (places_.contains(log.get())) Untrack(*log);
   }
   StartPassIfDone();
 }
 
-bool LogSyncer::Tick() {
+LogSyncer::LogList LogSyncer::Tick() {
   const int64_t now_ms = NowMs();
   const bool drains = ring_ == nullptr && !first_frames_.empty();
+  const bool is_busy = std::exchange(synced_since_tick_, false);
   const size_t overdue =
       std::max(OverdueByBytes(), Overdue(static_cast<uint64_t>(now_ms - pass_.start_ms), kPassMs));
-  const size_t idle_limit = std::exchange(synced_since_tick_, false) ? kIdleCheckpointsPerBusyTick
-                                                                     : kIdleCheckpointsPerTick;
-  std::vector<std::shared_ptr<Log>> due;
-  for (const Tracked& tracked : queue_) {
-    if (due.size() == kCheckpointsPerTick) break;
-    if (due.size() < overdue || (drains && tracked.first_frame) ||
-        (due.size() < idle_limit && now_ms - tracked.written_ms >= kIdleLogMs)) {
-      due.push_back(tracked.log);
+  const size_t idle_limit = is_busy ? kIdleCheckpointsPerBusyTick : kIdleCheckpointsPerTick;
+  LogList due;
+  size_t count = 0;  // includes the logs that were due before
+  for (Tracked& tracked : queue_) {
+    if (count == kCheckpointsPerTick) break;
+    if (count < overdue || (drains && tracked.first_frame) ||
+        (count < idle_limit && now_ms - tracked.written_ms >= kIdleLogMs)) {
+      ++count;
+      if (!std::exchange(tracked.is_due, true)) due.push_back(tracked.log);
     }
   }
-  if (!due.empty()) Checkpoint(due);
 
   if (ring_ != nullptr) ring_->UpdateCapacity();
   if (ring_ != nullptr && queue_.empty() && !ring_->empty()) {
     // Tells a replay that it needs no frame.
     const absl::Status written = ring_->Append({}, "", OldestNeededFrame());
-    if (!written.ok()) RetireRing(written);
-    SyncFiles({}, {}, {}, ring_.get());
+    OnRingSynced(written.ok() ? ring_->file().Sync() : written);
   }
-  return !queue_.empty();
+  return due;
 }
 
-void LogSyncer::Release(Logs logs) {
-  std::vector<std::shared_ptr<Log>> tracked;
-  for (const auto& log : logs) {
-    const bool listed = std::find(tracked.begin(), tracked.end(), log) != tracked.end();
-    if (!listed && places_.contains(log.get())) tracked.push_back(log);
-  }
-  Checkpoint(tracked);
-}
-
-void LogSyncer::Close() {
-  Checkpoint(Oldest(queue_.size()));
+LogSyncer::LogList LogSyncer::Close() {
+  closed_ = true;
   ring_.reset();
-  options_.journal = nullptr;
+  return MakeOldestDue(queue_.size());
 }
 
 }  // namespace cairn::log

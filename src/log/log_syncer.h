@@ -8,7 +8,10 @@
 // After any fault, the syncer stops writing the ring and syncs each log directly. It replaces the
 // ring when no log needs it any more.
 //
-// Belongs to the shard's disk executor, which is the writer of the logs. All functions block.
+// The syncer only names the logs that are *due*, each once. The caller runs Checkpoint on them, on
+// any thread, and then calls Forget. While a pass is late, all syncs are direct.
+//
+// Belongs to the shard's disk executor, which is the writer of the logs that it passes to Sync.
 #pragma once
 
 #include <cstdint>
@@ -43,31 +46,34 @@ class LogSyncer {
     // Called when the journal cannot be written. May be empty.
     std::function<void(const absl::Status& why)> on_journal_error = {};
   };
-  // Called when a log has failed in a checkpoint, and must be opened again.
-  using FailureCallback = std::function<void(std::shared_ptr<Log> log, const absl::Status& why)>;
+  using LogList = std::vector<std::shared_ptr<Log>>;
   using Logs = std::span<const std::shared_ptr<Log>>;
 
-  LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options,
-            FailureCallback on_failure);
+  LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options);
   ~LogSyncer();
 
   struct Round {
     std::vector<absl::Status> results;  // for each log; after an error, that log is failed()
     size_t journaled = 0;               // logs that needed no sync of their own
+    LogList due = {};
   };
   // Makes everything durable that was written to the logs. The syncer keeps a reference to each
   // log until its checkpoint.
   Round Sync(Logs logs);
 
-  // Checkpoints the logs, or pins them in the journal. Required before a log that was given to Sync
-  // is closed or opened again.
-  void Release(Logs logs);
+  // Called by the writer of the logs. After an error, that log is failed(). A log that has failed
+  // earlier is skipped.
+  static std::vector<absl::Status> Checkpoint(env::FileSystem& fs, Logs logs);
+  // Frees the rows of logs that were not written since their checkpoint, or pins them if they have
+  // failed. Both are required before a log that was given to Sync is closed or opened again.
+  void Forget(Logs logs);
 
-  // Runs the checkpoints that are due. Call it every kTickMs after a Sync, until it returns false.
-  bool Tick();
+  // Returns the logs that are due. Call it every kTickMs after a Sync, while needs_ticks().
+  LogList Tick();
+  bool needs_ticks() const { return !queue_.empty(); }
 
-  // Releases all logs. Later syncs are direct.
-  void Close();
+  // Later syncs are direct. Returns the remaining logs as due.
+  LogList Close();
 
  private:
   struct Tracked {
@@ -75,6 +81,7 @@ class LogSyncer {
     uint64_t pass = 0;  // in which it was first written
     int64_t written_ms = 0;
     std::optional<uint64_t> first_frame = {};  // of its rows
+    bool is_due = false;
   };
   struct Pass {
     uint64_t number = 0;
@@ -89,9 +96,10 @@ class LogSyncer {
   void Untrack(const Log& log);
   // Writes a frame with the appends that qualify, and moves their numbers out of `direct`.
   std::vector<size_t> WriteFrame(Logs logs, std::vector<size_t>& direct);
-  // Syncs the stores of logs[i] for each i of `which`, and with `ring` the ring.
-  void SyncFiles(Logs logs, std::span<const size_t> which, std::span<absl::Status> results,
-                 JournalRing* ring);
+  // Syncs the stores of logs[i] for each i of `which`. Returns the result of `ring`, if it is given.
+  static std::optional<absl::Status> SyncFiles(env::FileSystem& fs, Logs logs, std::span<const size_t> which,
+                                std::span<absl::Status> results, JournalRing* ring);
+  void OnRingSynced(const absl::Status& status);
   uint64_t OldestNeededFrame() const;
   void RenewRing();
   void RetireRing(const absl::Status& why);
@@ -100,13 +108,13 @@ class LogSyncer {
   // How many logs of the pass are overdue when `done` of `whole` has passed.
   size_t Overdue(uint64_t done, uint64_t whole) const;
   size_t OverdueByBytes() const;
-  std::vector<std::shared_ptr<Log>> Oldest(size_t count) const;
-  void Checkpoint(Logs logs);
+  bool IsPassLate() const;
+  LogList MakeOldestDue(size_t count);
 
   env::FileSystem& fs_;
   const env::Clock& clock_;
-  Options options_;
-  const FailureCallback on_failure_;
+  const Options options_;
+  bool closed_ = false;
 
   std::unique_ptr<JournalRing> ring_;  // null: all syncs are direct
   base::Backoff renew_pauses_ms_{1'000, 60'000};

@@ -71,7 +71,7 @@ std::optional<Offset> ParseStoreFileName(std::string_view name) {
 
 absl::StatusOr<std::shared_ptr<Segment>> Segment::Create(env::FileSystem& fs,
                                                          const std::string& directory,
-                                                         const StoreHeader& header) {
+                                                         const StoreHeader& header, uint64_t stamp) {
   const std::string index_path = env::JoinPath(directory, IndexFileName(header.base_offset));
   // An index that outlived its store must be removed durably before a new store exists. Otherwise
   // it could be taken for the new store's index.
@@ -81,9 +81,11 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::Create(env::FileSystem& fs,
     return removed;
   }
   CAIRN_ASSIGN_OR_RETURN(auto segment, CreateUnsynced(fs, directory, header));
+  if (stamp != 0) CAIRN_RETURN_IF_ERROR(segment->WriteStamp(stamp));
   CAIRN_RETURN_IF_ERROR(segment->store_->Sync());
   CAIRN_RETURN_IF_ERROR(fs.SyncDir(directory));
   segment->durable_ = kStoreHeaderBytes;
+  segment->stamp_ = stamp;
   return segment;
 }
 
@@ -107,10 +109,7 @@ absl::StatusOr<std::shared_ptr<Segment>> Segment::CreateUnsynced(env::FileSystem
 
 absl::Status Segment::Write(std::span<const Entry> entries) {
   CAIRN_CHECK(!closed_ && !failed_ && !damaged_tail_, "a write needs an open, intact segment");
-  const bool lacks_records = std::any_of(entries.begin(), entries.end(), [](const Entry& entry) {
-    return entry.header.removed > 0 || entry.header.kind == EntryKind::kRun;
-  });
-  if (lacks_records) CAIRN_RETURN_IF_ERROR(RaiseFormat());
+  if (RaisesFormat(entries)) CAIRN_RETURN_IF_ERROR(RaiseFormat());
   const uint64_t start = size_bytes();
   // Headers and small bodies go to `gathered`, whose final size is known before the first view is
   // taken.
@@ -161,10 +160,16 @@ absl::Status Segment::Write(std::span<const Entry> entries) {
   return absl::OkStatus();
 }
 
+bool Segment::RaisesFormat(std::span<const Entry> entries) const {
+  if (raised_ || header_.format >= kCleanedStoreFormat) return false;
+  return std::any_of(entries.begin(), entries.end(), [](const Entry& entry) {
+    return entry.header.removed > 0 || entry.header.kind == EntryKind::kRun;
+  });
+}
+
 // Raises the format, so that older programs refuse the file. They would take a batch without its
 // records for damage.
 absl::Status Segment::RaiseFormat() {
-  if (raised_ || header_.format >= kCleanedStoreFormat) return absl::OkStatus();
   StoreHeader header = header_;
   header.format = kCleanedStoreFormat;
   const std::string block = EncodeStoreHeader(header);

@@ -48,9 +48,10 @@ class Segment {
   // Creates both files; their names and the header block are durable on return. Blocking. On an
   // error the caller removes what was made, but for ALREADY_EXISTS: the store file is then
   // somebody's.
+  // With a `stamp`, the journal can take its first appends.
   static absl::StatusOr<std::shared_ptr<Segment>> Create(env::FileSystem& fs,
                                                          const std::string& directory,
-                                                         const StoreHeader& header);
+                                                         const StoreHeader& header, uint64_t stamp = 0);
   // The same without any sync, in a directory that has no files of that name.
   static absl::StatusOr<std::shared_ptr<Segment>> CreateUnsynced(env::FileSystem& fs,
                                                                  const std::string& directory,
@@ -85,6 +86,8 @@ class Segment {
   // On an error the file is cut back to where it was; failed() tells when that did not work
   // either.
   absl::Status Write(std::span<const Entry> entries);
+  // Whether Write has to rewrite and sync the header first.
+  bool RaisesFormat(std::span<const Entry> entries) const;
   // Syncs the store if it has unsynced changes. After an error the segment is failed(). Blocking.
   absl::Status Sync();
   // For a caller that syncs store_file() together with other files: takes and returns the result.

@@ -77,6 +77,7 @@ class Server::Impl {
     std::unique_ptr<consensus::PeerDialer> dialer;
     env::EventLoop loop;
     env::EventLoop disk;
+    std::vector<std::unique_ptr<env::TaskThread>> housekeepers;
   };
 
   std::unique_ptr<consensus::PeerDialer> NewDialer(env::EventLoop& loop, char first_byte) const;
@@ -157,6 +158,7 @@ class Server::Impl {
   monitoring::Exporter exporter_{logger_};
   std::vector<std::unique_ptr<env::TaskThread>> openers_;
   std::vector<std::unique_ptr<Shard>> shards_;
+  env::TaskThread stable_writer_{"cairn-stable"};
   env::TaskThread prober_{"cairn-probe"};  // hangs with the disk
   // One for each shard: old entries for followers, compaction, and the logs of coordinators.
   std::vector<std::unique_ptr<env::EventLoop>> readers_;

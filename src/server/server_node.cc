@@ -22,7 +22,11 @@ namespace {
 
 // How many logs are opened or closed at one time. Most of that time is waiting for the disk, which
 // serves many logs as fast as one.
-constexpr size_t kOpeners = 16;
+constexpr size_t kMinOpeners = 16;
+constexpr size_t kMaxOpeners = 64;
+constexpr size_t kFilesPerOpener = 64;  // of the descriptors for files
+// Of all shards. Each has one sync in flight, which a commit may find ahead of it in the disk's queue.
+constexpr size_t kHousekeepers = 8;
 
 }  // namespace
 
@@ -104,6 +108,11 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
     executors.push_back({.loop = &shards_.back()->loop,
                          .disk = &shards_.back()->disk,
                          .reader = readers_.back().get()});
+    auto& housekeepers = shards_.back()->housekeepers;
+    while (housekeepers.size() < std::max<size_t>(2, kHousekeepers / count)) {
+      housekeepers.push_back(std::make_unique<env::TaskThread>(base::StrCat("cairn-house-", i)));
+      executors.back().housekeepers.push_back(housekeepers.back().get());
+    }
   }
   cluster::NodeOptions node = NodeOptionsFor(config_, memory_, Description());
   node.description.gossip_address = membership->address();
@@ -123,11 +132,14 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   dependencies.clock = &env::SystemClock();
   dependencies.random = &env::SystemRandom();
   dependencies.shards = std::move(executors);
-  for (size_t i = 0; i < kOpeners; ++i) {
+  const auto openers =
+      std::clamp<size_t>(descriptors_.max_files() / kFilesPerOpener, kMinOpeners, kMaxOpeners);
+  for (size_t i = 0; i < openers; ++i) {
     openers_.push_back(std::make_unique<env::TaskThread>(base::StrCat("cairn-open-", i)));
     dependencies.openers.push_back(openers_.back().get());
   }
   dependencies.prober = &prober_;
+  dependencies.stable_writer = &stable_writer_;
   dependencies.network = &network_;
   dependencies.dialer = dialer_.get();
   for (size_t i = 0; i < std::min(count, consensus::kMaxLanes); ++i) {

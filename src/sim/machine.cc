@@ -71,6 +71,9 @@ Machine::Running::Running(World& world, Machine& machine, uint64_t seed)
             MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
       openers{MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); }),
               MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
+      housekeepers{MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); }),
+              MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
+      stable_writer(world.fabric, [&machine] { return machine.DiskLatency(); }),
       prober(world.fabric, [&machine] { return machine.DiskLatency(); }),
       reader(world.fabric, [&machine] { return machine.DiskLatency(); }),
       io(world.fabric),
@@ -119,6 +122,8 @@ void Machine::RunOtherThreads() {
   boot_->io.RunQueued();
   for (MachineExecutor& loop : boot_->loops) loop.RunQueued();
   for (MachineExecutor& disk : boot_->disks) disk.RunQueued();
+  for (MachineExecutor& housekeeper : boot_->housekeepers) housekeeper.RunQueued();
+  boot_->stable_writer.RunQueued();
   boot_->reader.RunQueued();
   boot_->groups_loop.RunQueued();
   boot_->archive_loop.RunQueued();
@@ -158,10 +163,11 @@ void Machine::Boot() {
   dependencies.random = &boot_->random;
   for (size_t i = 0; i < boot_->loops.size(); ++i) {
     dependencies.shards.push_back(
-        {.loop = &boot_->loops[i], .disk = &boot_->disks[i], .reader = &boot_->reader});
+        {.loop = &boot_->loops[i], .disk = &boot_->disks[i], .reader = &boot_->reader, .housekeepers = {&boot_->housekeepers.front(), &boot_->housekeepers.back()}});
   }
   for (MachineExecutor& opener : boot_->openers) dependencies.openers.push_back(&opener);
   dependencies.prober = &boot_->prober;
+  dependencies.stable_writer = &boot_->stable_writer;
   dependencies.network = &boot_->io;
   dependencies.dialer = boot_->dialer.get();
   // The sockets of a simulated machine share one executor.

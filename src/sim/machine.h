@@ -227,6 +227,8 @@ class Machine {
     std::array<MachineExecutor, 2> loops;
     std::array<MachineExecutor, 2> disks;
     std::array<MachineExecutor, 2> openers;
+    std::array<MachineExecutor, 2> housekeepers;  // shared by the shards
+    MachineExecutor stable_writer;
     MachineExecutor prober;
     MachineExecutor reader;
     MachineExecutor io;
@@ -260,6 +262,8 @@ class Machine {
     void ForEachDisk(Do what) {
       for (auto& one : disks) what(one);
       for (auto& one : openers) what(one);
+      for (auto& one : housekeepers) what(one);
+      what(stable_writer);
       what(prober);
       what(reader);
     }

@@ -87,6 +87,7 @@ struct NodeDependencies {
   std::function<void(const security::UserTable&)> on_users = {};
   // Gets the cluster's ACL rules in the same way.
   std::function<void(const security::AclTable&)> on_acls = {};
+  env::Executor* stable_writer = nullptr;  // stores votes; null: the first shard's disk does
   telemetry::Tracer* tracer = nullptr;  // thread-safe; null: nothing is traced
   // See broker::ReplicaHost.
   std::vector<env::Executor*> openers = {};

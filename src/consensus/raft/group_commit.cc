@@ -10,13 +10,18 @@ namespace cairn::consensus {
 
 namespace {
 
-// The shard's writes wait while these logs are synced.
-constexpr size_t kReleasesAtOnce = 64;
+// With more logs ahead of it, a write does not wait for its roll.
+constexpr size_t kMaxLogsBeforeRoll = 8;
 // Even if each log needs its own sync, a volume with 3,000 IOPS finishes a group well within
 // CoreOptions::disk_stall_ms.
 constexpr size_t kMaxLogsPerGroup = 512;
 
-absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes) {
+// All logs of a node are on one disk. If the free space is unknown, the write is tried.
+uint64_t FreeBytesFor(env::FileSystem& fs, const log::Log& log) {
+  return fs.FreeBytes(log.options().directory).value_or(UINT64_MAX);
+}
+
+absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes, log::Rolls rolls) {
   if (!work.entries.empty() && free_bytes < work.keep_free_bytes) {
     return absl::ResourceExhaustedError(
         base::StrCat(log.options().directory, ": the last ", kReservedFreeBytes >> 20,
@@ -36,74 +41,46 @@ absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes) {
                      first.base_offset.value(), " does not continue a log that ends at index ",
                      log.end_index().value(), " and offset ", log.end_offset().value()));
   }
-  return log.Write(work.entries);
+  return log.Write(work.entries, rolls);
 }
 
 }  // namespace
 
-struct GroupCommit::Group {
-  struct Member {
-    std::shared_ptr<Source> source;  // shared because it may be forgotten while the disk works
-    std::shared_ptr<log::Log> log;   // shared because its owner may open another one meanwhile
-    LogWork work;
-    absl::Status status;
-
-    void Report() { source->OnPersisted(work, status); }
-  };
-  std::vector<Member> members;
-};
-
 GroupCommit::GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Executor& loop,
-                         env::Executor& disk, RaftCounters& counters,
-                         log::LogSyncer::Options syncing)
+                         env::Executor& disk, const std::vector<env::Executor*>& housekeepers,
+                         RaftCounters& counters, log::LogSyncer::Options syncing)
     : fs_(fs),
       clock_(clock),
       loop_(loop),
       disk_(disk),
       counters_(counters),
-      syncer_(fs, clock, std::move(syncing),
-              [this](std::shared_ptr<log::Log> log, const absl::Status& why) {
-                loop_.Post([this, log = std::move(log), why] { ReportFailure(*log, why); });
-              }) {}
+      syncer_(fs, clock, std::move(syncing)),
+      housekeeper_(fs, clock, loop, housekeepers.empty() ? std::vector{&disk} : housekeepers,
+                   {.is_committing =
+                        [this](const log::Log& log) {
+                          const auto found = writing_.find(&log);
+                          return found != writing_.end() && found->second == Stage::kCommitting;
+                        },
+                    .on_returned = [this](log::LogSyncer::Logs logs) { OnReturned(logs); },
+                    .on_free = [this] { StartIfIdle(); FinishStop(); }}) {}
 
-int64_t GroupCommit::progress_ms() const {
-  return awaits_loop_.load(std::memory_order_relaxed)
-             ? clock_.MonotonicNs() / 1'000'000
-             : progress_ms_.load(std::memory_order_relaxed);
+int64_t GroupCommit::progress_ms(const log::Log& log) const {
+  const int64_t commit_ms = awaits_loop_.load(std::memory_order_relaxed)
+                                ? clock_.MonotonicNs() / 1'000'000
+                                : progress_ms_.load(std::memory_order_relaxed);
+  if (housekeeper_.idle()) return commit_ms;
+  const auto stage = writing_.find(&log);
+  const bool is_aside =
+      stage == writing_.end() ? parked_.contains(&log) : stage->second == Stage::kAtHousekeeper;
+  if (!is_aside) return commit_ms;
+  return std::min(housekeeper_.ProgressMs(log), busy_ ? commit_ms : INT64_MAX);
 }
 
 void GroupCommit::NoteProgress() {
   progress_ms_.store(clock_.MonotonicNs() / 1'000'000, std::memory_order_relaxed);
 }
 
-// On the disk executor.
-void GroupCommit::Persist(Group& group) {
-  std::vector<std::shared_ptr<log::Log>> written;
-  std::vector<Group::Member*> owners;
-  size_t entries = 0;
-  // All logs of a node are on one disk. If the free space is unknown, the write is tried.
-  uint64_t free_bytes =
-      fs_.FreeBytes(group.members.front().log->options().directory).value_or(UINT64_MAX);
-  for (Group::Member& member : group.members) {
-    member.status = Perform(member.work, *member.log, free_bytes);
-    NoteProgress();
-    if (!member.status.ok()) continue;
-    for (const log::Entry& entry : member.work.entries) {
-      free_bytes -= std::min<uint64_t>(free_bytes, entry.size_bytes());
-    }
-    written.push_back(member.log);
-    owners.push_back(&member);
-    entries += member.work.entries.size();
-  }
-  if (written.empty()) return;
-  const int64_t start_ns = clock_.MonotonicNs();
-  log::LogSyncer::Round round = syncer_.Sync(written);
-  counters_.sync_ns.Observe(clock_.MonotonicNs() - start_ns);
-  counters_.group_entries.Observe(static_cast<int64_t>(entries));
-  for (size_t i = 0; i < owners.size(); ++i) owners[i]->status = std::move(round.results[i]);
-  counters_.journaled_writes.Add(round.journaled);
-  counters_.direct_writes.Add(written.size() - round.journaled);
-}
+// ---- groups ----
 
 void GroupCommit::Schedule(std::shared_ptr<Source> source) {
   scheduled_.push_back(std::move(source));
@@ -117,29 +94,79 @@ void GroupCommit::Schedule(std::shared_ptr<Source> source) {
   });
 }
 
+// No other thread uses the log as its writer.
+void GroupCommit::Admit(std::shared_ptr<Source> source, std::shared_ptr<log::Log> log) {
+  LogWork work = source->TakePending();
+  if (work.empty()) return;
+  sources_.try_emplace(log.get(), source);
+  const log::WriteCost cost =
+      work.reset || work.truncate_from ? log::WriteCost::kSyncs : log->CostOf(work.entries);
+  const bool rolls_later =
+      cost == log::WriteCost::kOptionalRoll && housekeeper_.waiting_logs() >= kMaxLogsBeforeRoll;
+  Member member{.source = std::move(source), .log = std::move(log), .work = std::move(work)};
+  if (cost != log::WriteCost::kAppend && !rolls_later) return WriteAside(std::move(member));
+  writing_[member.log.get()] = Stage::kCommitting;
+  if (rolls_later) RollLater(member.log);
+  ready_.push_back(std::move(member));
+}
+
 void GroupCommit::StartIfIdle() {
-  if (busy_ || scheduled_.empty()) return;
-  auto group = std::make_unique<Group>();
-  while (!scheduled_.empty() && group->members.size() < kMaxLogsPerGroup) {
+  if (busy_) return;
+  while (!scheduled_.empty() && ready_.size() < kMaxLogsPerGroup) {
     std::shared_ptr<Source> source = std::move(scheduled_.front());
     scheduled_.pop_front();
-    LogWork work = source->TakePending();
-    if (work.empty()) continue;
     auto log = source->writable_log();
-    sources_.try_emplace(log.get(), source);
-    group->members.push_back({std::move(source), std::move(log), std::move(work), {}});
+    if (writing_.contains(log.get()) || housekeeper_.Holds(*log)) {
+      parked_[log.get()] = std::move(source);
+    } else {
+      Admit(std::move(source), std::move(log));
+    }
   }
-  if (group->members.empty()) return;
+  housekeeper_.Dispatch();
+  if (ready_.empty()) return;
+  Group next;
+  next.members.reserve(ready_.size());
+  for (; !ready_.empty() && next.members.size() < kMaxLogsPerGroup; ready_.pop_front())
+    next.members.push_back(std::move(ready_.front()));
   busy_ = true;
-  disk_.Post([this, group = std::move(group)]() mutable {
-    NoteProgress();  // a checkpoint may have run before
-    Persist(*group);
+  disk_.Post([this, group = std::move(next)]() mutable {
+    NoteProgress();
+    Persist(group);
     awaits_loop_.store(true, std::memory_order_relaxed);
-    loop_.Relay([this, group = std::move(group)]() mutable { Finish(std::move(group)); });
+    loop_.Relay([this, ended = std::move(group)]() mutable { Finish(std::move(ended)); });
   });
 }
 
-void GroupCommit::Finish(std::unique_ptr<Group> group) {
+// On the disk executor.
+void GroupCommit::Persist(Group& group) {
+  std::vector<std::shared_ptr<log::Log>> written;
+  std::vector<Member*> owners;
+  size_t entries = 0;
+  uint64_t free_bytes = FreeBytesFor(fs_, *group.members.front().log);
+  for (Member& member : group.members) {
+    if (!member.is_written)
+      member.status = Perform(member.work, *member.log, free_bytes, log::Rolls::kNever);
+    NoteProgress();
+    if (!member.status.ok()) continue;
+    for (const log::Entry& entry : member.work.entries) {
+      free_bytes -= std::min<uint64_t>(free_bytes, member.is_written ? 0 : entry.size_bytes());
+    }
+    written.push_back(member.log);
+    owners.push_back(&member);
+    entries += member.work.entries.size();
+  }
+  if (written.empty()) return;
+  const int64_t start_ns = clock_.MonotonicNs();
+  log::LogSyncer::Round round = syncer_.Sync(written);
+  counters_.sync_ns.Observe(clock_.MonotonicNs() - start_ns);
+  counters_.group_entries.Observe(static_cast<int64_t>(entries));
+  for (size_t i = 0; i < owners.size(); ++i) owners[i]->status = std::move(round.results[i]);
+  counters_.journaled_writes.Add(round.journaled);
+  counters_.direct_writes.Add(written.size() - round.journaled);
+  group.due = std::move(round.due);
+}
+
+void GroupCommit::Finish(Group group) {
   groups_.fetch_add(1, std::memory_order_relaxed);
   busy_ = false;
   NoteProgress();
@@ -147,24 +174,119 @@ void GroupCommit::Finish(std::unique_ptr<Group> group) {
   // A source whose entries were not stored withdraws its later entries before they can reach the
   // disk. Then the disk gets its next group, and only then the producers of this group get their
   // answers.
-  for (Group::Member& member : group->members) {
-    if (!member.status.ok()) member.Report();
+  for (Member& member : group.members) {
+    if (!member.status.ok()) member.source->OnPersisted(member.work, member.status);
+    writing_.erase(member.log.get());
+    if (member.is_written) --unfinished_;
+    if (auto parked = parked_.extract(member.log.get()))
+      scheduled_.push_back(std::move(parked.mapped()));
   }
+  CheckpointDue(group.due);
   StartIfIdle();
-  for (Group::Member& member : group->members) {
-    if (member.status.ok()) member.Report();
+  for (Member& member : group.members) {
+    if (member.status.ok()) member.source->OnPersisted(member.work, member.status);
   }
   ScheduleTick();
+  FinishStop();
 }
+
+// ---- work for the housekeeper ----
+
+void GroupCommit::Run(const std::shared_ptr<log::Log>& log, absl::AnyInvocable<absl::Status()> work,
+                      absl::AnyInvocable<void(absl::Status)> done) {
+  housekeeper_.Add(log, {.work = std::move(work), .done = std::move(done)});
+  housekeeper_.Dispatch();
+}
+
+void GroupCommit::WriteAside(Member member) {
+  ++unfinished_;
+  writing_[member.log.get()] = Stage::kAtHousekeeper;
+  const auto aside = std::make_shared<Member>(std::move(member));
+  auto write = [this, aside] {
+    return Perform(aside->work, *aside->log, FreeBytesFor(fs_, *aside->log), log::Rolls::kWhenDue);
+  };
+  auto commit = [this, aside](absl::Status status) {
+    aside->is_written = true;
+    aside->status = std::move(status);
+    writing_[aside->log.get()] = Stage::kCommitting;
+    ready_.push_back(std::move(*aside));
+  };
+  housekeeper_.Add(aside->log,
+                   {.work = std::move(write), .done = std::move(commit), .is_urgent = true});
+}
+
+void GroupCommit::RollLater(const std::shared_ptr<log::Log>& log) {
+  if (!rolling_.insert(log.get()).second) return;
+  auto done = [this, log](const absl::Status& status) {
+    rolling_.erase(log.get());
+    // After another error, the next write tries again.
+    if (!status.ok() && log->failed()) ReportFailure(*log, status);
+  };
+  housekeeper_.Add(log, {.work = [log] { return log->RollIfDue(); }, .done = std::move(done)});
+}
+
+// The writes that have waited come before the next job of their log.
+void GroupCommit::OnReturned(log::LogSyncer::Logs logs) {
+  if (!busy_) NoteProgress();
+  ForgetCheckpointed();
+  for (const auto& log : logs) {
+    if (writing_.contains(log.get())) continue;
+    auto parked = parked_.extract(log.get());
+    if (!parked) continue;
+    if (parked.mapped()->writable_log() == log) {
+      Admit(std::move(parked.mapped()), log);
+    } else {
+      scheduled_.push_back(std::move(parked.mapped()));
+    }
+  }
+}
+
+// ---- checkpoints ----
 
 void GroupCommit::ScheduleTick() {
   if (tick_timer_ != 0 || stopped_) return;
   tick_timer_ = loop_.PostAfter(log::LogSyncer::kTickMs * 1'000'000, [this] {
     disk_.Post([this] {
-      loop_.Post([this, again = syncer_.Tick()] {
+      log::LogSyncer::LogList logs = syncer_.Tick();
+      loop_.Post([this, due = std::move(logs), again = syncer_.needs_ticks()] {
         tick_timer_ = 0;
+        CheckpointDue(due);
         if (again) ScheduleTick();
       });
+    });
+  });
+}
+
+void GroupCommit::CheckpointDue(log::LogSyncer::Logs logs) {
+  for (const auto& log : logs) {
+    // A released log gets its checkpoint from Release.
+    if (sources_.contains(log.get())) Checkpoint(log, nullptr);
+  }
+  housekeeper_.Dispatch();
+}
+
+void GroupCommit::Checkpoint(const std::shared_ptr<log::Log>& log,
+                             absl::AnyInvocable<void()> on_released) {
+  ++unfinished_;
+  const bool overtakes = on_released == nullptr;
+  auto done = [this, log, then = std::move(on_released)](const absl::Status& status) mutable {
+    checkpointed_.push_back(log);
+    if (then) released_.push_back(std::move(then));
+    if (!status.ok()) ReportFailure(*log, status);
+  };
+  housekeeper_.Add(log, {.done = std::move(done), .is_urgent = true, .overtakes = overtakes});
+}
+
+// The syncer must learn of a checkpoint before the log's next group.
+void GroupCommit::ForgetCheckpointed() {
+  if (checkpointed_.empty()) return;
+  disk_.Post([this, logs = std::exchange(checkpointed_, {}),
+              released = std::exchange(released_, {})]() mutable {
+    syncer_.Forget(logs);
+    loop_.Post([this, forgotten = std::move(logs), callbacks = std::move(released)]() mutable {
+      unfinished_ -= std::exchange(forgotten, {}).size();
+      for (auto& callback : callbacks) callback();
+      FinishStop();
     });
   });
 }
@@ -175,54 +297,26 @@ void GroupCommit::ReportFailure(const log::Log& log, const absl::Status& why) {
   if (const auto source = found->second.lock()) source->OnLogFailed(why);
 }
 
-void GroupCommit::Release(std::shared_ptr<log::Log> log, absl::AnyInvocable<void()> done) {
+void GroupCommit::Release(const std::shared_ptr<log::Log>& log, absl::AnyInvocable<void()> done) {
   sources_.erase(log.get());
-  releases_.push_back({std::move(log), std::move(done)});
-  if (releases_.size() == 1) ReleaseSome();
-}
-
-void GroupCommit::ReleaseSome() {
-  const size_t count = std::min(releases_.size(), kReleasesAtOnce);
-  std::vector<std::shared_ptr<log::Log>> logs;
-  logs.reserve(count);
-  for (size_t i = 0; i < count; ++i) logs.push_back(std::move(releases_[i].log));
-  Run(
-      [this, logs = std::move(logs)] {
-        syncer_.Release(logs);
-        return absl::OkStatus();
-      },
-      [this, count](const absl::Status&) {
-        for (size_t i = 0; i < count; ++i) {
-          releases_.front().done();
-          releases_.pop_front();
-        }
-        if (!releases_.empty()) ReleaseSome();
-      });
+  Checkpoint(log, std::move(done));
+  housekeeper_.Dispatch();
 }
 
 void GroupCommit::Stop(absl::AnyInvocable<void()> done) {
   stopped_ = true;
   loop_.Cancel(tick_timer_);
-  // After the releases that are waiting.
-  Release(nullptr, [this, done = std::move(done)]() mutable {
-    Run(
-        [this] {
-          syncer_.Close();
-          return absl::OkStatus();
-        },
-        [done = std::move(done)](const absl::Status&) mutable { done(); });
+  disk_.Post([this, then = std::move(done)]() mutable {
+    loop_.Post([this, due = syncer_.Close(), on_stopped = std::move(then)]() mutable {
+      CheckpointDue(due);
+      on_stopped_ = std::move(on_stopped);
+      FinishStop();
+    });
   });
 }
 
-void GroupCommit::Run(absl::AnyInvocable<absl::Status()> work,
-                      absl::AnyInvocable<void(absl::Status)> done) {
-  disk_.Post([this, work = std::move(work), done = std::move(done)]() mutable {
-    absl::Status status = work();
-    loop_.Post([this, status = std::move(status), done = std::move(done)]() mutable {
-      NoteProgress();
-      done(std::move(status));
-    });
-  });
+void GroupCommit::FinishStop() {
+  if (on_stopped_ && unfinished_ == 0 && housekeeper_.idle()) std::exchange(on_stopped_, nullptr)();
 }
 
 }  // namespace cairn::consensus

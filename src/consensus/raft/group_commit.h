@@ -1,8 +1,8 @@
 // GroupCommit: one round of write + fdatasync for everything of a shard that waits.
 //
 // While the disk executor works on one group, the next one gathers. A log::LogSyncer makes a
-// group durable, and runs its checkpoints between groups. The size of a group is limited, so that a
-// busy disk still shows progress.
+// group durable. The size of a group is limited, so that a busy disk still shows progress.
+// Everything that needs syncs of its own runs on a Housekeeper, and delays only its own log.
 //
 // Belongs to a shard's loop thread; the disk work runs on the shard's disk executor.
 #pragma once
@@ -27,6 +27,8 @@
 #include "log/log.h"
 #include "log/log_start.h"
 #include "log/log_syncer.h"
+#include "consensus/raft/housekeeper.h"
+#include "absl/container/flat_hash_set.h"
 
 namespace cairn::consensus {
 
@@ -62,46 +64,70 @@ class GroupCommit {
     // unknown state, the log having failed. Work comes back in the order in which it was taken;
     // when it is durable, the disk may already be busy with what was taken next.
     virtual void OnPersisted(const LogWork& work, const absl::Status& status) = 0;
-    // `writable_log` has failed between groups, in a checkpoint.
+    // `writable_log` has failed between groups, in a checkpoint or a roll.
     virtual void OnLogFailed(const absl::Status& why) = 0;
   };
 
-  // All of it outlives the group commit and what it has posted.
+  // All of it outlives the group commit and what it has posted. Without `housekeepers`, `disk` does
+  // their work.
   GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Executor& loop,
-              env::Executor& disk, RaftCounters& counters, log::LogSyncer::Options syncing);
+              env::Executor& disk, const std::vector<env::Executor*>& housekeepers,
+              RaftCounters& counters, log::LogSyncer::Options syncing);
 
   // Makes `source` part of the next group that has room. It stays alive until OnPersisted.
   void Schedule(std::shared_ptr<Source> source);
 
-  // Runs `work` on the disk executor between groups, then `done` on the loop.
-  void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done);
+  // Runs `work` as the writer of `log`, then `done` on the loop. It follows all earlier work on that
+  // log. Later appends may overtake it, but no truncation or reset does.
+  void Run(const std::shared_ptr<log::Log>& log, absl::AnyInvocable<absl::Status()> work,
+           absl::AnyInvocable<void(absl::Status)> done);
 
-  // Calls `done` on the loop when the disk executor has finished with `log`, so that another thread
+  // Calls `done` on the loop when all work on `log` has finished, so that another thread
   // may close it or open it again. No work for it may be scheduled afterwards.
-  void Release(std::shared_ptr<log::Log> log, absl::AnyInvocable<void()> done);
+  void Release(const std::shared_ptr<log::Log>& log, absl::AnyInvocable<void()> done);
 
   // Stops using the journal and the timer, and then calls `done` on the loop.
   void Stop(absl::AnyInvocable<void()> done);
 
-  // When the disk last finished something, on the monotonic clock. It is the present while a
-  // finished group waits for the loop, because that delay is not the disk's. Any thread.
-  int64_t progress_ms() const;
+  // Destroys the work that waits for a housekeeper. The executors have stopped.
+  void DropWaiting() { housekeeper_.DropWaiting(); }
+
+  // When the disk last finished something that `log` may wait for, on the monotonic clock. It is the
+  // present while finished work waits for the loop, because that delay is not the disk's.
+  int64_t progress_ms(const log::Log& log) const;
 
   // Rounds so far. Any thread.
   uint64_t groups() const { return groups_.load(std::memory_order_relaxed); }
 
  private:
-  struct Group;
-  struct PendingRelease {
-    std::shared_ptr<log::Log> log;
-    absl::AnyInvocable<void()> done;
+  struct Member {
+    std::shared_ptr<Source> source;  // shared because it may be forgotten while the disk works
+    std::shared_ptr<log::Log> log;   // shared because its owner may open another one meanwhile
+    LogWork work;
+    bool is_written = false;  // by the housekeeper; only the sync is left
+    absl::Status status = {};
   };
-  void ReleaseSome();
-  void ScheduleTick();
-  void ReportFailure(const log::Log& log, const absl::Status& why);
-  void Persist(Group& group);
+  struct Group {
+    std::vector<Member> members;
+    log::LogSyncer::LogList due;  // for a checkpoint
+  };
+  enum class Stage : uint8_t { kAtHousekeeper, kCommitting };
+
+  void Admit(std::shared_ptr<Source> source, std::shared_ptr<log::Log> log);
+  void WriteAside(Member member);
+  void RollLater(const std::shared_ptr<log::Log>& log);
   void StartIfIdle();
-  void Finish(std::unique_ptr<Group> group);
+  void Persist(Group& group);
+  void Finish(Group group);
+  void OnReturned(log::LogSyncer::Logs logs);
+
+  void ScheduleTick();
+  void CheckpointDue(log::LogSyncer::Logs logs);
+  // `on_released` is null if the log stays in use.
+  void Checkpoint(const std::shared_ptr<log::Log>& log, absl::AnyInvocable<void()> on_released);
+  void ForgetCheckpointed();
+  void FinishStop();
+  void ReportFailure(const log::Log& log, const absl::Status& why);
   void NoteProgress();
 
   env::FileSystem& fs_;
@@ -112,7 +138,17 @@ class GroupCommit {
   log::LogSyncer syncer_;  // on the disk executor
   // From a log's first write to its release.
   absl::flat_hash_map<const log::Log*, std::weak_ptr<Source>> sources_;
-  std::deque<PendingRelease> releases_;    // the first ones are at the disk
+  Housekeeper housekeeper_;
+  absl::flat_hash_map<const log::Log*, Stage> writing_;  // the logs whose work was taken
+  // Scheduled sources that wait for their log.
+  absl::flat_hash_map<const log::Log*, std::shared_ptr<Source>> parked_;
+  absl::flat_hash_set<const log::Log*> rolling_;
+  std::deque<Member> ready_;  // for the next group
+  // Of the housekeeper's last batch, until the syncer is told.
+  log::LogSyncer::LogList checkpointed_;
+  std::vector<absl::AnyInvocable<void()>> released_;
+  size_t unfinished_ = 0;  // checkpoints and writes that went to the housekeeper
+  absl::AnyInvocable<void()> on_stopped_;
   env::Executor::TimerId tick_timer_ = 0;  // until the tick has returned
   bool stopped_ = false;
   std::deque<std::shared_ptr<Source>> scheduled_;

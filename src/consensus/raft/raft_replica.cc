@@ -214,7 +214,7 @@ void RaftReplica::Receive(NodeId from, Message message) {
   // A replica that steps aside still needs messages to hand over its lead.
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
   if (std::holds_alternative<Wake>(message)) return StopRelyingOn(from);
-  core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
+  core_->OnDiskProgress(dependencies_.group_commit->progress_ms(*log_));
   WakeAsLeader();
   CreditNodeHeartbeats();
   if (const auto* quiesce = std::get_if<Quiesce>(&message)) return ReceiveQuiesce(from, *quiesce);

@@ -277,7 +277,7 @@ void RaftReplica::WaitForSpace() {
     if (!self->HasSpace()) return self->WaitForSpace();
     auto state = std::make_shared<absl::StatusOr<CoreState>>();
     self->reopening_ = true;
-    self->dependencies_.group_commit->Run(
+    self->dependencies_.group_commit->Run(self->log_,
         [self, state] {
           *state = LoadCoreState(*self->log_, *self->dependencies_.stable, self->options_.group);
           return state->status();
@@ -322,7 +322,7 @@ void RaftReplica::Reopen() {
     // It stays in its place, and by now it may say which terms it holds.
     auto state = std::make_shared<absl::StatusOr<CoreState>>();
     auto batches = std::make_shared<absl::StatusOr<std::vector<log::Entry>>>();
-    return dependencies_.group_commit->Run(
+    return dependencies_.group_commit->Run(log_,
         [self = shared_from_this(), log = log_, state, batches, from = high_watermark_] {
           *batches = BatchesFrom(*log, from);
           if (!batches->ok()) return batches->status();
@@ -419,7 +419,7 @@ void RaftReplica::RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl:
     });
     return;
   }
-  dependencies_.group_commit->Run(
+  dependencies_.group_commit->Run(log_,
       [log = log_, operation = std::move(operation)]() mutable { return operation(*log); },
       [self = shared_from_this(), epoch = epoch_,
        done = std::move(done)](absl::Status status) mutable {

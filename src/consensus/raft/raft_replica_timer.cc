@@ -155,7 +155,7 @@ void RaftReplica::OnTimer() {
   // No peer can answer a vote that is not stored yet.
   if (stable_write_ && core_->state() == RaftState::kCandidate)
     core_->RestartElectionTimer(NowMs());
-  core_->OnDiskProgress(dependencies_.group_commit->progress_ms());
+  core_->OnDiskProgress(dependencies_.group_commit->progress_ms(*log_));
   core_->Tick(NowMs());
   Drain();
   MeasureDelays();

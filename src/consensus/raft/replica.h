@@ -84,7 +84,7 @@ class Replica {
   // there is no leader, and after a start until the leader has told the index. Thread-safe.
   virtual absl::Status CheckCommitKnown() const = 0;
 
-  // Runs `operation` on the log's writer, between groups of writes. `done` gets the result on the
+  // Runs `operation` as the log's writer; see GroupCommit::Run. `done` gets the result on the
   // shard's thread, or UNAVAILABLE when the log is not open.
   using LogOperation = absl::AnyInvocable<absl::Status(log::Log&)>;
   virtual void RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl::Status)> done) = 0;

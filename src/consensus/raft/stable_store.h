@@ -79,6 +79,8 @@ class StableStore {
   // `store` and `disk`, on which it blocks, outlive this.
   StableStore(env::KeyValueStore& store, env::Executor& disk) : store_(store), disk_(disk) {}
 
+  env::Executor& executor() const { return disk_; }
+
   // What is known of a group; nothing (term 0) for a new one. Blocking. Errors: DATA_LOSS for a
   // value that does not decode, naming the group; those of the store.
   absl::StatusOr<GroupState> Load(GroupId group) const;
