@@ -24,6 +24,7 @@ enum {
 
 static bool cloud, busy;
 static unsigned seed;
+static long sync_us = kSyncUs;
 static _Atomic unsigned threads;
 static _Thread_local bool unlocked_since_file_call;
 
@@ -39,6 +40,8 @@ __attribute__((constructor)) static void Configure(int argc, char** argv) {
   cloud = names && strstr(names, "cloud");
   busy = names && strstr(names, "busy") && argc > 1 && strcmp(argv[1], "server") == 0;
   seed = number ? strtoul(number, NULL, 10) : 1;
+  const char* sync_ms = getenv("CAIRN_CONDITIONS_SYNC_MS");
+  if (sync_ms) sync_us = strtol(sync_ms, NULL, 10) * 1000;
 }
 
 static void Pause(long microseconds) {
@@ -67,7 +70,7 @@ int pthread_mutex_unlock(pthread_mutex_t* mutex) {
 }
 
 static void DelaySync(void) {
-  if (cloud && !ThreadNameStartsWith("cairn-store")) Pause(kSyncUs);
+  if (cloud && !ThreadNameStartsWith("cairn-store")) Pause(sync_us);
 }
 
 int fsync(int descriptor) {

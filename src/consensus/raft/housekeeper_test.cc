@@ -86,7 +86,7 @@ class HousekeeperTest : public testing::Test {
 
   void RunCommits() {
     commits_ = true;
-    for (int i = 0; i < 16; ++i) shard_.RunFor(0);
+    shard_.RunUntilIdle();
     commits_ = false;
   }
 
