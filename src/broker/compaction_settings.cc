@@ -1,11 +1,11 @@
 #include "broker/compaction_settings.h"
 
 #include <algorithm>
+#include <cmath>
+#include <numbers>
 #include <string_view>
 
 #include "absl/strings/numbers.h"
-#include <cmath>
-#include <numbers>
 
 namespace cairn::broker {
 
@@ -31,8 +31,8 @@ int64_t RollAfterMs(const TopicSettings& settings, GroupId group) {
   int64_t jitter_ms = 0;
   if (const auto text = settings.kept.find("segment.jitter.ms");
       text != settings.kept.end() && absl::SimpleAtoi(text->second, &jitter_ms)) {
-    // Multiples of the golden ratio spread neighbouring partitions evenly. The jitter stays the same
-    // for all of a partition's segments, so it takes at most half of their age.
+    // Multiples of the golden ratio spread neighbouring partitions evenly. The jitter stays the
+    // same for all of a partition's segments, so it takes at most half of their age.
     const double part = std::fmod(static_cast<double>(group.value()) * std::numbers::phi, 1.0);
     age_ms -= static_cast<int64_t>(part * static_cast<double>(std::min(jitter_ms, age_ms / 2)));
   }

@@ -1,6 +1,7 @@
 #include "broker/compaction_settings.h"
 
 #include <gtest/gtest.h>
+
 #include <set>
 
 namespace cairn::broker {

@@ -192,7 +192,8 @@ class ReplicaHost {
     Shard(const Dependencies& d, const ShardExecutors& e, consensus::RaftCounters& counters,
           log::LogSyncer::Options syncing)
         : executors(e),
-          group_commit(*d.fs, *d.clock, *e.loop, *e.disk, e.housekeepers, counters, std::move(syncing)) {}
+          group_commit(*d.fs, *d.clock, *e.loop, *e.disk, e.housekeepers, counters,
+                       std::move(syncing)) {}
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
     consensus::ShardHeartbeats* heartbeats = nullptr;

@@ -153,8 +153,8 @@ bool Log::OutgrowsRetention(const RetentionPolicy& policy) const {
 
 absl::StatusOr<std::shared_ptr<Segment>> Log::CreateSegment(Offset base_offset, Index base_index,
                                                             Term base_term) {
-  auto created =
-      Segment::Create(fs_, options_.directory, HeaderFor(base_offset, base_index, base_term), NewStamp());
+  auto created = Segment::Create(fs_, options_.directory,
+                                 HeaderFor(base_offset, base_index, base_term), NewStamp());
   // Half a segment must not come back: entries that the previous segment gets instead would be
   // taken for damage.
   if (!created.ok() && !absl::IsAlreadyExists(created.status())) {
@@ -195,8 +195,7 @@ absl::Status Log::WriteRuns(std::span<const Entry> entries, Rolls rolls) {
     }
     size_t count = 1;
     uint64_t bytes = active_->size_bytes() + entries.front().size_bytes();
-    while (count < entries.size() &&
-           bytes + entries[count].size_bytes() <= max_bytes) {
+    while (count < entries.size() && bytes + entries[count].size_bytes() <= max_bytes) {
       bytes += entries[count++].size_bytes();
     }
     CAIRN_RETURN_IF_ERROR(active_->Write(entries.first(count)));

@@ -1,5 +1,6 @@
 // Log::Create and Log::Open: which files belong to the log, and in which order they are believed.
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -9,7 +10,6 @@
 #include "env/overlay_file_system.h"
 #include "log/journal.h"
 #include "log/log.h"
-#include <array>
 
 namespace cairn::log {
 namespace {

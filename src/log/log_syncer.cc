@@ -19,7 +19,8 @@ constexpr uint64_t kMaxUnsyncedStoreBytes = 1 << 20;
 constexpr size_t kMaxLoneJournaledBytes = 20 << 10;
 // A log without writes for this long is idle.
 constexpr int64_t kIdleLogMs = 2'000;
-// Checkpoints in one tick. They compete with writes for the disk, so a busy shard takes few idle logs.
+// Checkpoints in one tick. They compete with writes for the disk, so a busy shard takes few idle
+// logs.
 constexpr size_t kCheckpointsPerTick = 64;
 constexpr size_t kIdleCheckpointsPerTick = 16;
 constexpr size_t kIdleCheckpointsPerBusyTick = 1;
@@ -98,8 +99,10 @@ std::vector<size_t> LogSyncer::WriteFrame(Logs logs, std::vector<size_t>& direct
   return journaled;
 }
 
-std::optional<absl::Status> LogSyncer::SyncFiles(env::FileSystem& fs, Logs logs, std::span<const size_t> which, std::span<absl::Status> results,
-                          JournalRing* ring) {
+std::optional<absl::Status> LogSyncer::SyncFiles(env::FileSystem& fs, Logs logs,
+                                                 std::span<const size_t> which,
+                                                 std::span<absl::Status> results,
+                                                 JournalRing* ring) {
   std::vector<env::File*> files;
   std::vector<size_t> owners;
   for (const size_t i : which) {
@@ -135,7 +138,8 @@ uint64_t LogSyncer::OldestNeededFrame() const {
 }
 
 void LogSyncer::RenewRing() {
-  if (closed_ || options_.journal == nullptr || !first_frames_.empty() || NowMs() < renew_ms_) return;
+  if (closed_ || options_.journal == nullptr || !first_frames_.empty() || NowMs() < renew_ms_)
+    return;
   auto ring = options_.journal->TakeRing(options_.file);
   if (!ring.ok()) return RetireRing(ring.status());
   ring_ = *std::move(ring);

@@ -96,9 +96,11 @@ class LogSyncer {
   void Untrack(const Log& log);
   // Writes a frame with the appends that qualify, and moves their numbers out of `direct`.
   std::vector<size_t> WriteFrame(Logs logs, std::vector<size_t>& direct);
-  // Syncs the stores of logs[i] for each i of `which`. Returns the result of `ring`, if it is given.
-  static std::optional<absl::Status> SyncFiles(env::FileSystem& fs, Logs logs, std::span<const size_t> which,
-                                std::span<absl::Status> results, JournalRing* ring);
+  // Syncs the stores of logs[i] for each i of `which`. Returns the result of `ring`, if it is
+  // given.
+  static std::optional<absl::Status> SyncFiles(env::FileSystem& fs, Logs logs,
+                                               std::span<const size_t> which,
+                                               std::span<absl::Status> results, JournalRing* ring);
   void OnRingSynced(const absl::Status& status);
   uint64_t OldestNeededFrame() const;
   void RenewRing();

@@ -71,7 +71,8 @@ std::optional<Offset> ParseStoreFileName(std::string_view name) {
 
 absl::StatusOr<std::shared_ptr<Segment>> Segment::Create(env::FileSystem& fs,
                                                          const std::string& directory,
-                                                         const StoreHeader& header, uint64_t stamp) {
+                                                         const StoreHeader& header,
+                                                         uint64_t stamp) {
   const std::string index_path = env::JoinPath(directory, IndexFileName(header.base_offset));
   // An index that outlived its store must be removed durably before a new store exists. Otherwise
   // it could be taken for the new store's index.

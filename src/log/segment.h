@@ -51,7 +51,8 @@ class Segment {
   // With a `stamp`, the journal can take its first appends.
   static absl::StatusOr<std::shared_ptr<Segment>> Create(env::FileSystem& fs,
                                                          const std::string& directory,
-                                                         const StoreHeader& header, uint64_t stamp = 0);
+                                                         const StoreHeader& header,
+                                                         uint64_t stamp = 0);
   // The same without any sync, in a directory that has no files of that name.
   static absl::StatusOr<std::shared_ptr<Segment>> CreateUnsynced(env::FileSystem& fs,
                                                                  const std::string& directory,

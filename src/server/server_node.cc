@@ -25,7 +25,8 @@ namespace {
 constexpr size_t kMinOpeners = 16;
 constexpr size_t kMaxOpeners = 64;
 constexpr size_t kFilesPerOpener = 64;  // of the descriptors for files
-// Of all shards. Each has one sync in flight, which a commit may find ahead of it in the disk's queue.
+// Of all shards. Each has one sync in flight, which a commit may find ahead of it in the disk's
+// queue.
 constexpr size_t kHousekeepers = 8;
 
 }  // namespace

@@ -72,7 +72,7 @@ Machine::Running::Running(World& world, Machine& machine, uint64_t seed)
       openers{MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); }),
               MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
       housekeepers{MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); }),
-              MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
+                   MachineExecutor(world.fabric, [&machine] { return machine.DiskLatency(); })},
       stable_writer(world.fabric, [&machine] { return machine.DiskLatency(); }),
       prober(world.fabric, [&machine] { return machine.DiskLatency(); }),
       reader(world.fabric, [&machine] { return machine.DiskLatency(); }),
@@ -163,7 +163,10 @@ void Machine::Boot() {
   dependencies.random = &boot_->random;
   for (size_t i = 0; i < boot_->loops.size(); ++i) {
     dependencies.shards.push_back(
-        {.loop = &boot_->loops[i], .disk = &boot_->disks[i], .reader = &boot_->reader, .housekeepers = {&boot_->housekeepers.front(), &boot_->housekeepers.back()}});
+        {.loop = &boot_->loops[i],
+         .disk = &boot_->disks[i],
+         .reader = &boot_->reader,
+         .housekeepers = {&boot_->housekeepers.front(), &boot_->housekeepers.back()}});
   }
   for (MachineExecutor& opener : boot_->openers) dependencies.openers.push_back(&opener);
   dependencies.prober = &boot_->prober;

@@ -102,8 +102,10 @@ absl::Status Node::Start() {
   }
   CAIRN_ASSIGN_OR_RETURN(core_.store,
                          core_.dependencies.open_store(core_.directory->stable_path()));
-  core_.stable = std::make_unique<consensus::StableStore>(*core_.store,
-                                                          core_.dependencies.stable_writer != nullptr ? *core_.dependencies.stable_writer : *core_.dependencies.shards.front().disk);
+  core_.stable = std::make_unique<consensus::StableStore>(
+      *core_.store, core_.dependencies.stable_writer != nullptr
+                        ? *core_.dependencies.stable_writer
+                        : *core_.dependencies.shards.front().disk);
   CAIRN_RETURN_IF_ERROR(BeginRun());
   core_.host = std::make_unique<broker::ReplicaHost>(
       broker::ReplicaHost::Dependencies{

@@ -88,7 +88,7 @@ struct NodeDependencies {
   // Gets the cluster's ACL rules in the same way.
   std::function<void(const security::AclTable&)> on_acls = {};
   env::Executor* stable_writer = nullptr;  // stores votes; null: the first shard's disk does
-  telemetry::Tracer* tracer = nullptr;  // thread-safe; null: nothing is traced
+  telemetry::Tracer* tracer = nullptr;     // thread-safe; null: nothing is traced
   // See broker::ReplicaHost.
   std::vector<env::Executor*> openers = {};
   // Runs the write probes of the disk, and hangs if the disk does. Null: use the first opener.

@@ -62,7 +62,11 @@ GroupCommit::GroupCommit(env::FileSystem& fs, const env::Clock& clock, env::Exec
                           return found != writing_.end() && found->second == Stage::kCommitting;
                         },
                     .on_returned = [this](log::LogSyncer::Logs logs) { OnReturned(logs); },
-                    .on_free = [this] { StartIfIdle(); FinishStop(); }}) {}
+                    .on_free =
+                        [this] {
+                          StartIfIdle();
+                          FinishStop();
+                        }}) {}
 
 int64_t GroupCommit::progress_ms(const log::Log& log) const {
   const int64_t commit_ms = awaits_loop_.load(std::memory_order_relaxed)

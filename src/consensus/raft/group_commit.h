@@ -16,9 +16,11 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/memory_pool.h"
+#include "consensus/raft/housekeeper.h"
 #include "consensus/raft/raft_counters.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -27,8 +29,6 @@
 #include "log/log.h"
 #include "log/log_start.h"
 #include "log/log_syncer.h"
-#include "consensus/raft/housekeeper.h"
-#include "absl/container/flat_hash_set.h"
 
 namespace cairn::consensus {
 
@@ -77,8 +77,8 @@ class GroupCommit {
   // Makes `source` part of the next group that has room. It stays alive until OnPersisted.
   void Schedule(std::shared_ptr<Source> source);
 
-  // Runs `work` as the writer of `log`, then `done` on the loop. It follows all earlier work on that
-  // log. Later appends may overtake it, but no truncation or reset does.
+  // Runs `work` as the writer of `log`, then `done` on the loop. It follows all earlier work on
+  // that log. Later appends may overtake it, but no truncation or reset does.
   void Run(const std::shared_ptr<log::Log>& log, absl::AnyInvocable<absl::Status()> work,
            absl::AnyInvocable<void(absl::Status)> done);
 
@@ -92,8 +92,8 @@ class GroupCommit {
   // Destroys the work that waits for a housekeeper. The executors have stopped.
   void DropWaiting() { housekeeper_.DropWaiting(); }
 
-  // When the disk last finished something that `log` may wait for, on the monotonic clock. It is the
-  // present while finished work waits for the loop, because that delay is not the disk's.
+  // When the disk last finished something that `log` may wait for, on the monotonic clock. It is
+  // the present while finished work waits for the loop, because that delay is not the disk's.
   int64_t progress_ms(const log::Log& log) const;
 
   // Rounds so far. Any thread.

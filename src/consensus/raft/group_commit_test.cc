@@ -64,7 +64,9 @@ class GroupCommitTest : public testing::Test {
     int64_t longest_ms = 0;
     fs_.SetMutationHook([&](const env::SimCall& call) {
       if (call.op == op && call.path.ends_with(".store")) clock_.Advance(op_ms * 1'000'000);
-      longest_ms = std::max(longest_ms, now_ms() - std::max(began_ms, commit_.progress_ms(*sources_.front()->writable_log())));
+      longest_ms = std::max(
+          longest_ms,
+          now_ms() - std::max(began_ms, commit_.progress_ms(*sources_.front()->writable_log())));
     });
     for (const auto& source : sources_) commit_.Schedule(source);
     while (sources_.back()->persisted() == 0 && executor_.RunOne()) {
@@ -84,7 +86,8 @@ class GroupCommitTest : public testing::Test {
     }
     EXPECT_EQ(sources_.front()->persisted(), 0);
     clock_.Advance(late_ms * 1'000'000);
-    return clock_.MonotonicNs() / 1'000'000 - commit_.progress_ms(*sources_.front()->writable_log());
+    return clock_.MonotonicNs() / 1'000'000 -
+           commit_.progress_ms(*sources_.front()->writable_log());
   }
 
  private:

@@ -116,14 +116,21 @@ class HousekeeperTest : public testing::Test {
   env::SimClock clock_;
   env::SimFileSystem fs_{1};
   env::SimRandom random_{1};
-  log::Journal journal_{fs_, random_,
+  log::Journal journal_{fs_,
+                        random_,
                         {.directory = "/journal",
                          .node = base::Uuid::FromRandom(7, 7),
                          .save_files = [](uint32_t) { return absl::OkStatus(); }}};
   env::SimExecutor shard_{clock_};  // the loop and the disk
   std::array<env::SimExecutor, 2> threads_{env::SimExecutor(clock_), env::SimExecutor(clock_)};
   RaftCounters counters_;
-  GroupCommit commit_{fs_, clock_, shard_, shard_, {&threads_.front(), &threads_.back()}, counters_, {.journal = &journal_}};
+  GroupCommit commit_{fs_,
+                      clock_,
+                      shard_,
+                      shard_,
+                      {&threads_.front(), &threads_.back()},
+                      counters_,
+                      {.journal = &journal_}};
   std::vector<Kept> wide_;
   Kept other_;
   bool commits_ = false;

@@ -277,7 +277,8 @@ void RaftReplica::WaitForSpace() {
     if (!self->HasSpace()) return self->WaitForSpace();
     auto state = std::make_shared<absl::StatusOr<CoreState>>();
     self->reopening_ = true;
-    self->dependencies_.group_commit->Run(self->log_,
+    self->dependencies_.group_commit->Run(
+        self->log_,
         [self, state] {
           *state = LoadCoreState(*self->log_, *self->dependencies_.stable, self->options_.group);
           return state->status();
@@ -322,7 +323,8 @@ void RaftReplica::Reopen() {
     // It stays in its place, and by now it may say which terms it holds.
     auto state = std::make_shared<absl::StatusOr<CoreState>>();
     auto batches = std::make_shared<absl::StatusOr<std::vector<log::Entry>>>();
-    return dependencies_.group_commit->Run(log_,
+    return dependencies_.group_commit->Run(
+        log_,
         [self = shared_from_this(), log = log_, state, batches, from = high_watermark_] {
           *batches = BatchesFrom(*log, from);
           if (!batches->ok()) return batches->status();
@@ -419,8 +421,8 @@ void RaftReplica::RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl:
     });
     return;
   }
-  dependencies_.group_commit->Run(log_,
-      [log = log_, operation = std::move(operation)]() mutable { return operation(*log); },
+  dependencies_.group_commit->Run(
+      log_, [log = log_, operation = std::move(operation)]() mutable { return operation(*log); },
       [self = shared_from_this(), epoch = epoch_,
        done = std::move(done)](absl::Status status) mutable {
         if (epoch == self->epoch_ && self->Writes()) {
