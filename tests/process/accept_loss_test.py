@@ -116,8 +116,14 @@ class OnlineTest(LossTest):
         self.expect_archive(OLD + ARCHIVED + NEW)
         cluster.run("backup", str(backup), "t", "--verify-all")
         self.assertEqual(self.restored(backup, "from-backup"), OLD + ARCHIVED + LOST + NEW)
-        wait_until(lambda: standby.ends("t") == cluster.ends("t") or not mirror.is_running(), "the mirror has copied the new records")
-        self.assertEqual(standby.run("consume", "t").split(), OLD + ARCHIVED + LOST + NEW, mirror.output())
+
+        mirror.await_output("t/0: diverged: .* delete it to copy it again")
+        self.assertEqual(standby.run("consume", "t").split(), OLD + ARCHIVED + LOST)
+        mirror.stop()
+        standby.run("topic", "delete", "t", "--yes")
+        standby.start_mirror("run", "--from", cluster.address, "t")
+        wait_until(lambda: standby.ends("t") == [AFTER_GAP + len(NEW)], "the mirror has crossed the gap")
+        self.assertEqual(standby.run("consume", "t").split(), OLD + ARCHIVED + NEW)
 
     def test_the_operator_decides_about_an_unreachable_archive(self):
         self.start()
