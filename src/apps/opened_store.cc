@@ -10,7 +10,9 @@ namespace cairn::apps {
 
 void AddStoreUrlFlags(CLI::App& command, archive::StoreSettings& store) {
   command
-      .add_option("--archive-url", store.url, "Archive location: s3://BUCKET/PREFIX or file:///DIR")
+      .add_option("--archive-url", store.url,
+                  "Archive location: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX "
+                  "or file:///DIR")
       ->envname("CAIRN_ARCHIVE_URL")
       ->type_name("URL")
       ->required();
@@ -19,8 +21,9 @@ void AddStoreUrlFlags(CLI::App& command, archive::StoreSettings& store) {
 
 void AddStoreFlags(CLI::App& command, archive::StoreSettings& store) {
   command
-      .add_option("--archive-endpoint", store.endpoint,
-                  "Endpoint of an S3-compatible service other than Amazon S3: https://HOST[:PORT]")
+      .add_option(
+          "--archive-endpoint", store.endpoint,
+          "Endpoint of the object store, if it is not the provider's default: https://HOST[:PORT]")
       ->envname("CAIRN_ARCHIVE_ENDPOINT")
       ->type_name("URL");
   command
@@ -31,12 +34,13 @@ void AddStoreFlags(CLI::App& command, archive::StoreSettings& store) {
   command
       .add_option(
           "--archive-ca-file", store.ca_file,
-          "CA certificates for verifying the S3 endpoint, instead of the system trust store")
+          "CA certificates for verifying the object store, instead of the system trust store")
       ->envname("CAIRN_ARCHIVE_CA_FILE")
       ->type_name("FILE");
   command
       .add_option("--archive-credentials-file", store.credentials_file,
-                  "AWS credentials file; the [default] profile is used")
+                  "An AWS credentials file with a [default] profile, a Google credentials file, or "
+                  "an Azure connection string")
       ->envname("CAIRN_ARCHIVE_CREDENTIALS_FILE")
       ->type_name("FILE");
   command.add_flag("--insecure", store.insecure,

@@ -8,8 +8,10 @@
 #include "base/strings.h"
 #include "env/directory_store.h"
 #include "s3/aws_endpoints.h"
+#include "s3/azure.h"
 #include "s3/bucket_url.h"
 #include "s3/credential_chain.h"
+#include "s3/google.h"
 #include "s3/s3_store.h"
 
 namespace cairn::archive {
@@ -32,10 +34,12 @@ bool TakeScheme(std::string_view& url, std::string_view scheme) {
   return same;
 }
 
-bool IsBucketName(std::string_view name) {
+bool IsBucketName(std::string_view name, bool is_google) {
   const auto letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); };
-  return name.size() >= 3 && name.size() <= 63 && letter(name.front()) && letter(name.back()) &&
-         std::ranges::all_of(name, [&](char c) { return letter(c) || c == '-' || c == '.'; });
+  return name.size() >= 3 && name.size() <= (is_google ? 222U : 63U) && letter(name.front()) &&
+         letter(name.back()) && std::ranges::all_of(name, [&](char c) {
+           return letter(c) || c == '-' || c == '.' || (is_google && c == '_');
+         });
 }
 
 absl::Status CheckEndpoint(const std::string& endpoint, bool insecure) {
@@ -100,35 +104,58 @@ absl::Status ConfigureAccess(const StoreSettings& settings, const StoreDependenc
 
 absl::StatusOr<std::unique_ptr<env::ObjectStore>> OpenStore(const StoreSettings& settings,
                                                             const StoreDependencies& dependencies) {
-  constexpr std::string_view kWanted = "s3://BUCKET/PREFIX or file:///DIR";
+  constexpr std::string_view kWanted =
+      "s3://BUCKET/PREFIX or file:///DIR, or gs://BUCKET/PREFIX or az://CONTAINER/PREFIX";
   std::string_view rest = settings.url;
   if (TakeScheme(rest, "file://")) {
     if (!rest.starts_with('/')) return Unfit("the store's URL", settings.url, kWanted);
     return std::make_unique<env::DirectoryStore>(std::string(rest), *dependencies.executor,
                                                  *dependencies.random);
   }
-  if (!TakeScheme(rest, "s3://")) return Unfit("the store's URL", settings.url, kWanted);
+  if (rest.find('?') != std::string_view::npos) {
+    return absl::InvalidArgumentError(
+        "the store's URL must have no query; a SAS token belongs in AZURE_STORAGE_SAS_TOKEN");
+  }
+  const bool is_google = TakeScheme(rest, "gs://");
+  const bool is_azure = !is_google && TakeScheme(rest, "az://");
+  if (!is_google && !is_azure && !TakeScheme(rest, "s3://"))
+    return Unfit("the store's URL", settings.url, kWanted);
   const std::string_view bucket = rest.substr(0, rest.find('/'));
   rest.remove_prefix(std::min(bucket.size() + 1, rest.size()));
   while (rest.ends_with('/')) rest.remove_suffix(1);
-  if (!IsBucketName(bucket)) {
+  if (!IsBucketName(bucket, is_google)) {
     return Unfit("the bucket", bucket, "3 to 63 lower-case letters, digits, '-' and '.'");
   }
   if (!rest.empty() && !env::ValidateObjectName(rest).ok()) {
     return Unfit("the prefix in the bucket", rest,
                  "letters, digits, '-', '.', '_' and '~' between slashes");
   }
-  s3::S3Options options{
-      .bucket = std::string(bucket), .prefix = std::string(rest), .ca_file = settings.ca_file};
-  CAIRN_RETURN_IF_ERROR(ConfigureAccess(settings, dependencies, options));
-  if (settings.patience_ms != 0) {
-    options.read_patience_ms = options.write_patience_ms = settings.patience_ms;
+  const s3::HttpStore::Dependencies with{.executor = dependencies.executor,
+                                         .clock = dependencies.clock,
+                                         .random = dependencies.random,
+                                         .on_clock = dependencies.on_clock};
+  s3::HttpStore::Options http{.prefix = std::string(rest), .ca_file = settings.ca_file};
+  if (settings.patience_ms != 0)
+    http.read_patience_ms = http.write_patience_ms = settings.patience_ms;
+  if (is_google || is_azure) {
+    const s3::CloudSettings cloud{.environment = {dependencies.variables, *dependencies.fs},
+                                  .clock = dependencies.clock,
+                                  .bucket = std::string(bucket),
+                                  .endpoint = settings.endpoint,
+                                  .credentials_file = settings.credentials_file,
+                                  .ca_file = settings.ca_file,
+                                  .insecure = settings.insecure};
+    CAIRN_ASSIGN_OR_RETURN(auto protocol,
+                           is_google ? s3::NewGoogleProtocol(cloud) : s3::NewAzureProtocol(cloud));
+    return std::make_unique<s3::HttpStore>(with, std::move(http), std::move(protocol));
   }
-  return std::make_unique<s3::S3Store>(s3::S3Store::Dependencies{.executor = dependencies.executor,
-                                                                 .clock = dependencies.clock,
-                                                                 .random = dependencies.random,
-                                                                 .on_clock = dependencies.on_clock},
-                                       std::move(options));
+  s3::S3Options options{.bucket = std::string(bucket),
+                        .prefix = http.prefix,
+                        .ca_file = http.ca_file,
+                        .read_patience_ms = http.read_patience_ms,
+                        .write_patience_ms = http.write_patience_ms};
+  CAIRN_RETURN_IF_ERROR(ConfigureAccess(settings, dependencies, options));
+  return std::make_unique<s3::S3Store>(with, options);
 }
 
 }  // namespace cairn::archive

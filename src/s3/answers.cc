@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "base/strings.h"
 
 namespace cairn::s3 {
@@ -40,15 +41,37 @@ std::string Unescape(std::string_view text) {
   return plain;
 }
 
-std::string Printable(std::string_view text) {
+absl::StatusOr<std::vector<env::ObjectInfo>> TakeObjects(std::string_view xml,
+                                                         std::string_view element,
+                                                         std::string_view key_element,
+                                                         std::string_view size_element) {
+  std::vector<env::ObjectInfo> objects;
+  while (auto contents = Take(xml, element)) {
+    std::string_view inside = *contents;
+    const auto key = Take(inside, key_element);
+    inside = *contents;
+    const auto size = Take(inside, size_element);
+    env::ObjectInfo object;
+    const char* const end = size ? size->data() + size->size() : nullptr;
+    if (!key || !size ||
+        std::from_chars(size->data(), end, object.size_bytes) != std::from_chars_result{end, {}}) {
+      return absl::InternalError("the store lists an object without its name or size");
+    }
+    object.name = Unescape(*key);
+    objects.push_back(std::move(object));
+  }
+  return objects;
+}
+
+}  // namespace
+
+std::string PrintableText(std::string_view text) {
   std::string plain = Unescape(text.substr(0, kMaxTextBytes));
   for (char& letter : plain) {
     if (letter < ' ' || letter > '~') letter = '?';
   }
   return plain;
 }
-
-}  // namespace
 
 absl::StatusOr<ListAnswer> ParseList(std::string_view xml) {
   if (xml.find("<ListBucketResult") == std::string_view::npos) {
@@ -59,21 +82,24 @@ absl::StatusOr<ListAnswer> ParseList(std::string_view xml) {
   answer.is_truncated = Take(rest, "IsTruncated") == "true";
   rest = xml;
   answer.next_token = Unescape(Take(rest, "NextContinuationToken").value_or(""));
-  rest = xml;
-  while (auto contents = Take(rest, "Contents")) {
-    std::string_view inside = *contents;
-    const auto key = Take(inside, "Key");
-    inside = *contents;
-    const auto size = Take(inside, "Size");
-    env::ObjectInfo object;
-    const char* const end = size ? size->data() + size->size() : nullptr;
-    if (!key || !size ||
-        std::from_chars(size->data(), end, object.size_bytes) != std::from_chars_result{end, {}}) {
-      return absl::InternalError("the store lists an object without its name or size");
-    }
-    object.name = Unescape(*key);
-    answer.objects.push_back(std::move(object));
+  CAIRN_ASSIGN_OR_RETURN(answer.objects, TakeObjects(xml, "Contents", "Key", "Size"));
+  return answer;
+}
+
+absl::StatusOr<ListAnswer> ParseBlobList(std::string_view xml) {
+  if (xml.find("</EnumerationResults>") == std::string_view::npos) {
+    return absl::InternalError("the store returned an invalid listing");
   }
+  if (xml.find("<ResourceType>") != std::string_view::npos) {
+    return absl::UnimplementedError(
+        "the storage account has a hierarchical namespace (Data Lake Storage), which lists in "
+        "another order; use an account without one");
+  }
+  ListAnswer answer;
+  answer.next_token = ElementText(xml, "NextMarker");
+  answer.is_truncated = !answer.next_token.empty();
+  answer.may_start_early = true;
+  CAIRN_ASSIGN_OR_RETURN(answer.objects, TakeObjects(xml, "Blob", "Name", "Content-Length"));
   return answer;
 }
 
@@ -85,7 +111,8 @@ ErrorAnswer ParseError(std::string_view xml) {
   std::string_view rest = xml;
   const std::string_view code = Take(rest, "Code").value_or("");
   rest = xml;
-  return {.code = Printable(code), .message = Printable(Take(rest, "Message").value_or(""))};
+  return {.code = PrintableText(code),
+          .message = PrintableText(Take(rest, "Message").value_or(""))};
 }
 
 }  // namespace cairn::s3

@@ -13,10 +13,16 @@ namespace cairn::s3 {
 struct ListAnswer {
   std::vector<env::ObjectInfo> objects;
   bool is_truncated = false;
-  std::string next_token;  // says where the next page begins; "": behind the last name
+  std::string next_token;        // says where the next page begins; "": behind the last name
+  bool may_start_early = false;  // the server may have ignored where the listing should begin
 };
 // Errors: INTERNAL when it is no such list.
 absl::StatusOr<ListAnswer> ParseList(std::string_view xml);
+// The same for Azure. UNIMPLEMENTED for an account with a hierarchical namespace.
+absl::StatusOr<ListAnswer> ParseBlobList(std::string_view xml);
+
+// A server's text for a message: printable ASCII, cut when it is long.
+std::string PrintableText(std::string_view text);
 
 // The text of the first element called `name`, or "".
 std::string ElementText(std::string_view xml, std::string_view name);

@@ -1,6 +1,7 @@
 #include "s3/credential_cache.h"
 
 #include <algorithm>
+#include <memory>
 
 #include "base/strings.h"
 
@@ -42,7 +43,7 @@ void CredentialCache::Store(absl::StatusOr<ExpiringCredentials> fetched) {
   not_before_ns_ = clock_.MonotonicNs() + kBetweenFetchesNs;
   if (!fetched.ok()) {
     failure_ = absl::Status(fetched.status().code(),
-                            base::StrCat("cannot get S3 credentials from ", source_, ": ",
+                            base::StrCat("cannot get storage credentials from ", source_, ": ",
                                          base::StdView(fetched.status().message())));
     return;
   }
@@ -51,6 +52,12 @@ void CredentialCache::Store(absl::StatusOr<ExpiringCredentials> fetched) {
   const int64_t now_ms = clock_.WallMs();
   const int64_t expires_ms = std::max(current_->expires_ms, now_ms);
   renew_ms_ = expires_ms - std::min(kRenewBeforeMs, (expires_ms - now_ms) / 2);
+}
+
+CredentialSource Cached(std::string source, CredentialCache::Fetch fetch, env::Clock& clock) {
+  // Shared by the copies of the function.
+  return [cache = std::make_shared<CredentialCache>(std::move(source), std::move(fetch), clock)](
+             const std::atomic<bool>& stop) { return cache->Get(stop); };
 }
 
 }  // namespace cairn::s3

@@ -43,4 +43,6 @@ class CredentialCache {
   int64_t not_before_ns_ CAIRN_GUARDED_BY(mutex_) = INT64_MIN;  // monotonic clock
 };
 
+CredentialSource Cached(std::string source, CredentialCache::Fetch fetch, env::Clock& clock);
+
 }  // namespace cairn::s3

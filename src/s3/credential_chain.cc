@@ -19,12 +19,6 @@ namespace {
 using Stop = const std::atomic<bool>&;
 using Fetched = absl::StatusOr<ExpiringCredentials>;
 
-CredentialSource Cached(std::string source, CredentialCache::Fetch fetch, env::Clock& clock) {
-  // Shared by the copies of the function.
-  return [cache = std::make_shared<CredentialCache>(std::move(source), std::move(fetch), clock)](
-             Stop stop) { return cache->Get(stop); };
-}
-
 absl::StatusOr<CredentialSource> FromWebIdentity(const AwsEnvironment& environment,
                                                  const Profile& profile,
                                                  const ChainOptions& options,

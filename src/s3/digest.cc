@@ -1,7 +1,9 @@
 #include "s3/digest.h"
 
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/pem.h>
 
 #include <array>
 #include <memory>
@@ -75,6 +77,26 @@ std::string HmacSha256(std::string_view key, std::string_view text) {
            reinterpret_cast<const unsigned char*>(text.data()), text.size(), code.data(), &size);
   CAIRN_CHECK(made != nullptr, "OpenSSL knows HMAC with SHA-256");
   return {reinterpret_cast<const char*>(code.data()), size};
+}
+
+std::optional<std::string> SignRsaSha256(std::string_view pem, std::string_view text) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> input(
+      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_free);
+  const auto no_password = [](char*, int, int, void*) { return -1; };
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
+      PEM_read_bio_PrivateKey(input.get(), nullptr, no_password, nullptr), EVP_PKEY_free);
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> signer(EVP_MD_CTX_new(),
+                                                                       EVP_MD_CTX_free);
+  std::array<unsigned char, 2048> signature{};  // for the largest key of OpenSSL
+  size_t size = signature.size();
+  const bool ok =
+      key != nullptr && signer != nullptr && EVP_PKEY_is_a(key.get(), "RSA") == 1 &&
+      EVP_DigestSignInit(signer.get(), nullptr, EVP_sha256(), nullptr, key.get()) == 1 &&
+      EVP_DigestSign(signer.get(), signature.data(), &size,
+                     reinterpret_cast<const unsigned char*>(text.data()), text.size()) == 1;
+  ERR_clear_error();  // this thread's next TLS call would find it
+  if (!ok) return std::nullopt;
+  return std::string(reinterpret_cast<const char*>(signature.data()), size);
 }
 
 }  // namespace cairn::s3

@@ -24,4 +24,7 @@ std::optional<std::string> Md5Base64(std::span<const env::Slice> content);
 // HMAC with SHA-256: 32 bytes.
 std::string HmacSha256(std::string_view key, std::string_view text);
 
+// RSASSA-PKCS1-v1_5. nullopt unless `pem` is an RSA private key without a password.
+std::optional<std::string> SignRsaSha256(std::string_view pem, std::string_view text);
+
 }  // namespace cairn::s3

@@ -129,7 +129,7 @@ class Bucket : public StoreUnderTest {
     if (options.endpoint.empty()) options.endpoint = gateway->http();
     store_ = std::make_unique<S3Store>(
         S3Store::Dependencies{.executor = &loop_, .clock = &clock_, .random = &env::SystemRandom()},
-        std::move(options));
+        options);
   }
 
   env::ObjectStore& store() override { return *store_; }

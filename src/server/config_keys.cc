@@ -440,19 +440,21 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"log_file", "FILE", "Append log output to this file instead of stderr; SIGHUP reopens it",
      SetText<&C::log_file>, ShowText<&C::log_file>},
     {"archive_url", "URL",
-     "Enable tiered storage: archive committed records to s3://BUCKET/PREFIX or file:///DIR. S3 "
-     "credentials come from the standard AWS variables, profiles or roles",
+     "Enable tiered storage: archive committed records to s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, "
+     "az://CONTAINER/PREFIX or file:///DIR. Credentials come from the provider's standard "
+     "variables, profiles or roles",
      SetFile<&C::archive, &A::url>, ShowUrl<&C::archive, &A::url>},
     {"archive_endpoint", "URL",
-     "Endpoint of an S3-compatible service other than Amazon S3: https://HOST[:PORT]",
+     "Endpoint of the object store, if it is not the provider's default: https://HOST[:PORT]",
      SetFile<&C::archive, &A::endpoint>, ShowUrl<&C::archive, &A::endpoint>},
     {"archive_region", "NAME", "Bucket region (default: AWS_REGION, or us-east-1)",
      SetFile<&C::archive, &A::region>, ShowFile<&C::archive, &A::region>},
     {"archive_ca_file", "FILE",
-     "CA certificates for verifying the S3 endpoint (default: the system trust store)",
+     "CA certificates for verifying the object store (default: the system trust store)",
      SetFile<&C::archive, &A::ca_file>, ShowFile<&C::archive, &A::ca_file>},
     {"archive_credentials_file", "FILE",
-     "AWS credentials file; the [default] profile is read for each request",
+     "An AWS credentials file with a [default] profile, a Google credentials file, or an Azure "
+     "connection string; changes apply without a restart",
      SetFile<&C::archive, &A::credentials_file>, ShowFile<&C::archive, &A::credentials_file>},
     {"archive_delay_ms", "MS", "Maximum time that records are batched before they are archived",
      SetInteger<&C::archive_delay_ms, 0, 86'400'000>, ShowInteger<&C::archive_delay_ms>},

@@ -52,17 +52,18 @@ gossip:
 
 # Tiered storage in a bucket (docs/ops/archive.md).
 archive:
-  url: ""       # s3://BUCKET/PREFIX
-  endpoint: ""  # for stores other than Amazon S3: https://HOST[:PORT]
+  url: ""       # s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX
+  endpoint: ""  # for an S3-compatible store: https://HOST[:PORT]; for Azure with useRole: https://ACCOUNT.blob.core.windows.net
   region: ""    # default: us-east-1
-  # A Secret with an AWS credentials file for the bucket:
+  # A Secret with an AWS credentials file, a Google service account key, or an Azure connection string:
   #   kubectl create secret generic bucket --from-file=credentials=$HOME/.aws/credentials
   # When it changes, nodes reload the keys within minutes, without a restart.
   secretName: ""
   key: credentials
   # The key in that Secret with the endpoint's CA certificate, such as ca.crt; default: the public CAs.
   caKey: ""
-  # Instead of keys, use an IAM role: that of the service account (IRSA or EKS Pod Identity), or that of the machine.
+  # Instead of keys, use an IAM role: that of the service account (IRSA, EKS Pod Identity, or workload identity on GKE
+  # and AKS), or that of the machine. On AKS, also set podLabels to { azure.workload.identity/use: "true" }.
   useRole: false
 
 # Runs `cairn mirror run` in a Deployment, to copy topics from Apache Kafka or another cairn cluster (docs/ops/mirror.md).

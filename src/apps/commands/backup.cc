@@ -369,10 +369,11 @@ void AddBackupCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<BackupFlags>();
   CLI::App* backup = app.add_subcommand("backup",
                                         "Back up topics and the cluster's state to a directory or "
-                                        "an S3 bucket. Subsequent runs are incremental");
+                                        "a bucket. Subsequent runs are incremental");
   backup
       ->add_option("DEST", flags->place,
-                   "Destination: s3://BUCKET/PREFIX, or a directory such as /mnt/backup")
+                   "Destination: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX, or "
+                   "a directory such as /mnt/backup")
       ->required();
   backup->add_option("TOPIC", flags->topics, "Topics to back up (default: all)");
   backup->add_flag("--verify", flags->verify,
@@ -387,7 +388,7 @@ void AddBackupCommand(CLI::App& app, Chosen& chosen) {
                    "Include the users' SCRAM credentials. Requires a super user");
   backup->footer(
       "An interrupted backup resumes on the next run. Use `cairn restore` to restore topics.\n"
-      "S3 credentials come from the standard AWS variables, profiles or roles, or from a "
+      "Credentials come from the provider's standard variables, profiles or roles, or from a "
       "credentials file.");
   AddStoreFlags(*backup, flags->store);
   AddClientFlags(*backup, flags->client);

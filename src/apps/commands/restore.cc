@@ -225,7 +225,8 @@ void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
                          "archive. Run it again to resume after an interruption");
   restore
       ->add_option("--from", flags->source,
-                   "Location of the backup or archive: s3://BUCKET/PREFIX, or a directory")
+                   "Location of the backup or archive: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, "
+                   "az://CONTAINER/PREFIX, or a directory")
       ->type_name("SOURCE")
       ->required();
   CLI::Option* list =

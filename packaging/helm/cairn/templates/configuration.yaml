@@ -50,7 +50,7 @@
 {{- if .secretName }}
 {{- $_ := set $config "archive_credentials_file" (printf "/etc/cairn/archive/%s" .key) }}
 {{- with .caKey }}{{ $_ := set $config "archive_ca_file" (printf "/etc/cairn/archive/%s" .) }}{{ end }}
-{{- else if and (hasPrefix "s3://" .url) (not $.Values.envFrom) (not .useRole) }}
+{{- else if and (regexMatch "^(s3|gs|az)://" .url) (not $.Values.envFrom) (not .useRole) }}
 {{- fail "archive.url is a bucket, which takes keys: give archive.secretName, a Secret with the file `credentials`, or envFrom; or set archive.useRole." }}
 {{- end }}
 {{- end }}
