@@ -314,6 +314,7 @@ Repairer::Patient Repairer::OfClosedLog(GroupId group, std::shared_ptr<log::Log>
     loop->Post([host, group, log, here, operation = std::move(operation),
                 done = std::move(done)]() mutable {
       host->group_commit(group).Run(
+          log,
           [log, here, operation = std::move(operation)]() mutable {
             if (here() != log) return absl::UnavailableError("the replica was closed");
             return operation(*log);
