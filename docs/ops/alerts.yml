@@ -114,6 +114,7 @@ groups:
           sum by (job, namespace, cluster, group) (cairn_queue_records{state=~"available|acquired"}) > 0
           and max by (job, namespace, cluster, group) (cairn_group_state) == 3
           unless sum by (job, namespace, cluster, group) (increase(cairn_queue_outcomes_total{outcome=~"accepted|rejected|exhausted"}[5m])) > 0
+          unless max by (job, namespace, cluster, group) (cairn_queue_paused) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -129,6 +130,15 @@ groups:
         annotations:
           summary: "{{ $value }} jobs of the queue {{ $labels.group }} were deleted before they were finished"
           runbook: docs/ops/runbook.md#cairnqueuelosesrecords
+
+      - alert: CairnQueueJobsFail
+        expr: >-
+          max by (job, namespace, cluster, group, outcome) (cairn_queue_outcomes_total{outcome=~"discarded|dead_lettered"})
+          - min by (job, namespace, cluster, group, outcome) (min_over_time(cairn_queue_outcomes_total{outcome=~"discarded|dead_lettered"}[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} jobs of the queue {{ $labels.group }} have failed within an hour: {{ $labels.outcome }}"
+          runbook: docs/ops/runbook.md#cairnqueuejobsfail
 
       - alert: CairnDeadLettersBlocked
         expr: max by (job, namespace, cluster, group) (cairn_queue_dead_letters_blocked) > 0
@@ -155,6 +165,7 @@ groups:
               max by (job, namespace, cluster, group, topic, partition) (changes(cairn_group_committed_offset[10m])) > 0
           )
           unless on (job, namespace, cluster, group) increase(cairn_queue_outcomes_total{outcome="accepted"}[10m]) > 0
+          unless on (job, namespace, cluster, group) cairn_queue_paused == 1
         for: 10m
         labels: { severity: warning }
         annotations:

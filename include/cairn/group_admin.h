@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -48,6 +49,9 @@ struct GroupInfo {
     std::optional<int64_t> oldest_timestamp_ms = {};
     int32_t oldest_deliveries = 0;
     std::string oldest_holder = {};  // a worker or member id; "": none
+    // Failed jobs that are finished.
+    uint64_t discarded = 0;
+    uint64_t dead_lettered = 0;
 
     uint64_t lag() const { return available + acquired + delayed + failed; }
   };
@@ -69,6 +73,10 @@ struct GroupInfo {
   std::vector<Partition> partitions = {};  // sorted; those that are read or were
   bool is_queue = false;
   std::string dead_letter_error = {};  // why the failed jobs of a queue wait
+  bool paused = false;
+  std::string warning = {};  // about its delayed jobs
+  // Of a queue: those that are set or follow from its declaration, if the caller may see them.
+  std::map<std::string, std::string> settings = {};
 };
 
 // Where to go on in the partitions of a topic.
@@ -86,6 +94,31 @@ struct GroupReset {
   To to = To::kEarliest;
   int64_t value = 0;
   bool dry_run = false;  // only say what would be done
+  bool force = false;    // resets a queue although it has workers
+};
+
+// Selects dead letters of a queue. A job must match all fields that are set.
+struct QueueRedrive {
+  std::string group = {};
+  std::string topic = {};
+  std::optional<int32_t> partition = {};
+  std::optional<uint64_t> offset = {};
+  std::string reason = {};  // a part of it
+  int64_t since_ms = 0;     // it has failed at this Unix time or later
+  uint64_t max_jobs = UINT64_MAX;
+  bool dry_run = false;
+};
+
+struct FailedJob {
+  PartitionOffset position = {};
+  int64_t failed_ms = 0;
+  std::string reason = {};
+};
+
+struct RedriveResult {
+  uint64_t jobs = 0;
+  // Matching letters without a copy of their job, or whose topic is compacted or not of the queue.
+  uint64_t skipped = 0;
 };
 
 // As Admin: each call blocks up to the client's timeout_ms; thread-safe. Errors of all: UNAVAILABLE
@@ -107,6 +140,21 @@ class CAIRN_EXPORT GroupAdmin {
   // Errors: INVALID_ARGUMENT, which changes nothing.
   absl::Status Configure(const std::string& group,
                          const std::map<std::string, std::optional<std::string>>& settings);
+
+  // These need nodes of 0.6. Errors: as in queues.proto.
+
+  // Declares a queue, and returns its dead-letter topic, which it creates if necessary.
+  absl::StatusOr<std::string> CreateQueue(const std::string& group,
+                                          const std::vector<std::string>& topics,
+                                          const std::map<std::string, std::string>& settings = {});
+  absl::Status PauseQueue(const std::string& group);
+  absl::Status ResumeQueue(const std::string& group);
+  // Finishes all jobs, and returns their number.
+  absl::StatusOr<uint64_t> PurgeQueue(const std::string& group);
+  // Appends failed jobs to their topics again, where all readers see them. The timeout applies to
+  // each step. After an error, call it again: that may repeat the jobs of one step, but loses none.
+  absl::StatusOr<RedriveResult> Redrive(const QueueRedrive& redrive,
+                                        const std::function<void(const FailedJob&)>& on_job = {});
 
  private:
   std::shared_ptr<Client> client_;  // shared with the producers and consumers of the program

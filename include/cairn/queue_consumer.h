@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -31,6 +32,15 @@ struct QueueOptions {
   int64_t max_hold_ms = 3'600'000;
 };
 
+// What the last response has said about the queue. A node before 0.6 leaves the defaults.
+struct QueueStatus {
+  int32_t delivery_limit = 0;
+  std::string dead_letter_topic = {};
+  bool discards_failed = false;
+  bool paused = false;
+  bool may_have_more = false;  // the wait has ended before it was clear that no job is available
+};
+
 // A record that is locked for this worker. Its lock is renewed in the background. A job that is
 // destroyed without an acknowledgement is released. Thread-compatible; may outlive its consumer.
 class CAIRN_EXPORT Job {
@@ -42,6 +52,10 @@ class CAIRN_EXPORT Job {
   const OwnedRecord& record() const { return record_; }
   // 1 at the first delivery.
   int32_t delivery_count() const { return delivery_count_; }
+  // False once another worker may get the job. Long work should check this, and stop.
+  bool IsLocked() const;
+  // If Release or Reject makes the job fail, its dead letter has the first 512 bytes of this text.
+  void SetError(std::string_view text);
 
   // Call one of these, once. After OK, the result is on disk on a majority. Errors: ABORTED if the
   // lock was lost, so that another worker may get the job; UNAVAILABLE or DEADLINE_EXCEEDED after
@@ -51,6 +65,8 @@ class CAIRN_EXPORT Job {
   absl::Status Release(std::optional<int32_t> delay_ms = std::nullopt);
   // The job fails permanently, and goes to the dead-letter topic if there is one.
   absl::Status Reject();
+  // The job is available again at once, and this delivery does not count.
+  absl::Status Return();
 
  private:
   friend class QueueConsumer;
@@ -78,6 +94,7 @@ class CAIRN_EXPORT QueueConsumer {
   // Accepts up to 10,000 jobs of this consumer with one call. Errors: as Job::Accept. After
   // ABORTED, the other jobs are accepted.
   absl::Status AcceptAll(std::span<Job> jobs);
+  QueueStatus status() const;
 
  private:
   std::shared_ptr<client::QueueWorker> worker_;  // shared with the jobs

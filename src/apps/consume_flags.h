@@ -23,6 +23,8 @@ struct ConsumeFlags {
   std::string group;
   std::string queue;
   std::string exec;
+  uint32_t concurrency = 1;
+  uint32_t time_limit_ms = 3'600'000;
   uint64_t count = std::numeric_limits<uint64_t>::max();
   bool follow = false;
   bool linearizable = false;

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <ctime>
 
 #include "base/check.h"
 
@@ -13,11 +14,19 @@ namespace cairn::apps {
 namespace {
 
 std::atomic<bool> interrupted = false;
+std::atomic<bool> interrupted_again = false;
+std::atomic<int64_t> first_interrupt_ms = 0;
 // A pipe that becomes readable with the signal, so that poll sees it however early it came. It is
 // never drained.
 int pipe_fds[2] = {-1, -1};
 
 extern "C" void HandleInterrupt(int /*signal*/) {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  const int64_t now_ms = now.tv_sec * 1000 + now.tv_nsec / 1'000'000;
+  int64_t first_ms = 0;
+  if (!first_interrupt_ms.compare_exchange_strong(first_ms, now_ms) && now_ms > first_ms + 1000)
+    interrupted_again.store(true);
   interrupted.store(true);
   const char byte = 0;
   // The result does not matter: a full pipe is readable too.
@@ -37,6 +46,8 @@ void CatchInterrupts() {
 }
 
 bool Interrupted() { return interrupted.load(std::memory_order_relaxed); }
+
+bool InterruptedAgain() { return interrupted_again.load(); }
 
 int InterruptDescriptor() { return pipe_fds[0]; }
 

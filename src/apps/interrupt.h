@@ -10,6 +10,8 @@ void CatchInterrupts();
 
 // Whether one came. Any thread.
 bool Interrupted();
+// Whether another one came over a second later. Tools such as `timeout` send two at once.
+bool InterruptedAgain();
 
 // Can be read from then on; for poll alone. After CatchInterrupts.
 int InterruptDescriptor();

@@ -30,13 +30,13 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
       "Run `cairn help COMMAND` for help on a command.");
   // In the order of the help text.
   for (const auto add :
-       {AddServerCommand, AddProduceCommand, AddConsumeCommand,     AddTopicCommand,
-        AddGroupCommand,  AddSchemaCommand,  AddTransactionCommand, AddClusterCommand,
-        AddBackupCommand, AddRestoreCommand, AddExportCommand,      AddApplyCommand,
-        AddMirrorCommand, AddTopCommand,     AddDebugCommand,       AddLogCommand,
-        AddCertsCommand,  AddArchiveCommand, AddAclCommand,         AddUserCommand,
-        AddQuotaCommand,  AddBenchCommand,   AddSimCommand,         AddProfileCommand,
-        AddDocsCommand,   AddVersionCommand, AddHelpCommand}) {
+       {AddServerCommand,  AddProduceCommand, AddConsumeCommand, AddTopicCommand,
+        AddGroupCommand,   AddQueueCommand,   AddSchemaCommand,  AddTransactionCommand,
+        AddClusterCommand, AddBackupCommand,  AddRestoreCommand, AddExportCommand,
+        AddApplyCommand,   AddMirrorCommand,  AddTopCommand,     AddDebugCommand,
+        AddLogCommand,     AddCertsCommand,   AddArchiveCommand, AddAclCommand,
+        AddUserCommand,    AddQuotaCommand,   AddBenchCommand,   AddSimCommand,
+        AddProfileCommand, AddDocsCommand,    AddVersionCommand, AddHelpCommand}) {
     add(*app, chosen);
   }
   AddExamples(*app);

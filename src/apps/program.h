@@ -17,6 +17,7 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen);
 void AddConsumeCommand(CLI::App& app, Chosen& chosen);
 void AddTopicCommand(CLI::App& app, Chosen& chosen);
 void AddGroupCommand(CLI::App& app, Chosen& chosen);
+void AddQueueCommand(CLI::App& app, Chosen& chosen);
 void AddTransactionCommand(CLI::App& app, Chosen& chosen);
 void AddClusterCommand(CLI::App& app, Chosen& chosen);
 // The gossip subcommands of `cairn cluster`.

@@ -10,6 +10,7 @@
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "cairn/v1/groups.grpc.pb.h"
+#include "cairn/v1/queues.grpc.pb.h"
 #include "client/any_node_call.h"
 #include "client/client_impl.h"
 
@@ -33,7 +34,9 @@ GroupInfo::Jobs ReadBacklog(const v1::DescribeGroupResponse::Jobs& from) {
                        .failed = from.failed(),
                        .lost = from.lost(),
                        .oldest_deliveries = from.oldest_deliveries(),
-                       .oldest_holder = from.oldest_holder()};
+                       .oldest_holder = from.oldest_holder(),
+                       .discarded = from.discarded(),
+                       .dead_lettered = from.dead_lettered()};
   if (from.has_oldest_offset()) jobs.oldest_offset = from.oldest_offset();
   if (from.has_oldest_timestamp_ms()) jobs.oldest_timestamp_ms = from.oldest_timestamp_ms();
   return jobs;
@@ -68,7 +71,10 @@ absl::StatusOr<GroupInfo> GroupAdmin::DescribeGroup(const std::string& group) {
                  .state = response.state(),
                  .assignor = response.assignor(),
                  .is_queue = response.protocol_type() == kQueueProtocol,
-                 .dead_letter_error = response.dead_letter_error()};
+                 .dead_letter_error = response.dead_letter_error(),
+                 .paused = response.paused(),
+                 .warning = response.warning(),
+                 .settings = {response.settings().begin(), response.settings().end()}};
   for (const auto& row : response.members()) {
     info.members.push_back({.id = row.id(),
                             .instance = row.instance(),
@@ -95,6 +101,7 @@ absl::StatusOr<std::vector<PartitionOffset>> GroupAdmin::ResetOffsets(const Grou
   request.set_topic(reset.topic);
   request.mutable_partitions()->Add(reset.partitions.begin(), reset.partitions.end());
   request.set_dry_run(reset.dry_run);
+  request.set_force(reset.force);
   switch (reset.to) {
     case GroupReset::To::kEarliest:
       request.set_earliest(true);
@@ -139,6 +146,68 @@ absl::Status GroupAdmin::Configure(
     }
   }
   return client::AskAnyNode(client_->impl(), &GroupsStub::AlterGroupSettings, request).status();
+}
+
+// ---- queues ----
+
+absl::StatusOr<std::string> GroupAdmin::CreateQueue(
+    const std::string& group, const std::vector<std::string>& topics,
+    const std::map<std::string, std::string>& settings) {
+  v1::CreateQueueRequest request;
+  request.set_group(GroupField(group));
+  request.mutable_topics()->Add(topics.begin(), topics.end());
+  request.mutable_settings()->insert(settings.begin(), settings.end());
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         client::AskAnyNode(client_->impl(), &v1::Queues::Stub::Create, request));
+  return response.dead_letter_topic();
+}
+
+absl::Status GroupAdmin::PauseQueue(const std::string& group) {
+  v1::PauseQueueRequest request;
+  request.set_group(GroupField(group));
+  return client::AskAnyNode(client_->impl(), &v1::Queues::Stub::Pause, request).status();
+}
+
+absl::Status GroupAdmin::ResumeQueue(const std::string& group) {
+  v1::PauseQueueRequest request;
+  request.set_group(GroupField(group));
+  request.set_resume(true);
+  return client::AskAnyNode(client_->impl(), &v1::Queues::Stub::Pause, request).status();
+}
+
+absl::StatusOr<uint64_t> GroupAdmin::PurgeQueue(const std::string& group) {
+  v1::PurgeQueueRequest request;
+  request.set_group(GroupField(group));
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         client::AskAnyNode(client_->impl(), &v1::Queues::Stub::Purge, request));
+  return response.jobs();
+}
+
+absl::StatusOr<RedriveResult> GroupAdmin::Redrive(
+    const QueueRedrive& redrive, const std::function<void(const FailedJob&)>& on_job) {
+  v1::RedriveRequest request;
+  request.set_group(GroupField(redrive.group));
+  request.set_dry_run(redrive.dry_run);
+  request.set_topic(redrive.topic);
+  if (redrive.partition) request.set_partition(*redrive.partition);
+  if (redrive.offset) request.set_offset(*redrive.offset);
+  request.set_reason(redrive.reason);
+  request.set_since_ms(redrive.since_ms);
+  RedriveResult result;
+  while (result.jobs < redrive.max_jobs) {
+    request.set_max_jobs(redrive.max_jobs - result.jobs);
+    CAIRN_ASSIGN_OR_RETURN(
+        const auto step, client::AskAnyNode(client_->impl(), &v1::Queues::Stub::Redrive, request));
+    result.skipped += step.skipped();
+    for (const auto& job : step.jobs()) {
+      ++result.jobs;
+      if (on_job)
+        on_job({{job.topic(), job.partition(), job.offset()}, job.failed_ms(), job.reason()});
+    }
+    if (!step.has_cursor()) break;
+    *request.mutable_cursor() = step.cursor();
+  }
+  return result;
 }
 
 }  // namespace cairn

@@ -248,17 +248,20 @@ absl::StatusOr<std::vector<std::string>> MirrorTarget::ListGroups() const {
 absl::StatusOr<MirrorTarget::GroupOffsets> MirrorTarget::FetchOffsets(
     const std::string& group) const {
   v1::FetchOffsetsRequest request;
+  request.set_with_finished(true);
   request.set_group(base::EscapeName(group));
   CAIRN_ASSIGN_OR_RETURN(const auto response,
                          AskAnyNode(client(), &GroupCalls::FetchOffsets, request));
   GroupOffsets offsets;
   for (const v1::GroupOffset& row : response.offsets()) {
     if (!row.has_offset()) continue;
-    offsets[{row.topic(), row.partition()}] = {.offset = row.offset(),
-                                               .metadata = row.metadata(),
-                                               .mirror_epoch = row.mirror_epoch(),
-                                               .copied = row.copied(),
-                                               .of_queue = row.queue()};
+    offsets[{row.topic(), row.partition()}] = {
+        .offset = row.offset(),
+        .metadata = row.metadata(),
+        .mirror_epoch = row.mirror_epoch(),
+        .copied = row.copied(),
+        .of_queue = row.queue(),
+        .finished = row.has_finished() ? std::optional(row.finished()) : std::nullopt};
   }
   return offsets;
 }
@@ -273,6 +276,7 @@ absl::Status MirrorTarget::CommitOffsets(const std::string& group,
     row.set_partition(place.second);
     row.set_offset(committed.offset);
     row.set_queue(committed.of_queue);
+    if (committed.finished) row.set_finished(*committed.finished);
     row.set_copied(committed.replaces.has_value());
     if (committed.replaces) row.set_replaces(*committed.replaces);
     if (committed.metadata.size() <= kMaxGroupMetadataBytes && base::IsUtf8(committed.metadata)) {

@@ -41,6 +41,8 @@ class MirrorTarget {
     bool copied = false;
     std::optional<int64_t> replaces = std::nullopt;
     bool of_queue = false;  // the start offset of a share group
+    // As in groups.proto. Nullopt from a cluster that cannot tell.
+    std::optional<std::string> finished = std::nullopt;
 
     friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
   };

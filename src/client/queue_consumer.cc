@@ -64,6 +64,17 @@ absl::Status Job::Reject() {
   return AcknowledgeJob(worker_.get(), lock_, v1::Acknowledgement::REJECT);
 }
 
+absl::Status Job::Return() {
+  if (worker_ != nullptr) worker_->Uncount(lock_);
+  return Release(0);
+}
+
+bool Job::IsLocked() const { return worker_ != nullptr && worker_->IsLocked(lock_); }
+
+void Job::SetError(std::string_view text) {
+  if (worker_ != nullptr) worker_->SetError(lock_, text);
+}
+
 QueueConsumer::QueueConsumer(std::shared_ptr<Client> client, QueueOptions options)
     : worker_(std::make_shared<client::QueueWorker>(std::move(client), std::move(options))) {}
 
@@ -84,6 +95,8 @@ absl::StatusOr<std::vector<Job>> QueueConsumer::NextJobs(int32_t max_jobs, int64
   }
   return jobs;
 }
+
+QueueStatus QueueConsumer::status() const { return worker_->status(); }
 
 absl::Status QueueConsumer::AcceptAll(std::span<Job> jobs) {
   std::vector<uint64_t> locks;

@@ -21,6 +21,9 @@ namespace {
 // The limits of queues.proto.
 constexpr int64_t kMaxReceiveWaitMs = 20'000;
 constexpr int kMaxAcknowledgements = 10'000;
+constexpr size_t kMaxErrorTextBytes = 512;
+// A topic's description names all nodes, so the worker outlives the one that it was given.
+constexpr auto kDiscoveryAge = std::chrono::seconds(30);
 // Two renewals may fail before a lock expires.
 constexpr int kRenewalsPerLock = 3;
 
@@ -49,7 +52,7 @@ QueueWorker::~QueueWorker() {
   thread_.join();
 }
 
-absl::StatusOr<v1::ReceiveResponse> QueueWorker::Receive(int32_t max_jobs, int64_t wait_ms) const {
+absl::StatusOr<v1::ReceiveResponse> QueueWorker::Receive(int32_t max_jobs, int64_t wait_ms) {
   v1::ReceiveRequest request;
   request.set_group(options_.group);
   request.set_worker(options_.worker);
@@ -59,15 +62,31 @@ absl::StatusOr<v1::ReceiveResponse> QueueWorker::Receive(int32_t max_jobs, int64
       std::min<int64_t>(kMaxReceiveWaitMs, client_->impl().options().timeout_ms / 2);
   const Clock::time_point began = Clock::now();
   for (int64_t left_ms = std::max<int64_t>(wait_ms, 0);;) {
+    if (!options_.topics.empty())
+      client_->impl().brokers().RefreshIfOlder(options_.topics.front(), kDiscoveryAge);
     request.set_wait_ms(static_cast<int32_t>(std::min(left_ms, longest_ms)));
     auto response = AskAnyNode(client_->impl(), &v1::Queues::Stub::Receive, request);
+    if (response.ok()) NoteStatus(*response);
     if (!response.ok() || !response->jobs().empty() || left_ms <= longest_ms) return response;
     left_ms = std::max<int64_t>(wait_ms - (Clock::now() - began) / std::chrono::milliseconds(1), 0);
   }
 }
 
+void QueueWorker::NoteStatus(const v1::ReceiveResponse& response) {
+  const v1::QueueRules& rules = response.rules();
+  const base::MutexLock guard(mutex_);
+  status_ = {rules.delivery_limit(), rules.dead_letter_topic(), rules.discards_failed(),
+             rules.paused(), response.may_have_more()};
+  allows_renewals_ = rules.allows_renewals();
+}
+
+QueueStatus QueueWorker::status() {
+  const base::MutexLock guard(mutex_);
+  return status_;
+}
+
 uint64_t QueueWorker::Hold(const v1::Job& job, int32_t lock_ms) {
-  Held held{.since = Clock::now()};
+  Held held{.since = Clock::now(), .until = Clock::now() + std::chrono::milliseconds(lock_ms)};
   held.next.set_topic(job.topic());
   held.next.set_partition(job.partition());
   held.next.set_offset(job.offset());
@@ -77,6 +96,23 @@ uint64_t QueueWorker::Hold(const v1::Job& job, int32_t lock_ms) {
   held_.emplace(++last_lock_, std::move(held));
   RenewWithin(lock_ms);
   return last_lock_;
+}
+
+bool QueueWorker::IsLocked(uint64_t lock) {
+  const base::MutexLock guard(mutex_);
+  return held_.contains(lock) && Clock::now() < held_.at(lock).until;
+}
+
+void QueueWorker::SetError(uint64_t lock, std::string_view text) {
+  const std::string cut(base::CutText(text, kMaxErrorTextBytes));
+  const base::MutexLock guard(mutex_);
+  if (held_.contains(lock))
+    held_.at(lock).next.set_error(base::IsUtf8(cut) ? cut : base::EscapeName(cut));
+}
+
+void QueueWorker::Uncount(uint64_t lock) {
+  const base::MutexLock guard(mutex_);
+  if (held_.contains(lock)) held_.at(lock).uncounted = true;
 }
 
 void QueueWorker::RenewWithin(int32_t lock_ms) {
@@ -98,6 +134,7 @@ absl::Status QueueWorker::Acknowledge(std::span<const uint64_t> locks,
       return absl::FailedPreconditionError("the job is acknowledged already");
     v1::Acknowledgement& ack = *request.add_acknowledgements() = held->second.next;
     ack.set_action(action);
+    ack.set_uncounted(held->second.uncounted);
     if (delay_ms) ack.set_delay_ms(*delay_ms);
   }
   const auto response = Send(request);
@@ -127,22 +164,24 @@ absl::StatusOr<v1::AcknowledgeResponse> QueueWorker::Send(v1::AcknowledgeRequest
   return AskAnyNode(client_->impl(), &v1::Queues::Stub::Acknowledge, request);
 }
 
-std::optional<std::vector<v1::AcknowledgeRequest>> QueueWorker::AwaitDue() {
+std::optional<std::vector<QueueWorker::Due>> QueueWorker::AwaitDue() {
   const base::MutexLock guard(mutex_);
   while (!ends_ && Clock::now() < due_) {
     changed_.WaitFor(mutex_, std::min<Clock::duration>(due_ - Clock::now(), std::chrono::hours(1)));
   }
   if (ends_ && held_.empty()) return std::nullopt;
-  std::vector<v1::AcknowledgeRequest> requests;
+  std::vector<Due> requests;
   const Clock::time_point now = Clock::now();
   std::erase_if(held_, [&](const auto& one) {
     const Held& held = one.second;
     const bool is_dropped = held.next.action() == v1::Acknowledgement::RELEASE;
     if (is_dropped || (now - held.since) / std::chrono::milliseconds(1) < options_.max_hold_ms) {
-      if (requests.empty() || requests.back().acknowledgements_size() == kMaxAcknowledgements) {
+      if (requests.empty() ||
+          requests.back().request.acknowledgements_size() == kMaxAcknowledgements) {
         requests.emplace_back();
       }
-      *requests.back().add_acknowledgements() = held.next;
+      *requests.back().request.add_acknowledgements() = held.next;
+      requests.back().locks.push_back(one.first);
     }
     return is_dropped;
   });
@@ -154,11 +193,22 @@ std::optional<std::vector<v1::AcknowledgeRequest>> QueueWorker::AwaitDue() {
 
 void QueueWorker::Maintain() {
   while (auto requests = AwaitDue()) {
-    for (v1::AcknowledgeRequest& request : *requests) {
+    for (auto& [request, locks] : *requests) {
+      const Clock::time_point sent = Clock::now();
       // After a failure the locks may expire, which each job's acknowledgement then reports.
       const auto response = Send(std::move(request));
       const base::MutexLock guard(mutex_);
-      if (response.ok()) RenewWithin(response->lock_ms());
+      if (!response.ok()) continue;
+      RenewWithin(response->lock_ms());
+      for (const v1::RefusedAcknowledgement& refused : response->refused()) {
+        const auto index = static_cast<size_t>(refused.index());
+        const auto held =
+            index < locks.size() ? held_.find(std::exchange(locks[index], 0)) : held_.end();
+        if (held != held_.end() && allows_renewals_) held->second.until = sent;
+      }
+      for (const uint64_t lock : locks) {
+        if (held_.contains(lock)) held_.at(lock).until = sent + std::chrono::milliseconds(lock_ms_);
+      }
     }
   }
 }

@@ -24,9 +24,14 @@ class QueueWorker {
   ~QueueWorker();
 
   // Errors: as QueueConsumer::Next.
-  absl::StatusOr<v1::ReceiveResponse> Receive(int32_t max_jobs, int64_t wait_ms) const;
+  absl::StatusOr<v1::ReceiveResponse> Receive(int32_t max_jobs, int64_t wait_ms);
+  QueueStatus status();
   // Begins to renew the job's lock, and returns its number.
   uint64_t Hold(const v1::Job& job, int32_t lock_ms);
+  bool IsLocked(uint64_t lock);
+  // Both are for the job's acknowledgement.
+  void SetError(uint64_t lock, std::string_view text);
+  void Uncount(uint64_t lock);
   // Errors: as Job::Accept.
   absl::Status Acknowledge(std::span<const uint64_t> locks, v1::Acknowledgement::Action action,
                            std::optional<int32_t> delay_ms);
@@ -38,12 +43,19 @@ class QueueWorker {
   struct Held {
     v1::Acknowledgement next;  // a renewal, or the release of a dropped job
     Clock::time_point since;
+    Clock::time_point until;  // the lock may have expired then
+    bool uncounted = false;
+  };
+  struct Due {
+    v1::AcknowledgeRequest request;
+    std::vector<uint64_t> locks;  // of each acknowledgement
   };
 
   absl::StatusOr<v1::AcknowledgeResponse> Send(v1::AcknowledgeRequest request) const;
+  void NoteStatus(const v1::ReceiveResponse& response);
   void Maintain();
   // Waits for the next renewals and releases. Nullopt: the worker ends.
-  std::optional<std::vector<v1::AcknowledgeRequest>> AwaitDue();
+  std::optional<std::vector<Due>> AwaitDue();
   void RenewWithin(int32_t lock_ms) CAIRN_REQUIRES(mutex_);
 
   const std::shared_ptr<Client> client_;  // shared with the application
@@ -54,6 +66,8 @@ class QueueWorker {
   uint64_t last_lock_ CAIRN_GUARDED_BY(mutex_) = 0;
   int32_t lock_ms_ CAIRN_GUARDED_BY(mutex_) = 0;
   Clock::time_point due_ CAIRN_GUARDED_BY(mutex_) = Clock::time_point::max();
+  QueueStatus status_ CAIRN_GUARDED_BY(mutex_);
+  bool allows_renewals_ CAIRN_GUARDED_BY(mutex_) = false;
   bool ends_ CAIRN_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };

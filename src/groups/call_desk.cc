@@ -94,12 +94,14 @@ void AnswerCall(Coordinator& coordinator, CommitCall call, AnswerDone<CommitCall
   if (!for_queue) {
     return coordinator.Commit(call.group, call.who, std::move(call.offsets), std::move(done));
   }
-  coordinator.OpenShareGroup(call.group, call.who.sender(),
-                             [offsets = std::move(call.offsets), then = std::move(done)](
-                                 ShareGroup* group, ErrorCode error) mutable {
-                               if (group == nullptr) return then(error);
-                               group->Reset(std::move(offsets), std::move(then));
-                             });
+  coordinator.OpenShareGroup(
+      call.group, call.who.sender(),
+      [offsets = std::move(call.offsets), forces = call.forces.has_value(), then = std::move(done)](
+          ShareGroup* group, ErrorCode error) mutable {
+        if (group == nullptr) return then(error);
+        group->Reset(std::move(offsets), std::move(then),
+                     forces ? ShareGroup::Workers::kIgnored : ShareGroup::Workers::kForbidden);
+      });
 }
 
 void AnswerCall(Coordinator& coordinator, CommitPendingCall call,
@@ -115,9 +117,16 @@ void AnswerCall(Coordinator& coordinator, EndTransactionCall call,
 
 void AnswerCall(Coordinator& coordinator, const ReadOffsetsCall& call,
                 AnswerDone<ReadOffsetsCall> respond) {
-  coordinator.ReadOffsets(call.group, [then = std::move(respond)](const GroupTable::Entry* entry,
-                                                                  ErrorCode error) mutable {
-    then(OffsetsOf(entry, error));
+  const ShareGroup* const queue = coordinator.FindShareGroup(call.group);
+  const bool with_finished = call.with_finished && queue != nullptr && queue->is_managed();
+  coordinator.ReadOffsets(call.group, [with_finished, then = std::move(respond)](
+                                          const GroupTable::Entry* entry, ErrorCode error) mutable {
+    OffsetsAnswer answer = OffsetsOf(entry, error);
+    if (with_finished && entry != nullptr && entry->share != nullptr) {
+      for (CommittedOffset& one : answer.offsets)
+        one.finished.emplace(entry->share->FinishedText({one.topic, one.partition}));
+    }
+    then(std::move(answer));
   });
 }
 
@@ -164,6 +173,20 @@ void AnswerCall(Coordinator& coordinator, const ShareWatchCall& call,
   ShareGroup* const group = coordinator.FindShareGroup(call.group);
   if (group == nullptr) return respond(ShareWatchAnswer{ErrorCode::kUnknownGroup});
   group->Watch(call, std::move(respond));
+}
+
+void AnswerCall(Coordinator& coordinator, const QueueControlCall& call,
+                AnswerDone<QueueControlCall> respond) {
+  if (call.action != QueueControlCall::Action::kCreate &&
+      coordinator.FindShareGroup(call.group) == nullptr) {
+    return respond(QueueControlAnswer{ErrorCode::kUnknownGroup});
+  }
+  coordinator.OpenShareGroup(
+      call.group, call.user,
+      [call, then = std::move(respond)](ShareGroup* group, ErrorCode error) mutable {
+        if (group == nullptr) return then(QueueControlAnswer{error});
+        group->Control(call, std::move(then));
+      });
 }
 
 // ---- at the node ----
@@ -246,6 +269,7 @@ void ServeGroupCalls(cluster::Peers& peers, const std::function<Coordinators*()>
   ServeGroupCall<ListCall>(peers, find);
   ServeGroupCall<ShareExchangeCall>(peers, find);
   ServeGroupCall<ShareWatchCall>(peers, find);
+  ServeGroupCall<QueueControlCall>(peers, find);
   ServeGroupCall<FindOffsetsCall>(peers, find);
 }
 

@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_pool.h"
 #include "broker/partition.h"
 #include "broker/state_log.h"
 #include "cluster/quota/shared_pools.h"
@@ -31,6 +32,7 @@
 #include "groups/group.h"
 #include "groups/group_table.h"
 #include "groups/limits.h"
+#include "security/access.h"
 
 namespace cairn::groups {
 
@@ -45,6 +47,10 @@ struct CoordinatorOptions {
   int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // after a group's last member has left
   int32_t min_session_ms = kMinSessionMs;
   int32_t max_session_ms = kMaxSessionMs;
+  // For the scheduled jobs of all queues. Shared with the node's metrics.
+  std::shared_ptr<base::MemoryPool> schedule_memory = base::MemoryPool::New(64 << 20);
+  // Thread-safe. Empty: everybody may read every topic.
+  std::function<bool(const security::Caller& caller, const std::string& topic)> may_read = {};
   bool awaits_share_commits = true;  // false is a planted fault for the simulator
 };
 

@@ -137,7 +137,7 @@ void Coordinators::WatchDeadLetters() {
     const auto view = node().metadata();
     std::set<int32_t> partitions;
     for (const auto& [group, settings] : view->metadata.group_settings) {
-      if (IsSet(settings, cluster::kDeadLetterTopic)) {
+      if (IsSet(settings, cluster::kDeadLetterTopic) || IsSet(settings, cluster::kQueueTopics)) {
         partitions.insert(kGroupsTopic.PartitionOf(base::UnescapeName(group)));
       }
     }

@@ -40,7 +40,7 @@ class Coordinators : public cluster::CoordinatedTopic<Coordinator> {
   // of the metadata. Errors: those of cluster::Require and Commands::Run.
   void EnableShareGroups(absl::AnyInvocable<void(absl::Status)> done);
   // Coordinators start with their first request. After this call, they also start for groups that
-  // may have dead letters to write.
+  // are declared, or may have dead letters to write.
   void WatchDeadLetters();
   ShareAgents& share_agents() const { return *share_agents_; }
 

@@ -38,6 +38,7 @@ enum class CallKind : uint8_t {
   kEndTransaction = 12,
   kShareExchange = 13,
   kShareWatch = 14,
+  kQueueControl = 15,
 };
 
 struct Outcome {
@@ -125,6 +126,7 @@ struct CommitCall {
   MemberRef who;
   std::vector<CommittedOffset> offsets;
   kafka::Tagged<bool> resets = {};  // by an operator, so it also applies to a share group
+  kafka::Tagged<bool> forces = {};  // even if that has workers
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -132,6 +134,7 @@ struct CommitCall {
     v("who", self.who);
     v("offsets", self.offsets);
     v("resets", self.resets, kafka::FieldRule().Tag(0));
+    v("forces", self.forces, kafka::FieldRule().Tag(1));
   }
 };
 
@@ -181,10 +184,12 @@ struct ReadOffsetsCall {
   static constexpr CallKind kKind = CallKind::kReadOffsets;
   using Answer = OffsetsAnswer;
   std::string group;
+  kafka::Tagged<bool> with_finished = {};  // of a share group
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("group", self.group);
+    v("with_finished", self.with_finished, kafka::FieldRule().Tag(0));
   }
 };
 

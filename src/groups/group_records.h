@@ -113,6 +113,7 @@ struct CommittedOffset {
   kafka::Tagged<int64_t> replaces = {};
   // It is the start offset of a share group. Only in calls: such groups have their own records.
   kafka::Tagged<bool> of_queue = {};
+  kafka::Tagged<std::string> finished = {};  // its finished jobs above that, as base::SpansText
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -125,6 +126,7 @@ struct CommittedOffset {
     v("origin", self.origin, kafka::FieldRule().Tag(0));
     v("replaces", self.replaces, kafka::FieldRule().Tag(1));
     v("of_queue", self.of_queue, kafka::FieldRule().Tag(2));
+    v("finished", self.finished, kafka::FieldRule().Tag(3));
   }
   friend bool operator==(const CommittedOffset& a, const CommittedOffset& b);
 };

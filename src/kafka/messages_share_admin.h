@@ -81,6 +81,10 @@ struct ShareGroupDescribeResponse {
   }
 };
 
+// An extension of cairn for its mirror: the finished jobs above a start offset, as base::SpansText.
+// Kafka ignores unknown tags, and numbers its own from 0.
+inline constexpr FieldRule kFinishedJobsTag = FieldRule().Tag(11'000);
+
 struct DescribeShareGroupOffsetsRequest {
   static constexpr ApiKey kApi = ApiKey::kDescribeShareGroupOffsets;
 
@@ -105,10 +109,12 @@ struct DescribeShareGroupOffsetsRequest {
     }
   };
   std::vector<Group> groups;
+  Tagged<bool> with_finished = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
     v("groups", self.groups);
+    v("with_finished", self.with_finished, kFinishedJobsTag);
   }
 };
 
@@ -120,6 +126,7 @@ struct DescribeShareGroupOffsetsResponse {
     int64_t start_offset = kNoOffset;
     int32_t leader_epoch = kNoEpoch;
     int64_t lag = -1;
+    Tagged<std::string_view> finished = {};
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
@@ -131,6 +138,7 @@ struct DescribeShareGroupOffsetsResponse {
       v("lag", self.lag, Since(1));
       v("error", self.error);
       v("error_text", self.error_text);
+      v("finished", self.finished, kFinishedJobsTag);
     }
   };
   struct Topic {
@@ -175,11 +183,13 @@ struct AlterShareGroupOffsetsRequest {
   struct Partition {
     int32_t partition = 0;
     int64_t start_offset = 0;
+    Tagged<std::string_view> finished = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
       v("partition", self.partition);
       v("start_offset", self.start_offset);
+      v("finished", self.finished, kFinishedJobsTag);
     }
   };
   struct Topic {

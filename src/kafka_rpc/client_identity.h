@@ -51,6 +51,9 @@ class ClientIdentity final : public operations::Guard {
   bool May(const operations::Operation& operation, std::string_view name) const override {
     return IsPermitted(guards_.access, caller_, operation, {.name = name});
   }
+  std::optional<security::Caller> Identity() const override {
+    return guards_.access == nullptr ? std::nullopt : std::optional(caller_);
+  }
   bool uses_acls() const override {
     return guards_.access != nullptr && guards_.access->acl_options() != nullptr;
   }

@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "client/state_calls.h"
 #include "cluster/plan/group_settings.h"
+#include "cluster/plan/share_settings.h"
 #include "env/host_port.h"
 #include "kafka/error_code.h"
 #include "mirror/errors.h"
@@ -53,6 +54,7 @@ absl::StatusOr<GroupOffsets> StartOffsetsOf(
       if (row.error != 0 || row.start_offset < 0) continue;
       offsets[{name, row.partition}] = {.offset = static_cast<uint64_t>(row.start_offset),
                                         .of_queue = true};
+      if (row.finished) offsets[{name, row.partition}].finished = *row.finished;
     }
   }
   return offsets;
@@ -61,6 +63,15 @@ absl::StatusOr<GroupOffsets> StartOffsetsOf(
 bool IsQueueSetting(std::string_view name) {
   return !name.starts_with("consumer.") && !name.starts_with("streams.") &&
          std::ranges::count(cluster::kGroupSettings, name, &cluster::GroupSetting::name) > 0;
+}
+
+// For the group, or for its brokers. Some Kafka versions call a broker's value the default.
+bool IsChosenSetting(const auto& config) {
+  const auto differs = [&config](const cluster::GroupSetting& setting) {
+    return config.name == setting.name && config.value != TextOf({}, setting);
+  };
+  return config.source != static_cast<int8_t>(kafka::ConfigSource::kDefault) ||
+         differs(cluster::kShareLockDuration) || differs(cluster::kShareDeliveryLimit);
 }
 
 class KafkaGroupStore final : public GroupStore {
@@ -156,13 +167,13 @@ class KafkaGroupStore final : public GroupStore {
     for (const auto& config : result.configs) {
       if (!IsQueueSetting(config.name)) continue;
       std::optional<std::string>& value = settings[std::string(config.name)];
-      if (config.source == static_cast<int8_t>(kafka::ConfigSource::kGroup)) value = config.value;
+      if (IsChosenSetting(config)) value = config.value;
     }
     return absl::OkStatus();
   }
 
   absl::StatusOr<GroupOffsets> ReadQueue(const std::string& group, const PartitionFilter& matters) {
-    kafka::DescribeShareGroupOffsetsRequest request;
+    kafka::DescribeShareGroupOffsetsRequest request{.with_finished = true};
     request.groups.push_back({.group = group});
     const auto reply = CallCoordinator<kafka::DescribeShareGroupOffsetsResponse>(group, request);
     const bool may_lack_queues = !share_groups_.contains(group);
@@ -185,12 +196,13 @@ class KafkaGroupStore final : public GroupStore {
     kafka::AlterShareGroupOffsetsRequest request{.group = group};
     for (const auto& [place, start] : offsets) {
       // A share group does not expire, and a reset would repeat its finished jobs.
-      if (start.replaces == static_cast<int64_t>(start.offset)) continue;
+      if (!start.finished && start.replaces == static_cast<int64_t>(start.offset)) continue;
       if (request.topics.empty() || request.topics.back().name != place.first) {
         request.topics.push_back({.name = place.first});
       }
       request.topics.back().partitions.push_back(
           {place.second, static_cast<int64_t>(start.offset)});
+      if (start.finished) request.topics.back().partitions.back().finished.emplace(*start.finished);
     }
     if (request.topics.empty()) return true;
     CAIRN_ASSIGN_OR_RETURN(const auto reply,

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "base/escaped_name.h"
+#include "base/offset_spans.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -77,10 +79,46 @@ std::set<std::string> QueuesOf(const GroupSnapshot& snapshot) {
   return queues;
 }
 
+// Malformed ranges only cause jobs to be repeated.
+base::OffsetSpans FinishedOf(const GroupOffset& offset) {
+  return base::ParseSpans(offset.finished.value_or("")).value_or(base::OffsetSpans());
+}
+
+// A copy only leaves offsets out. So where a distance is equal in both logs, the spans just shift.
+absl::StatusOr<base::OffsetSpans> LocateSpans(const Place& place,
+                                              std::span<const base::OffsetSpan> rest,
+                                              const GroupSync::Locate& locate) {
+  // Each may read a log. The jobs of the remaining spans are repeated.
+  constexpr int kMaxSpanLookups = 1'000;
+  base::OffsetSpans located;
+  size_t count = rest.size();
+  for (int i = 0; i < kMaxSpanLookups && !rest.empty(); ++i) {
+    const auto some = rest.first(std::min(count, rest.size()));
+    CAIRN_ASSIGN_OR_RETURN(const uint64_t first,
+                           locate(place, static_cast<uint64_t>(some.front().first)));
+    CAIRN_ASSIGN_OR_RETURN(const uint64_t end,
+                           locate(place, static_cast<uint64_t>(some.back().end)));
+    const int64_t shift = static_cast<int64_t>(first) - some.front().first;
+    if (std::cmp_equal(some.back().end + shift, end)) {
+      for (const base::OffsetSpan span : some)
+        base::AppendSpan({span.first + shift, span.end + shift}, located);
+    } else if (some.size() == 1 || first == end) {
+      base::AppendSpan({static_cast<int64_t>(first), static_cast<int64_t>(end)}, located);
+    } else {
+      count = some.size() / 2;
+      continue;
+    }
+    rest = rest.subspan(some.size());
+    count = 2 * some.size();
+  }
+  return located;
+}
+
 // cairn stores keywords in lower case, and Kafka as they were written.
 bool IsSameSetting(const std::string& name, const std::optional<std::string>& a,
                    const std::optional<std::string>& b) {
-  if (!a || !b || name == cluster::kDeadLetterTopic.name) return a == b;
+  if (!a || !b || name == cluster::kDeadLetterTopic.name || name == cluster::kQueueTopics.name)
+    return a == b;
   return absl::EqualsIgnoreCase(*a, *b);
 }
 
@@ -222,6 +260,43 @@ bool GroupSync::IsRefreshDue(const std::string& group) const {
          clock_.MonotonicNs() / 1'000'000 - last->second >= kGroupRefreshMs;
 }
 
+// Adds a queue's finished jobs above its start offset, in one partition.
+absl::Status GroupSync::PlanFinished(const std::string& group, const Place& place,
+                                     const Readings& readings, const MirrorEpochs& epochs,
+                                     const Locate& locate, Plan& plan) const {
+  const GroupOffset& taken = readings.taken.at(place);
+  const GroupOffset& latest = readings.latest.contains(place) ? readings.latest.at(place) : taken;
+  const GroupOffset* const present =
+      readings.present.contains(place) ? &readings.present.at(place) : nullptr;
+  if (plan.marks.contains(place)) plan.marks[place].finished.reset();
+  if (!taken.finished || (present != nullptr && !present->finished)) return absl::OkStatus();
+  if (latest.finished != taken.finished) plan.marks.erase(place);
+  if (latest.offset < taken.offset) return absl::OkStatus();
+
+  // Only the snapshot's jobs have their results copied. A reset may have undone them since.
+  base::OffsetSpans still = {{0, static_cast<int64_t>(latest.offset)}};
+  for (const base::OffsetSpan span : FinishedOf(latest)) AppendSpan(span, still);
+  base::OffsetSpans finished = FinishedOf(taken);
+  if (!Covers(still, finished)) finished.clear();
+  const Origin origin =
+      OriginOf(place, goes_back_ || present == nullptr ? taken : *present, epochs);
+  if (goes_back_ && origin != Origin::kClient && !plan.commits.contains(place))
+    return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t start, locate(place, taken.offset));
+  CAIRN_ASSIGN_OR_RETURN(finished, LocateSpans(place, finished, locate));
+  if (present != nullptr && present->offset == start &&
+      (goes_back_ || origin != Origin::kInherited)) {
+    const base::OffsetSpans there = FinishedOf(*present);
+    const bool was_reset = !goes_back_ && origin == Origin::kMirror && !Covers(still, there);
+    if (!was_reset && Covers(there, finished)) return absl::OkStatus();
+    plan.differences.push_back({group, place, start, start});
+    plan.commits[place] = {
+        .offset = start, .replaces = static_cast<int64_t>(start), .of_queue = true};
+  }
+  if (plan.commits.contains(place)) plan.commits[place].finished = SpansText(finished);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<GroupSync::Plan> GroupSync::PlanGroup(const std::string& group,
                                                      const Readings& readings,
                                                      const MirrorEpochs& epochs,
@@ -277,6 +352,12 @@ std::map<std::string, GroupSync::Plan> GroupSync::PlanAll(const GroupSnapshot& s
     auto plan = read.ok() ? PlanGroup(group, {taken, *present.at(group), *latest.at(group)},
                                       snapshot.epochs, locate)
                           : read;
+    for (auto at = taken.begin(); at != taken.end() && plan.ok() && !plan->has_moved; ++at) {
+      const absl::Status added =
+          PlanFinished(group, at->first, {taken, *present.at(group), *latest.at(group)},
+                       snapshot.epochs, locate, *plan);
+      if (!added.ok()) plan = added;
+    }
     status.Update(About(GroupSubject(group), plan.status()));
     if (plan.ok()) plans[group] = *std::move(plan);
   }
@@ -333,6 +414,10 @@ std::string GroupSync::Describe(const GroupDifference& difference) const {
       GroupSubject(difference.group), ": has reached offset ", difference.wanted, " of ",
       difference.place.first, "/", difference.place.second, goes_back_ ? " here" : " at the source",
       ", but ", difference.present ? base::StrCat(*difference.present) : "none", " ", destination);
+  if (difference.present == difference.wanted) {
+    line = base::StrCat(GroupSubject(difference.group), ": has other finished jobs of ",
+                        difference.place.first, "/", difference.place.second, " ", destination);
+  }
   if (difference.state == GroupState::kHasMembers) {
     line += ", where it has members; stop them, or wait until their sessions expire";
   } else if (difference.state == GroupState::kMoved) {

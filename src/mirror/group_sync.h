@@ -106,6 +106,8 @@ class GroupSync {
   };
 
   void TakeSettings(GroupSnapshot& snapshot);
+  absl::Status PlanFinished(const std::string& group, const Place& place, const Readings& readings,
+                            const MirrorEpochs& epochs, const Locate& locate, Plan& plan) const;
   absl::Status PlanSettings(const GroupSnapshot& snapshot, std::map<std::string, Plan>& plans);
   void CompareSettingsBack(const GroupSnapshot& snapshot, std::vector<std::string>& warnings);
   void ResetInherited(GroupSnapshot& snapshot);

@@ -210,6 +210,11 @@ tests:
       - { series: 'cairn_queue_outcomes_total{group="idle", outcome="accepted"}', values: '9x30' }
       - { series: 'cairn_queue_outcomes_total{group="idle", outcome="lost"}', values: '0x9 4x20' }
       - { series: 'cairn_queue_dead_letters_blocked{group="idle"}', values: '0x30' }
+      - { series: 'cairn_queue_outcomes_total{group="works", outcome="dead_lettered"}', values: '7x30' }
+      - { series: 'cairn_queue_outcomes_total{group="paused", outcome="discarded"}', values: '0x9 100x20' }
+      - { series: 'cairn_queue_records{group="paused", state="available"}', values: '50x30' }
+      - { series: 'cairn_group_state{group="paused"}', values: '3x30' }
+      - { series: 'cairn_queue_paused{group="paused"}', values: '1x30' }
     promql_expr_test:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing", group!=""})
         eval_time: 20m
@@ -217,3 +222,4 @@ tests:
           - { labels: '{alertname="CairnQueueStalled", group="stuck"}', value: 1 }
           - { labels: '{alertname="CairnDeadLettersBlocked", group="stuck"}', value: 1 }
           - { labels: '{alertname="CairnQueueLosesRecords", group="idle"}', value: 1 }
+          - { labels: '{alertname="CairnQueueJobsFail", group="paused"}', value: 1 }

@@ -62,6 +62,8 @@ std::optional<Value> AwaitResult(int64_t timeout_ns, const Start& start) {
 void AddQueueSamples(Samples& samples, const std::string& name, const groups::QueueReport& queue,
                      std::span<const groups::QueuePartition> partitions, int64_t now_ms) {
   groups::QueuePartition total{.lag = 0, .oldest_ms = now_ms};
+  int64_t discarded = 0;
+  int64_t dead_lettered = 0;
   bool knows_lag = true;
   bool knows_age = true;
   for (const groups::QueuePartition& one : partitions) {
@@ -70,6 +72,8 @@ void AddQueueSamples(Samples& samples, const std::string& name, const groups::Qu
     total.delayed += one.delayed;
     total.failed += one.failed;
     total.lost += one.lost;
+    discarded += one.discarded.value_or(0);
+    dead_lettered += one.dead_lettered.value_or(0);
     if (one.oldest_ms >= 0) total.oldest_ms = std::min(total.oldest_ms, one.oldest_ms);
     knows_lag = knows_lag && one.lag >= 0;
     knows_age = knows_age && (one.lag == 0 || one.oldest_ms >= 0);
@@ -85,6 +89,9 @@ void AddQueueSamples(Samples& samples, const std::string& name, const groups::Qu
   add(Metric::kQueueRecords, "delayed", total.delayed);
   add(Metric::kQueueRecords, "failed", total.failed);
   add(Metric::kQueueOutcomes, "lost", total.lost);
+  add(Metric::kQueueOutcomes, "discarded", discarded);
+  add(Metric::kQueueOutcomes, "dead_lettered", dead_lettered);
+  samples.Add(Metric::kQueuePaused, queue.paused ? 1.0 : 0.0, {name});
   for (size_t i = 0; i < queue.outcomes.size(); ++i) {
     add(Metric::kQueueOutcomes, groups::kJobOutcomeNames[i], queue.outcomes[i]);
   }

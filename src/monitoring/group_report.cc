@@ -130,6 +130,8 @@ GroupJson QueueRowJson(const groups::QueuePartition& one, const rpc::LogRanges& 
       {"delayed", one.delayed},
       {"failed", one.failed},
       {"lost", one.lost},
+      {"discarded", one.discarded.value_or(0)},
+      {"dead_lettered", one.dead_lettered.value_or(0)},
       {"oldest_offset", known(one.oldest_offset >= 0, one.oldest_offset)},
       {"oldest_age_ms", known(one.oldest_ms >= 0, std::max<int64_t>(now_ms - one.oldest_ms, 0))},
       {"oldest_deliveries", one.deliveries}};
@@ -140,7 +142,9 @@ void ReportQueue(groups::Coordinators& coordinators, groups::QueueReport queue,
                  const rpc::LogRanges& ranges, GroupJson report, cluster::InquiryDone done) {
   const size_t shown = std::min(queue.partitions.size(), kMaxGroupPartitionsShown);
   report["left_out"] = queue.partitions.size() - shown;
-  report["queue"] = {{"dead_letter_error", queue.dead_letter_error}};
+  report["queue"] = {{"dead_letter_error", queue.dead_letter_error},
+                     {"paused", queue.paused.has_value()},
+                     {"warning", queue.warning.value_or("")}};
   report["partitions"] = GroupJson::array();
   queue.partitions.resize(shown);
   SetQueueRanges(ranges, queue.partitions);

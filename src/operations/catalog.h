@@ -178,6 +178,8 @@ inline constexpr Operation kUseTopicInGroup = Use("UseTopicInGroup", needs::kRea
 inline constexpr Operation kSubscribe = Use("Subscribe", needs::kSeeOffsets);
 inline constexpr Operation kResetOffsets = NamedChange("ResetOffsets", needs::kReadGroup);
 inline constexpr Operation kResetOffsetsOfTopic = NamedChange("ResetOffsets", needs::kReadTopic);
+inline constexpr Operation kPurgeQueue = NamedChange("PurgeQueue", needs::kReadGroup);
+inline constexpr Operation kRedriveQueue = NamedChange("RedriveQueue", needs::kReadGroup);
 inline constexpr Operation kDeleteOffsets = Change("DeleteOffsets", needs::kRemoveGroup);
 inline constexpr Operation kDeleteGroup = Change("DeleteGroup", needs::kRemoveGroup);
 

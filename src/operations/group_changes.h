@@ -1,24 +1,19 @@
-// The rules for changes of group settings that all protocols share. Any thread.
+// Changes the settings of a group for all protocols. Any thread.
 #pragma once
 
-#include <string>
-
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "base/strings.h"
-#include "cluster/plan/share_settings.h"
-#include "operations/catalog.h"
-#include "operations/guard.h"
+#include "cluster/plan/group_settings.h"
+#include "groups/coordinators.h"
+#include "operations/context.h"
 
 namespace cairn::operations {
 
-// The cluster writes dead letters on behalf of the user who names their topic. Errors: those of
-// Guard::Check.
-inline absl::Status CheckDeadLetterTopic(const Guard& guard,
-                                         const cluster::ConfigureGroup& change) {
-  const auto found = change.settings.find(std::string(cluster::kDeadLetterTopic.name));
-  if (found == change.settings.end()) return absl::OkStatus();
-  const std::string topic(base::Trim(found->second.value_or("")));
-  return topic.empty() ? absl::OkStatus() : guard.Check(kProduce, {.name = topic});
-}
+// The client may alter the group. This checks its permissions on the topics concerned, creates a
+// queue that is declared, and waits until a declaration or a pause is in effect. The context's
+// guard lives until `done`. Errors: those of Guard::Check, cluster::Change and Commands::Run;
+// FAILED_PRECONDITION for declaring a consumer group; UNAVAILABLE, after which it may be repeated.
+void ConfigureGroup(const Context& context, groups::Coordinators& coordinators,
+                    cluster::ConfigureGroup change, absl::AnyInvocable<void(absl::Status)> done);
 
 }  // namespace cairn::operations

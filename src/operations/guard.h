@@ -4,6 +4,7 @@
 // below. Nothing else chooses a permission or an audit line.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -29,6 +30,8 @@ class Guard {
 
   // Whether ACL rules decide, and not a policy. Kafka's errors reveal more in some cases.
   virtual bool uses_acls() const = 0;
+  // For later checks on the client's behalf. Nullopt if nothing is guarded.
+  virtual std::optional<security::Caller> Identity() const { return std::nullopt; }
 
   // As Check, but only a denial is audited: for a further condition of an audited request.
   absl::Status Require(const Operation& operation, const Target& target) const {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -58,6 +59,11 @@ class CallGuard {
     return caller_ == nullptr ? nullptr : caller_->principals();
   }
   uint64_t security_version() const { return security_.version(); }
+  // As Guard::Identity.
+  std::optional<security::Caller> Identity() const {
+    if (security_.access == nullptr) return std::nullopt;
+    return Identify().value_or(security::Caller());
+  }
 
  private:
   absl::StatusOr<security::Caller> Identify() const;

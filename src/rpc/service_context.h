@@ -84,6 +84,7 @@ class CallReport final : public operations::Guard {
   bool May(const operations::Operation& operation, std::string_view name) const override {
     return guard_.May(operation, name);
   }
+  std::optional<security::Caller> Identity() const override { return guard_.Identity(); }
   bool uses_acls() const override { return context_.security.uses_acls(); }
 
   base::PoolUser pool_user() const { return PoolUserOf(context_.node.tenants().pools(), call_); }

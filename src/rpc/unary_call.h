@@ -1,6 +1,7 @@
 // UnaryCall: a call with one request and one response, whose work needs no state of its own.
 #pragma once
 
+#include <functional>
 #include <string_view>
 #include <utility>
 
@@ -93,23 +94,29 @@ class UnaryCallOf final : public UnaryCall {
   const google::protobuf::MessageLite& response() const override { return answer; }
 };
 
-// Adds a method that `run` of `service`, which outlives the table, carries out for admitted
-// callers.
+// Adds a method that `run(call, request, response)` carries out for admitted callers.
+template <typename Request, typename Response, typename Run>
+void AddUnaryFunction(Methods& methods, const ServiceContext& context, std::string_view path,
+                      const operations::Operation& operation, Run run) {
+  methods.Add(path, operation,
+              {.start = [&context, &operation, run](ServerCall& call, std::string_view bytes) {
+                auto* unary = new UnaryCallOf<Request, Response>(context, operation, call);
+                absl::Status parsed = ParseMessage(bytes, unary->request);
+                if (!parsed.ok()) {
+                  unary->End(std::move(parsed));
+                } else if (unary->IsAdmitted()) {
+                  run(unary, &unary->request, &unary->answer);
+                }
+              }});
+}
+
+// The same for a member of `service`, which outlives the table.
 template <typename Service, typename Request, typename Response>
 void AddUnary(Methods& methods, const ServiceContext& context, std::string_view path,
               const operations::Operation& operation, Service* service,
               void (Service::*run)(UnaryCall*, const Request*, Response*)) {
-  methods.Add(
-      path, operation,
-      {.start = [&context, &operation, service, run](ServerCall& call, std::string_view bytes) {
-        auto* unary = new UnaryCallOf<Request, Response>(context, operation, call);
-        absl::Status parsed = ParseMessage(bytes, unary->request);
-        if (!parsed.ok()) {
-          unary->End(std::move(parsed));
-        } else if (unary->IsAdmitted()) {
-          (service->*run)(unary, &unary->request, &unary->answer);
-        }
-      }});
+  AddUnaryFunction<Request, Response>(methods, context, path, operation,
+                                      std::bind_front(run, service));
 }
 
 // A callback that ends the call.

@@ -20,10 +20,10 @@ uint64_t WithoutReserve(uint64_t bytes) {
 uint64_t MemoryBudget::Sum() const {
   return kafka_requests + http2_requests + writes + replication + responses + forwarded_reads +
          tail_cache + index_cache + producer_state + archive_cache + archive_uploads + compaction +
-         (kafka_requests + responses) / kReservesPerPool;
+         delayed_jobs + (kafka_requests + responses) / kReservesPerPool;
 }
 
-// The shares add up to 82 %. The rest is for the code, connections, partitions and the allocator.
+// The shares add up to 86 %. The rest is for the code, connections, partitions and the allocator.
 MemoryBudget DivideMemory(const ServerConfig& config, uint64_t detected_bytes) {
   const ServerConfig defaults;
   const uint64_t limit =
@@ -50,7 +50,8 @@ MemoryBudget DivideMemory(const ServerConfig& config, uint64_t detected_bytes) {
       .archive_cache = cache(config.archive_cache_bytes, defaults.archive_cache_bytes, 8),
       .archive_uploads = percent(6),
       .compaction = cache(uint64_t{config.compaction_memory_mib} << 20,
-                          uint64_t{defaults.compaction_memory_mib} << 20, 5)};
+                          uint64_t{defaults.compaction_memory_mib} << 20, 5),
+      .delayed_jobs = percent(4)};
 }
 
 http::HttpLimits HttpLimitsOf(const MemoryBudget& budget, size_t max_connections) {

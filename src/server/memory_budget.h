@@ -25,6 +25,7 @@ struct MemoryBudget {
   uint64_t archive_cache = 0;
   uint64_t archive_uploads = 0;
   uint64_t compaction = 0;
+  uint64_t delayed_jobs = 0;
 
   uint64_t Sum() const;  // of the pools
 };

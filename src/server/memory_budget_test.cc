@@ -8,7 +8,7 @@ namespace {
 TEST(MemoryBudgetTest, TheDefaultsLeaveRoomWithinEveryLimit) {
   for (uint64_t limit = 512 << 20; limit <= uint64_t{1} << 40; limit *= 2) {
     const MemoryBudget budget = DivideMemory(ServerConfig(), limit);
-    EXPECT_LE(budget.Sum(), limit / 100 * 83) << limit;
+    EXPECT_LE(budget.Sum(), limit / 100 * 87) << limit;
     EXPECT_LE(budget.responses + budget.forwarded_reads, limit / 4) << limit;
     EXPECT_GE(budget.writes, 64u << 20) << limit;
   }

@@ -34,6 +34,7 @@ void AddMemoryMetrics(telemetry::Samples& samples, const MemorySources& sources,
   add("index_cache", host.index_cache().used_bytes(), budget.index_cache);
   add("producer_state", host.counters().producer_state_bytes, budget.producer_state);
   add("compaction", node.compaction().key_bytes, budget.compaction);
+  add("delayed_jobs", sources.delayed_jobs->used_bytes(), budget.delayed_jobs);
   if (archive == nullptr) return;
   const cluster::ArchiveStatus status = archive->status();
   add("archive_cache", status.cache_bytes, budget.archive_cache);

@@ -14,6 +14,7 @@ struct MemorySources {
   const MemoryBudget* budget;
   const base::MemoryPool* kafka_requests;
   const base::MemoryPool* http2_requests;
+  const base::MemoryPool* delayed_jobs;
 };
 
 // `archive` may be null. Any thread.

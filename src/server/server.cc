@@ -71,7 +71,9 @@ absl::Status Server::Impl::Start() {
   coordinators.reserve(shards_.size());
   for (size_t i = 0; i < shards_.size(); ++i)
     coordinators.push_back({coordinator_loops_[i].get(), readers_[i].get()});
-  groups_ = std::make_unique<ServerGroups>(config_, *node_, groups_loop_, coordinators, logger_);
+  groups_ = std::make_unique<ServerGroups>(
+      config_, *node_, groups_loop_, coordinators, logger_,
+      ServerGroups::Queues{security_->access(), memory_.delayed_jobs});
   groups_here_ = groups_.get();
   if (archive_ != nullptr) archive_->StartSnapshots(config_, *node_, groups_->client());
   schemas_ = std::make_unique<ServerSchemas>(*node_);

@@ -16,11 +16,16 @@ namespace cairn::server {
 // Thread-safe, as its parts are.
 class ServerGroups {
  public:
+  struct Queues {
+    const security::Access* access;  // may be null
+    uint64_t schedule_bytes;
+  };
+
   // The coordinators run on `shards`, and the rest on `loop`. All referents outlive this
   // object.
   ServerGroups(const ServerConfig& config, cluster::Node& node, env::EventLoop& loop,
-               const std::vector<cluster::CoordinatorExecutors>& shards,
-               monitoring::Logger& logger);
+               const std::vector<cluster::CoordinatorExecutors>& shards, monitoring::Logger& logger,
+               const Queues& queues);
   ~ServerGroups();
 
   // Adds the calls of other nodes about consumer groups. `here` is null while the server starts.

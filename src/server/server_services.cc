@@ -260,7 +260,8 @@ MetricSources Server::Impl::Sources() {
           .archive = archive_.get(),
           .memory = {.budget = &memory_,
                      .kafka_requests = kafka_requests_.get(),
-                     .http2_requests = http2_requests_.get()},
+                     .http2_requests = http2_requests_.get(),
+                     .delayed_jobs = groups_->coordinators().options().schedule_memory.get()},
           .health = [this] { return Health(); }};
 }
 

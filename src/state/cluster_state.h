@@ -40,7 +40,8 @@ bool HaveSameSalts(const Verifiers& a, const Verifiers& b);
 struct GroupOffset {
   uint64_t offset = 0;
   std::string metadata = {};
-  bool of_queue = false;  // the start offset of a share group, which has no metadata
+  bool of_queue = false;      // the start offset of a share group, which has no metadata
+  std::string finished = {};  // its finished jobs above that, as base::SpansText
 
   friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
 };

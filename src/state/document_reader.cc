@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "base/escaped_name.h"
 #include "base/items.h"
+#include "base/offset_spans.h"
 #include "base/quantity.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -256,13 +257,25 @@ class DocumentReader {
     document_.lines[GroupSubject(node.key)] = node.line;
   }
 
+  std::string Finished(const YamlNode* node) {
+    if (node == nullptr) return "";
+    std::string text;
+    for (const YamlNode& line : Items(node, Kind::kList)) text += Text(line) + " ";
+    const auto spans = base::ParseSpans(text);
+    if (!spans) Reject(*node, "finished must have ranges such as 5+3 1+2");
+    return spans ? SpansText(*spans) : "";
+  }
+
   GroupOffset Committed(const YamlNode& node) {
     if (node.kind != Kind::kMap) return {.offset = OffsetOf(node)};
-    Fields fields = FieldsOf(node, {"offset", "metadata", "start"});
+    Fields fields = FieldsOf(node, {"offset", "metadata", "start", "finished"});
     if (const YamlNode* const start = fields["start"]) {
-      if (node.items.size() > 1) Reject(node, "start cannot be combined with offset or metadata");
-      return {.offset = OffsetOf(*start), .of_queue = true};
+      if (fields["offset"] != nullptr || fields["metadata"] != nullptr)
+        Reject(node, "start cannot be combined with offset or metadata");
+      return {
+          .offset = OffsetOf(*start), .of_queue = true, .finished = Finished(fields["finished"])};
     }
+    if (fields["finished"] != nullptr) Reject(node, "finished requires start");
     GroupOffset committed{.offset = OffsetOf(Required(node, fields, "offset"))};
     if (const YamlNode* const metadata = fields["metadata"]) {
       committed.metadata = Text(*metadata);

@@ -139,13 +139,31 @@ class DocumentWriter {
 
   void Group(const std::string& name, const Configs& settings) { Values(1, name, settings); }
 
+  void Start(int32_t partition, const GroupOffset& start) {
+    constexpr size_t kRangeLineBytes = 200;
+    if (start.finished.size() > finished_room_)
+      Line(3, "# too many finished ranges: these jobs will be repeated");
+    if (start.finished.empty() || start.finished.size() > finished_room_)
+      return Line(3, base::StrCat(partition, ": {start: ", start.offset, "}"));
+    finished_room_ -= start.finished.size();
+    Line(3, base::StrCat(partition, ":"));
+    Line(4, base::StrCat("start: ", start.offset));
+    Line(4, "finished:");
+    for (size_t at = 0; at < start.finished.size();) {
+      const size_t end =
+          std::min(start.finished.find(' ', at + kRangeLineBytes), start.finished.size());
+      Line(5, "- " + Scalar(start.finished.substr(at, end - at)));
+      at = end + 1;
+    }
+  }
+
   void Offsets(const std::string& group, const GroupOffsets& offsets) {
     Entry(1, group);
     std::string_view topic;
     for (const auto& [place, committed] : offsets) {
       if (std::exchange(topic, place.first) != place.first) Entry(2, place.first);
       if (committed.of_queue) {
-        Line(3, base::StrCat(place.second, ": {start: ", committed.offset, "}"));
+        Start(place.second, committed);
         continue;
       }
       Line(3, committed.metadata.empty()
@@ -156,6 +174,8 @@ class DocumentWriter {
   }
 
   std::string text_;
+  // A document must stay readable. Without its ranges, a queue only repeats jobs.
+  size_t finished_room_ = kMaxDocumentBytes / 2;
 };
 
 }  // namespace

@@ -235,7 +235,9 @@ class Planner {
     for (const auto& [place, committed] : offsets) {
       const auto present = old.find(place);
       const bool exists = present != old.end();
-      if (exists && present->second.offset == committed.offset) continue;
+      if (exists && present->second.offset == committed.offset &&
+          (committed.finished.empty() || present->second.finished == committed.finished))
+        continue;
       if (exists && !options_.replaces_offsets.contains(place.first)) {
         kept.insert(place.first);
       } else if (const auto end = EndOf(place.first, place.second);

@@ -7,6 +7,7 @@
 #include "base/json_bytes.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
+#include "cluster/plan/share_settings.h"
 #include "groups/group_errors.h"
 
 namespace cairn::state {
@@ -93,7 +94,8 @@ void SnapshotWriter::ReadMetadata() {
   state.quotas.emplace();
   for (const auto& [entity, limits] : view->metadata.quotas) (*state.quotas)[entity] = limits;
   state.groups.emplace();
-  for (const auto& [id, settings] : view->metadata.group_settings) (*state.groups)[id] = settings;
+  for (const auto& [id, settings] : view->metadata.group_settings)
+    (*state.groups)[id] = cluster::VisibleSettings(settings);
   state.offsets.emplace();
 }
 
@@ -103,8 +105,8 @@ void SnapshotWriter::ReadNextGroup() {
     return snapshot_.state.offsets->empty() ? Put() : ReadLogEnds();
   }
   groups::Ask<groups::ReadOffsetsCall>(
-      *dependencies_.groups, {.group = unread_groups_.back()}, groups::kCallNs,
-      scope_.Bind([this](const absl::StatusOr<groups::OffsetsAnswer>& answer) {
+      *dependencies_.groups, {.group = unread_groups_.back(), .with_finished = true},
+      groups::kCallNs, scope_.Bind([this](const absl::StatusOr<groups::OffsetsAnswer>& answer) {
         const std::string& group = unread_groups_.back();
         const absl::Status status =
             answer.ok() ? groups::StatusOf(answer->error, group) : answer.status();
@@ -124,7 +126,7 @@ void SnapshotWriter::TakeOffsets(const std::string& group, const groups::Offsets
     }
     (*snapshot_.state.offsets)[group][{one.topic, one.partition}] = {
         static_cast<uint64_t>(one.offset), base::IsUtf8(one.metadata) ? one.metadata : "",
-        one.of_queue.value_or(false)};
+        one.of_queue.value_or(false), one.finished.value_or("")};
   }
 }
 

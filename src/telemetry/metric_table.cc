@@ -241,10 +241,12 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      kGroup},
     {Metric::kQueueOutcomes, "cairn_queue_outcomes_total", kCounter, "record",
      "Records of a queue that were accepted, released, rejected, expired, exhausted (the delivery "
-     "limit) or lost (removed from the log while unfinished)",
+     "limit) or lost (removed from the log while unfinished). Failed ones are then dead_lettered "
+     "or discarded",
      kGroupAndOutcome},
     {Metric::kQueueDeadLettersBlocked, "cairn_queue_dead_letters_blocked", kGauge, "",
      "1 while the dead letters of a queue cannot be written", kGroup},
+    {Metric::kQueuePaused, "cairn_queue_paused", kGauge, "", "1 while a queue is paused", kGroup},
     {Metric::kTransactionsOpen, "cairn_transactions_open", kGauge, "transaction",
      "Open or ending transactions that this node coordinates"},
     {Metric::kTransactionsEnded, "cairn_transactions_ended_total", kCounter, "transaction",

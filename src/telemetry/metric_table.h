@@ -87,6 +87,7 @@ enum class Metric : uint8_t {
   kQueueOldest,
   kQueueOutcomes,
   kQueueDeadLettersBlocked,
+  kQueuePaused,
   kTransactionsOpen,
   kTransactionsEnded,
   kTransactionRequestsLate,

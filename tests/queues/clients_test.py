@@ -10,7 +10,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import LIMIT_S, Cairn, Lab, free_ports, wait_until
+from confluent_kafka.admin import AdminClient, NewTopic
+from harness import LIMIT_S, Cairn, Kafka, Lab, free_ports, wait_until
 from queue_client import Queue
 
 HERE, CLIENTS = Path(__file__).resolve().parent, os.environ["CLIENTS"]
@@ -77,6 +78,21 @@ class ClientsTest(unittest.TestCase):
         self.assertEqual(received, set(self.sent))
         self.assertEqual([job for job, times in self.finished().items() if times > 1], [])
         self.assertEqual(set(cluster.run("consume", "letters", "--linearizable").split()), {job for job in self.sent if job.startswith("bad")})
+
+
+class MigrationTest(unittest.TestCase):
+    def test_the_mirror_copies_the_settings_that_a_queue_has_from_its_brokers(self):
+        lab = self.enterContext(Lab(os.environ["CAIRN"], self.enterContext(tempfile.TemporaryDirectory())))
+        state = [f"share.coordinator.state.topic.{name}=1" for name in ("replication.factor", "min.isr", "num.partitions")]
+        kafka = Kafka(lab, f"{CLIENTS}/mvn", 1, ("group.share.record.lock.duration.ms=60000", "group.share.delivery.count.limit=10", *state))
+        admin = AdminClient({"bootstrap.servers": kafka.address})
+        admin.create_topics([NewTopic("jobs", 1)])["jobs"].result()
+        worker = lab.start("worker", [*WORKERS[1], kafka.address, "jobs"])
+        producer = Queue(kafka, "jobs").producer()
+        wait_until(lambda: producer.produce("jobs", "job") or "finished" in worker.output(), "the queue has a start offset")
+        node = Cairn(lab, "node")
+        node.run("mirror", "run", "--once", "jobs", "--from", kafka.address)
+        self.assertEqual(node.json("queue", "describe", "jobs")["settings"], {"share.record.lock.duration.ms": "60000", "share.delivery.count.limit": "10"})
 
 
 if __name__ == "__main__":

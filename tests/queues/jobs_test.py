@@ -53,7 +53,7 @@ class JobsTest(unittest.TestCase):
         self.assertEqual(len(letters), 3)
         self.assertRegex(letters[0], b"key 3 bad trace=7,.*topic=failing,.*offset=0,.*count=1,.*rejected")
         self.assertRegex(letters[1], b"flaky .*count=2,.*delivery limit")
-        self.assertRegex(letters[2], b"too late .*12 hours")
+        self.assertRegex(letters[2], b"too late .*30 days")
 
     def test_a_delayed_job_comes_after_its_time_and_blocks_no_other(self):
         queue = self.queue("delayed")

@@ -14,7 +14,7 @@ def value_of(job: Job) -> str:
     return base64.b64decode(job["value"]).decode()
 
 
-def acknowledgement(job: Job, action: str, **more: int) -> Job:
+def acknowledgement(job: Job, action: str, **more: object) -> Job:
     return {name: job[name] for name in ("topic", "partition", "offset")} | {"action": action, **more}
 
 
@@ -55,7 +55,7 @@ class Queue:
         wait_until(has_all, f"{count} jobs have come")
         return jobs
 
-    def acknowledge(self, jobs: list[Job], action: str = "ACCEPT", worker: str = "w", **more: int) -> list[str]:
+    def acknowledge(self, jobs: list[Job], action: str = "ACCEPT", worker: str = "w", **more: object) -> list[str]:
         """Returns the reasons of those that were refused."""
         request = {"group": self.name, "worker": worker, "acknowledgements": [acknowledgement(job, action, **more) for job in jobs]}
         return [one["reason"] for one in self.cluster.call_until_ok("cairn.v1.Queues/Acknowledge", request)["refused"]]

@@ -264,6 +264,16 @@ void AddQueueFlags(CLI::App& command, ConsumeFlags& flags) {
       ->type_name("COMMAND")
       ->check(not_empty)
       ->needs(queue);
+  constexpr uint32_t kMaxConcurrency = 256;  // each takes a thread
+  AddNumber(command, "--concurrency", flags.concurrency,
+            "With --exec, run up to this many jobs at once (default: 1)")
+      ->type_name("N")
+      ->check(CLI::Range(uint32_t{1}, kMaxConcurrency))
+      ->needs("--exec");
+  AddNumber(
+      command, "--time-limit", flags.time_limit_ms, base::unit::kMilliseconds,
+      "With --exec, stop a command after this time and release its job; 0: never (default: 1h)")
+      ->needs("--exec");
 }
 
 absl::Status ConsumeAsChosen(const ConsumeFlags& flags) {
@@ -294,7 +304,7 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
       }};
   // A script gets the same records and bytes with and without schemas, unless it asks. Only JSON
   // output gains fields.
-  const bool is_wanted = flags.decode || PrintsToTerminal();
+  const bool is_wanted = flags.decode || (flags.exec.empty() && PrintsToTerminal());
   const bool only_adds = flags.format == "json" && flags.record_schemas.empty() &&
                          flags.find.empty() && flags.field.empty() && !flags.key;
   if (sources.registry != nullptr || (!is_wanted && !only_adds)) return sources;

@@ -35,6 +35,7 @@ struct GroupFlags {
   std::string to;
   bool dry_run = false;
   bool yes = false;
+  bool force = false;
 
   bool json() const { return client.output == OutputFormat::kJson; }
 };
@@ -115,8 +116,7 @@ void PrintGroupJson(const GroupInfo& info,
                     {"assignor", info.assignor},
                     {"members", info.members.size()},
                     {"partitions", partitions}};
-  if (info.is_queue) json["queue"] = true;
-  if (!info.dead_letter_error.empty()) json["dead_letter_error"] = info.dead_letter_error;
+  if (info.is_queue) AddQueueJson(info, json);
   std::cout << base::DumpJson(json) << '\n';
 }
 
@@ -159,7 +159,8 @@ absl::StatusOr<GroupReset> ReadReset(const GroupFlags& flags) {
   GroupReset reset{.group = flags.group,
                    .topic = flags.topic.substr(0, colon),
                    .value = position.at.value,
-                   .dry_run = flags.dry_run};
+                   .dry_run = flags.dry_run,
+                   .force = flags.force};
   if (colon != std::string::npos) {
     const char* const end = flags.topic.data() + flags.topic.size();
     int32_t partition = 0;
@@ -255,6 +256,8 @@ void AddGroupCommand(CLI::App& app, Chosen& chosen) {
                    "partition, an age (1h), or a date or time")
       ->type_name("POSITION")
       ->required();
+  reset->add_flag("--force", reset_flags->force,
+                  "Reset a queue although it has workers; they lose their jobs");
   reset->add_flag("--dry-run", reset_flags->dry_run, "Show the changes without applying them");
 
   auto [remove, remove_flags] = add(

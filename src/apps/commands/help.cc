@@ -33,6 +33,10 @@ constexpr std::pair<const char*, const char*> kHelpExamples[] = {
      "cairn topic create prices --cleanup-policy compact -c delete.retention.ms=3600000"},
     {"topic alter", "cairn topic alter orders --retention-bytes 10GB"},
     {"topic delete-records", "cairn topic delete-records orders --before 7d"},
+    {"queue create", "cairn queue create mailers --topics mails --deliveries 10"},
+    {"queue redrive",
+     "cairn queue redrive mailers --dry-run\n"
+     "cairn queue redrive mailers --since 2h --reason 'exit status 7'"},
     {"group set", "cairn group set mailers --lock 5m --deliveries 10 --dead-letters failed-mails"},
     {"group reset",
      "cairn group reset billing --topic orders --to 1h --dry-run\n"

@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
+#include <csignal>
 #include <iostream>
 #include <map>
 #include <utility>
@@ -13,6 +15,8 @@
 #include "apps/records/output_writer.h"
 #include "apps/records/record_printer.h"
 #include "apps/report.h"
+#include "apps/workers.h"
+#include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -30,35 +34,83 @@ class QueueCommand {
  public:
   QueueCommand(const ConsumeFlags& flags, std::shared_ptr<Client> client)
       : flags_(flags),
-        consumer_(std::move(client), {.group = flags.queue, .topics = flags.topics}),
+        consumer_(std::move(client),
+                  {.group = flags.queue,
+                   .topics = flags.topics,
+                   .max_hold_ms = flags.exec.empty() ? QueueOptions().max_hold_ms : INT64_MAX}),
         printer_(flags.format, flags.key_separator) {
     const decoding::SchemaSources schemas = SchemasOf(flags);
     for (const std::string& topic : flags.topics) decoders_.try_emplace(topic, schemas, topic);
   }
 
   absl::Status Run() {
-    for (uint64_t left = flags_.count; left > 0 && !Interrupted();) {
-      const uint64_t wanted = flags_.exec.empty() ? std::min(left, kPrintedJobs) : 1;
+    WorkOn(
+        flags_.concurrency, flags_.concurrency,
+        [this](size_t /*thread*/) {
+          const absl::Status status = Work();
+          const base::MutexLock lock(mutex_);
+          failure_.Update(status);
+          return true;
+        },
+        [this] { TellChanges(); });
+    TellChanges();
+    const base::MutexLock lock(mutex_);
+    return failure_;
+  }
+
+ private:
+  absl::Status Work() {
+    Stopwatch undecided;
+    for (uint64_t wanted = Reserve(0); wanted > 0;) {
       auto jobs = consumer_.NextJobs(static_cast<int32_t>(wanted), kJobWaitMs);
       if (!jobs.ok()) {
         CAIRN_RETURN_IF_ERROR(Tolerate(jobs.status()));
         WaitInterrupted(kJobWaitMs);
       } else if (!jobs->empty()) {
         CAIRN_RETURN_IF_ERROR(flags_.exec.empty() ? Print(*jobs) : Execute(jobs->front()));
-        left -= jobs->size();
-      } else if (!flags_.follow) {
+        wanted -= jobs->size();
+        undecided = {};
+      } else if (!flags_.follow && !consumer_.status().may_have_more) {
         break;
+      } else if (!flags_.follow && undecided.seconds() > flags_.client.timeout_s) {
+        return absl::UnavailableError(
+            "the queue may have more jobs, but could not deliver them within --timeout");
       }
+      wanted = Reserve(wanted);
     }
     return absl::OkStatus();
   }
 
- private:
+  // Takes the next jobs from --count. 0: the worker ends.
+  uint64_t Reserve(uint64_t unused) {
+    const base::MutexLock lock(mutex_);
+    if (Interrupted() || !failure_.ok()) return 0;
+    left_ += unused;
+    const uint64_t taken = std::min(left_, flags_.exec.empty() ? kPrintedJobs : 1);
+    left_ -= taken;
+    return taken;
+  }
+
+  void Tell(const std::string& line) const {
+    const base::MutexLock lock(mutex_);
+    std::cerr << line + "\n";
+  }
+
+  // On the main thread.
+  void TellChanges() {
+    const bool is_paused = consumer_.status().paused;
+    if (std::exchange(was_paused_, is_paused) != is_paused)
+      Tell(is_paused ? "the queue is paused" : "the queue has resumed");
+    if (Interrupted() && running_ > 0 && isatty(STDERR_FILENO) != 0 &&
+        !std::exchange(has_told_interrupt_, true))
+      Tell("finishing the running jobs; another signal stops them");
+  }
+
   // With --follow, a worker outlasts an outage of the cluster.
   absl::Status Tolerate(absl::Status status) const {
     const bool is_outage = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
     if (!absl::IsAborted(status) && !(is_outage && flags_.follow)) return status;
-    std::cerr << "warning: " << OneLine(base::StdView(status.message())) << '\n';
+    Tell("warning: " + OneLine(base::StdView(status.message())));
     return absl::OkStatus();
   }
 
@@ -67,6 +119,7 @@ class QueueCommand {
     std::vector<Header> headers;
     headers.reserve(record.headers.size());
     for (const OwnedRecord::Header& one : record.headers) headers.push_back({one.name, one.value});
+    const base::MutexLock lock(format_mutex_);
     printer_.Append({record.offset, record.timestamp_ms, record.key, record.value, headers},
                     flags_.topics.size() > 1 ? record.topic : "", record.partition,
                     decoders_.at(record.topic), text);
@@ -79,15 +132,44 @@ class QueueCommand {
     return Tolerate(consumer_.AcceptAll(jobs));
   }
 
+  std::string FateOf(const Job& job, bool rejects) const {
+    const QueueStatus queue = consumer_.status();
+    const char* const verdict = rejects ? "rejected" : "released";
+    if (queue.delivery_limit == 0 || (!rejects && job.delivery_count() < queue.delivery_limit))
+      return verdict;
+    const std::string cause = rejects ? verdict : "reached the delivery limit";
+    if (queue.discards_failed) return cause + ", discarded: the queue has no dead-letter topic";
+    return cause + (queue.dead_letter_topic.empty() ? ", kept as failed"
+                                                    : ", goes to " + queue.dead_letter_topic);
+  }
+
   absl::Status Execute(Job& job) {
+    using Cause = JobExit::Cause;
+    if (Interrupted()) return Tolerate(job.Return());
     std::string input;
     Format(job, input);
-    CAIRN_ASSIGN_OR_RETURN(const int status, RunJobCommand(flags_.exec, job, input));
+    ++running_;
+    const auto ended = RunJobCommand(flags_.exec, job, input, flags_.time_limit_ms);
+    --running_;
+    CAIRN_RETURN_IF_ERROR(ended.status());
+    const int status = ended->cause == Cause::kOwn ? ended->status : -1;
     if (status == 0) return Tolerate(job.Accept());
     const OwnedRecord& record = job.record();
-    std::cerr << record.topic << '/' << record.partition << " offset " << record.offset
-              << ", delivery " << job.delivery_count() << ": exit status " << status
-              << (status == EX_DATAERR ? ", rejected\n" : ", released\n");
+    const std::string name = base::StrCat(record.topic, "/", record.partition, " offset ",
+                                          record.offset, ", delivery ", job.delivery_count(), ": ");
+    if (ended->cause == Cause::kLockLost) {
+      Tell(name + "killed, because its lock is lost");
+      return absl::OkStatus();
+    }
+    if (ended->cause == Cause::kInterrupt) {
+      Tell(name + "killed, and returned to the queue");
+      return Tolerate(job.Return());
+    }
+    const std::string reason =
+        status < 0 ? "exceeded the time limit of " + ExactDuration(flags_.time_limit_ms)
+                   : base::StrCat("exit status ", status);
+    job.SetError(reason);
+    Tell(base::StrCat(name, reason, ", ", FateOf(job, status == EX_DATAERR)));
     CAIRN_RETURN_IF_ERROR(Tolerate(status == EX_DATAERR ? job.Reject() : job.Release()));
     if (status != kNotExecutable && status != kNoSuchCommand) return absl::OkStatus();
     // A mistyped command must not use up the deliveries of every job.
@@ -99,12 +181,21 @@ class QueueCommand {
   const RecordPrinter printer_;
   std::map<std::string, decoding::RecordDecoder> decoders_;  // by topic
   SharedOutput output_{STDOUT_FILENO};
+  mutable base::Mutex format_mutex_;  // for the decoders
+  mutable base::Mutex mutex_;
+  uint64_t left_ CAIRN_GUARDED_BY(mutex_) = flags_.count;
+  absl::Status failure_ CAIRN_GUARDED_BY(mutex_);
+  std::atomic<int> running_ = 0;
+  bool was_paused_ = false;
+  bool has_told_interrupt_ = false;
 };
 
 }  // namespace
 
 absl::Status ConsumeQueue(const ConsumeFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
+  // A suspended worker would lose its locks while its jobs run.
+  if (!flags.exec.empty()) std::signal(SIGTSTP, SIG_IGN);
   return QueueCommand(flags, std::move(client)).Run();
 }
 

@@ -1,5 +1,6 @@
 #include "apps/queues/job_command.h"
 
+#include <fcntl.h>
 #include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -7,16 +8,23 @@
 
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <csignal>
+#include <future>
+#include <utility>
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "apps/interrupt.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
 namespace {
 
 constexpr int kExitOfSignals = 128;
+constexpr auto kJobCheckInterval = std::chrono::milliseconds(50);
+// Between SIGTERM and SIGKILL, at the time limit.
+constexpr auto kJobGracePeriod = std::chrono::seconds(5);
 
 // Returns 0 or an errno value.
 int SpawnJobShell(std::string& command, int input, char* const* environment, pid_t& child) {
@@ -30,8 +38,10 @@ int SpawnJobShell(std::string& command, int input, char* const* environment, pid
   sigemptyset(&signals);
   posix_spawnattr_setsigmask(&attributes, &signals);
   sigaddset(&signals, SIGPIPE);
+  sigaddset(&signals, SIGTSTP);
   posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+  posix_spawnattr_setflags(&attributes,
+                           POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
   std::string name = "sh";
   std::string flag = "-c";
   const std::array<char*, 4> arguments = {name.data(), flag.data(), command.data(), nullptr};
@@ -42,9 +52,55 @@ int SpawnJobShell(std::string& command, int input, char* const* environment, pid
   return error;
 }
 
+// With WNOWAIT the child stays a zombie, so its id cannot be reused. Returns -1 after an error.
+int AwaitJobChild(pid_t child, int options = 0) {
+  siginfo_t info{};
+  while (waitid(P_PID, static_cast<id_t>(child), &info, WEXITED | options) < 0) {
+    if (errno != EINTR) return -1;
+  }
+  return info.si_code == CLD_EXITED ? info.si_status : kExitOfSignals + info.si_status;
+}
+
+JobExit SuperviseJob(pid_t child, const Job& job, int64_t limit_ms) {
+  using Cause = JobExit::Cause;
+  auto ended = std::async(std::launch::async, AwaitJobChild, child, WNOWAIT);
+  const auto limit = std::chrono::steady_clock::now() + std::chrono::milliseconds(limit_ms);
+  Cause cause = Cause::kOwn;
+  while (ended.wait_for(kJobCheckInterval) != std::future_status::ready) {
+    if (!job.IsLocked() || InterruptedAgain()) {
+      cause = job.IsLocked() ? Cause::kInterrupt : Cause::kLockLost;
+      break;
+    }
+    const auto now = std::chrono::steady_clock::now();
+    if (limit_ms == 0 || now < limit) continue;
+    if (std::exchange(cause, Cause::kTimeLimit) == Cause::kOwn) kill(-child, SIGTERM);
+    if (now > limit + kJobGracePeriod) break;
+  }
+  if (cause != Cause::kOwn) kill(-child, SIGKILL);
+  return {cause, ended.get()};
+}
+
+// A second shell reads a pipe that only this process can write. If that closes, it kills the job.
+absl::StatusOr<JobExit> SuperviseWithWatchdog(pid_t child, const Job& job, int64_t limit_ms) {
+  std::array<int, 2> ends{};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "cannot create a pipe");
+  const absl::Cleanup closes = [&ends] {
+    for (const int end : ends) close(end);
+  };
+  std::string script = base::StrCat("trap '' TERM; read line; kill -9 -", child);
+  pid_t watchdog = 0;
+  if (const int error = SpawnJobShell(script, ends[0], environ, watchdog); error != 0)
+    return absl::ErrnoToStatus(error, "cannot start /bin/sh");
+  const JobExit result = SuperviseJob(child, job, limit_ms);
+  kill(watchdog, SIGKILL);
+  AwaitJobChild(watchdog);
+  return result;
+}
+
 }  // namespace
 
-absl::StatusOr<int> RunJobCommand(std::string command, const Job& job, std::string_view input) {
+absl::StatusOr<JobExit> RunJobCommand(std::string command, const Job& job, std::string_view input,
+                                      int64_t limit_ms) {
   // Unlike a pipe, a file cannot block this process if the command does not read it.
   const int file = memfd_create("job", MFD_CLOEXEC);
   if (file < 0) return absl::ErrnoToStatus(errno, "cannot create the command's input");
@@ -72,11 +128,10 @@ absl::StatusOr<int> RunJobCommand(std::string command, const Job& job, std::stri
   if (const int error = SpawnJobShell(command, file, environment.data(), child); error != 0) {
     return absl::ErrnoToStatus(error, "cannot start /bin/sh");
   }
-  int status = 0;
-  while (waitpid(child, &status, 0) < 0) {
-    if (errno != EINTR) return absl::ErrnoToStatus(errno, "cannot wait for the command");
-  }
-  return WIFEXITED(status) ? WEXITSTATUS(status) : kExitOfSignals + WTERMSIG(status);
+  auto result = SuperviseWithWatchdog(child, job, limit_ms);
+  if (!result.ok()) kill(-child, SIGKILL);
+  if (AwaitJobChild(child) < 0) return absl::ErrnoToStatus(errno, "cannot wait for the command");
+  return result;
 }
 
 }  // namespace cairn::apps

@@ -1,6 +1,7 @@
 // Runs the command of `cairn consume --exec` for one job.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -9,9 +10,17 @@
 
 namespace cairn::apps {
 
-// Runs `command` with /bin/sh, and returns its exit status; 128 + N after signal N. The command
-// gets `input` on stdin, and the job's position and delivery count in its environment. Errors: the
-// shell could not be started.
-absl::StatusOr<int> RunJobCommand(std::string command, const Job& job, std::string_view input);
+struct JobExit {
+  enum class Cause : uint8_t { kOwn, kTimeLimit, kLockLost, kInterrupt };
+  Cause cause = Cause::kOwn;
+  int status = 0;  // 128 + N after signal N
+};
+
+// Runs `command` with /bin/sh in a session of its own, which a terminal's signals do not reach. It
+// gets `input` on stdin, and the job's position and delivery count in its environment. Its process
+// group is killed after `limit_ms` (0: never), without the job's lock, at a second interrupt, or
+// if this process dies. Any thread. Errors: the shell could not be started.
+absl::StatusOr<JobExit> RunJobCommand(std::string command, const Job& job, std::string_view input,
+                                      int64_t limit_ms);
 
 }  // namespace cairn::apps

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "apps/admin_command.h"
 #include "apps/interactive.h"
@@ -18,20 +19,6 @@
 #include "cluster/plan/share_settings.h"
 
 namespace cairn::apps {
-namespace {
-
-using GroupChanges = std::map<std::string, std::optional<std::string>>;
-
-struct GroupSetFlags {
-  ClientFlags client;
-  std::string group;
-  std::optional<int32_t> lock_ms;
-  std::optional<int32_t> deliveries;
-  std::optional<int32_t> retry_delay_ms;
-  std::optional<std::string> dead_letters;
-  std::vector<std::string> configs;
-  std::vector<std::string> defaults;
-};
 
 absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
   GroupChanges changes;
@@ -43,6 +30,12 @@ absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
   set(cluster::kRetryDelay, flags.retry_delay_ms);
   set(cluster::kDeadLetterTopic, flags.dead_letters);
   if (flags.dead_letters) changes[std::string(cluster::kDeadLetterCopies.name)] = "true";
+  if (!flags.topics.empty())
+    changes[std::string(cluster::kQueueTopics.name)] = absl::StrJoin(flags.topics, ",");
+  if (flags.discards_failed) {
+    changes[std::string(cluster::kQueueDiscards.name)] = "true";
+    changes[std::string(cluster::kDeadLetterTopic.name)] = "";
+  }
   for (const std::string& config : flags.configs) {
     const size_t equals = config.find('=');
     if (equals == std::string::npos) {
@@ -63,6 +56,8 @@ absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
   }
   return changes;
 }
+
+namespace {
 
 void WarnAboutDeadLetterTopic(const std::shared_ptr<Client>& client, const std::string& name) {
   auto topic = Admin(client).DescribeTopic(name);
@@ -109,25 +104,56 @@ std::string OldestJobText(const GroupInfo& info, const GroupInfo::Jobs& jobs) {
 
 }  // namespace
 
+void AddSettingFlags(CLI::App& command, GroupSetFlags& flags) {
+  command.add_option("--topics", flags.topics, "The topics of a queue, separated by commas")
+      ->type_name("TOPIC")
+      ->delimiter(',');
+  AddNumber(command, "--lock", flags.lock_ms, base::unit::kMilliseconds,
+            "How long a worker may hold a job without renewing its lock");
+  AddNumber(command, "--deliveries", flags.deliveries, "A job fails after this many deliveries")
+      ->type_name("N");
+  AddNumber(command, "--retry-delay", flags.retry_delay_ms, base::unit::kMilliseconds,
+            "Delay before a job's second delivery; it doubles with each further one");
+  command
+      .add_option_function<std::string>(
+          "--dead-letters", [&flags](const std::string& topic) { flags.dead_letters = topic; },
+          "Copy failed jobs to this topic; with '', a declared queue keeps them, and another "
+          "discards them")
+      ->type_name("TOPIC");
+  command.add_option("--config", flags.configs, "Set a setting by its Kafka name; can be repeated")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false);
+  command
+      .add_flag("--discard-failed", flags.discards_failed,
+                "Discard failed jobs, and only count them")
+      ->excludes("--dead-letters");
+}
+
+GroupInfo::Jobs TotalJobs(const GroupInfo& info) {
+  using Jobs = GroupInfo::Jobs;
+  Jobs total;
+  for (const GroupInfo::Partition& row : info.partitions) {
+    const Jobs jobs = row.jobs.value_or(Jobs());
+    for (const auto count : {&Jobs::available, &Jobs::acquired, &Jobs::delayed, &Jobs::failed,
+                             &Jobs::lost, &Jobs::discarded, &Jobs::dead_lettered})
+      total.*count += jobs.*count;
+  }
+  return total;
+}
+
+void AddQueueJson(const GroupInfo& info, nlohmann::ordered_json& json) {
+  json["queue"] = true;
+  json["paused"] = info.paused;
+  json["settings"] = info.settings;
+  if (!info.dead_letter_error.empty()) json["dead_letter_error"] = info.dead_letter_error;
+  if (!info.warning.empty()) json["warning"] = info.warning;
+}
+
 void AddGroupSetCommand(CLI::App& group, Chosen& chosen) {
   auto [command, flags] = AddAdminSubcommand<GroupSetFlags, std::shared_ptr<Client>>(
       group, chosen, "set", "Change the settings of a queue or consumer group", SetGroup);
   command->add_option("GROUP", flags->group, "Group name; the group need not exist")->required();
-  AddNumber(*command, "--lock", flags->lock_ms, base::unit::kMilliseconds,
-            "How long a worker may hold a job without renewing its lock");
-  AddNumber(*command, "--deliveries", flags->deliveries, "A job fails after this many deliveries")
-      ->type_name("N");
-  AddNumber(*command, "--retry-delay", flags->retry_delay_ms, base::unit::kMilliseconds,
-            "Delay before a job's second delivery; it doubles with each further one");
-  command
-      ->add_option_function<std::string>(
-          "--dead-letters", [to = flags](const std::string& topic) { to->dead_letters = topic; },
-          "Copy failed jobs to this topic; '' discards them")
-      ->type_name("TOPIC");
-  command
-      ->add_option("--config", flags->configs, "Set a setting by its Kafka name; can be repeated")
-      ->type_name("NAME=VALUE")
-      ->allow_extra_args(false);
+  AddSettingFlags(*command, *flags);
   command
       ->add_option("--delete-config", flags->defaults,
                    "Restore a setting's default; can be repeated")
@@ -138,10 +164,9 @@ void AddGroupSetCommand(CLI::App& group, Chosen& chosen) {
 void PrintQueue(const GroupInfo& info) {
   TextRows rows = {{"TOPIC", "PARTITION", "START", "END", "LAG", "AVAILABLE", "ACQUIRED", "DELAYED",
                     "FAILED", "LOST", "OLDEST JOB"}};
-  uint64_t lag = 0;
+  const GroupInfo::Jobs total = TotalJobs(info);
   for (const GroupInfo::Partition& row : info.partitions) {
     const GroupInfo::Jobs jobs = row.jobs.value_or(GroupInfo::Jobs());
-    lag += jobs.lag();
     rows.push_back({row.topic, std::to_string(row.partition), WithCommas(row.committed.value_or(0)),
                     WithCommas(row.end), WithCommas(jobs.lag()), WithCommas(jobs.available),
                     WithCommas(jobs.acquired), WithCommas(jobs.delayed), WithCommas(jobs.failed),
@@ -149,8 +174,12 @@ void PrintQueue(const GroupInfo& info) {
   }
   std::cout << Printable(info.group) << "  queue, " << info.state << ", " << info.members.size()
             << (info.members.size() == 1 ? " Kafka member" : " Kafka members") << ", lag "
-            << WithCommas(lag) << '\n'
-            << AlignedTable(rows);
+            << WithCommas(total.lag()) << (info.paused ? ", paused\n" : "\n") << AlignedTable(rows);
+  if (total.dead_lettered > 0)
+    std::cout << "failed jobs with a dead letter: " << WithCommas(total.dead_lettered) << '\n';
+  if (total.discarded > 0)
+    std::cout << "failed jobs that were discarded: " << WithCommas(total.discarded) << '\n';
+  if (!info.warning.empty()) std::cout << "the queue " << OneLine(info.warning) << '\n';
   if (!info.dead_letter_error.empty()) std::cout << OneLine(info.dead_letter_error) << '\n';
 }
 
@@ -160,6 +189,8 @@ void AddBacklogJson(const GroupInfo::Jobs& jobs, nlohmann::ordered_json& partiti
   partition["delayed"] = jobs.delayed;
   partition["failed"] = jobs.failed;
   partition["lost"] = jobs.lost;
+  partition["discarded"] = jobs.discarded;
+  partition["dead_lettered"] = jobs.dead_lettered;
   nlohmann::ordered_json& oldest = partition["oldest"];
   if (!jobs.oldest_offset) return;
   oldest = {{"offset", *jobs.oldest_offset},

@@ -79,6 +79,7 @@ class PlanRunner {
     client::MirrorTarget::GroupOffsets offsets;
     for (const auto& [place, one] : edit.offsets) {
       offsets[place] = {.offset = one.offset, .metadata = one.metadata, .of_queue = one.of_queue};
+      if (!one.finished.empty()) offsets[place].finished = one.finished;
     }
     return client::MirrorTarget(client_).CommitOffsets(base::UnescapeName(edit.group), offsets);
   }

@@ -164,7 +164,8 @@ class CairnStateReader {
       }
       CAIRN_RETURN_IF_ERROR(fetched[i].status());
       for (const auto& [place, committed] : *fetched[i]) {
-        offsets[ids.items[i]][place] = {committed.offset, committed.metadata, committed.of_queue};
+        offsets[ids.items[i]][place] = {committed.offset, committed.metadata, committed.of_queue,
+                                        committed.finished.value_or("")};
       }
     }
     read_.state.offsets = std::move(offsets);

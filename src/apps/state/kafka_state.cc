@@ -225,7 +225,7 @@ class KafkaStateReader {
       if (!offsets.ok()) continue;
       for (const auto& [place, one] : *offsets) {
         groups[id][place] = {one.offset, base::IsUtf8(one.metadata) ? one.metadata : "",
-                             one.of_queue};
+                             one.of_queue, one.finished.value_or("")};
       }
     }
     return absl::OkStatus();

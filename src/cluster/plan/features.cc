@@ -87,6 +87,7 @@ int32_t StoredFeatureLevel(const Metadata& metadata) {
   note(metadata.acls.rules != 0 || !metadata.quotas.empty(), feature::kTenants);
   note(metadata.reassigned_ms != 0 || metadata.settings.balance_paused, feature::kBalancing);
   note(!metadata.group_settings.empty(), feature::kGroupSettings);
+  for (const auto& [group, settings] : metadata.group_settings) note(true, FeatureOf(settings));
   for (const auto& [id, node] : metadata.nodes) {
     note(node.demoted, feature::kBalancing);
     note(node.stays_when_drained || node.has_first_copies, feature::kNodeMarks);

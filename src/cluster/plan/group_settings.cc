@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -42,6 +45,9 @@ constexpr std::array kGroupSettingRows = {
     kMaxRetryDelay,
     kDeadLetterTopic,
     kDeadLetterCopies,
+    kQueueTopics,
+    kQueuePaused,
+    kQueueDiscards,
     KeptGroupNumber("consumer.assignment.interval.ms", 1'000),
     KeptGroupBool("consumer.assignor.offload.enable"),
     KeptGroupNumber("share.assignment.interval.ms", 1'000),
@@ -52,6 +58,18 @@ constexpr std::array kGroupSettingRows = {
     KeptGroupNumber("streams.initial.rebalance.delay.ms", 3'000),
     KeptGroupNumber("streams.num.standby.replicas", 0),
     KeptGroupNumber("streams.session.timeout.ms", 45'000)};
+
+absl::StatusOr<std::string> NormalTopicList(const std::string& text) {
+  const std::set<std::string> names =
+      absl::StrSplit(text, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty());
+  std::string list = absl::StrJoin(names, ",");
+  const auto is_valid = [](const std::string& name) {
+    return broker::ValidateTopicName(name).ok() && !name.starts_with("__");
+  };
+  if (list.size() <= kMaxGroupValueBytes && std::ranges::all_of(names, is_valid)) return list;
+  return absl::InvalidArgumentError(base::StrCat(
+      "up to ", kMaxGroupValueBytes, " bytes of topic names that do not begin with __"));
+}
 
 // Returns the text to store. Errors: INVALID_ARGUMENT, whose message is the expected form.
 absl::StatusOr<std::string> NormalGroupValue(const GroupSetting& setting, const std::string& text) {
@@ -69,6 +87,11 @@ absl::StatusOr<std::string> NormalGroupValue(const GroupSetting& setting, const 
       if (lower == "earliest" || lower == "latest") return lower;
       if (ResetDurationMs(text)) return base::StrCat(kByDuration, text.substr(kByDuration.size()));
       return absl::InvalidArgumentError("earliest, latest or a duration such as by_duration:PT1H");
+    case GroupSetting::Type::kTopics:
+      return NormalTopicList(text);
+    case GroupSetting::Type::kOpaque:
+      if (text.size() <= kMaxGroupValueBytes) return text;
+      return absl::InvalidArgumentError("shorter");
     case GroupSetting::Type::kTopic:
       if (text.empty() || (broker::ValidateTopicName(text).ok() && !text.starts_with("__"))) {
         return text;
@@ -84,6 +107,7 @@ absl::StatusOr<std::string> NormalGroupValue(const GroupSetting& setting, const 
 }
 
 const GroupSetting* FindGroupSetting(std::string_view name) {
+  if (name == kDeadLetterAuthor.name) return &kDeadLetterAuthor;
   const auto* const found = std::ranges::find(kGroupSettingRows, name, &GroupSetting::name);
   return found == kGroupSettingRows.end() ? nullptr : found;
 }
@@ -158,7 +182,51 @@ GroupSettings SettingsOfGroup(const GroupSettingsTable& table, std::string_view 
   return found == table.end() ? GroupSettings() : found->second;
 }
 
+std::vector<std::string> DeclaredTopics(const GroupSettings& settings) {
+  return absl::StrSplit(TextOf(settings, kQueueTopics), ',', absl::SkipEmpty());
+}
+
+GroupSettings WithQueueDefaults(GroupSettings settings) {
+  if (TextOf(settings, kQueueTopics).empty()) return settings;
+  settings.emplace(kShareOffsetReset.name, "earliest");
+  settings.emplace(kShareIsolation.name, "read_committed");
+  settings.emplace(kRetryDelay.name, base::StrCat(kNativeRetryDelayMs));
+  return settings;
+}
+
+GroupSettings VisibleSettings(GroupSettings settings) {
+  settings.erase(std::string(kDeadLetterAuthor.name));
+  return settings;
+}
+
+bool DiscardsFailedJobs(const GroupSettings& settings) {
+  return TextOf(settings, kDeadLetterTopic).empty() &&
+         (TextOf(settings, kQueueTopics).empty() || TextOf(settings, kQueueDiscards) == "true");
+}
+
+absl::Status CheckQueueReads(const GroupSettings& settings, std::string_view topic) {
+  if (settings.empty()) return absl::OkStatus();
+  if (topic == TextOf(settings, kDeadLetterTopic)) {
+    return absl::FailedPreconditionError(base::StrCat(
+        topic, " is the dead-letter topic of this queue; `cairn queue redrive` retries its jobs"));
+  }
+  const std::vector<std::string> declared = DeclaredTopics(settings);
+  if (declared.empty() || std::ranges::count(declared, topic) > 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      base::StrCat("this queue is not declared on the topic ", topic,
+                   "; `cairn queue set --topics` changes its topics"));
+}
+
+// Every release can reset a setting that it does not know.
 Feature ConfigureGroup::Needs() const {
+  GroupSettings values;
+  for (const auto& [name, text] : settings) {
+    if (text) values[name] = *text;
+  }
+  return FeatureOf(values);
+}
+
+Feature FeatureOf(const GroupSettings& settings) {
   Feature needed = feature::kGroupSettings;
   for (const auto& [name, text] : settings) {
     if (const GroupSetting* const setting = FindGroupSetting(name)) {
@@ -186,6 +254,10 @@ absl::Status Change(GroupSettingsTable& table, const ConfigureGroup& command) {
     return absl::InvalidArgumentError(
         base::StrCat(heartbeat.name, " must be less than ", session.name));
   }
+  if (std::ranges::count(DeclaredTopics(settings), TextOf(settings, kDeadLetterTopic)) > 0) {
+    return absl::InvalidArgumentError("a queue cannot read its own dead-letter topic");
+  }
+  if (VisibleSettings(settings).empty()) settings.clear();
   if (settings.empty()) {
     table.erase(command.group);
   } else if (exists || table.size() < kMaxConfiguredGroups) {

@@ -19,12 +19,13 @@
 
 namespace cairn::cluster {
 
-// Together these keep the table below 25 MB of each snapshot.
+// With these, a group takes up to 2.5 kB of each snapshot, and a declared queue 4 kB more.
 inline constexpr size_t kMaxConfiguredGroups = 10'000;
 inline constexpr size_t kMaxConfiguredGroupBytes = 1024;
+inline constexpr size_t kMaxGroupValueBytes = 2048;
 
 struct GroupSetting {
-  enum class Type : uint8_t { kNumber, kBool, kIsolation, kOffsetReset, kTopic };
+  enum class Type : uint8_t { kNumber, kBool, kIsolation, kOffsetReset, kTopic, kTopics, kOpaque };
 
   std::string_view name;  // as in Kafka
   int32_t default_value;
@@ -63,6 +64,7 @@ int32_t ValueOf(const GroupSettings& settings, const GroupSetting& setting);
 // The same for a setting of any type. Keywords are in lower case.
 std::string TextOf(const GroupSettings& settings, const GroupSetting& setting);
 bool IsSet(const GroupSettings& settings, const GroupSetting& setting);
+Feature FeatureOf(const GroupSettings& settings);
 // `group` is the id as clients send it. Empty if nothing was set.
 GroupSettings SettingsOfGroup(const GroupSettingsTable& table, std::string_view group);
 

@@ -3,13 +3,15 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "cluster/plan/group_settings.h"
 
 namespace cairn::cluster {
 
-// The longest lock and the longest delay.
+// The longest lock and the longest delay of a retry.
 inline constexpr int32_t kMaxShareDelayMs = 12 * 3600 * 1000;
 
 constexpr GroupSetting ShareNumber(std::string_view name, int32_t usual, int32_t low, int32_t high,
@@ -56,6 +58,37 @@ inline constexpr GroupSetting kDeadLetterTopic =
 inline constexpr GroupSetting kDeadLetterCopies =
     ShareText("errors.deadletterqueue.copy.record.enable", GroupSetting::Type::kBool, "false",
               "Dead letters include the key, the value and the headers of the failed record.");
+
+constexpr GroupSetting QueueText(std::string_view name, GroupSetting::Type type,
+                                 std::string_view usual, std::string_view documentation) {
+  return {name, 0, 0, 0, feature::kManagedQueues, documentation, type, usual};
+}
+inline constexpr GroupSetting kQueueTopics =
+    QueueText("cairn.queue.topics", GroupSetting::Type::kTopics, "",
+              "Declares a queue on these topics, separated by commas.");
+inline constexpr GroupSetting kQueuePaused =
+    QueueText("cairn.queue.paused", GroupSetting::Type::kBool, "false",
+              "A paused queue delivers nothing, but takes acknowledgements.");
+inline constexpr GroupSetting kQueueDiscards =
+    QueueText("cairn.queue.discard.failed", GroupSetting::Type::kBool, "false",
+              "A declared queue without a dead-letter topic discards its failed jobs.");
+// Nodes write it (groups/share/letter_author.h). It is not in kGroupSettings, so clients do not see
+// it.
+inline constexpr GroupSetting kDeadLetterAuthor =
+    QueueText("cairn.dead.letter.author", GroupSetting::Type::kOpaque, "", "");
+
+// For declared queues, and for the workers of cairn's own API. Kafka clients expect no delay.
+inline constexpr int32_t kNativeRetryDelayMs = 1'000;
+
+// Sorted. Empty unless the queue is declared.
+std::vector<std::string> DeclaredTopics(const GroupSettings& settings);
+// Adds the defaults of a declared queue, which are the same in all protocols.
+GroupSettings WithQueueDefaults(GroupSettings settings);
+// Without those that only nodes use.
+GroupSettings VisibleSettings(GroupSettings settings);
+bool DiscardsFailedJobs(const GroupSettings& settings);
+// Whether workers may take jobs from the topic. Errors: FAILED_PRECONDITION with the reason.
+absl::Status CheckQueueReads(const GroupSettings& settings, std::string_view topic);
 
 // The topic config that allows dead letters.
 inline constexpr std::string_view kAcceptsDeadLetters = "errors.deadletterqueue.group.enable";

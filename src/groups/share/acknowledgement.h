@@ -8,16 +8,23 @@
 #include <vector>
 
 #include "base/uuid.h"
+#include "kafka/fields.h"
 
 namespace cairn::groups {
 
-// A group is rewritten in one batch of `__groups`. Together these limits keep it below 14 MiB.
+// A group is rewritten in one batch of `__groups`. Together these limits keep it below 15 MiB.
 inline constexpr size_t kMaxShareNameBytes = 255;  // of a group or a worker
 inline constexpr size_t kMaxShareMembers = 1'000;
 inline constexpr size_t kMaxShareMemberBytes = 2 << 20;  // of all members
 inline constexpr size_t kMaxSharePartitions = 10'000;
 inline constexpr int64_t kMaxUnfinishedRecords = 100'000;
-inline constexpr int64_t kMaxShareHolders = 10'000;  // a worker counts once in each partition
+inline constexpr int64_t kMaxShareHolders = 10'000;     // a worker counts once in each partition
+inline constexpr size_t kMaxScheduleBytes = 7'200'000;  // of scheduled jobs and partitions together
+inline constexpr size_t kMaxAllErrorBytes = 384 << 10;  // of the jobs that wait for their letters
+inline constexpr size_t kMaxJobErrorBytes = 512;
+
+// How far ahead a job may be due.
+inline constexpr int64_t kMaxScheduleMs = int64_t{30} * 24 * 3600 * 1000;
 
 // Of one request. They keep the calls to the coordinator below kafka::kMaxElements.
 inline constexpr int32_t kMaxShareFetchRecords = 10'000;
@@ -49,8 +56,10 @@ struct AckRange {
   int64_t first = 0;
   int64_t end = 0;
   AckType type = AckType::kAccept;
-  int32_t delay_ms = -1;   // of a release; -1: the group's back-off
-  int16_t deliveries = 0;  // the delivery that is meant; 0: the current one
+  int32_t delay_ms = -1;                  // of a release; -1: the group's back-off
+  int16_t deliveries = 0;                 // the delivery that is meant; 0: the current one
+  kafka::Tagged<std::string> error = {};  // of a single job, for its dead letter
+  kafka::Tagged<bool> uncounted = {};     // a release that undoes the delivery
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -59,6 +68,8 @@ struct AckRange {
     v("type", self.type);
     v("delay_ms", self.delay_ms);
     v("deliveries", self.deliveries);
+    v("error", self.error, kafka::FieldRule().Tag(0));
+    v("uncounted", self.uncounted, kafka::FieldRule().Tag(1));
   }
 };
 
@@ -90,12 +101,24 @@ struct ShareGrant {
   }
 };
 
+// The job that its topic must retain longest.
+struct LongestWait {
+  int64_t age_ms = 0;  // when it is due
+  int64_t due_ms = 0;
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("age_ms", self.age_ms);
+    v("due_ms", self.due_ms);
+  }
+};
+
 // Why granted offsets did not reach their worker. Applying a note twice changes nothing.
 struct ReadNote {
   enum class Type : int8_t {
     kNoRecords = 0,  // markers, aborted or compacted records; may reach beyond the grant
     kUnsent = 1,
-    kNotDue = 2,   // for another `delay_ms`
+    kNotDue = 2,   // for at least `delay_ms`; with `due_ms`, it may reach beyond the grant
     kRemoved = 3,  // the log starts at `end`
   };
   int32_t partition = 0;  // as in AckSet
@@ -104,6 +127,8 @@ struct ReadNote {
   int64_t end = 0;
   Type type = Type::kUnsent;
   int64_t delay_ms = 0;
+  kafka::Tagged<std::vector<int64_t>> due_ms = {};  // the Unix time of each offset
+  kafka::Tagged<LongestWait> longest = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -113,6 +138,8 @@ struct ReadNote {
     v("end", self.end);
     v("type", self.type);
     v("delay_ms", self.delay_ms);
+    v("due_ms", self.due_ms, kafka::FieldRule().Tag(0));
+    v("longest", self.longest, kafka::FieldRule().Tag(1));
   }
 };
 

@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/topic_config_table.h"
@@ -20,27 +22,7 @@ constexpr size_t kLetterBatchBytes = 512 << 10;
 std::string_view FailureText(JobFailure failure) {
   if (failure == JobFailure::kRejected) return "rejected by a worker";
   if (failure == JobFailure::kExhausted) return "reached the delivery limit";
-  return "cairn-deliver-at is more than 12 hours ahead";
-}
-
-size_t LetterBytes(const log::RecordView& letter) {
-  size_t bytes =
-      log::MaxEncodedRecordSize(letter.key.value_or("").size(), letter.value.value_or("").size());
-  for (const log::HeaderView& header : letter.headers) bytes += log::EncodedHeaderSize(header);
-  return bytes;
-}
-
-absl::Status CheckTakesDeadLetters(const cluster::Topic* topic) {
-  if (topic == nullptr) return absl::FailedPreconditionError("the topic does not exist");
-  const auto enabled = topic->settings.kept.find(std::string(cluster::kAcceptsDeadLetters));
-  if (enabled == topic->settings.kept.end() || !broker::IsTrue(enabled->second)) {
-    return absl::FailedPreconditionError(
-        base::StrCat("the topic needs the config ", cluster::kAcceptsDeadLetters, "=true"));
-  }
-  if (broker::IsCompacted(topic->settings)) {
-    return absl::FailedPreconditionError("the topic is compacted");
-  }
-  return absl::OkStatus();
+  return "cairn-deliver-at is more than 30 days ahead";
 }
 
 // Belongs to the reader's executor.
@@ -94,12 +76,13 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
     if (found.kind == JobReader::Found::Kind::kNoRecords && !is_compacted_) return true;
     const std::array numbers = {base::StrCat(letters_.source.partition), base::StrCat(next_),
                                 base::StrCat(range.deliveries)};
-    log::RecordView letter{.headers = {{"__dlq.errors.topic", letters_.source.topic},
-                                       {"__dlq.errors.partition", numbers[0]},
-                                       {"__dlq.errors.offset", numbers[1]},
-                                       {"__dlq.errors.group", letters_.group},
-                                       {"__dlq.errors.delivery.count", numbers[2]},
-                                       {"__dlq.errors.message", FailureText(range.failure)}}};
+    log::RecordView letter{.headers = {{letter_header::kTopic, letters_.source.topic},
+                                       {letter_header::kPartition, numbers[0]},
+                                       {letter_header::kOffset, numbers[1]},
+                                       {letter_header::kGroup, letters_.group},
+                                       {letter_header::kDeliveries, numbers[2]},
+                                       {letter_header::kMessage, FailureText(range.failure)}}};
+    if (range.error != nullptr) letter.headers.push_back({letter_header::kReason, *range.error});
     if (letters_.copies && found.batch != nullptr) {
       CAIRN_ASSIGN_OR_RETURN(log::RecordView copy, found.batch->Parse(found.index));
       copy.headers.insert(copy.headers.end(), letter.headers.begin(), letter.headers.end());
@@ -138,6 +121,52 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
 };
 
 }  // namespace
+
+absl::Status CheckTakesDeadLetters(const cluster::Topic* topic) {
+  if (topic == nullptr) return absl::FailedPreconditionError("the topic does not exist");
+  const auto enabled = topic->settings.kept.find(std::string(cluster::kAcceptsDeadLetters));
+  if (enabled == topic->settings.kept.end() || !broker::IsTrue(enabled->second)) {
+    return absl::FailedPreconditionError(
+        base::StrCat("the topic needs the config ", cluster::kAcceptsDeadLetters, "=true"));
+  }
+  if (broker::IsCompacted(topic->settings)) {
+    return absl::FailedPreconditionError("the topic is compacted");
+  }
+  return absl::OkStatus();
+}
+
+size_t LetterBytes(const log::RecordView& letter) {
+  size_t bytes =
+      log::MaxEncodedRecordSize(letter.key.value_or("").size(), letter.value.value_or("").size());
+  for (const log::HeaderView& header : letter.headers) bytes += log::EncodedHeaderSize(header);
+  return bytes;
+}
+
+std::optional<OpenedLetter> OpenLetter(log::RecordView record) {
+  // The job's own headers may have the same names.
+  const auto last =
+      std::find_if(record.headers.rbegin(), record.headers.rend(),
+                   [](const log::HeaderView& one) { return one.name == letter_header::kTopic; });
+  if (last == record.headers.rend()) return std::nullopt;
+  const auto first = std::prev(last.base());
+  const auto text = [&](std::string_view name) {
+    const auto found = std::ranges::find(first, record.headers.end(), name, &log::HeaderView::name);
+    return std::string(found == record.headers.end()
+                           ? ""
+                           : base::CutText(found->value.value_or(""), kMaxJobErrorBytes));
+  };
+  OpenedLetter letter{.group = text(letter_header::kGroup),
+                      .topic = text(letter_header::kTopic),
+                      .reason = text(letter_header::kMessage)};
+  if (!absl::SimpleAtoi(text(letter_header::kPartition), &letter.partition) ||
+      !absl::SimpleAtoi(text(letter_header::kOffset), &letter.offset))
+    return std::nullopt;
+  if (const std::string error = text(letter_header::kReason); !error.empty())
+    letter.reason += ": " + error;
+  record.headers.erase(first, record.headers.end());
+  letter.job = std::move(record);
+  return letter;
+}
 
 void WriteDeadLetters(cluster::Node& node, env::Executor& reader, DeadLetters letters,
                       absl::AnyInvocable<void(absl::StatusOr<int64_t> end)> done) {

@@ -2,19 +2,34 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "env/executor.h"
 #include "groups/share/delivery_state.h"
+#include "log/records.h"
 
 namespace cairn::cluster {
 class Node;
+struct Topic;
 }  // namespace cairn::cluster
 
 namespace cairn::groups {
+
+// The headers that a letter has after those of its job. The last one is optional.
+namespace letter_header {
+inline constexpr std::string_view kTopic = "__dlq.errors.topic";
+inline constexpr std::string_view kPartition = "__dlq.errors.partition";
+inline constexpr std::string_view kOffset = "__dlq.errors.offset";
+inline constexpr std::string_view kGroup = "__dlq.errors.group";
+inline constexpr std::string_view kDeliveries = "__dlq.errors.delivery.count";
+inline constexpr std::string_view kMessage = "__dlq.errors.message";
+inline constexpr std::string_view kReason = "__dlq.errors.reason";
+}  // namespace letter_header
 
 struct DeadLetters {
   std::string group;
@@ -23,6 +38,25 @@ struct DeadLetters {
   std::string topic;
   bool copies = false;  // the key, the value and the headers
 };
+
+// What a letter claims. Any producer may have written it.
+struct OpenedLetter {
+  std::string group;
+  std::string topic;
+  int32_t partition = 0;
+  uint64_t offset = 0;
+  std::string reason;
+  log::RecordView job = {};  // with the letter's timestamp
+
+  bool has_copy() const { return job.key || job.value || !job.headers.empty(); }
+};
+// Nullopt for another record.
+std::optional<OpenedLetter> OpenLetter(log::RecordView record);
+// An upper bound for its size in a batch.
+size_t LetterBytes(const log::RecordView& letter);
+
+// `topic` may be null. Errors: FAILED_PRECONDITION with the reason.
+absl::Status CheckTakesDeadLetters(const cluster::Topic* topic);
 
 // Reads on `reader`, and appends one batch. `done` runs on any thread, with the offset below which
 // all of `letters.failed` have committed letters. Markers and aborted records get none. Errors:

@@ -10,8 +10,10 @@ namespace {
 
 using DeliveryContext = DeliveryState::Context;
 
-// For workers of cairn's own API. Kafka clients expect no delay.
-constexpr int32_t kNativeRetryDelayMs = 1'000;
+// A job is checked this often while the schedule is full, or two nodes disagree whether it is due.
+constexpr int64_t kRecheckDelayMs = 60'000;
+// The tag and the lengths of a stored error.
+constexpr size_t kErrorFramingBytes = 5;
 // After this many, even a delay of 1 ms exceeds every limit.
 constexpr int kMaxDelayDoublings = 30;
 
@@ -21,7 +23,7 @@ void CountOutcome(const DeliveryContext& context, JobOutcome outcome, const JobR
 
 int64_t BackOffMs(const DeliveryRules& rules, const JobRange& range) {
   const int64_t first_ms =
-      rules.retry_delay_ms.value_or(range.holder->session == 0 ? kNativeRetryDelayMs : 0);
+      rules.retry_delay_ms.value_or(range.holder->session == 0 ? cluster::kNativeRetryDelayMs : 0);
   return std::min(first_ms << std::clamp(range.deliveries - 1, 0, kMaxDelayDoublings),
                   std::max<int64_t>(first_ms, rules.max_retry_delay_ms));
 }
@@ -65,6 +67,10 @@ void ApplyAck(const DeliveryContext& context, const AckRange& ack, JobRange& ran
       range.state = JobState::kFinished;
       return;
     case AckType::kRelease:
+      if (ack.uncounted) {
+        --range.deliveries;
+        return RetryJobs(context, 0, range);
+      }
       CountOutcome(context, JobOutcome::kReleased, range);
       return RetryJobs(context, ack.delay_ms >= 0 ? ack.delay_ms : BackOffMs(context.rules, range),
                        range);
@@ -78,6 +84,22 @@ void ApplyAck(const DeliveryContext& context, const AckRange& ack, JobRange& ran
 
 bool AwaitsDelivery(const JobRange& range) {
   return range.state == JobState::kAvailable || range.state == JobState::kDelayed;
+}
+
+bool IsGrantOf(const ReadNote& note, const JobRange& range) {
+  return range.state == JobState::kAcquired && range.ticket == note.ticket;
+}
+
+// For a job outside the schedule. After a shortened delay, its header is read again.
+int64_t DelayOf(const DeliveryContext& context, const ReadNote& note, const JobRange& range) {
+  int64_t delay_ms = note.delay_ms;
+  if (note.due_ms) {
+    const auto first = note.due_ms->begin() + (range.first - note.first);
+    delay_ms = *std::min_element(first, first + range.size()) - context.wall_ms;
+    if (delay_ms <= 0) return std::min(note.delay_ms, kRecheckDelayMs);
+    if (context.rules.max_unfinished > 1) return std::min(delay_ms, kRecheckDelayMs);
+  }
+  return std::min<int64_t>(delay_ms, cluster::kMaxShareDelayMs);
 }
 
 bool FinishIf(bool condition, JobRange& range) {
@@ -106,8 +128,9 @@ void DeliveryState::Acquire(const Context& context, int64_t end, int64_t spread,
              return true;
            });
   }
-  const int64_t size = std::min({fetch.wanted * spread, fetch.new_offsets, end - next_,
-                                 context.rules.max_unfinished - unfinished()});
+  AcquireScheduled(context, end, fetch);
+  const int64_t size = std::min({fetch.wanted * spread, fetch.new_offsets - fetch.kept_for_due,
+                                 end - next_, context.rules.max_unfinished - unfinished()});
   if (size <= 0) return;
   JobRange range{.first = next_, .end = next_ + size};
   LockJobs(context, fetch, range);
@@ -118,9 +141,36 @@ void DeliveryState::Acquire(const Context& context, int64_t end, int64_t spread,
   Insert(std::move(range));
 }
 
+void DeliveryState::AcquireScheduled(const Context& context, int64_t end, Fetch& fetch) {
+  while (true) {
+    const OffsetSpan due = schedule_.FirstDue(
+        context.wall_ms, std::min({fetch.wanted, fetch.new_offsets, RoomForDue(context.rules)}));
+    JobRange range{.first = due.first, .end = std::min(due.end, end)};
+    if (range.size() <= 0) return;
+    schedule_.Replace({range.first, range.end});
+    LockJobs(context, fetch, range);
+    fetch.wanted -= range.size();
+    fetch.new_offsets -= range.size();
+    changes_.push_back({range.first, range.end});
+    Insert(std::move(range));
+  }
+}
+
+int64_t DeliveryState::RoomForDue(const DeliveryRules& rules) const {
+  // The jobs that a full schedule has left as ranges must not hold up those within it.
+  return rules.max_unfinished - unfinished() +
+         (rules.max_unfinished > 1 ? count(JobState::kDelayed) : 0);
+}
+
+bool DeliveryState::OffersLastDelivery(const DeliveryRules& rules, int64_t end) const {
+  return first_available() < end &&
+         ranges_.at(first_available()).deliveries + 1 == rules.delivery_limit;
+}
+
 bool DeliveryState::MayAcknowledge(const std::string& worker, const AckRange& ack,
                                    Attempt attempt) const {
   if (ack.type == AckType::kRelease && attempt == Attempt::kRepeated) return true;
+  if (!schedule_.Within({ack.first, ack.end}).empty()) return false;
   auto at = ranges_.upper_bound(ack.first);
   if (at != ranges_.begin() && std::prev(at)->second.end > ack.first) --at;
   int64_t held = 0;
@@ -150,27 +200,62 @@ kafka::ErrorCode DeliveryState::Acknowledge(const Context& context, const std::s
       return kafka::ErrorCode::kInvalidRecordState;
     }
   }
+  const size_t max_error_bytes = error_bytes_ + context.error_room;
   for (const AckRange& ack : acks) {
     Change({ack.first, ack.end}, [&](JobRange& range) {
       if (!HoldsJobs(worker, ack, range)) return false;
       ApplyAck(context, ack, range);
+      if (ack.error && range.state == JobState::kFailed && range.size() == 1 &&
+          error_bytes_ + kErrorFramingBytes + ack.error->size() <= max_error_bytes) {
+        range.error = std::make_shared<const std::string>(*ack.error);
+      }
       return ack.type != AckType::kRenew;
     });
   }
   return kafka::ErrorCode::kNone;
 }
 
+// Takes the granted and the undelivered offsets of the note, and corrects the scheduled ones.
+void DeliveryState::Schedule(const Context& context, const ReadNote& note) {
+  const auto due_of = [&note](int64_t offset) {
+    return (*note.due_ms)[static_cast<size_t>(offset - note.first)];
+  };
+  int64_t room = context.schedule_room;
+  std::vector<ScheduledJob> jobs = schedule_.Within({note.first, note.end});
+  for (ScheduledJob& job : jobs) job.due_ms = due_of(job.offset);
+  const auto add = [&](int64_t offset) {
+    jobs.push_back({offset, due_of(offset)});
+    --room;
+  };
+  Change({note.first, note.end}, [&](JobRange& range) {
+    if (!IsGrantOf(note, range) || range.deliveries > 1 || range.size() > room) return false;
+    // If this node's clock is ahead of the reader's, the job would be granted again at once.
+    bool has_future = false;
+    for (int64_t offset = range.first; offset < range.end; ++offset)
+      has_future = has_future || due_of(offset) > context.wall_ms;
+    for (int64_t offset = range.first; has_future && offset < range.end; ++offset) add(offset);
+    return FinishIf(has_future, range);
+  });
+  while (note.first <= next_ && next_ < note.end && room > 0) add(next_++);
+  if (jobs.empty()) return;
+  std::ranges::sort(jobs, {}, &ScheduledJob::offset);
+  schedule_.Replace({note.first, note.end}, jobs);
+  changes_.push_back({note.first, std::min(note.end, next_)});
+}
+
 int64_t DeliveryState::Apply(const Context& context, const ReadNote& note) {
+  // With one lock, a job that is not due holds up the others, which keeps their order.
+  if (note.due_ms && context.rules.max_unfinished > 1) Schedule(context, note);
   const bool has_no_records = note.type == ReadNote::Type::kNoRecords;
   Change({note.first, note.end}, [&](JobRange& range) {
-    const bool is_granted = range.state == JobState::kAcquired && range.ticket == note.ticket;
+    const bool is_granted = IsGrantOf(note, range);
     if (has_no_records) return FinishIf(is_granted || AwaitsDelivery(range), range);
     if (!is_granted) return false;
     --range.deliveries;
-    if (note.delay_ms > cluster::kMaxShareDelayMs) {
+    if (note.delay_ms > kMaxScheduleMs) {
       FailJobs(context, JobFailure::kDelayTooLong, range);
     } else {
-      RetryJobs(context, note.delay_ms, range);
+      RetryJobs(context, DelayOf(context, note, range), range);
     }
     return true;
   });
@@ -220,11 +305,13 @@ void DeliveryState::RestartLocks(const Context& context) {
 }
 
 int64_t DeliveryState::Trim(int64_t log_start) {
-  const int64_t before = unfinished();
+  const int64_t before = unfinished() + schedule_.size();
+  if (schedule_.first_offset() < log_start) changes_.push_back({0, log_start});
+  schedule_.Replace({0, log_start});
   Change({0, log_start}, [](JobRange& range) { return FinishIf(AwaitsDelivery(range), range); });
   const int64_t undelivered = std::max<int64_t>(log_start - next_, 0);
   if (undelivered > 0) changes_.push_back({std::exchange(next_, log_start), log_start});
-  return before - unfinished() + undelivered;
+  return before - unfinished() - schedule_.size() + undelivered;
 }
 
 std::vector<JobRange> DeliveryState::Failed(int64_t max_records) const {
@@ -237,8 +324,44 @@ std::vector<JobRange> DeliveryState::Failed(int64_t max_records) const {
   return failed;
 }
 
-void DeliveryState::FinishFailed(OffsetSpan span) {
+int64_t DeliveryState::FinishFailed(OffsetSpan span) {
+  const int64_t before = unfinished();
   Change(span, [](JobRange& range) { return FinishIf(range.state == JobState::kFailed, range); });
+  return before - unfinished();
+}
+
+bool DeliveryState::Finish(const base::OffsetSpans& spans, int64_t schedule_room) {
+  const int64_t former_next = next_;
+  std::vector<ScheduledJob> skipped;
+  bool fits = true;
+  for (const OffsetSpan span : spans) {
+    if (span.first < former_next) {
+      Change(span, [](JobRange& range) { return FinishIf(true, range); });
+      schedule_.Replace(span);
+      changes_.push_back(span);
+    }
+    fits = span.first - next_ <= schedule_room - std::ssize(skipped);
+    if (!fits) break;
+    while (next_ < span.first) skipped.push_back({next_++, 0});
+    next_ = std::max(next_, span.end);
+  }
+  schedule_.Replace({former_next, next_}, skipped);
+  changes_.push_back({former_next, next_});
+  return fits;
+}
+
+base::OffsetSpans DeliveryState::Finished() const {
+  base::OffsetSpans finished;
+  int64_t at = start();
+  const auto pass = [&](OffsetSpan unfinished_span) {
+    for (const ScheduledJob& job : schedule_.Within({at, unfinished_span.first})) {
+      AppendSpan({std::exchange(at, job.offset + 1), job.offset}, finished);
+    }
+    AppendSpan({std::exchange(at, unfinished_span.end), unfinished_span.first}, finished);
+  };
+  for (const auto& [first, range] : ranges_) pass({first, range.end});
+  pass({next_, next_});
+  return finished;
 }
 
 // ---- storage ----
@@ -246,10 +369,7 @@ void DeliveryState::FinishFailed(OffsetSpan span) {
 std::vector<OffsetSpan> DeliveryState::TakeChanges() {
   std::ranges::sort(changes_, {}, &OffsetSpan::first);
   std::vector<OffsetSpan> merged;
-  for (const OffsetSpan span : std::exchange(changes_, {})) {
-    if (merged.empty() || merged.back().end < span.first) merged.push_back(span);
-    merged.back().end = std::max(merged.back().end, span.end);
-  }
+  for (const OffsetSpan span : std::exchange(changes_, {})) AppendSpan(span, merged);
   return merged;
 }
 
@@ -260,10 +380,29 @@ void DeliveryState::Restore(int64_t next, std::span<const OffsetSpan> cleared,
     return false;
   };
   next_ = next;
-  for (const OffsetSpan span : cleared) Change(span, clear);
+  for (const OffsetSpan span : cleared) {
+    Change(span, clear);
+    schedule_.Replace(span);
+  }
   for (JobRange& range : ranges) {
     Change({range.first, range.end}, clear);
     Insert(std::move(range));
+  }
+}
+
+void DeliveryState::RestoreScheduled(std::span<const ScheduledJob> jobs) {
+  // Other jobs may lie between them, so each run of neighbours is merged on its own.
+  constexpr int64_t kNearOffsets = 1024;
+  while (!jobs.empty()) {
+    size_t count = jobs.front().offset >= schedule_.end_offset() ? jobs.size() : 1;
+    while (count < jobs.size() && jobs[count].offset - jobs[count - 1].offset <= kNearOffsets)
+      ++count;
+    const OffsetSpan span{jobs.front().offset, jobs[count - 1].offset + 1};
+    std::vector<ScheduledJob> merged;
+    std::ranges::set_union(jobs.first(count), schedule_.Within(span), std::back_inserter(merged),
+                           {}, &ScheduledJob::offset, &ScheduledJob::offset);
+    schedule_.Replace(span, merged);
+    jobs = jobs.subspan(count);
   }
 }
 
@@ -304,6 +443,7 @@ void DeliveryState::Insert(JobRange range) {
 }
 
 void DeliveryState::AddToIndexes(const JobRange& range) {
+  if (range.error != nullptr) error_bytes_ += kErrorFramingBytes + range.error->size();
   counts_[static_cast<size_t>(range.state)] += range.size();
   if (range.state == JobState::kAvailable) return void(available_.insert(range.first));
   if (range.state == JobState::kFailed) return void(failed_.insert(range.first));
@@ -315,6 +455,7 @@ void DeliveryState::AddToIndexes(const JobRange& range) {
 }
 
 void DeliveryState::RemoveFromIndexes(const JobRange& range) {
+  if (range.error != nullptr) error_bytes_ -= kErrorFramingBytes + range.error->size();
   counts_[static_cast<size_t>(range.state)] -= range.size();
   if (range.state == JobState::kAvailable) return void(available_.erase(range.first));
   if (range.state == JobState::kFailed) return void(failed_.erase(range.first));

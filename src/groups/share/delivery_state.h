@@ -1,9 +1,11 @@
 // DeliveryState: the delivery of one partition's records to one share group.
 //
 // Offsets from next() on were never delivered. Below it, only unfinished offsets take space, as
-// ranges. Pure: time is an argument, in milliseconds of any one clock. Thread-compatible.
+// ranges or in the schedule. Pure: time is an argument, in milliseconds of any one clock.
+// Thread-compatible.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -19,6 +21,7 @@
 #include "absl/functional/function_ref.h"
 #include "base/types.h"
 #include "groups/share/acknowledgement.h"
+#include "groups/share/job_schedule.h"
 #include "groups/share/queue_report.h"
 #include "kafka/error_code.h"
 
@@ -28,8 +31,9 @@ namespace cairn::groups {
 struct LockHolder {
   std::string worker;
   NodeId node = {};
-  int64_t run = 0;      // identifies the node's process
-  int64_t session = 0;  // 0: a worker of cairn's own API, which has none
+  int64_t run = 0;       // identifies the node's process
+  int64_t session = 0;   // 0: a worker of cairn's own API, which has none
+  int64_t since_ms = 0;  // of its fetch; not stored
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -59,19 +63,9 @@ struct JobRange {
   // If acquired. The ranges of one fetch share the holder.
   int64_t ticket = 0;
   std::shared_ptr<const LockHolder> holder = nullptr;
+  std::shared_ptr<const std::string> error = nullptr;  // if failed: what its worker has said
 
   int64_t size() const { return end - first; }
-};
-
-struct OffsetSpan {
-  int64_t first = 0;
-  int64_t end = 0;
-
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("first", self.first);
-    v("end", self.end);
-  }
 };
 
 struct DeliveryRules {
@@ -90,6 +84,9 @@ class DeliveryState {
     const DeliveryRules& rules;
     int64_t now_ms;
     JobOutcomes& outcomes;
+    int64_t wall_ms = 0;        // for the schedule
+    int64_t schedule_room = 0;  // how many jobs it may gain
+    size_t error_room = 0;      // in bytes
   };
   // One fetch, which may take from several partitions.
   struct Fetch {
@@ -98,6 +95,7 @@ class DeliveryState {
     int64_t wanted = 0;       // further records
     int64_t new_offsets = 0;  // how many more may be delivered for the first time
     std::vector<ShareGrant> grants = {};
+    int64_t kept_for_due = 0;  // of new_offsets: only scheduled jobs may use these
   };
   // With kRepeated, an earlier attempt may have released the records already.
   enum class Attempt : uint8_t { kFirst, kRepeated };
@@ -106,10 +104,21 @@ class DeliveryState {
   explicit DeliveryState(int64_t start = 0) : next_(start) {}
 
   int64_t next() const { return next_; }
-  int64_t start() const { return ranges_.empty() ? next_ : ranges_.begin()->first; }
+  int64_t start() const {
+    return std::min(ranges_.empty() ? next_ : ranges_.begin()->first, schedule_.first_offset());
+  }
   int64_t count(JobState state) const { return counts_[static_cast<size_t>(state)]; }
+  // Without the scheduled jobs, which have limits of their own.
   int64_t unfinished() const { return counts_[0] + counts_[1] + counts_[2] + counts_[3]; }
   const std::map<int64_t, JobRange>& ranges() const { return ranges_; }
+  const JobSchedule& schedule() const { return schedule_; }
+  size_t error_bytes() const { return error_bytes_; }
+  // The finished offsets above start().
+  base::OffsetSpans Finished() const;
+  // How many scheduled jobs may be delivered now.
+  int64_t RoomForDue(const DeliveryRules& rules) const;
+  // Whether a fetch below `end` would begin with a job's last allowed delivery.
+  bool OffersLastDelivery(const DeliveryRules& rules, int64_t end) const;
   // With the number of records that each holds.
   const std::map<LockHolder, int64_t>& holders() const { return holders_; }
   size_t holder_name_bytes() const { return holder_name_bytes_; }
@@ -139,7 +148,11 @@ class DeliveryState {
   void RestartLocks(const Context& context);
   // Finishes the waiting offsets below `log_start`, and returns their number.
   int64_t Trim(int64_t log_start);
-  void FinishFailed(OffsetSpan span);
+  // Returns their number.
+  int64_t FinishFailed(OffsetSpan span);
+  // Finishes the offsets in any state. The undelivered ones between them are scheduled as due.
+  // Returns false if it has stopped early, because that needs more than `schedule_room`.
+  bool Finish(const base::OffsetSpans& spans, int64_t schedule_room);
 
   // ---- storage ----
 
@@ -147,10 +160,14 @@ class DeliveryState {
   std::vector<OffsetSpan> TakeChanges();
   // Finishes `cleared`, and then sets `ranges`, which lie below `next`.
   void Restore(int64_t next, std::span<const OffsetSpan> cleared, std::vector<JobRange> ranges);
+  // Adds ascending jobs whose offsets are finished.
+  void RestoreScheduled(std::span<const ScheduledJob> jobs);
 
  private:
   // Calls `change` for the unfinished ranges within `span`. It returns whether to store the result.
   void Change(OffsetSpan span, absl::FunctionRef<bool(JobRange&)> change);
+  void AcquireScheduled(const Context& context, int64_t end, Fetch& fetch);
+  void Schedule(const Context& context, const ReadNote& note);
   void SplitAt(int64_t offset);
   void Insert(JobRange range);
   void AddToIndexes(const JobRange& range);
@@ -160,12 +177,14 @@ class DeliveryState {
   int64_t next_;
   std::map<int64_t, JobRange> ranges_;  // by their first offsets, as in the indexes
   std::vector<OffsetSpan> changes_;
+  JobSchedule schedule_;
 
   std::set<int64_t> available_;
   std::set<int64_t> failed_;
   std::set<std::pair<int64_t, int64_t>> timers_;  // until_ms and first
   std::map<LockHolder, int64_t> holders_;
   size_t holder_name_bytes_ = 0;
+  size_t error_bytes_ = 0;
   std::array<int64_t, 4> counts_ = {};  // by JobState
 };
 

@@ -17,15 +17,21 @@ namespace {
 // Smaller batches are copied, so that a response does not keep a whole read alive for them.
 constexpr size_t kSharedBatchBytes = 4096;
 
-// 0 for a record without a valid time.
-int64_t DeliverAtMs(const OpenedBatch& batch, size_t index) {
+// How many offsets after its grants one response looks at. It keeps a call below
+// kafka::kMaxElements.
+constexpr int64_t kMaxLookAhead = 10'000;
+
+// Its due time is 0 for a record without a valid one.
+LongestWait WaitOf(const OpenedBatch& batch, size_t index) {
+  if (!batch.may_have_delays) return {};
   int64_t time_ms = 0;
   const log::RecordView record = batch.Parse(index).value_or(log::RecordView());
   for (const log::HeaderView& header : record.headers) {
     if (header.name != kDeliverAtHeader) continue;
-    if (!absl::SimpleAtoi(base::AbslView(header.value.value_or("")), &time_ms)) time_ms = 0;
+    if (!absl::SimpleAtoi(base::AbslView(header.value.value_or("")), &time_ms) || time_ms < 0)
+      time_ms = 0;
   }
-  return time_ms;
+  return {.age_ms = record.timestamp_ms < 0 ? 0 : time_ms - record.timestamp_ms, .due_ms = time_ms};
 }
 
 // An uncompressed batch with some records of `whole`, as compaction would leave them.
@@ -66,9 +72,8 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
       }
       if (grant.first < grant.end) {
         Skip(ReadNote::Type::kUnsent, grant.end, grant);
-      } else if (const auto after = reader.Find(grant.end);
-                 grant.first == grant.end && after.ok() && after->kind == Kind::kNoRecords) {
-        Take(*after, grant);  // spares the next worker a grant without records
+      } else {
+        LookAhead(reader, grant);
       }
     }
     if (timer_ && !is_late_) executor().Cancel(*timer_);
@@ -104,6 +109,47 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
     result_.notes.push_back({grant.partition, wanted_.ticket, first, end, type, delay_ms});
   }
 
+  // Spares the next workers the grants of gaps, and of jobs that are not due.
+  void LookAhead(JobReader& reader, ShareGrant& grant) {
+    // A note must not cover offsets that another worker of this ticket may deliver.
+    constexpr int64_t kNoTicket = 0;
+    const bool has_next =
+        next_ + 1 < wanted_.grants.size() && wanted_.grants[next_ + 1].partition == grant.partition;
+    for (; looked_ahead_ < kMaxLookAhead; ++looked_ahead_) {
+      const auto found = reader.Find(grant.first);
+      if (found.ok() && found->kind == Kind::kNoRecords) {
+        Take(*found, grant);
+        continue;
+      }
+      // Only after a job that was not due, because the schedule may know these already.
+      if (!found.ok() || found->kind != Kind::kRecord || has_next || !has_postponed_) return;
+      const LongestWait wait = WaitOf(*found->batch, found->index);
+      if (!MaySchedule(wait)) return;
+      Postpone(wait, kNoTicket, grant);
+    }
+  }
+
+  bool MaySchedule(const LongestWait& wait) const {
+    return wanted_.schedules && wait.due_ms > wanted_.wall_ms &&
+           wait.due_ms - wanted_.wall_ms <= kMaxScheduleMs;
+  }
+
+  // Neighbours share a note.
+  void Postpone(const LongestWait& wait, int64_t ticket, ShareGrant& grant) {
+    std::vector<ReadNote>& notes = result_.notes;
+    if (notes.empty() || !notes.back().due_ms || notes.back().partition != grant.partition ||
+        notes.back().ticket != ticket || notes.back().end != grant.first) {
+      notes.push_back({grant.partition, ticket, grant.first, grant.first, ReadNote::Type::kNotDue,
+                       INT64_MAX, std::vector<int64_t>(), wait});
+    }
+    ReadNote& note = notes.back();
+    note.end = ++grant.first;
+    note.due_ms->push_back(wait.due_ms);
+    note.delay_ms = std::min(note.delay_ms, wait.due_ms - wanted_.wall_ms);
+    if (wait.age_ms > note.longest->age_ms) note.longest.emplace(wait);
+    has_postponed_ = true;
+  }
+
   void Take(const JobReader::Found& found, ShareGrant& grant) {
     if (found.kind == Kind::kRemoved) {
       // Other workers of this ticket may have got the records after the grant.
@@ -132,9 +178,10 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   }
 
   void TakeRecord(size_t index, ShareGrant& grant, std::vector<ShareGrant>& acquired) {
-    const int64_t due_ms = batch_->may_have_delays ? DeliverAtMs(*batch_, index) : 0;
-    if (due_ms > wanted_.wall_ms) {
-      return Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, due_ms - wanted_.wall_ms);
+    const LongestWait wait = WaitOf(*batch_, index);
+    if (MaySchedule(wait)) return Postpone(wait, wanted_.ticket, grant);
+    if (wait.due_ms > wanted_.wall_ms) {
+      return Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, wait.due_ms - wanted_.wall_ms);
     }
     const std::string_view bytes = batch_->records[index].bytes;
     result_.too_large = result_.records == 0 && bytes.size() > wanted_.max_record_bytes;
@@ -184,6 +231,8 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   bool is_full_ = false;
   std::optional<env::Executor::TimerId> timer_;
   bool is_late_ = false;
+  bool has_postponed_ = false;
+  int64_t looked_ahead_ = 0;
 
   // The batch whose records are being taken.
   std::shared_ptr<const OpenedBatch> batch_;

@@ -23,6 +23,7 @@ struct GrantsToRead {
   // Otherwise a batch goes out as stored if the worker has acquired at least half of it.
   bool only_acquired = false;
   int64_t wall_ms = 0;
+  bool schedules = false;  // the coordinator takes notes with due times
   base::PoolUser user = {};
   // Records that take longer to read are returned, because an expired lock counts as a delivery.
   int64_t patience_ns = 0;

@@ -9,6 +9,7 @@
 
 #include "base/uuid.h"
 #include "groups/lag.h"
+#include "kafka/fields.h"
 
 namespace cairn::groups {
 
@@ -35,6 +36,9 @@ struct QueuePartition {
   // Of the record at `start`.
   std::string holder = {};
   int16_t deliveries = 0;
+  // Failed jobs that are finished. Absent: none.
+  kafka::Tagged<int64_t> discarded = {};
+  kafka::Tagged<int64_t> dead_lettered = {};
 
   // The reader of the report adds these, with SetRange and FindOldestJobs. -1: unknown, or none.
   int64_t lag = -1;
@@ -62,12 +66,16 @@ struct QueuePartition {
     v("lost", self.lost);
     v("holder", self.holder);
     v("deliveries", self.deliveries);
+    v("discarded", self.discarded, kafka::FieldRule().Tag(0));
+    v("dead_lettered", self.dead_lettered, kafka::FieldRule().Tag(1));
   }
 };
 
 struct QueueReport {
   std::vector<QueuePartition> partitions;  // of existing topics, sorted
   std::string dead_letter_error;           // why failed records wait; "": they do not
+  kafka::Tagged<bool> paused = {};
+  kafka::Tagged<std::string> warning = {};  // about delayed jobs
   // Only on the coordinator's node.
   JobOutcomes outcomes = {};
 
@@ -75,6 +83,8 @@ struct QueueReport {
   static void Fields(Self& self, Visitor& v) {
     v("partitions", self.partitions);
     v("dead_letter_error", self.dead_letter_error);
+    v("paused", self.paused, kafka::FieldRule().Tag(0));
+    v("warning", self.warning, kafka::FieldRule().Tag(1));
   }
 };
 

@@ -33,7 +33,9 @@ void ShareAgent::RefreshSettings() {
   const auto view = node_.metadata();
   const auto version = static_cast<int64_t>(view->applied.value());
   if (std::exchange(settings_version_, version) == version) return;
-  const auto settings = cluster::SettingsOfGroup(view->metadata.group_settings, group_);
+  const auto settings =
+      cluster::WithQueueDefaults(cluster::SettingsOfGroup(view->metadata.group_settings, group_));
+  is_managed_ = Has(view->metadata, cluster::feature::kManagedQueues);
   isolation_ =
       IsSet(settings, cluster::kShareIsolation) ? TextOf(settings, cluster::kShareIsolation) : "";
   lock_ms_ = ValueOf(settings, cluster::kShareLockDuration);
@@ -88,15 +90,21 @@ int64_t ShareAgent::DeadlineOf(const Request& request, int64_t now) const {
   if (!request.fetches) return now;
   const int64_t wanted_ns = request.arrival_ns + request.asked.wait_ms * kNsPerMs;
   if (now < wanted_ns || request.paused_until_ns > now) return wanted_ns;
-  const bool is_undecided = std::ranges::any_of(request.sources, [](const Source* one) {
+  return IsUndecided(request) ? request.arrival_ns + kUndecidedFetchNs : now;
+}
+
+bool ShareAgent::IsUndecided(const Request& request) const {
+  // A note may return jobs, or make room for more.
+  if (!notes_.empty() || flights_with_notes_ > 0) return true;
+  return std::ranges::any_of(request.sources, [](const Source* one) {
     return one != nullptr && one->source->is_undecided();
   });
-  return is_undecided ? request.arrival_ns + kUndecidedFetchNs : now;
 }
 
 void ShareAgent::EndWithoutRecords(int64_t id) {
   Request& request = requests_.at(id);
   ShareResult& result = request.result;
+  result.may_have_more = request.fetches && IsUndecided(request);
   if (request.acknowledges || (request.fetches && is_failing_)) {
     result.error = ErrorCode::kRequestTimedOut;
   }

@@ -91,6 +91,7 @@ class ShareAgent {
   void AdvanceAt(int64_t time_ns);
   // Returns when a request that is not busy must be answered.
   int64_t DeadlineOf(const Request& request, int64_t now) const;
+  bool IsUndecided(const Request& request) const;
   void EndWithoutRecords(int64_t id);
   void Finish(int64_t id);
   template <typename Visit>
@@ -129,6 +130,7 @@ class ShareAgent {
   int64_t settings_version_ = -1;
   std::string isolation_;  // "": not set
   int32_t lock_ms_ = 0;
+  bool is_managed_ = false;  // every node has feature::kManagedQueues
 
   // For the next exchange.
   std::deque<Note> notes_;
@@ -136,6 +138,7 @@ class ShareAgent {
   bool ends_sessions_ = false;
 
   int flights_ = 0;
+  int flights_with_notes_ = 0;
   uint64_t turn_ = 0;  // varies the partition that a fetch tries first
   bool has_served_sessions_ = false;
   bool is_failing_ = false;  // the last exchange has failed

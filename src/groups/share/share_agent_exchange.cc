@@ -13,6 +13,7 @@ namespace {
 constexpr int64_t kExchangeTimeoutNs = 5'000 * kNsPerMs;
 constexpr int64_t kExchangeRetryNs = 50 * kNsPerMs;
 constexpr int64_t kMemoryRetryNs = 20 * kNsPerMs;
+constexpr int64_t kHeldBackNs = 50 * kNsPerMs;
 // A fetch waits for its records for a quarter of their lock, and at most this long.
 constexpr int64_t kReadPatienceNs = 2'000 * kNsPerMs;
 // An exchange takes no further request from this size on; see kMaxAckRanges.
@@ -61,6 +62,7 @@ bool ShareAgent::SendExchange() {
   ShareExchangeCall& call = flight.call;
   for (; !notes_.empty() && flight.elements < kExchangeElements; notes_.pop_front()) {
     call.notes.emplace_back(notes_.front().note).partition = flight.IndexOf(notes_.front().id);
+    if (const auto& times = call.notes.back().due_ms) flight.elements += times->size();
   }
   bool has_spare_records = HasSpareRecords();
   for (auto& [id, request] : requests_) {
@@ -77,6 +79,7 @@ bool ShareAgent::SendExchange() {
   call.run = dependencies_.run;
   call.ticket = ++dependencies_.last_ticket;
   ++flights_;
+  if (!call.notes.empty()) ++flights_with_notes_;
   ShareExchangeCall copy = call;
   dependencies_.coordinators.Call<GroupMethod<ShareExchangeCall>>(
       std::move(copy),
@@ -181,6 +184,7 @@ bool ShareAgent::AdmitFetch(Request& request) {
 void ShareAgent::OnExchanged(const Flight& flight,
                              const absl::StatusOr<ShareExchangeAnswer>& answer) {
   --flights_;
+  if (!flight.call.notes.empty()) --flights_with_notes_;
   AdvanceSoon();
   for (const Flight::Step& step : flight.steps) {
     Request& request = requests_.at(step.request);
@@ -209,6 +213,7 @@ void ShareAgent::OnExchanged(const Flight& flight,
     const ShareExchangeAnswer::Step& result = answer->steps[i];
     if (answer->lock_ms > 0) request.result.lock_ms = answer->lock_ms;
     if (std::exchange(request.acknowledges, false)) request.result.ack_errors = result.ack_errors;
+    if (result.held_back) request.paused_until_ns = now_ns() + kHeldBackNs;
     if (!result.grants.empty()) Read(flight.steps[i], result.grants, flight.call.ticket);
   }
 }
@@ -243,6 +248,7 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
       .max_bytes = request.allowed_bytes,
       .only_acquired = request.asked.session == 0,
       .wall_ms = node_.clock().WallMs(),
+      .schedules = is_managed_,
       .user = request.asked.user,
       .patience_ns = std::min(request.result.lock_ms * kNsPerMs / 4, kReadPatienceNs)};
   base::MemoryPool& pool = node_.response_memory();

@@ -65,6 +65,7 @@ struct ShareResult {
   std::vector<kafka::ErrorCode> ack_errors;  // of each AckSet, also with an error
   std::map<int32_t, Partition> partitions;   // by index; those with records or an error
   base::MemoryPool::Share memory;            // to be kept until the records are sent
+  bool may_have_more = false;  // the wait has ended before it was clear that there is no job
 };
 using ShareDone = absl::AnyInvocable<void(ShareResult result)>;
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/offset_spans.h"
 #include "groups/group_calls.h"
 #include "groups/share/acknowledgement.h"
 
@@ -48,11 +49,13 @@ struct ShareExchangeAnswer {
   struct Step {
     std::vector<ErrorCode> ack_errors;  // of each AckSet
     std::vector<ShareGrant> grants;
+    kafka::Tagged<bool> held_back = {};  // the offers are not for this worker now
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
       v("ack_errors", self.ack_errors);
       v("grants", self.grants);
+      v("held_back", self.held_back, kafka::FieldRule().Tag(0));
     }
   };
   struct Partition {
@@ -157,6 +160,53 @@ struct ShareWatchCall {
     v("incarnation", self.incarnation);
     v("version", self.version);
     v("has_idle_workers", self.has_idle_workers);
+  }
+};
+
+struct QueueControlAnswer {
+  ErrorCode error = ErrorCode::kNone;
+  std::string redriven = {};  // of kReadRedriven, as base::SpansText
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("error", self.error);
+    v("redriven", self.redriven);
+  }
+};
+
+// An operator's action, which may be repeated. Requires feature::kManagedQueues.
+struct QueueControlCall {
+  static constexpr CallKind kKind = CallKind::kQueueControl;
+  using Answer = QueueControlAnswer;
+  enum class Action : int8_t {
+    kCreate = 0,
+    kApplySettings = 1,  // those that were committed before the call
+    kPurge = 2,
+    // Of one partition of the dead-letter topic.
+    kReadRedriven = 3,
+    kMarkRedriven = 4,
+  };
+  struct Part {
+    SharePartition id;
+    base::OffsetSpans offsets = {};
+
+    template <typename Self, typename Visitor>
+    static void Fields(Self& self, Visitor& v) {
+      v("id", self.id);
+      v("offsets", self.offsets);
+    }
+  };
+  std::string group;
+  Action action = Action::kCreate;
+  base::PoolUser user = {};
+  std::vector<Part> parts = {};
+
+  template <typename Self, typename Visitor>
+  static void Fields(Self& self, Visitor& v) {
+    v("group", self.group);
+    v("action", self.action);
+    v("user", self.user);
+    v("parts", self.parts);
   }
 };
 

@@ -20,6 +20,11 @@ constexpr int64_t kSilentNodeMs = 3'000;
 constexpr int32_t kShareHurryMs = 100;
 // The most that the new offsets of one exchange add to the group.
 constexpr size_t kExchangeGrowthBytes = kMaxShareFetchRecords * kUnfinishedRecordBytes;
+// In the live and the committed state, with the allocator's overhead.
+constexpr size_t kScheduledJobMemoryBytes = 40;
+// After a Kafka worker was busy this long, all members share all partitions for a while.
+constexpr int64_t kSlowJobMs = 1'000;
+constexpr int64_t kSharesAllMs = 600'000;
 
 DeliveryRules DeliveryRulesOf(const cluster::GroupSettings& settings) {
   DeliveryRules rules{.lock_ms = ValueOf(settings, cluster::kShareLockDuration),
@@ -37,7 +42,11 @@ bool HasValidIndexes(const ShareExchangeCall& call) {
   const auto is_valid = [&call](const auto& item) {
     return item.partition >= 0 && item.partition < std::ssize(call.partitions);
   };
+  const auto has_all_times = [](const ReadNote& note) {
+    return !note.due_ms || std::ssize(*note.due_ms) == note.end - note.first;
+  };
   return std::ranges::all_of(call.notes, is_valid) &&
+         std::ranges::all_of(call.notes, has_all_times) &&
          std::ranges::all_of(call.steps, [&](const ShareStep& step) {
            return std::ranges::all_of(step.acks, is_valid) &&
                   std::ranges::all_of(step.sources, is_valid);
@@ -68,10 +77,14 @@ const ShareQueue::Conditions& ShareGroup::Refresh() {
   const bool is_informed = node().gate().caught_up();
   const int64_t version = dependencies_.topics.version();
   if (std::exchange(settings_version_, is_informed ? version : -1) != version) {
-    settings_ = cluster::SettingsOfGroup(node().metadata()->metadata.group_settings, id_);
+    const auto view = node().metadata();
+    settings_ =
+        cluster::WithQueueDefaults(cluster::SettingsOfGroup(view->metadata.group_settings, id_));
+    declared_ = cluster::DeclaredTopics(settings_);
     conditions_.rules = DeliveryRulesOf(settings_);
-    conditions_.has_dead_letter_topic =
-        !is_informed || !TextOf(settings_, cluster::kDeadLetterTopic).empty();
+    conditions_.keeps_failed = !is_informed || !cluster::DiscardsFailedJobs(settings_);
+    conditions_.is_paused = TextOf(settings_, cluster::kQueuePaused) == "true";
+    conditions_.is_managed = Has(view->metadata, cluster::feature::kManagedQueues);
   }
   return conditions_;
 }
@@ -83,6 +96,36 @@ void ShareGroup::MeasureRoom() {
   conditions_.room = has_little ? ShareQueue::Room::kLittle : ShareQueue::Room::kNone;
 }
 
+void ShareGroup::MakeScheduleRoom(int64_t jobs) {
+  const base::MemoryPool& memory = *dependencies_.coordinators.options().schedule_memory;
+  const size_t free_bytes =
+      memory.limit_bytes() - std::min(memory.limit_bytes(), memory.used_bytes());
+  size_t room = std::min(static_cast<size_t>(jobs), free_bytes / kScheduledJobMemoryBytes);
+  // The room for an exchange stays free, so that due jobs are still delivered at full speed.
+  while (room > 0 && !dependencies_.has_room(room * kScheduledJobBytes + kExchangeGrowthBytes,
+                                             base::Claim::kNew))
+    room /= 2;
+  conditions_.max_scheduled = queue_.scheduled() + static_cast<int64_t>(room);
+}
+
+bool ShareGroup::CommitsManagedLevel() {
+  constexpr int32_t kLevel = cluster::feature::kManagedQueues.level;
+  if (node().metadata()->metadata.feature_level >= kLevel) return true;
+  if (conditions_.is_managed && !std::exchange(commits_level_, true)) {
+    // After a failure, the next request tries again.
+    node().commands().Run(
+        cluster::SetFeatureLevel{kLevel},
+        scope_.Bind([this](const absl::StatusOr<cluster::CommandResult>& /*result*/) {
+          commits_level_ = false;
+        }));
+  }
+  return false;
+}
+
+bool ShareGroup::IsDeclared(const std::string& topic) const {
+  return declared_.empty() || std::ranges::binary_search(declared_, topic);
+}
+
 // ---- the log ----
 
 bool ShareGroup::Store(std::vector<std::string> records, size_t growth) {
@@ -91,6 +134,15 @@ bool ShareGroup::Store(std::vector<std::string> records, size_t growth) {
   const int64_t added =
       queue_.unfinished() - std::exchange(stored_unfinished_, queue_.unfinished());
   if (added > 0) growth += static_cast<size_t>(added) * kUnfinishedRecordBytes;
+  const int64_t scheduled =
+      queue_.scheduled() - std::exchange(stored_scheduled_, queue_.scheduled());
+  if (scheduled > 0) growth += static_cast<size_t>(scheduled) * kScheduledJobBytes;
+  const size_t memory_bytes = static_cast<size_t>(queue_.scheduled()) * kScheduledJobMemoryBytes;
+  if (memory_bytes != schedule_memory_.size_bytes()) {
+    if (schedule_memory_.empty())
+      schedule_memory_ = dependencies_.coordinators.options().schedule_memory->Overdraw(0);
+    schedule_memory_.Resize(memory_bytes);
+  }
   const bool has_changes = !records.empty();
   if (has_changes) {
     writes_.emplace_back();
@@ -127,7 +179,7 @@ void ShareGroup::Beat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAns
     if (started == ErrorCode::kUnknownTopicOrPartition) awaited_topics_.insert(name);
     if (started == ErrorCode::kOffsetNotAvailable && MayChange()) heartbeat_ms = kShareHurryMs;
     is_full = is_full || (started == ErrorCode::kGroupFull && !HasTopic(name));
-    return HasTopic(name) ? dependencies_.topics.Find(name) : std::nullopt;
+    return HasTopic(name) && IsDeclared(name) ? dependencies_.topics.Find(name) : std::nullopt;
   };
   const auto admit = [&](size_t growth) {
     if (!MayChange()) return ErrorCode::kCoordinatorLoading;
@@ -135,7 +187,9 @@ void ShareGroup::Beat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAns
     const bool has_room = dependencies_.has_room(growth, base::Claim::kRunning);
     return has_room ? ErrorCode::kNone : ErrorCode::kGroupFull;
   };
-  ShareBeatAnswer answer = members_.Beat(std::move(beat), {find_topic, admit}, conditions_.now_ms);
+  ShareBeatAnswer answer =
+      members_.Beat(std::move(beat), {find_topic, admit, conditions_.now_ms < shares_all_until_ms_},
+                    conditions_.now_ms);
   if (is_full) answer = {.error = ErrorCode::kGroupFull};
   answer.heartbeat_ms = heartbeat_ms;
   if (!Store({}, added_bytes) || dependencies_.is_read_only()) return done(answer);
@@ -178,16 +232,22 @@ void ShareGroup::StartFetchedTopics(const ShareExchangeCall& call, ShareExchange
 void ShareGroup::Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchangeCall> done) {
   if (!HasValidIndexes(call)) return done(ShareExchangeAnswer{ErrorCode::kInvalidRequest});
   Refresh();
-  if (!MayChange() || !AdmitCall(call)) {
+  int64_t not_due = 0;
+  for (const ReadNote& note : call.notes) not_due += note.due_ms ? note.end - note.first : 0;
+  const bool schedules = not_due > 0 && conditions_.is_managed;
+  if (!MayChange() || (schedules && !CommitsManagedLevel()) || !AdmitCall(call)) {
     return done(ShareExchangeAnswer{ErrorCode::kCoordinatorLoading});
   }
   MeasureRoom();
+  conditions_.max_scheduled = 0;
+  if (schedules) MakeScheduleRoom(not_due);
   ShareExchangeAnswer answer{.lock_ms = conditions_.rules.lock_ms, .steps = queue_.Exchange(call)};
   const bool has_changes = Store();
   for (const SharePartition& named : call.partitions) {
     const ShareQueue::Partition* const partition = queue_.Find(named);
     ShareExchangeAnswer::Partition& row = answer.partitions.emplace_back();
-    if (partition == nullptr) row.error = ErrorCode::kOffsetNotAvailable;
+    if (partition == nullptr || partition->header.holds_letters)
+      row.error = ErrorCode::kOffsetNotAvailable;
     if (partition != nullptr) row.offer = partition->offer;
   }
   StartFetchedTopics(call, answer);
@@ -257,6 +317,10 @@ void ShareGroup::Look(int64_t /*now_ns*/) {
     if (conditions_.room != ShareQueue::Room::kEnough) MeasureRoom();
     EndSessionsOfSilentNodes();
     FollowLogStarts();
+    StartOwnTopics();
+    UpdateWarning();
+    if (queue_.HasSessionBusySince(now_ms - kSlowJobMs))
+      shares_all_until_ms_ = now_ms + kSharesAllMs;
   }
   Store();
 }
@@ -279,6 +343,8 @@ void ShareGroup::EndSessionsOfSilentNodes() {
 }
 
 void ShareGroup::Dismiss(ErrorCode error) {
+  schedule_memory_.Release();
+  warning_finding_.reset();
   scope_.Stop();
   for (auto& [node_id, agent] : std::exchange(agents_, {})) {
     if (agent.respond != nullptr) agent.respond(ShareWatchAnswer{error});
@@ -314,21 +380,29 @@ GroupRecord ShareGroup::Record(int64_t now_ms) const {
 
 QueueReport ShareGroup::Report() const {
   QueueReport report{.dead_letter_error = dead_letter_error_, .outcomes = queue_.outcomes()};
+  if (conditions_.is_paused) report.paused.emplace(true);
+  if (!warning_.empty()) report.warning.emplace(warning_);
+  const int64_t wall_ms = node().clock().WallMs();
   for (const auto& [key, partition] : queue_.partitions()) {
     const auto topic = dependencies_.topics.Find(key.first);
     if (!topic || topic->id != partition.header.id.topic_id) continue;
+    if (partition.header.holds_letters || !IsDeclared(key.first)) continue;
     const DeliveryState& state = partition.state;
     report.partitions.push_back({.topic = key.first,
                                  .topic_id = topic->id,
                                  .partition = key.second,
                                  .start = state.start(),
                                  .next = state.next(),
-                                 .unfinished = state.unfinished(),
+                                 .unfinished = state.unfinished() + state.schedule().size(),
                                  .acquired = state.count(JobState::kAcquired),
-                                 .delayed = state.count(JobState::kDelayed),
+                                 .delayed = state.count(JobState::kDelayed) +
+                                            state.schedule().size() -
+                                            state.schedule().CountDue(wall_ms),
                                  .failed = state.count(JobState::kFailed),
-                                 .lost = partition.header.lost});
-    if (state.ranges().empty()) continue;
+                                 .lost = partition.header.lost,
+                                 .discarded = partition.header.discarded,
+                                 .dead_lettered = partition.header.dead_lettered});
+    if (!state.ranges().contains(state.start())) continue;
     const JobRange& oldest = state.ranges().begin()->second;
     report.partitions.back().deliveries = oldest.deliveries;
     if (oldest.holder != nullptr) report.partitions.back().holder = oldest.holder->worker;

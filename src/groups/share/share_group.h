@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_pool.h"
 #include "base/pool_shares.h"
 #include "cluster/plan/group_settings.h"
 #include "env/random.h"
@@ -56,7 +57,12 @@ class ShareGroup final : public AnyGroup {
 
   // ---- operators. Errors of the changes: kNonEmptyGroup while the group has workers ----
   // Sets start offsets, and drops the deliveries of those partitions. Errors: also kTooManyOffsets.
-  void Reset(std::vector<CommittedOffset> offsets, Done done);
+  enum class Workers : uint8_t { kForbidden, kIgnored };
+  void Reset(std::vector<CommittedOffset> offsets, Done done,
+             Workers workers = Workers::kForbidden);
+  // Also with workers.
+  void Control(const QueueControlCall& call, AnswerDone<QueueControlCall> done);
+  bool is_managed() const { return conditions_.is_managed; }
   void RemoveTopics(const std::set<std::string>& topics, Done done);
   bool HasTopic(const std::string& topic) const { return queue_.FindTopic(topic) != nullptr; }
   const ShareMembers& members() const { return members_; }
@@ -107,6 +113,13 @@ class ShareGroup final : public AnyGroup {
   void AfterWrites(Done done);
   bool MayChange() const;
   void MeasureRoom();
+  // Lets the schedule gain up to `jobs`, as far as the node's memory and the owner's share allow.
+  void MakeScheduleRoom(int64_t jobs);
+  // True if the records of feature::kManagedQueues may be written. Otherwise it has that level
+  // committed, if every node supports it.
+  bool CommitsManagedLevel();
+  // False for a topic that was removed from the declaration.
+  bool IsDeclared(const std::string& topic) const;
   bool AdmitCall(const ShareExchangeCall& call);
   void StartFetchedTopics(const ShareExchangeCall& call, ShareExchangeAnswer& answer);
   void AnswerWatch(Agent& agent);
@@ -121,27 +134,42 @@ class ShareGroup final : public AnyGroup {
   std::optional<size_t> GrowthBy(const std::vector<QueueHeader>& added) const;
   void FindStartOffsets(const std::string& name, DefaultStart usual);
   void RetryStartLater(const std::string& name);
+  // Starts declared topics and added partitions, so that the backlog needs no worker.
+  void StartOwnTopics();
+  void ResetNow(std::vector<CommittedOffset> offsets, Done done, Workers workers);
+  absl::Status CheckLetters(const DeadLetters& letters) const;
   void FollowLogStarts();
   void TrimTopic(std::vector<SharePartition> partitions);
   void SendDeadLetters();
   void SetDeadLetterError(std::string error);
   void OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end);
 
+  // ---- share_group_control.cc ----
+  ErrorCode MarkRedriven(const QueueControlCall::Part& part);
+  std::string DelayWarning() const;
+  void UpdateWarning();
+
   const Dependencies dependencies_;
   const std::string id_;
   env::Scope scope_{dependencies_.executor};
   int64_t settings_version_ = -1;  // of the catalog
   cluster::GroupSettings settings_;
+  std::vector<std::string> declared_;
   ShareQueue::Conditions conditions_;
   ShareQueue queue_;
   ShareMembers members_;
 
   std::deque<std::vector<Done>> writes_;  // who waits for each uncommitted write
   int64_t stored_unfinished_;             // at the last Store
-  int64_t incarnation_;                   // as in ShareWatchAnswer
+  int64_t stored_scheduled_ = queue_.scheduled();
+  base::MemoryPool::Share schedule_memory_;
+  int64_t incarnation_;  // as in ShareWatchAnswer
   std::map<NodeId, Agent> agents_;
   int64_t next_tick_ms_ = 0;
   int64_t next_trim_ms_ = 0;
+  int64_t shares_all_until_ms_ = 0;
+  int64_t started_version_ = -1;  // of the catalog, when no own topic was missing
+  bool commits_level_ = false;
   bool is_frozen_ = false;  // the last Look could change nothing
 
   std::set<std::string> starting_topics_;
@@ -151,6 +179,8 @@ class ShareGroup final : public AnyGroup {
   QueueKey last_letters_;  // partitions take turns
   std::string dead_letter_error_;
   std::shared_ptr<const void> dead_letter_finding_;  // in `cairn cluster why`
+  std::string warning_;
+  std::shared_ptr<const void> warning_finding_;
 };
 
 }  // namespace cairn::groups

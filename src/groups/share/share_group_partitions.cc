@@ -8,6 +8,7 @@
 #include "cluster/node/node.h"
 #include "cluster/plan/share_settings.h"
 #include "groups/group_client.h"
+#include "groups/share/letter_author.h"
 #include "groups/share/share_group.h"
 
 namespace cairn::groups {
@@ -44,9 +45,10 @@ std::vector<QueueHeader> ShareGroup::MissingPartitions(const std::string& name) 
   for (QueueKey key(name, 0); topic != nullptr && key.second < std::ssize(topic->partitions);
        ++key.second) {
     const auto known = queue_.partitions().find(key);
-    const bool is_missing =
-        known == queue_.partitions().end() || (known->second.header.id.topic_id != topic->id &&
-                                               WasDeleted(view->metadata, known->second.header));
+    const bool is_missing = known == queue_.partitions().end() ||
+                            known->second.header.holds_letters ||
+                            (known->second.header.id.topic_id != topic->id &&
+                             WasDeleted(view->metadata, known->second.header));
     if (is_missing) missing.push_back(QueueHeaderOf(*topic, key.second));
   }
   return missing;
@@ -60,7 +62,8 @@ std::optional<size_t> ShareGroup::GrowthBy(const std::vector<QueueHeader>& added
     ++count;
     bytes += kSharePartitionBytes + id_.size() + header.id.topic.size();
   }
-  if (count > kMaxSharePartitions || !dependencies_.has_room(bytes, base::Claim::kNew)) {
+  if (count > kMaxSharePartitions || bytes > queue_.spare_bytes() ||
+      !dependencies_.has_room(bytes, base::Claim::kNew)) {
     return std::nullopt;
   }
   return bytes;
@@ -69,7 +72,8 @@ std::optional<size_t> ShareGroup::GrowthBy(const std::vector<QueueHeader>& added
 ErrorCode ShareGroup::StartTopic(const std::string& name, DefaultStart usual) {
   if (starting_topics_.contains(name) || !MayChange()) return ErrorCode::kOffsetNotAvailable;
   // A queue on `__groups` would feed itself.
-  if (!dependencies_.topics.Find(name) || broker::IsInternalName(name)) {
+  if (!dependencies_.topics.Find(name) || broker::IsInternalName(name) ||
+      !cluster::CheckQueueReads(settings_, name).ok()) {
     return ErrorCode::kUnknownTopicOrPartition;
   }
   const std::vector<QueueHeader> missing = MissingPartitions(name);
@@ -82,6 +86,23 @@ ErrorCode ShareGroup::StartTopic(const std::string& name, DefaultStart usual) {
         status.ok() ? FindStartOffsets(name, usual) : RetryStartLater(name);
       }));
   return ErrorCode::kOffsetNotAvailable;
+}
+
+void ShareGroup::StartOwnTopics() {
+  if (std::exchange(started_version_, settings_version_) == settings_version_) return;
+  std::set<std::string> names(declared_.begin(), declared_.end());
+  for (const auto& [key, partition] : queue_.partitions()) {
+    if (!partition.header.holds_letters) names.insert(key.first);
+  }
+  const auto view = node().metadata();
+  for (const std::string& name : names) {
+    const cluster::Topic* const topic = view->metadata.FindTopic(name);
+    // A mirror's start offsets follow those of the source.
+    if (topic == nullptr || topic->settings.mirror.is_read_only()) continue;
+    const ErrorCode error = StartTopic(name, DefaultStart::kEarliest);
+    if (error != ErrorCode::kNone && error != ErrorCode::kUnknownTopicOrPartition)
+      started_version_ = -1;
+  }
 }
 
 void ShareGroup::RetryStartLater(const std::string& name) {
@@ -108,8 +129,9 @@ void ShareGroup::FindStartOffsets(const std::string& name, DefaultStart usual) {
     Refresh();
     for (size_t i = 0; i < missing.size(); ++i) {
       const base::Uuid& wanted = missing[i].id.topic_id;
+      const ShareQueue::Partition* const known = queue_.Find(missing[i].id);
       if (wanted != topic->id || wanted != (*found)[i].topic_id.value_or(wanted) ||
-          queue_.Find(missing[i].id) != nullptr) {
+          (known != nullptr && !known->header.holds_letters)) {
         continue;
       }
       queue_.Reset(missing[i], reset == "earliest" ? (*found)[i].log_start : (*found)[i].offset);
@@ -122,17 +144,48 @@ void ShareGroup::FindStartOffsets(const std::string& name, DefaultStart usual) {
                    scope_.Bind(start));
 }
 
-void ShareGroup::Reset(std::vector<CommittedOffset> offsets, Done done) {
+void ShareGroup::Reset(std::vector<CommittedOffset> offsets, Done done, Workers workers) {
+  Refresh();
+  std::vector<FindOffsetsCall::Place> places;
+  bool has_letters = false;
+  for (CommittedOffset& one : offsets) {
+    if (!conditions_.is_managed) one.finished.reset();
+    if (one.finished && !one.finished->empty()) places.push_back({one.topic, one.partition});
+    has_letters = has_letters || one.topic == TextOf(settings_, cluster::kDeadLetterTopic);
+  }
+  if (conditions_.is_managed && (has_letters || !places.empty()) && !CommitsManagedLevel())
+    return done(ErrorCode::kCoordinatorLoading);
+  if (places.empty()) return ResetNow(std::move(offsets), std::move(done), workers);
+  // Offsets beyond the end of this copy will belong to other jobs.
+  auto clip = [this, workers, stopped = scope_.stop_flag(), all = std::move(offsets),
+               then = std::move(done)](const FoundStarts& found) mutable {
+    if (*stopped || !found.ok()) return then(ErrorCode::kCoordinatorLoading);
+    auto log = found->begin();
+    for (CommittedOffset& one : all) {
+      if (!one.finished || one.finished->empty()) continue;
+      const auto spans = base::ParseSpans(*one.finished);
+      if (!spans) return then(ErrorCode::kInvalidRequest);
+      one.finished.emplace(SpansText(SpansWithin(*spans, {one.offset, (log++)->end})));
+    }
+    ResetNow(std::move(all), std::move(then), workers);
+  };
+  GroupClient(node(), dependencies_.coordinators, dependencies_.executor)
+      .FindOffsets(places, -1, env::On(dependencies_.executor, std::move(clip)));
+}
+
+void ShareGroup::ResetNow(std::vector<CommittedOffset> offsets, Done done, Workers workers) {
   Refresh();
   if (!MayChange()) return done(ErrorCode::kCoordinatorLoading);
   // The mirror marks a start offset as copied without moving it. Deliveries from before an adoption
   // are dropped even then, because their results may be lost.
   const auto only_marks = [this](const CommittedOffset& one) {
     const auto* const known = queue_.Find({one.topic, one.topic_id, one.partition});
-    return known != nullptr && one.origin && one.replaces && *one.replaces == one.offset &&
+    return known != nullptr && !one.finished && one.origin && one.replaces &&
+           *one.replaces == one.offset &&
            known->header.origin.mirror_epoch == one.origin->mirror_epoch;
   };
-  if (has_members() && (offsets.empty() || !std::ranges::all_of(offsets, only_marks))) {
+  if (workers == Workers::kForbidden && has_members() &&
+      (offsets.empty() || !std::ranges::all_of(offsets, only_marks))) {
     return done(ErrorCode::kNonEmptyGroup);
   }
   std::erase_if(offsets, [this](const CommittedOffset& one) {
@@ -147,12 +200,22 @@ void ShareGroup::Reset(std::vector<CommittedOffset> offsets, Done done) {
     if (topic == nullptr || topic->id != one.topic_id) return done(ErrorCode::kCoordinatorLoading);
     headers.emplace_back(QueueHeaderOf(*topic, one.partition)).origin =
         one.origin.value_or(OffsetOrigin{dependencies_.topics.MirrorEpochOf(one.topic)});
+    if (conditions_.is_managed && one.topic == TextOf(settings_, cluster::kDeadLetterTopic) &&
+        !HasTopic(one.topic))
+      headers.back().holds_letters.emplace(true);
   }
   const std::optional<size_t> growth = GrowthBy(headers);
   if (!growth) return done(ErrorCode::kTooManyOffsets);
+  MakeScheduleRoom(kMaxScheduleBytes / kScheduledJobBytes);
   for (size_t i = 0; i < offsets.size(); ++i) {
     only_marks(offsets[i]) ? queue_.SetOrigin(headers[i].id, headers[i].origin)
                            : queue_.Reset(headers[i], offsets[i].offset);
+  }
+  for (size_t i = 0; i < offsets.size(); ++i) {
+    // The finished jobs that find no room are delivered again.
+    if (const auto spans = base::ParseSpans(offsets[i].finished.value_or(""));
+        spans && !spans->empty())
+      queue_.Finish(headers[i].id, *spans);
   }
   Store({}, *growth);
   AfterWrites(std::move(done));
@@ -183,7 +246,7 @@ void ShareGroup::FollowLogStarts() {
   for (const auto& [key, partition] : queue_.partitions()) {
     const QueueHeader& header = partition.header;
     // The partition stays, so that a topic with the same name starts at its beginning.
-    if (partition.state.unfinished() > 0 && WasDeleted(view->metadata, header)) {
+    if (partition.state.start() < partition.state.next() && WasDeleted(view->metadata, header)) {
       queue_.Reset(header, partition.state.next());
     }
     const cluster::Topic* const topic = view->metadata.FindTopic(key.first);
@@ -218,7 +281,11 @@ void ShareGroup::TrimTopic(std::vector<SharePartition> partitions) {
 
 void ShareGroup::SendDeadLetters() {
   if (queue_.failed() == 0) return SetDeadLetterError("");
-  if (sends_letters_ || !conditions_.has_dead_letter_topic || !MayChange()) return;
+  if (sends_letters_ || !conditions_.keeps_failed || !MayChange()) return;
+  if (TextOf(settings_, cluster::kDeadLetterTopic).empty()) {
+    return SetDeadLetterError(
+        "has no dead-letter topic; run `cairn queue set` with --dead-letters or --discard-failed");
+  }
   const auto has_failed = [](const auto& one) {
     return one.second.state.count(JobState::kFailed) > 0;
   };
@@ -233,13 +300,22 @@ void ShareGroup::SendDeadLetters() {
                             .topic = TextOf(settings_, cluster::kDeadLetterTopic),
                             .copies = TextOf(settings_, cluster::kDeadLetterCopies) == "true"};
   // Only a committed failure gets a letter. After an error, the next coordinator sends it.
-  AfterWrites(scope_.Guard([this, letters](ErrorCode error) {
+  AfterWrites(scope_.Guard([this, letters, allowed = CheckLetters(letters)](ErrorCode error) {
     if (error != ErrorCode::kNone) return;
     auto then = scope_.Bind(
         [this, letters](const absl::StatusOr<int64_t>& end) { OnDeadLetters(letters, end); });
-    if (HasTopic(letters.topic)) return then(absl::FailedPreconditionError("the group reads it"));
+    if (!allowed.ok()) return then(allowed);
     WriteDeadLetters(node(), dependencies_.reader, letters, std::move(then));
   }));
+}
+
+absl::Status ShareGroup::CheckLetters(const DeadLetters& letters) const {
+  if (HasTopic(letters.topic) && IsDeclared(letters.topic)) {
+    return absl::FailedPreconditionError(
+        "the group reads it; declare its topics with `cairn queue set --topics`");
+  }
+  const auto& may_read = dependencies_.coordinators.options().may_read;
+  return may_read ? CheckLetterAuthor(settings_, letters.source.topic, may_read) : absl::OkStatus();
 }
 
 void ShareGroup::SetDeadLetterError(std::string error) {

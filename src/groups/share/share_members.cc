@@ -79,8 +79,13 @@ std::vector<AssignedShare> ShareMembers::Assign(const Member& member,
     const std::set<std::string>& ids = subscribers_.at(name);
     const auto rank = static_cast<int32_t>(std::distance(ids.begin(), ids.find(member.stored.id)));
     AssignedShare& share = assigned.emplace_back(AssignedShare{name, topic->id});
-    for (int32_t partition = rank % topic->partitions; partition < topic->partitions;
-         partition += static_cast<int32_t>(ids.size())) {
+    // Bounds the pairs of members and partitions of a topic, and so the size of all sessions.
+    constexpr int32_t kMaxSharedPairs = 20'000;
+    auto stride = static_cast<int32_t>(ids.size());
+    if (conditions.shares_all)
+      stride = std::min(stride, 1 + stride * topic->partitions / kMaxSharedPairs);
+    for (int32_t partition = rank % stride % topic->partitions; partition < topic->partitions;
+         partition += stride) {
       share.partitions.push_back(partition);
     }
   }

@@ -58,6 +58,8 @@ class ShareMembers {
     absl::FunctionRef<std::optional<KnownTopic>(const std::string& name)> find_topic;
     // The error for a change that adds this many bytes, or kNone.
     absl::FunctionRef<kafka::ErrorCode(size_t growth)> admit;
+    // Members share all partitions, so that a busy one holds up none. It costs more fetches.
+    bool shares_all = false;
   };
 
   ShareMembers(const ShareTable& stored, int64_t now_ms);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <utility>
 
 namespace cairn::groups {
@@ -9,8 +10,12 @@ namespace {
 
 // A group at its quota continues with this many unfinished records.
 constexpr int64_t kUnfinishedAtQuota = 100;
-// A larger change is stored as the whole state, which bounds the size of a record.
-constexpr size_t kMaxChangedSpans = 10'000;
+// A larger change takes several records, which bounds their size.
+constexpr size_t kMaxChangedSpans = 5'000;
+
+void AddToCount(int64_t jobs, kafka::Tagged<int64_t>& count) {
+  if (jobs > 0) count.emplace(count.value_or(0) + jobs);
+}
 
 }  // namespace
 
@@ -20,6 +25,8 @@ ShareQueue::ShareQueue(const ShareTable& stored, const Conditions& conditions,
   for (const auto& [key, from] : stored.partitions()) {
     std::vector<JobRange> ranges;
     for (const auto& [first, range] : from.state.ranges()) {
+      if (range.holder != nullptr && range.deliveries >= conditions.rules.delivery_limit)
+        last_deliveries_.Hold(range.holder->worker, key, first);
       // The previous coordinator's clock may have been ahead.
       const int64_t delay_ms =
           std::clamp<int64_t>(range.until_ms - conditions.wall_ms, 0, range.delay_ms);
@@ -29,8 +36,10 @@ ShareQueue::ShareQueue(const ShareTable& stored, const Conditions& conditions,
     }
     Partition& partition = partitions_[key];
     partition.header = from.header;
-    Update(partition, [&ranges, next = from.state.next()](DeliveryState& state) {
-      state.Restore(next, {}, std::move(ranges));
+    partition_bytes_ += kSharePartitionBytes + group_.size() + key.first.size();
+    Update(partition, [&ranges, &committed = from.state](DeliveryState& state) {
+      state = committed;
+      state.Restore(committed.next(), {}, std::move(ranges));
     });
   }
 }
@@ -48,7 +57,28 @@ ShareQueue::Partition* ShareQueue::FindMutable(const SharePartition& id) {
 
 const ShareQueue::Partition* ShareQueue::FindTopic(const std::string& name) const {
   const auto first = partitions_.lower_bound({name, 0});
-  return first != partitions_.end() && first->first.first == name ? &first->second : nullptr;
+  return first != partitions_.end() && first->first.first == name &&
+                 !first->second.header.holds_letters
+             ? &first->second
+             : nullptr;
+}
+
+size_t ShareQueue::spare_bytes() const {
+  const size_t used = partition_bytes_ + static_cast<size_t>(scheduled_) * kScheduledJobBytes;
+  return kMaxScheduleBytes - std::min(used, kMaxScheduleBytes);
+}
+
+DeliveryState::Context ShareQueue::context() {
+  const bool keeps_errors = conditions_.is_managed && conditions_.room == Room::kEnough;
+  return {.rules = conditions_.rules,
+          .now_ms = conditions_.now_ms,
+          .outcomes = outcomes_,
+          .wall_ms = conditions_.wall_ms,
+          .schedule_room =
+              std::clamp<int64_t>(conditions_.max_scheduled - scheduled_, 0,
+                                  static_cast<int64_t>(spare_bytes() / kScheduledJobBytes)),
+          .error_room =
+              keeps_errors ? kMaxAllErrorBytes - std::min(error_bytes_, kMaxAllErrorBytes) : 0};
 }
 
 void ShareQueue::Update(Partition& partition, absl::FunctionRef<void(DeliveryState&)> change) {
@@ -58,16 +88,28 @@ void ShareQueue::Update(Partition& partition, absl::FunctionRef<void(DeliverySta
     failed_ += sign * state.count(JobState::kFailed);
     holders_ += sign * std::ssize(state.holders());
   };
+  // These two stay in the totals during the change, because context() needs them.
+  const int64_t scheduled_before = state.schedule().size();
+  const size_t error_bytes_before = state.error_bytes();
   add_to_totals(-1);
   change(state);
-  if (!conditions_.has_dead_letter_topic) {
+  if (!conditions_.keeps_failed) {
     for (const JobRange& range : state.Failed(INT64_MAX)) {
-      state.FinishFailed({range.first, range.end});
+      AddToCount(state.FinishFailed({range.first, range.end}), partition.header.discarded);
     }
   }
   add_to_totals(1);
+  scheduled_ += state.schedule().size() - scheduled_before;
+  error_bytes_ = error_bytes_ - error_bytes_before + state.error_bytes();
+  NoteTimers(state);
+  last_deliveries_.Update(*changed_.insert(QueueKeyOf(partition.header.id)).first, state);
+}
+
+void ShareQueue::NoteTimers(const DeliveryState& state) {
   due_ms_ = std::min(due_ms_, state.due_ms());
-  changed_.insert(QueueKeyOf(partition.header.id));
+  const int64_t earliest_ms = state.schedule().earliest_ms();
+  if (state.schedule().size() == 0 || earliest_ms <= conditions_.wall_ms) return;
+  due_ms_ = std::min(due_ms_, conditions_.now_ms + (earliest_ms - conditions_.wall_ms));
 }
 
 // ---- workers ----
@@ -75,7 +117,10 @@ void ShareQueue::Update(Partition& partition, absl::FunctionRef<void(DeliverySta
 std::vector<ShareExchangeAnswer::Step> ShareQueue::Exchange(const ShareExchangeCall& call) {
   std::vector<Partition*> named;
   named.reserve(call.partitions.size());
-  for (const SharePartition& id : call.partitions) named.push_back(FindMutable(id));
+  for (const SharePartition& id : call.partitions) {
+    Partition* const partition = FindMutable(id);
+    named.push_back(partition != nullptr && !partition->header.holds_letters ? partition : nullptr);
+  }
 
   const std::set<int64_t> lost(call.lost_tickets.begin(), call.lost_tickets.end());
   const auto is_lost = [&lost](const JobRange& range) { return lost.contains(range.ticket); };
@@ -86,9 +131,7 @@ std::vector<ShareExchangeAnswer::Step> ShareQueue::Exchange(const ShareExchangeC
   }
   for (const ReadNote& note : call.notes) {
     Partition* const partition = named[static_cast<size_t>(note.partition)];
-    if (partition == nullptr) continue;
-    Update(*partition,
-           [&](DeliveryState& state) { partition->header.lost += state.Apply(context(), note); });
+    if (partition != nullptr) ApplyNote(*partition, note);
   }
 
   // All acknowledgements come first, because they make room for the fetches.
@@ -104,16 +147,32 @@ std::vector<ShareExchangeAnswer::Step> ShareQueue::Exchange(const ShareExchangeC
     EndSessions([&call](const LockHolder& holder) { return holder.run == call.run; },
                 DeliveryState::Delivery::kIsUndone);
   }
-  DeliveryState::Fetch fetch{.ticket = call.ticket, .new_offsets = RoomForNewOffsets()};
+  DeliveryState::Fetch fetch{
+      .ticket = call.ticket, .new_offsets = RoomForNewOffsets(), .kept_for_due = KeptForDue()};
   for (size_t i = 0; i < answers.size(); ++i) {
     const ShareStep& step = call.steps[i];
     if (step.sources.empty()) continue;
-    fetch.holder =
-        std::make_shared<LockHolder>(LockHolder{step.worker, call.node, call.run, step.session});
-    Fetch(step, named, fetch);
+    fetch.holder = std::make_shared<LockHolder>(
+        LockHolder{step.worker, call.node, call.run, step.session, conditions_.now_ms});
+    if (!Fetch(step, named, fetch)) answers[i].held_back.emplace(true);
     answers[i].grants = std::exchange(fetch.grants, {});
   }
   return answers;
+}
+
+void ShareQueue::ApplyNote(Partition& partition, const ReadNote& note) {
+  Update(partition,
+         [&](DeliveryState& state) { partition.header.lost += state.Apply(context(), note); });
+  kafka::Tagged<LongestWait>& longest = partition.header.longest;
+  if (!note.longest) return;
+  // Ages that differ by a moment are the same delay, whose latest job counts.
+  constexpr int64_t kSameAgeMs = 60'000;
+  if (!longest || longest->due_ms <= conditions_.wall_ms ||
+      note.longest->age_ms > longest->age_ms ||
+      (note.longest->age_ms + kSameAgeMs > longest->age_ms &&
+       note.longest->due_ms > longest->due_ms)) {
+    longest = note.longest;
+  }
 }
 
 ErrorCode ShareQueue::Acknowledge(Partition* partition, const ShareStep& step, const AckSet& acks) {
@@ -124,10 +183,7 @@ ErrorCode ShareQueue::Acknowledge(Partition* partition, const ShareStep& step, c
         context(), step.worker, acks.ranges,
         step.repeated ? DeliveryState::Attempt::kRepeated : DeliveryState::Attempt::kFirst);
   });
-  // For the mirror, this is a commit by the group itself.
-  if (error == ErrorCode::kNone) {
-    partition->header.origin = {topics_.MirrorEpochOf(partition->header.id.topic)};
-  }
+  if (error == ErrorCode::kNone) NoteOwnCommit(partition->header.id);
   return error;
 }
 
@@ -141,19 +197,61 @@ void ShareQueue::Close(const ShareExchangeCall& call, const ShareStep& step) {
       DeliveryState::Delivery::kCounts);
 }
 
-void ShareQueue::Fetch(const ShareStep& step, const std::vector<Partition*>& named,
+bool ShareQueue::HoldsAny(const std::string& worker) const {
+  return std::ranges::any_of(partitions_, [&worker](const auto& one) {
+    return std::ranges::any_of(one.second.state.holders(),
+                               [&worker](const auto& held) { return held.first.worker == worker; });
+  });
+}
+
+bool ShareQueue::HasSessionBusySince(int64_t time_ms) const {
+  return std::ranges::any_of(partitions_, [time_ms](const auto& one) {
+    return std::ranges::any_of(one.second.state.holders(), [time_ms](const auto& held) {
+      return held.first.session != 0 && held.first.since_ms <= time_ms;
+    });
+  });
+}
+
+void ShareQueue::Acquire(const ShareStep::Source& source, Partition& partition,
+                         DeliveryState::Fetch& fetch) {
+  const size_t before = fetch.grants.size();
+  Update(partition, [&](DeliveryState& state) {
+    state.Acquire(context(), source.end, std::max<int64_t>(source.spread, 1), fetch);
+  });
+  const std::span<ShareGrant> added = std::span(fetch.grants).subspan(before);
+  for (ShareGrant& grant : added) grant.partition = source.partition;
+  std::ranges::sort(added, {}, &ShareGrant::first);
+}
+
+bool ShareQueue::Fetch(const ShareStep& step, const std::vector<Partition*>& named,
                        DeliveryState::Fetch& fetch) {
   fetch.wanted = std::min(step.max_records, kMaxShareFetchRecords);
-  for (const ShareStep::Source& source : step.sources) {
-    if (fetch.wanted <= 0 || !MayLock()) return;
-    Partition* const partition = named[static_cast<size_t>(source.partition)];
-    if (partition == nullptr) continue;
-    size_t added = fetch.grants.size();
-    Update(*partition, [&](DeliveryState& state) {
-      state.Acquire(context(), source.end, std::max<int64_t>(source.spread, 1), fetch);
-    });
-    for (; added < fetch.grants.size(); ++added) fetch.grants[added].partition = source.partition;
+  if (fetch.wanted <= 0 || !MayLock()) return true;
+  // An agent of an earlier release would repeat a fetch that was held back without a pause.
+  if (step.session != 0 && conditions_.is_managed) {
+    if (last_deliveries_.HoldsOne(step.worker)) return false;
+    for (const ShareStep::Source& source : step.sources) {
+      Partition* const partition = named[static_cast<size_t>(source.partition)];
+      if (partition == nullptr ||
+          !partition->state.OffersLastDelivery(conditions_.rules, source.end))
+        continue;
+      if (HoldsAny(step.worker)) {
+        last_deliveries_.Drain(step.worker, conditions_.now_ms);
+        return false;
+      }
+      Acquire(source, *partition, fetch);
+      last_deliveries_.Hold(step.worker, QueueKeyOf(partition->header.id),
+                            fetch.grants.front().first);
+      return true;
+    }
+    if (last_deliveries_.IsDraining(step.worker, conditions_.now_ms)) return false;
   }
+  for (const ShareStep::Source& source : step.sources) {
+    if (fetch.wanted <= 0 || !MayLock()) break;
+    if (Partition* const partition = named[static_cast<size_t>(source.partition)])
+      Acquire(source, *partition, fetch);
+  }
+  return true;
 }
 
 void ShareQueue::EndSessions(absl::FunctionRef<bool(const LockHolder&)> selects,
@@ -183,8 +281,10 @@ void ShareQueue::Expire() {
         partition.state.count(JobState::kFailed) > 0) {
       Update(partition, [this](DeliveryState& state) { state.Expire(context()); });
     }
-    due_ms_ = std::min(due_ms_, partition.state.due_ms());
+    if (partition.state.schedule().size() > 0) UpdateOffer(partition);
+    NoteTimers(partition.state);
   }
+  last_deliveries_.Expire(conditions_.now_ms);
 }
 
 void ShareQueue::RestartLocks() {
@@ -196,8 +296,13 @@ void ShareQueue::RestartLocks() {
 // ---- partitions ----
 
 void ShareQueue::Reset(QueueHeader header, int64_t start) {
-  Partition& partition = partitions_[QueueKeyOf(header.id)];
-  header.lost = partition.header.lost;  // a counter never falls
+  const auto [place, is_new] = partitions_.try_emplace(QueueKeyOf(header.id));
+  if (is_new) partition_bytes_ += kSharePartitionBytes + group_.size() + header.id.topic.size();
+  Partition& partition = place->second;
+  // A counter never falls.
+  header.lost = partition.header.lost;
+  header.discarded = partition.header.discarded;
+  header.dead_lettered = partition.header.dead_lettered;
   partition.header = std::move(header);
   partition.writes_whole = true;
   partition.offer = kNoOffer;
@@ -206,6 +311,7 @@ void ShareQueue::Reset(QueueHeader header, int64_t start) {
 
 void ShareQueue::Remove(const QueueKey& key) {
   Update(partitions_.at(key), [](DeliveryState& state) { state = DeliveryState(); });
+  partition_bytes_ -= kSharePartitionBytes + group_.size() + key.first.size();
   changed_.erase(key);
   partitions_.erase(key);
 }
@@ -227,14 +333,32 @@ void ShareQueue::Trim(const SharePartition& id, int64_t log_start) {
 
 void ShareQueue::FinishFailed(const SharePartition& id, OffsetSpan span) {
   if (Partition* const partition = FindMutable(id)) {
-    Update(*partition, [span](DeliveryState& state) { state.FinishFailed(span); });
+    Update(*partition, [&](DeliveryState& state) {
+      AddToCount(state.FinishFailed(span), partition->header.dead_lettered);
+    });
   }
+}
+
+bool ShareQueue::Finish(const SharePartition& id, const base::OffsetSpans& spans) {
+  bool fits = true;
+  if (Partition* const partition = FindMutable(id)) {
+    partition->header.longest.reset();
+    Update(*partition,
+           [&](DeliveryState& state) { fits = state.Finish(spans, context().schedule_room); });
+  }
+  return fits;
+}
+
+void ShareQueue::NoteOwnCommit(const SharePartition& id) {
+  if (Partition* const partition = FindMutable(id))
+    partition->header.origin = {topics_.MirrorEpochOf(id.topic)};
 }
 
 // ---- offers and records ----
 
 bool ShareQueue::MayLock() const {
-  return holders_ < (conditions_.room == Room::kNone ? 1 : kMaxShareHolders);
+  return !conditions_.is_paused &&
+         holders_ < (conditions_.room == Room::kNone ? 1 : kMaxShareHolders);
 }
 
 int64_t ShareQueue::RoomForNewOffsets() const {
@@ -244,13 +368,18 @@ int64_t ShareQueue::RoomForNewOffsets() const {
   return std::clamp<int64_t>(limit - unfinished_, 0, kMaxShareFetchRecords);
 }
 
+int64_t ShareQueue::KeptForDue() const { return std::min(scheduled_, kUnfinishedAtQuota / 2); }
+
 void ShareQueue::UpdateOffer(Partition& partition) {
   const DeliveryState& state = partition.state;
   int64_t offer = state.first_available();
-  if (RoomForNewOffsets() > 0 && state.unfinished() < conditions_.rules.max_unfinished) {
+  if (RoomForNewOffsets() > KeptForDue() && state.unfinished() < conditions_.rules.max_unfinished) {
     offer = std::min(offer, state.next());
   }
-  if (!MayLock()) offer = kNoOffer;
+  if (RoomForNewOffsets() > 0 && state.RoomForDue(conditions_.rules) > 0) {
+    offer = std::min(offer, state.schedule().FirstDue(conditions_.wall_ms).first);
+  }
+  if (!MayLock() || partition.header.holds_letters) offer = kNoOffer;
   if (offer < std::exchange(partition.offer, offer)) partition.lowered_in = ++version_;
 }
 
@@ -260,15 +389,25 @@ void ShareQueue::TakeRecords(std::vector<std::string>& records) {
     UpdateOffer(partition);
     std::vector<OffsetSpan> changes = partition.state.TakeChanges();
     if (changes.empty() && !partition.writes_whole) continue;
-    if (std::exchange(partition.writes_whole, false) || changes.size() > kMaxChangedSpans) {
-      changes.clear();
-    }
-    DeliveriesRecord record{
-        .group = group_, .header = partition.header, .cleared = std::move(changes)};
-    record.CopyFrom(partition.state, conditions_.wall_ms - conditions_.now_ms);
-    records.push_back(EncodeShareRecord(std::move(record)));
+    const bool is_smaller_whole =
+        changes.size() > kMaxChangedSpans && partition.state.schedule().size() == 0;
+    if (std::exchange(partition.writes_whole, false) || is_smaller_whole) changes.clear();
+    std::span<const OffsetSpan> rest = changes;
+    do {
+      const auto some = rest.first(std::min(rest.size(), kMaxChangedSpans));
+      rest = rest.subspan(some.size());
+      DeliveriesRecord record{
+          .group = group_, .header = partition.header, .cleared = {some.begin(), some.end()}};
+      if (!conditions_.is_managed) {
+        record.header.discarded.reset();
+        record.header.dead_lettered.reset();
+      }
+      AppendDeliveries(std::move(record), partition.state, conditions_.wall_ms - conditions_.now_ms,
+                       records);
+    } while (!rest.empty());
   }
-  const std::tuple limits(MayLock(), RoomForNewOffsets() > 0, conditions_.rules.max_unfinished);
+  const std::tuple limits(MayLock(), RoomForNewOffsets() > 0, RoomForNewOffsets() > KeptForDue(),
+                          conditions_.rules.max_unfinished);
   if (std::exchange(offered_under_, limits) == limits) return;
   for (auto& [key, partition] : partitions_) UpdateOffer(partition);
 }

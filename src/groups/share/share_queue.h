@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "groups/share/last_deliveries.h"
 #include "groups/share/share_calls.h"
 #include "groups/share/share_table.h"
 #include "groups/topic_catalog.h"
@@ -25,7 +26,10 @@ class ShareQueue {
   // The group keeps these current.
   struct Conditions {
     DeliveryRules rules;
-    bool has_dead_letter_topic = false;
+    bool keeps_failed = false;
+    bool is_paused = false;
+    bool is_managed = false;  // every node has feature::kManagedQueues
+    int64_t max_scheduled = 0;
     Room room = Room::kEnough;
     int64_t now_ms = 0;  // monotonic
     int64_t wall_ms = 0;
@@ -44,11 +48,16 @@ class ShareQueue {
   const std::map<QueueKey, Partition>& partitions() const { return partitions_; }
   // Null also for a partition of another topic with that name.
   const Partition* Find(const SharePartition& id) const;
-  // The first partition under this name, or null.
+  // The first partition with jobs under this name, or null.
   const Partition* FindTopic(const std::string& name) const;
   bool has_locks() const { return holders_ > 0; }
   int64_t unfinished() const { return unfinished_; }
   int64_t failed() const { return failed_; }
+  int64_t scheduled() const { return scheduled_; }
+  // What the partitions and the scheduled jobs leave of kMaxScheduleBytes.
+  size_t spare_bytes() const;
+  // Whether a Kafka worker has held jobs without a break since then.
+  bool HasSessionBusySince(int64_t time_ms) const;
   const JobOutcomes& outcomes() const { return outcomes_; }
   // Expire has no work before this time.
   int64_t due_ms() const { return due_ms_; }
@@ -69,21 +78,31 @@ class ShareQueue {
   void SetOrigin(const SharePartition& id, OffsetOrigin origin);
   void Trim(const SharePartition& id, int64_t log_start);
   void FinishFailed(const SharePartition& id, OffsetSpan span);
+  // As DeliveryState::Finish.
+  bool Finish(const SharePartition& id, const base::OffsetSpans& spans);
+  // For the mirror, the partition has a commit by the group itself.
+  void NoteOwnCommit(const SharePartition& id);
 
   // Appends the records of the changes since the last call, and updates the offers.
   void TakeRecords(std::vector<std::string>& records);
 
  private:
-  DeliveryState::Context context() { return {conditions_.rules, conditions_.now_ms, outcomes_}; }
+  DeliveryState::Context context();
   Partition* FindMutable(const SharePartition& id);
   // Every change of a state goes through this, which keeps the totals.
   void Update(Partition& partition, absl::FunctionRef<void(DeliveryState&)> change);
   ErrorCode Acknowledge(Partition* partition, const ShareStep& step, const AckSet& acks);
   void Close(const ShareExchangeCall& call, const ShareStep& step);
-  void Fetch(const ShareStep& step, const std::vector<Partition*>& named,
+  void ApplyNote(Partition& partition, const ReadNote& note);
+  bool HoldsAny(const std::string& worker) const;
+  void Acquire(const ShareStep::Source& source, Partition& partition, DeliveryState::Fetch& fetch);
+  void NoteTimers(const DeliveryState& state);
+  // Returns false if the worker is held back.
+  bool Fetch(const ShareStep& step, const std::vector<Partition*>& named,
              DeliveryState::Fetch& fetch);
   bool MayLock() const;
   int64_t RoomForNewOffsets() const;
+  int64_t KeptForDue() const;
   void UpdateOffer(Partition& partition);
 
   const std::string group_;
@@ -95,9 +114,13 @@ class ShareQueue {
   int64_t unfinished_ = 0;
   int64_t failed_ = 0;
   int64_t holders_ = 0;
+  int64_t scheduled_ = 0;
+  size_t error_bytes_ = 0;
+  size_t partition_bytes_ = 0;
+  LastDeliveries last_deliveries_;
   int64_t due_ms_ = INT64_MAX;
   int64_t version_ = 0;
-  std::tuple<bool, bool, int32_t> offered_under_;  // the limits that all offers depend on
+  std::tuple<bool, bool, bool, int32_t> offered_under_;  // the limits that all offers depend on
 };
 
 }  // namespace cairn::groups

@@ -1,6 +1,7 @@
 #include "groups/share/share_records.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <type_traits>
@@ -13,8 +14,16 @@ namespace {
 // The lengths and tags of a member, and the length of a topic's name.
 constexpr size_t kMemberFramingBytes = 16;
 constexpr size_t kTopicFramingBytes = 2;
+// A record has room for this many beside the most ranges and holders.
+constexpr size_t kScheduledPerRecord = 10'000;
 
 bool HasValidRanges(const DeliveriesRecord& record) {
+  if (record.scheduled) {
+    const auto jobs = DecodeSchedule(*record.scheduled);
+    if (!jobs || jobs->back().offset >= record.next) return false;
+  }
+  if (std::ranges::any_of(record.cleared, [](OffsetSpan span) { return span.end < span.first; }))
+    return false;
   return record.next >= 0 && std::ranges::all_of(record.ranges, [&](const auto& range) {
            const bool has_holder = range.holder >= 0 && range.holder < std::ssize(record.holders);
            return range.first >= 0 && range.size > 0 && range.first <= record.next - range.size &&
@@ -62,6 +71,7 @@ void DeliveriesRecord::CopyFrom(const DeliveryState& state, int64_t to_wall_ms) 
         stored.delay_ms = range.delay_ms;
       }
       if (range.state == JobState::kFailed) stored.detail = static_cast<int64_t>(range.failure);
+      if (range.error != nullptr) stored.error.emplace(*range.error);
       if (range.state != JobState::kAcquired) continue;
       const auto [index, is_new] =
           indexes.try_emplace(*range.holder, static_cast<int16_t>(holders.size()));
@@ -88,12 +98,33 @@ void DeliveriesRecord::ApplyTo(DeliveryState& state) const {
                                                      .delay_ms = stored.delay_ms});
     if (stored.state == JobState::kDelayed) range.until_ms = stored.detail;
     if (stored.state == JobState::kFailed) range.failure = static_cast<JobFailure>(stored.detail);
+    if (stored.error) range.error = std::make_shared<const std::string>(*stored.error);
     if (stored.state != JobState::kAcquired) continue;
     range.holder = shared[static_cast<size_t>(stored.holder)];
     range.ticket = stored.detail;
   }
   if (cleared.empty()) state = DeliveryState();
   state.Restore(next, cleared, std::move(restored));
+  if (const auto jobs = DecodeSchedule(scheduled.value_or(""))) state.RestoreScheduled(*jobs);
+}
+
+void AppendDeliveries(DeliveriesRecord record, const DeliveryState& state, int64_t to_wall_ms,
+                      std::vector<std::string>& records) {
+  record.CopyFrom(state, to_wall_ms);
+  std::vector<ScheduledJob> jobs;
+  if (record.cleared.empty()) jobs = state.schedule().Within({0, state.next()});
+  for (const OffsetSpan span : record.cleared)
+    std::ranges::copy(state.schedule().Within(span), std::back_inserter(jobs));
+  for (std::span<const ScheduledJob> rest = jobs;;) {
+    const auto some = rest.first(std::min(rest.size(), kScheduledPerRecord));
+    rest = rest.subspan(some.size());
+    if (!some.empty()) record.scheduled.emplace(EncodeSchedule(some));
+    if (rest.empty()) return records.push_back(EncodeShareRecord(std::move(record)));
+    records.push_back(EncodeShareRecord(record));
+    record.cleared = {{record.next, record.next}};
+    record.holders.clear();
+    record.ranges.clear();
+  }
 }
 
 std::optional<ShareRecordKind> ShareKindOf(std::string_view record) {

@@ -76,6 +76,11 @@ struct QueueHeader {
   int64_t topic_number = 0;  // higher for a topic that was created later
   int64_t lost = 0;          // as in QueuePartition
   OffsetOrigin origin = {};  // of the start offset
+  kafka::Tagged<int64_t> discarded = {};
+  kafka::Tagged<int64_t> dead_lettered = {};
+  kafka::Tagged<LongestWait> longest = {};
+  // It is of the dead-letter topic, and its finished offsets were redriven. Workers get none.
+  kafka::Tagged<bool> holds_letters = {};
 
   template <typename Self, typename Visitor>
   static void Fields(Self& self, Visitor& v) {
@@ -85,6 +90,10 @@ struct QueueHeader {
     v("topic_number", self.topic_number);
     v("lost", self.lost);
     v("origin", self.origin);
+    v("discarded", self.discarded, kafka::FieldRule().Tag(0));
+    v("dead_lettered", self.dead_lettered, kafka::FieldRule().Tag(1));
+    v("longest", self.longest, kafka::FieldRule().Tag(2));
+    v("holds_letters", self.holds_letters, kafka::FieldRule().Tag(3));
   }
 };
 
@@ -98,6 +107,7 @@ struct DeliveriesRecord {
     int16_t holder = -1;  // an index into `holders`
     int64_t detail = 0;  // by state: the ticket, the end of the delay in Unix ms, or the JobFailure
     int32_t delay_ms = 0;
+    kafka::Tagged<std::string> error = {};
 
     template <typename Self, typename Visitor>
     static void Fields(Self& self, Visitor& v) {
@@ -108,6 +118,7 @@ struct DeliveriesRecord {
       v("holder", self.holder);
       v("detail", self.detail);
       v("delay_ms", self.delay_ms);
+      v("error", self.error, kafka::FieldRule().Tag(0));
     }
   };
   std::string group;
@@ -116,6 +127,7 @@ struct DeliveriesRecord {
   std::vector<OffsetSpan> cleared = {};  // empty: this is the whole state
   std::vector<LockHolder> holders = {};
   std::vector<Range> ranges = {};
+  kafka::Tagged<std::string> scheduled = {};  // the jobs that it adds, as EncodeSchedule has them
 
   ShareRecordKind kind() const {
     return cleared.empty() ? ShareRecordKind::kDeliveries : ShareRecordKind::kDeliveryChange;
@@ -133,6 +145,7 @@ struct DeliveriesRecord {
     v("cleared", self.cleared);
     v("holders", self.holders);
     v("ranges", self.ranges);
+    v("scheduled", self.scheduled, kafka::FieldRule().Tag(0));
   }
 };
 
@@ -142,6 +155,10 @@ using ShareRecord =
 // Nullopt for the records of other groups.
 std::optional<ShareRecordKind> ShareKindOf(std::string_view record);
 std::string EncodeShareRecord(const ShareRecord& record);
+// Appends `record` with the state within its `cleared`, and further changes for scheduled jobs that
+// do not fit. All must be written in one batch.
+void AppendDeliveries(DeliveriesRecord record, const DeliveryState& state, int64_t to_wall_ms,
+                      std::vector<std::string>& records);
 // Errors: DATA_LOSS.
 absl::StatusOr<ShareRecord> DecodeShareRecord(std::string_view record);
 // The bytes of a DeliveriesRecord that name its group, topic and partition.

@@ -6,7 +6,8 @@ size_t ShareTable::BytesOf(const Partition& partition) const {
   const DeliveryState& state = partition.state;
   return kSharePartitionBytes + group_.group.size() + partition.header.id.topic.size() +
          kUnfinishedRecordBytes * static_cast<size_t>(state.unfinished()) +
-         kLockHolderBytes * state.holders().size() + state.holder_name_bytes();
+         kLockHolderBytes * state.holders().size() + state.holder_name_bytes() +
+         state.error_bytes() + kScheduledJobBytes * static_cast<size_t>(state.schedule().size());
 }
 
 void ShareTable::Apply(const ShareMemberRecord& record) {
@@ -58,9 +59,8 @@ std::vector<std::string> ShareTable::Records() const {
   std::vector<std::string> records = {EncodeShareRecord(group_)};
   for (const auto& [id, member] : members_) records.push_back(EncodeShareRecord(member));
   for (const auto& [key, partition] : partitions_) {
-    DeliveriesRecord record{.group = group_.group, .header = partition.header};
-    record.CopyFrom(partition.state, 0);
-    records.push_back(EncodeShareRecord(std::move(record)));
+    AppendDeliveries({.group = group_.group, .header = partition.header}, partition.state, 0,
+                     records);
   }
   return records;
 }

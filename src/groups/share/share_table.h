@@ -15,11 +15,13 @@ namespace cairn::groups {
 // An unfinished record is charged as a range of its own, because acknowledgements, which are never
 // rejected for lack of space, can make it one.
 inline constexpr size_t kUnfinishedRecordBytes = 30;
+// Its time, and a distance of up to a million offsets from the one before.
+inline constexpr size_t kScheduledJobBytes = 7;
 // A share group never expires, and takes memory and a timer even while it is empty.
 inline constexpr size_t kShareGroupBytes = 2048;
 // Without the names.
 inline constexpr size_t kLockHolderBytes = 24;
-inline constexpr size_t kSharePartitionBytes = 64;
+inline constexpr size_t kSharePartitionBytes = 112;
 
 // A topic's name and a partition.
 using QueueKey = std::pair<std::string, int32_t>;
@@ -47,6 +49,10 @@ class ShareTable {
   size_t size_bytes() const { return size_bytes_; }
 
   std::vector<CommittedOffset> StartOffsets() const;
+  // As base::SpansText. The partition exists.
+  std::string FinishedText(const QueueKey& key) const {
+    return SpansText(partitions_.at(key).state.Finished());
+  }
   std::vector<std::string> Records() const;
 
  private:

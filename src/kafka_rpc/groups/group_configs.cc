@@ -7,7 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "kafka_rpc/refusals.h"
-#include "operations/group_changes.h"
+#include "operations/catalog.h"
 
 namespace cairn::kafka_rpc {
 
@@ -45,10 +45,6 @@ absl::StatusOr<cluster::ConfigureGroup> PlanGroupEdits(const operations::Context
   const absl::Status changed = Change(table, command);
   if (absl::IsInvalidArgument(changed)) return invalid(std::string(changed.message()));
   CAIRN_RETURN_IF_ERROR(changed);
-  if (const absl::Status may = operations::CheckDeadLetterTopic(context.guard, command);
-      !may.ok()) {
-    return StatusOf({kafka::ErrorCode::kTopicNotPermitted, std::string(may.message())});
-  }
   return command;
 }
 

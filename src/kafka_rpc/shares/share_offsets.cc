@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/plan/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/share/share_group.h"
 #include "kafka_rpc/handlers.h"
@@ -19,7 +20,10 @@ using groups::QueuePartition;
 using kafka::ErrorCode;
 using DescribedStarts = kafka::DescribeShareGroupOffsetsResponse;
 using LogRangesFound = absl::StatusOr<std::vector<groups::FoundOffset>>;
-using StartsDone = std::function<void(ErrorCode error, std::vector<QueuePartition> partitions)>;
+struct QueueStart : QueuePartition {
+  std::optional<std::string> finished = {};
+};
+using StartsDone = std::function<void(ErrorCode error, std::vector<QueueStart> partitions)>;
 
 // `items` have a topic and a partition.
 template <typename Items>
@@ -39,14 +43,14 @@ void ReadStarts(const Services& services, Coordinator& coordinator, const std::s
                                     const groups::GroupTable::Entry* entry, ErrorCode error) {
     const groups::ShareGroup* const group = coordinator.FindShareGroup(name);
     if (entry == nullptr || entry->share == nullptr || group == nullptr) return done(error, {});
-    std::vector<QueuePartition> all;
+    std::vector<QueueStart> all;
     for (QueuePartition& one : group->Report().partitions) {
       const auto stored = entry->share->partitions().find({one.topic, one.partition});
       if (stored == entry->share->partitions().end() ||
           stored->second.header.id.topic_id != one.topic_id) {
         continue;
       }
-      all.emplace_back(std::move(one)).start = stored->second.state.start();
+      all.emplace_back(QueueStart{std::move(one)}).start = stored->second.state.start();
     }
     FindLogRanges(services, all, [all, done](const LogRangesFound& found) mutable {
       // While a partition has no leader, the lags stay unknown.
@@ -59,15 +63,36 @@ void ReadStarts(const Services& services, Coordinator& coordinator, const std::s
   });
 }
 
+// For a copy between cairn clusters, which includes the redriven dead letters.
+void ReadProgress(const Services& services, Coordinator& coordinator, const std::string& name,
+                  const StartsDone& done) {
+  const auto view = services.node.metadata();
+  if (!Has(view->metadata, cluster::feature::kManagedQueues))
+    return ReadStarts(services, coordinator, name, done);
+  coordinator.ReadOffsets(
+      name, [view, done](const groups::GroupTable::Entry* entry, ErrorCode error) {
+        if (entry == nullptr || entry->share == nullptr) return done(error, {});
+        std::vector<QueueStart> all;
+        for (const auto& [key, stored] : entry->share->partitions()) {
+          const cluster::Topic* const topic = view->metadata.FindTopic(key.first);
+          if (topic == nullptr || topic->id != stored.header.id.topic_id) continue;
+          all.push_back({{key.first, topic->id, key.second, stored.state.start()},
+                         entry->share->FinishedText(key)});
+        }
+        done(ErrorCode::kNone, std::move(all));
+      });
+}
+
 void ShowStarts(const Call& call, const kafka::DescribeShareGroupOffsetsRequest::Group& asked,
-                const std::vector<QueuePartition>& partitions, DescribedStarts::Group& row) {
+                const std::vector<QueueStart>& partitions, DescribedStarts::Group& row) {
   std::map<std::string_view, DescribedStarts::Topic> known;
-  for (const QueuePartition& one : partitions) {
+  for (const QueueStart& one : partitions) {
     DescribedStarts::Topic& topic = known[one.topic];
     topic.name = one.topic;
     topic.topic_id = one.topic_id;
     topic.partitions.push_back(
         {.partition = one.partition, .start_offset = one.start, .lag = one.lag});
+    if (one.finished) topic.partitions.back().finished.emplace(*one.finished);
   }
   if (!asked.topics) {
     for (auto& [name, topic] : known) {
@@ -104,14 +129,16 @@ std::vector<groups::CommittedOffset> CheckStarts(
     auto& row = response.topics.emplace_back();
     row.name = asked.name;
     if (is_permitted && topic != nullptr) row.topic_id = topic->id;
-    for (const auto& [partition, start] : asked.partitions) {
+    for (const auto& [partition, start, finished] : asked.partitions) {
       ErrorCode error = start < 0 ? ErrorCode::kInvalidRequest : ErrorCode::kNone;
       if (topic == nullptr || partition < 0 || partition >= std::ssize(topic->partitions)) {
         error = ErrorCode::kUnknownTopicOrPartition;
       }
       if (!is_permitted) error = ErrorCode::kTopicNotPermitted;
       row.partitions.push_back({partition, Code(error)});
-      if (error == ErrorCode::kNone) offsets.push_back({topic->name, topic->id, partition, start});
+      if (error != ErrorCode::kNone) continue;
+      offsets.push_back({topic->name, topic->id, partition, start});
+      if (finished) offsets.back().finished.emplace(*finished);
     }
   }
   return offsets;
@@ -137,7 +164,7 @@ void Handle(const Services& services, const CallPtr& call,
   for (const auto& asked : reply->Keep(request.groups)) {
     const StartsDone done =
         reply.Part([&asked, &row = *next_row++](Draft<DescribedStarts>& draft, ErrorCode error,
-                                                std::vector<QueuePartition> partitions) {
+                                                std::vector<QueueStart> partitions) {
           row.group = asked.group;
           if (error != ErrorCode::kNone) return SetShareError(row, error);
           ShowStarts(*draft.call, asked, draft.Keep(std::move(partitions)), row);
@@ -146,9 +173,10 @@ void Handle(const Services& services, const CallPtr& call,
       done(ErrorCode::kGroupNotPermitted, {});
       continue;
     }
-    services.groups.With(asked.group, [&services, name = std::string(asked.group), done](
+    services.groups.With(asked.group, [&services, name = std::string(asked.group), done,
+                                       read = request.with_finished ? ReadProgress : ReadStarts](
                                           Coordinator* coordinator, ErrorCode error) {
-      coordinator == nullptr ? done(error, {}) : ReadStarts(services, *coordinator, name, done);
+      coordinator == nullptr ? done(error, {}) : read(services, *coordinator, name, done);
     });
   }
 }

@@ -13,12 +13,14 @@
 #include "broker/internal_topic.h"
 #include "broker/record_limit.h"
 #include "broker/topic_configs.h"
+#include "cluster/plan/share_settings.h"
 #include "kafka_rpc/changes.h"
 #include "kafka_rpc/cluster/node_throttles.h"
 #include "kafka_rpc/groups/group_configs.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/topics/config_documentation.h"
 #include "kafka_rpc/topics/config_edits.h"
+#include "operations/group_changes.h"
 #include "operations/topic_changes.h"
 
 namespace cairn::kafka_rpc {
@@ -109,6 +111,7 @@ class ConfigsAnswer {
       return Refusal{ErrorCode::kRequestTimedOut, "the node is waiting for cluster metadata"};
     const cluster::GroupSettings settings =
         cluster::SettingsOfGroup(services_.node.metadata()->metadata.group_settings, resource.name);
+    const cluster::GroupSettings effective = cluster::WithQueueDefaults(settings);
     for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
       if (!IsWanted(resource, setting.name)) continue;
       const bool own = IsSet(settings, setting);
@@ -116,7 +119,7 @@ class ConfigsAnswer {
       if (setting.type == cluster::GroupSetting::Type::kNumber) type = ConfigType::kInt32;
       if (setting.type == cluster::GroupSetting::Type::kBool) type = ConfigType::kBool;
       Add({.name = setting.name,
-           .value = Keep(cluster::TextOf(settings, setting)),
+           .value = Keep(cluster::TextOf(effective, setting)),
            .source = static_cast<int8_t>(own ? ConfigSource::kGroup : ConfigSource::kDefault),
            .type = static_cast<int8_t>(type)},
           setting.documentation, cluster::TextOf({}, setting), told);
@@ -352,17 +355,18 @@ void AlterNode(const operations::Context& context, const Reply<Response>& reply,
 }
 
 template <typename Response>
-void AlterGroup(const operations::Context& context, const Reply<Response>& reply,
-                const ConfigEdits& one, kafka::AlteredResource& row) {
+void AlterGroup(const Services& services, const operations::Context& context,
+                const Reply<Response>& reply, const ConfigEdits& one, kafka::AlteredResource& row) {
   const auto command = PlanGroupEdits(context, one);
   if (!command.ok()) {
     return reply->Refuse(row, RefusalOfChange(command.status(), ErrorCode::kGroupNotPermitted));
   }
-  context.node.commands().Run(*command, context.commit,
-                              reply.Part([&row](auto& draft, const auto& result) {
-                                if (!result.ok())
-                                  draft.Refuse(row, RefusalOfChange(result.status()));
-                              }));
+  operations::ConfigureGroup(context, services.groups, *command,
+                             reply.Part([&row](auto& draft, const absl::Status& status) {
+                               if (!status.ok())
+                                 draft.Refuse(
+                                     row, RefusalOfChange(status, ErrorCode::kTopicNotPermitted));
+                             }));
 }
 
 template <typename Response>
@@ -384,7 +388,7 @@ void AlterResources(const Services& services, const CallPtr& call,
     } else if (kind == ResourceKind::kNode) {
       AlterNode(context, reply, one, row);
     } else if (kind == ResourceKind::kGroup) {
-      AlterGroup(context, reply, one, row);
+      AlterGroup(services, context, reply, one, row);
     } else if (kind != ResourceKind::kTopic) {
       reply->Refuse(row, UnknownKind(*call, operations::kValidateNodeConfigs, one.kind));
     } else {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/escaped_name.h"
+#include "cluster/plan/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "groups/share/oldest_jobs.h"
@@ -24,6 +25,8 @@ void WriteBacklog(const groups::QueuePartition& from, v1::DescribeGroupResponse:
   jobs.set_delayed(static_cast<uint64_t>(from.delayed));
   jobs.set_failed(static_cast<uint64_t>(from.failed));
   jobs.set_lost(static_cast<uint64_t>(from.lost));
+  jobs.set_discarded(static_cast<uint64_t>(from.discarded.value_or(0)));
+  jobs.set_dead_lettered(static_cast<uint64_t>(from.dead_lettered.value_or(0)));
   if (from.oldest_offset >= 0) jobs.set_oldest_offset(static_cast<uint64_t>(from.oldest_offset));
   if (from.oldest_ms >= 0) jobs.set_oldest_timestamp_ms(from.oldest_ms);
   jobs.set_oldest_deliveries(from.deliveries);
@@ -77,9 +80,9 @@ class Describing : public std::enable_shared_from_this<Describing> {
       }
     }
     if (answer->queue) return TakeQueue(*answer->queue);
-    ReadVisibleOffsets(context_, report_, group_, [self = shared_from_this()](const auto& offsets) {
-      self->TakeOffsets(offsets);
-    });
+    ReadVisibleOffsets(
+        context_, report_, {group_},
+        [self = shared_from_this()](const auto& offsets) { self->TakeOffsets(offsets); });
   }
 
   bool IsVisible(const std::string& name, int32_t partition) const {
@@ -92,6 +95,13 @@ class Describing : public std::enable_shared_from_this<Describing> {
 
   void TakeQueue(const groups::QueueReport& queue) {
     response_.set_dead_letter_error(AsText(queue.dead_letter_error));
+    response_.set_paused(queue.paused.has_value());
+    response_.set_warning(queue.warning.value_or(""));
+    if (report_.May(operations::kDescribeGroupConfigs, group_)) {
+      const auto settings = cluster::VisibleSettings(cluster::WithQueueDefaults(
+          cluster::SettingsOfGroup(context_.node.metadata()->metadata.group_settings, group_)));
+      response_.mutable_settings()->insert(settings.begin(), settings.end());
+    }
     std::vector<CommittedOffset> starts;
     for (const groups::QueuePartition& one : queue.partitions) {
       if (!IsVisible(one.topic, one.partition)) continue;
@@ -153,11 +163,11 @@ class Describing : public std::enable_shared_from_this<Describing> {
 }  // namespace
 
 void ReadVisibleOffsets(
-    const ServiceContext& context, const CallReport& report, const std::string& group,
+    const ServiceContext& context, const CallReport& report, const groups::ReadOffsetsCall& asked,
     absl::AnyInvocable<void(absl::StatusOr<std::vector<CommittedOffset>>)> done) {
   groups::Ask<groups::ReadOffsetsCall>(
-      context.groups, {.group = group}, groups::kCallNs,
-      [&context, &report, group,
+      context.groups, asked, groups::kCallNs,
+      [&context, &report, group = asked.group,
        done = std::move(done)](absl::StatusOr<groups::OffsetsAnswer> answer) mutable {
         if (!answer.ok()) return done(answer.status());
         if (answer->error != groups::ErrorCode::kNone)

@@ -18,7 +18,7 @@ namespace cairn::rpc {
 
 // What the group has committed, of the topics that there are and that the caller may describe.
 void ReadVisibleOffsets(
-    const ServiceContext& context, const CallReport& report, const std::string& group,
+    const ServiceContext& context, const CallReport& report, const groups::ReadOffsetsCall& asked,
     absl::AnyInvocable<void(absl::StatusOr<std::vector<groups::CommittedOffset>>)> done);
 
 // Errors: NOT_FOUND with UNKNOWN_GROUP; UNAVAILABLE while a coordinator or a leader is missing.

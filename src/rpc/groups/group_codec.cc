@@ -6,6 +6,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/escaped_name.h"
 #include "base/json_bytes.h"
+#include "base/offset_spans.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/limits.h"
@@ -32,6 +33,10 @@ absl::Status CheckOffsetType(const cluster::Metadata& metadata, const v1::GroupO
                              const v1::GroupOffset& first) {
   if (one.queue() != first.queue()) {
     return absl::InvalidArgumentError("start offsets of a queue are mixed with committed offsets");
+  }
+  if (one.has_finished() && (!one.queue() || !base::ParseSpans(one.finished()))) {
+    return absl::InvalidArgumentError(
+        "`finished` requires `queue`, and ranges such as \"5+3 1+2\"");
   }
   return one.queue() ? Require(metadata, cluster::feature::kShareGroups) : absl::OkStatus();
 }
@@ -102,6 +107,7 @@ absl::StatusOr<std::vector<groups::CommittedOffset>> ReadGroupOffsets(const Serv
                     .metadata = one.metadata()});
     CAIRN_RETURN_IF_ERROR(CheckOffsetType(view->metadata, one, offsets[0]));
     if (one.queue()) read.back().of_queue.emplace(true);
+    if (one.has_finished()) read.back().finished.emplace(one.finished());
     const broker::SharedMirror& mirror = topic->settings.mirror;
     if (!one.copied() || !mirror || mirror->epoch == 0) continue;
     read.back().origin.emplace(groups::OffsetOrigin{.mirror_epoch = mirror->epoch, .copied = true});
@@ -117,6 +123,7 @@ void WriteGroupOffset(const groups::CommittedOffset& from, v1::GroupOffset& to) 
   to.set_metadata(AsText(from.metadata));
   if (!from.topic_id.is_nil()) to.set_topic_id(from.topic_id.ToString());
   to.set_queue(from.of_queue.value_or(false));
+  if (from.finished) to.set_finished(*from.finished);
   if (!from.origin) return;
   to.set_mirror_epoch(from.origin->mirror_epoch);
   to.set_copied(from.origin->copied);

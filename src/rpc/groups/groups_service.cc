@@ -8,6 +8,7 @@
 
 #include "base/escaped_name.h"
 #include "base/strings.h"
+#include "cluster/plan/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "operations/group_changes.h"
@@ -70,13 +71,13 @@ void GroupsService::CommitOffsets(UnaryCall* call, const v1::CommitOffsetsReques
 void GroupsService::FetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
                                  v1::FetchOffsetsResponse* response) {
   if (!MayUseGroup(*call, request->group())) return;
-  ReadVisibleOffsets(context_, call->report(), base::UnescapeName(request->group()),
-                     [call, response](auto offsets) {
-                       if (!offsets.ok()) return call->End(offsets.status());
-                       for (const auto& one : *offsets)
-                         WriteGroupOffset(one, *response->add_offsets());
-                       call->End(absl::OkStatus());
-                     });
+  groups::ReadOffsetsCall asked{base::UnescapeName(request->group())};
+  if (request->with_finished()) asked.with_finished.emplace(true);
+  ReadVisibleOffsets(context_, call->report(), asked, [call, response](auto offsets) {
+    if (!offsets.ok()) return call->End(offsets.status());
+    for (const auto& one : *offsets) WriteGroupOffset(one, *response->add_offsets());
+    call->End(absl::OkStatus());
+  });
 }
 
 void GroupsService::ListGroups(UnaryCall* call, const v1::ListGroupsRequest* /*request*/,
@@ -140,7 +141,8 @@ void GroupsService::ListGroupSettings(UnaryCall* call,
     }
     auto& row = *response->add_groups();
     row.set_group(group);
-    row.mutable_settings()->insert(settings.begin(), settings.end());
+    const cluster::GroupSettings visible = cluster::VisibleSettings(settings);
+    row.mutable_settings()->insert(visible.begin(), visible.end());
   }
   call->End(absl::OkStatus());
 }
@@ -157,14 +159,8 @@ void GroupsService::AlterGroupSettings(UnaryCall* call,
       command.settings[std::string(setting.name)].reset();
   }
   for (const auto& one : request->settings()) command.settings[one.first] = base::Trim(one.second);
-  cluster::GroupSettingsTable table = context_.node.metadata()->metadata.group_settings;
-  if (absl::Status valid = Change(table, command); !valid.ok()) return call->End(std::move(valid));
-  if (absl::Status may = operations::CheckDeadLetterTopic(call->report(), command); !may.ok()) {
-    return call->End(std::move(may));
-  }
-  context_.node.commands().Run(
-      std::move(command), call->report().ForChange().commit,
-      [call](const absl::StatusOr<cluster::CommandResult>& result) { call->End(result.status()); });
+  operations::ConfigureGroup(call->report().ForChange(), context_.groups.coordinators(),
+                             std::move(command), EndWithStatus(call));
 }
 
 }  // namespace cairn::rpc

@@ -101,7 +101,8 @@ void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user
                    {.group = base::UnescapeName(request.group()),
                     .who = {.user = user},
                     .offsets = std::move(offsets),
-                    .resets = true},
+                    .resets = true,
+                    .forces = request.force() ? kafka::Tagged<bool>(true) : std::nullopt},
                    std::move(done));
       });
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/escaped_name.h"
+#include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/plan/share_settings.h"
@@ -34,8 +35,9 @@ absl::StatusOr<groups::AckRange> ReadAckRange(const v1::Acknowledgement& ack) {
   if (ack.action() < v1::Acknowledgement::ACCEPT || ack.action() > v1::Acknowledgement::RENEW) {
     return absl::InvalidArgumentError("`action` must be ACCEPT, RELEASE, REJECT or RENEW");
   }
-  if (ack.has_delay_ms() && ack.action() != v1::Acknowledgement::RELEASE) {
-    return absl::InvalidArgumentError("`delay_ms` requires the action RELEASE");
+  if ((ack.has_delay_ms() || ack.uncounted()) && ack.action() != v1::Acknowledgement::RELEASE) {
+    return absl::InvalidArgumentError(base::StrCat(ack.uncounted() ? "`uncounted`" : "`delay_ms`",
+                                                   " requires the action RELEASE"));
   }
   if (ack.offset() >= INT64_MAX) return absl::InvalidArgumentError("`offset` is too large");
   CAIRN_RETURN_IF_ERROR(
@@ -43,11 +45,15 @@ absl::StatusOr<groups::AckRange> ReadAckRange(const v1::Acknowledgement& ack) {
   CAIRN_RETURN_IF_ERROR(CheckQueueField("`delivery_count`", ack.delivery_count(), 0,
                                         cluster::kShareDeliveryLimit.high));
   const auto offset = static_cast<int64_t>(ack.offset());
-  return groups::AckRange{.first = offset,
-                          .end = offset + 1,
-                          .type = static_cast<groups::AckType>(ack.action()),
-                          .delay_ms = ack.has_delay_ms() ? ack.delay_ms() : -1,
-                          .deliveries = static_cast<int16_t>(ack.delivery_count())};
+  groups::AckRange range{.first = offset,
+                         .end = offset + 1,
+                         .type = static_cast<groups::AckType>(ack.action()),
+                         .delay_ms = ack.has_delay_ms() ? ack.delay_ms() : -1,
+                         .deliveries = static_cast<int16_t>(ack.delivery_count())};
+  if (!ack.error().empty())
+    range.error.emplace(base::CutText(ack.error(), groups::kMaxJobErrorBytes));
+  if (ack.uncounted()) range.uncounted.emplace(true);
+  return range;
 }
 
 class QueueRequestReader {
@@ -95,9 +101,11 @@ class QueueRequestReader {
       return guard.May(operations::kUseGroup, group) &&
              guard.May(operations::kUseTopicInGroup, topic);
     };
+    const auto settings = cluster::SettingsOfGroup(view_->metadata.group_settings, asked_.group);
     for (const std::string_view name :
          std::set<std::string_view>(request.topics().begin(), request.topics().end())) {
       CAIRN_ASSIGN_OR_RETURN(const cluster::Topic* topic, FindTopic(name, 0));
+      CAIRN_RETURN_IF_ERROR(cluster::CheckQueueReads(settings, name));
       for (int32_t partition = 0; partition < std::ssize(topic->partitions); ++partition) {
         asked_.fetched.push_back(IndexOf(*topic, partition));
       }
@@ -164,6 +172,14 @@ absl::Status WriteAckResults(const std::string& group, const groups::ShareResult
   return absl::OkStatus();
 }
 
+void WriteQueueRules(const cluster::GroupSettings& settings, v1::QueueRules& rules) {
+  rules.set_delivery_limit(ValueOf(settings, cluster::kShareDeliveryLimit));
+  rules.set_dead_letter_topic(TextOf(settings, cluster::kDeadLetterTopic));
+  rules.set_discards_failed(cluster::DiscardsFailedJobs(settings));
+  rules.set_paused(TextOf(settings, cluster::kQueuePaused) == "true");
+  rules.set_allows_renewals(TextOf(settings, cluster::kShareRenewals) == "true");
+}
+
 void WriteJobRecord(const log::RecordView& record, v1::Job& job) {
   job.set_timestamp_ms(record.timestamp_ms);
   if (record.key) job.set_key(std::string(*record.key));
@@ -217,6 +233,8 @@ absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& cont
 absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResult& result,
                                 v1::ReceiveResponse& response) {
   CAIRN_RETURN_IF_ERROR(WriteAckResults(names.group, result, response));
+  response.set_may_have_more(result.may_have_more);
+  WriteQueueRules(names.settings, *response.mutable_rules());
   absl::Status failure = StatusOfQueue(result.error, names.group);
   for (const auto& [index, read] : result.partitions) {
     CAIRN_RETURN_IF_ERROR(WriteJobs(names.partitions[static_cast<size_t>(index)], read, response));

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "cairn/v1/queues.pb.h"
+#include "cluster/plan/group_settings.h"
 #include "groups/share/share_agents.h"
 #include "rpc/service_context.h"
 
@@ -23,6 +24,7 @@ absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& cont
 struct QueueNames {
   std::string group;
   std::vector<groups::SharePartition> partitions;
+  cluster::GroupSettings settings;
 };
 // Errors: as in queues.proto; without any job, that of a partition which could not be read.
 absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResult& result,

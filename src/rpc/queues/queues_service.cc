@@ -6,6 +6,7 @@
 
 #include "rpc/message_codec.h"
 #include "rpc/queues/queue_codec.h"
+#include "rpc/queues/queue_control.h"
 
 namespace cairn::rpc {
 namespace {
@@ -29,7 +30,10 @@ class QueueCall final : public CallEvents {
     Request request;
     const absl::Status parsed = ParseMessage(bytes, request);
     auto asked = parsed.ok() ? ReadQueueRequest(context_, report_, request) : parsed;
-    if (asked.ok()) names_ = {asked->group, asked->partitions};
+    if (asked.ok())
+      names_ = {asked->group, asked->partitions,
+                cluster::SettingsOfGroup(context_.node.metadata()->metadata.group_settings,
+                                         asked->group)};
     call_.TellTo(*this);
     if (!asked.ok()) return Fail(asked.status());
     if (const int64_t timeout_ms = call_.timeout_ns() / groups::kNsPerMs; timeout_ms > 0) {
@@ -101,6 +105,7 @@ void AddQueueMethods(Methods& methods, const ServiceContext& context) {
                                                           "/cairn.v1.Queues/Receive");
   AddQueueMethod<v1::AcknowledgeRequest, v1::AcknowledgeResponse>(methods, context,
                                                                   "/cairn.v1.Queues/Acknowledge");
+  AddQueueControlMethods(methods, context);
 }
 
 }  // namespace cairn::rpc

@@ -1,0 +1,164 @@
+#include "operations/group_changes.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/escaped_name.h"
+#include "base/status_macros.h"
+#include "cluster/plan/share_settings.h"
+#include "groups/share/letter_author.h"
+#include "groups/share/patient_call.h"
+#include "groups/share/share_calls.h"
+#include "operations/catalog.h"
+
+namespace cairn::operations {
+namespace {
+
+using cluster::kDeadLetterAuthor;
+using cluster::kDeadLetterCopies;
+using cluster::kDeadLetterTopic;
+using cluster::kQueuePaused;
+using cluster::kQueueTopics;
+using groups::QueueControlCall;
+
+class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
+ public:
+  GroupConfiguring(Context context, groups::Coordinators& coordinators,
+                   cluster::ConfigureGroup change, absl::AnyInvocable<void(absl::Status)> done)
+      : context_(std::move(context)),
+        coordinators_(coordinators),
+        change_(std::move(change)),
+        done_(std::move(done)) {}
+
+  void Start() {
+    if (absl::Status valid = Validate(); !valid.ok()) return done_(std::move(valid));
+    const bool has_groups = view_->metadata.FindTopic(broker::kGroupsTopic.name) != nullptr;
+    if (!has_groups || (!Sets(kQueueTopics) && !(DirectsLetters() && context_.guard.Identity())))
+      return Authorize({});
+    CallPatiently(
+        coordinators_, groups::DescribeCall{group_},
+        [self = shared_from_this(), this](const absl::StatusOr<groups::DescribeAnswer>& answer) {
+          if (!answer.ok()) return done_(answer.status());
+          if (Sets(kQueueTopics) && !answer->queue && answer->state != "Dead")
+            return done_(groups::OtherGroupType(group_));
+          Authorize(answer->queue.value_or(groups::QueueReport()));
+        });
+  }
+
+ private:
+  // To another value than its default.
+  bool Sets(const cluster::GroupSetting& setting) const {
+    return change_.settings.contains(std::string(setting.name)) &&
+           TextOf(after_, setting) != setting.default_text;
+  }
+  bool Changes(const cluster::GroupSetting& setting) const {
+    return TextOf(before_, setting) != TextOf(after_, setting);
+  }
+  bool DirectsLetters() const { return Sets(kDeadLetterTopic) || Sets(kDeadLetterCopies); }
+
+  absl::Status Validate() {
+    change_.settings.erase(std::string(kDeadLetterAuthor.name));
+    cluster::GroupSettingsTable table = view_->metadata.group_settings;
+    CAIRN_RETURN_IF_ERROR(Change(table, change_));
+    after_ = cluster::SettingsOfGroup(table, group_);
+    // The cluster writes dead letters on behalf of this user.
+    if (Sets(kDeadLetterTopic)) {
+      CAIRN_RETURN_IF_ERROR(
+          context_.guard.Check(kProduce, {.name = TextOf(after_, kDeadLetterTopic)}));
+    }
+    const std::vector<std::string> former = cluster::DeclaredTopics(before_);
+    for (const std::string& topic : cluster::DeclaredTopics(after_)) {
+      if (!std::ranges::binary_search(former, topic)) {
+        CAIRN_RETURN_IF_ERROR(context_.guard.Require(kUseTopicInGroup, {.name = topic}));
+      }
+    }
+    if (!Sets(kQueueTopics)) return absl::OkStatus();
+    if (group_.size() > groups::kMaxShareNameBytes) {
+      return absl::InvalidArgumentError(
+          base::StrCat("a queue's name has up to ", groups::kMaxShareNameBytes, " bytes"));
+    }
+    return Require(view_->metadata, cluster::feature::kManagedQueues);
+  }
+
+  // Tools repeat unchanged values, which need no permission. They are dropped, because this node
+  // may not know of a later change.
+  absl::Status KeepLetters(const std::string& unreadable) {
+    for (const cluster::GroupSetting& setting : {kDeadLetterTopic, kDeadLetterCopies}) {
+      if (!Sets(setting)) continue;
+      if (Changes(setting)) {
+        CAIRN_RETURN_IF_ERROR(context_.guard.Check(kUseTopicInGroup, {.name = unreadable}));
+        return absl::UnavailableError("the permissions have just changed; try again");
+      }
+      change_.settings.erase(std::string(setting.name));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AuthorizeLetters(const groups::QueueReport& queue) {
+    const std::string author(kDeadLetterAuthor.name);
+    const std::vector<std::string> declared = cluster::DeclaredTopics(after_);
+    std::set<std::string> topics(declared.begin(), declared.end());
+    for (const groups::QueuePartition& one : queue.partitions) topics.insert(one.topic);
+    for (const std::string& topic : topics) {
+      if (!context_.guard.May(kUseTopicInGroup, topic)) return KeepLetters(topic);
+    }
+    if (!Has(view_->metadata, cluster::feature::kManagedQueues)) return absl::OkStatus();
+    change_.settings[author].reset();
+    if (const auto caller = context_.guard.Identity()) {
+      change_.settings[author] =
+          groups::EncodeLetterAuthor(*caller, {topics.begin(), topics.end()});
+    }
+    return absl::OkStatus();
+  }
+
+  void Authorize(const groups::QueueReport& queue) {
+    if (absl::Status may = DirectsLetters() ? AuthorizeLetters(queue) : absl::OkStatus(); !may.ok())
+      return done_(std::move(may));
+    if (!Sets(kQueueTopics) || context_.commit.dry_run) return Commit();
+    CallPatiently(coordinators_, QueueControlCall{.group = group_, .user = context_.commit.user},
+                  [self = shared_from_this()](const auto& answer) {
+                    answer.ok() ? self->Commit() : self->done_(answer.status());
+                  });
+  }
+
+  void Commit() {
+    context_.node.commands().Run(change_, context_.commit,
+                                 [self = shared_from_this()](const auto& result) {
+                                   result.ok() ? self->AwaitEffect() : self->done_(result.status());
+                                 });
+  }
+
+  void AwaitEffect() {
+    if (context_.commit.dry_run ||
+        !(Sets(kQueueTopics) || Sets(kQueuePaused) || Changes(kQueuePaused)))
+      return done_(absl::OkStatus());
+    CallPatiently(
+        coordinators_, QueueControlCall{group_, QueueControlCall::Action::kApplySettings},
+        [self = shared_from_this()](const auto& answer) {
+          self->done_(absl::IsNotFound(answer.status()) ? absl::OkStatus() : answer.status());
+        });
+  }
+
+  const Context context_;
+  groups::Coordinators& coordinators_;
+  cluster::ConfigureGroup change_;
+  absl::AnyInvocable<void(absl::Status)> done_;
+  const std::string group_ = base::UnescapeName(change_.group);
+  const std::shared_ptr<const cluster::MetadataView> view_ = context_.node.metadata();
+  const cluster::GroupSettings before_ =
+      cluster::SettingsOfGroup(view_->metadata.group_settings, group_);
+  cluster::GroupSettings after_;
+};
+
+}  // namespace
+
+void ConfigureGroup(const Context& context, groups::Coordinators& coordinators,
+                    cluster::ConfigureGroup change, absl::AnyInvocable<void(absl::Status)> done) {
+  std::make_shared<GroupConfiguring>(context, coordinators, std::move(change), std::move(done))
+      ->Start();
+}
+
+}  // namespace cairn::operations

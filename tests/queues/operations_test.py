@@ -1,0 +1,272 @@
+"""The daily work on queues. See tests/queues/run."""
+import json
+import os
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+from contextlib import closing
+
+from access import kafka_settings, password_of
+from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from harness import LIMIT_S, Cairn, Lab, wait_until
+from queue_client import Queue, value_of
+from teams import Teams
+
+DAY_MS = 86_400_000
+
+
+class QueueTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.lab = cls.enterClassContext(Lab(os.environ["CAIRN"], cls.enterClassContext(tempfile.TemporaryDirectory())))
+        cls.node = Cairn(cls.lab, "node")
+
+    def declare(self, name, *flags, cluster=None):
+        queue = Queue(cluster or self.node, name)
+        queue.cluster.run("topic", "create", name)
+        queue.cluster.run_until_ok("queue", "create", name, "--topics", name, "--retry-delay", "0", *flags)
+        return queue
+
+    def await_total(self, queue, field, count):
+        wait_until(lambda: queue.total(field) == count, f"{count} jobs are {field}")
+
+    def redrive(self, queue, *flags):
+        return queue.cluster.json("queue", "redrive", queue.name, *flags)
+
+    def drain(self, queue):
+        return queue.cluster.run("consume", queue.name, "--queue", queue.name).split()
+
+    def send_delayed(self, queue, count, days):
+        producer, due_ms = queue.producer(), int(time.time() * 1000) + days * DAY_MS
+        for number in range(count):
+            producer.produce(queue.name, "later", headers={"cairn-deliver-at": str(due_ms + number)})
+        self.assertEqual(producer.flush(LIMIT_S), 0)
+
+
+class OperatorTest(QueueTest):
+    def test_the_backlog_needs_no_worker(self):
+        queue = self.declare("counted")
+        queue.send(1, 2)
+        self.assertEqual(queue.total("available"), 2)
+        self.node.run("topic", "alter", queue.name, "--partitions", "2")
+        self.node.run("produce", queue.name, "--partition", "1", stdin="3\n")
+        wait_until(lambda: queue.metric("cairn_queue_records", "available") == 3, "the new partition counts")
+        self.assertRegex(self.node.run("queue", "list"), r"counted +idle +3 ")
+        self.node.fails("consume", "counted-dead-letters", "--queue", queue.name, saying="cairn queue redrive")
+        self.node.run("queue", "delete", queue.name)
+        self.assertNotIn("counted", self.node.run("queue", "list") + self.node.run("export", "--only", "groups"))
+
+    def test_a_rejected_declaration_leaves_nothing(self):
+        self.declare("taken").send(1)
+        self.node.run("consume", "taken", "--group", "readers")
+        before = self.node.run("export", "--only", "topics,groups")
+        for words, error in ((("new", "--topics", "missing"), "missing"), (("readers", "--topics", "taken"), "consumer group"),
+                             (("new", "--topics", "taken", "--deliveries", "1"), "count.limit"), (("taken", "--topics", "taken-dead-letters"), "other topics"),
+                             (("new", "--topics", "taken", "--dead-letters", "taken"), "its own dead-letter topic")):
+            self.assertIn(error, self.node.attempt("queue", "create", *words).stderr)
+        self.node.fails("queue", "pause", "new", saying="new")
+        self.assertEqual(self.node.run("export", "--only", "topics,groups"), before)
+
+    def test_a_paused_queue_takes_acknowledgements_and_a_purge_drops_held_jobs(self):
+        queue = self.declare("paused", "--lock", "1h")
+        self.send_delayed(queue, 1, days=1)
+        queue.send(1, 2, 3)
+        first, _held = queue.take(2)
+        self.node.run("queue", "pause", queue.name)
+        self.assertEqual((queue.receive(), queue.acknowledge([first])), ([], []))
+        wait_until(lambda: queue.metric("cairn_queue_paused") == 1, "the metric shows it")
+        self.assertEqual(self.node.run("queue", "purge", queue.name), "purged 3 jobs\n")
+        queue.send(4)
+        self.node.run("queue", "resume", queue.name)
+        self.assertEqual(value_of(queue.take(1)[0]), "4")
+        self.node.run("group", "reset", queue.name, "--topic", queue.name, "--to", "3", "--force")
+        self.assertEqual(self.drain(queue), ["3", "4"])
+
+    def test_an_applied_queue_discards_nothing_until_it_is_told_to(self):
+        self.node.run("apply", self.lab.write("state.yaml", "format: 1\ntopics: {applied: {partitions: 1}}\ngroups: {applied: {cairn.queue.topics: applied}}\n"))
+        queue = Queue(self.node, "applied")
+        queue.send(1)
+        queue.acknowledge(queue.take(1), "REJECT")
+        self.node.run_until_ok("queue", "describe", queue.name, saying="no dead-letter topic")
+        self.assertEqual(queue.total("failed"), 1)
+        queue.set("--discard-failed")
+        self.await_total(queue, "discarded", 1)
+        queue.send(2)
+        self.assertIn("discarded", self.node.attempt("consume", queue.name, "--queue", queue.name, "--exec", "exit 65").stderr)
+        self.node.nodes[0].stop()
+        self.node.start_all()
+        wait_until(lambda: queue.metric("cairn_queue_outcomes_total", "discarded") == 2, "the count is stored")
+
+    def test_a_redrive_takes_each_selected_job_once(self):
+        queue = self.declare("failed")
+        queue.send(*range(2500))
+        jobs = queue.take(2500)
+        queue.acknowledge([jobs.pop(7)], "REJECT", error="no such user " + "é" * 999)
+        queue.acknowledge(jobs, "REJECT")
+        self.await_total(queue, "dead_lettered", 2500)
+        self.assertEqual([job["offset"] for job in self.redrive(queue, "--reason", "such user", "--since", "1h", "--dry-run")["jobs"]], [7])
+        self.assertIn("other readers see them again", self.node.attempt("queue", "redrive", queue.name, "--offset", "7").stderr)
+        again, = queue.take(1)
+        self.assertEqual((value_of(again), again["headers"]), ("7", []))
+        queue.acknowledge([again])
+        self.assertEqual([self.redrive(queue, *flags)["redriven"] for flags in (("-n", "10"), (), ())], [10, 2489, 0])
+        self.assertCountEqual(self.drain(queue), map(value_of, jobs))
+
+    def test_a_redrive_skips_letters_that_name_other_topics(self):
+        queue, other = self.declare("forged"), self.declare("bystander")
+        producer = queue.producer()
+        claims = {"topic": other.name, "partition": "0", "offset": "0", "group": queue.name}
+        producer.produce("forged-dead-letters", "x", headers={f"__dlq.errors.{name}": value for name, value in claims.items()})
+        producer.flush(LIMIT_S)
+        self.assertEqual((self.redrive(queue)["skipped"], other.total("lag")), (1, 0))
+
+    def test_dead_letters_reveal_no_job_to_a_user_who_may_not_read_it(self):
+        teams = Teams(self.lab, "teams")
+        queue = self.declare("shop-jobs", cluster=teams.shop)
+        teams.manage("acl", "allow", "bulk", "all", "--groups", "shop-*")
+        teams.bulk.run("topic", "create", "bulk-letters", "--config", "errors.deadletterqueue.group.enable=true")
+        teams.bulk.fails("queue", "set", queue.name, "--dead-letters", "bulk-letters", saying="topic.*shop-jobs")
+        queue.set("--config", "errors.deadletterqueue.copy.record.enable=false")
+        admin = AdminClient({"bootstrap.servers": teams.admin.address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
+                             "sasl.username": "bulk", "sasl.password": password_of("bulk")})
+        copies = ConfigEntry("errors.deadletterqueue.copy.record.enable", "true", incremental_operation=AlterConfigOpType.SET)
+        altered, = admin.incremental_alter_configs([ConfigResource("group", queue.name, incremental_configs=[copies])]).values()
+        self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED", altered.result, LIMIT_S)
+        teams.bulk.fails("queue", "purge", queue.name, saying="topic.*shop-jobs")
+        teams.bulk.run("queue", "set", queue.name, "--lock", "1m")
+        # This queue gets its topic later.
+        teams.bulk.run("queue", "set", "shop-later", "--dead-letters", "bulk-letters")
+        queue.send("secret")
+        teams.shop.run("consume", queue.name, "--queue", "shop-later", "--exec", "exit 65")
+        teams.shop.run_until_ok("queue", "describe", "shop-later", saying="may not read")
+        self.assertEqual(teams.bulk.run("consume", "bulk-letters"), "")
+        self.assertNotIn("author", teams.admin.run("export", "--only", "groups"))
+        teams.manage("acl", "allow", "bulk", "read", "--topics", queue.name)
+        teams.bulk.run_until_ok("consume", "bulk-letters", saying="secret")
+        teams.bulk.fails("queue", "redrive", "shop-later", saying="shop-jobs")
+        teams.shop.fails("queue", "redrive", "shop-later", saying="bulk-letters")
+        self.assertEqual(teams.admin.run("queue", "redrive", "shop-later"), "redrove 1 job\n")
+
+    def test_many_delayed_jobs_block_no_due_one_and_short_retention_is_reported(self):
+        queue = self.declare("scheduled")
+        self.send_delayed(queue, 30_000, days=29)
+        queue.send("now")
+        self.assertEqual((self.drain(queue), queue.total("delayed")), (["now"], 30_000))
+        self.node.run("topic", "alter", queue.name, "--retention-ms", "7d")
+        self.node.run_until_ok("queue", "describe", queue.name, saying="retention will remove")
+        self.node.run("queue", "purge", queue.name)
+        wait_until(lambda: "warning" not in queue.describe(), "the warning ends")
+
+    def test_a_reached_limit_of_delayed_jobs_is_reported(self):
+        queue = self.declare("limited", "--config", "share.partition.max.record.locks=5")
+        queue.send(*range(6))
+        queue.acknowledge(queue.take(5), "RELEASE", delayMs=3_600_000)
+        self.node.run_until_ok("queue", "describe", queue.name, saying="limit of delayed jobs")
+        self.node.run("queue", "purge", queue.name)
+
+    def test_copies_repeat_no_finished_or_redriven_job(self):
+        source, restored, standby = (Cairn(self.lab, name) for name in ("source", "restored", "standby"))
+        queue = self.declare("moving", cluster=source)
+        self.send_delayed(queue, 1, days=1)
+        queue.send(*range(400))
+        jobs = queue.take(400)
+        standby.run("mirror", "run", "--once", "--from", source.address)
+        queue.acknowledge(jobs[:1], "REJECT")
+        queue.acknowledge(jobs[2::2])
+        queue.acknowledge(jobs[1::2], "RELEASE")
+        wait_until(lambda: self.redrive(queue)["redriven"], "the failed job is redriven")
+        backup = tempfile.mkdtemp(dir=self.lab.directory)
+        source.run("backup", backup)
+        restored.run("restore", "--from", backup, "--copy")
+        standby.run("mirror", "run", "--once", "--from", source.address)
+        standby.run("mirror", "promote", "*", "--quiet-ms", "100")
+        for copy in (Queue(restored, queue.name), Queue(standby, queue.name)):
+            self.assertCountEqual(self.drain(copy), ["0", *map(value_of, jobs[1::2])])
+            self.assertEqual((copy.total("delayed"), self.redrive(copy)["redriven"]), (1, 0))
+        # The markers of transactions shift the offsets on the way back.
+        producer = copy.producer(transactional_id="t")
+        producer.init_transactions(LIMIT_S)
+        for value in "abcd":
+            producer.begin_transaction()
+            producer.produce(queue.name, value)
+            producer.commit_transaction(LIMIT_S)
+        copy.acknowledge(copy.take(4)[::2])
+        wait_until(lambda: queue.describe()["state"] == "Empty", "the old site has no worker")
+        standby.run("mirror", "back", "--once", queue.name)
+        self.assertEqual(self.drain(queue), ["b", "d"])
+
+
+class WorkerTest(QueueTest):
+    def worker(self, queue, script, *flags):
+        """Returns once a job has printed a line. Its stdout ends when all its processes have ended."""
+        worker = self.enterContext(subprocess.Popen(queue.cluster.command("consume", queue.name, "--queue", queue.name, "-f", "--exec", script, *flags),
+                                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True, cwd=self.lab.directory))
+        self.addCleanup(worker.kill)
+        self.assertTrue(worker.stdout.readline())
+        return worker
+
+    def test_the_first_signal_lets_concurrent_jobs_finish(self):
+        queue = self.declare("graceful")
+        queue.send(1, 2, 3)
+        worker = self.worker(queue, "cat; until [ -e go ]; do sleep 0.05; done", "--concurrency", "2")
+        self.assertTrue(worker.stdout.readline())
+        os.killpg(worker.pid, signal.SIGINT)
+        self.lab.write("go", "")
+        self.assertEqual((worker.wait(LIMIT_S), self.drain(queue)), (0, ["3"]))
+
+    def test_another_signal_returns_the_job_uncounted(self):
+        queue = self.declare("impatient")
+        queue.send(1)
+        worker = self.worker(queue, "cat; sleep 999")
+        wait_until(lambda: worker.terminate() or worker.poll() is not None, "the worker ends")
+        self.assertEqual(queue.take(1)[0]["deliveryCount"], 1)
+
+    def test_a_job_ends_with_its_lock_and_with_its_worker(self):
+        queue = self.declare("locked", "--lock", "3s")
+        queue.send(1)
+        worker = self.worker(queue, "cat; sleep 999 | cat")
+        self.node.run("queue", "purge", queue.name)
+        self.assertIn("its lock is lost", worker.stderr.readline())
+        queue.send(2)
+        self.assertEqual(worker.stdout.readline(), "2\n")
+        worker.kill()
+        self.assertEqual(worker.communicate(timeout=LIMIT_S)[0], "")
+
+    def test_the_time_limit_is_the_reason_in_the_dead_letter(self):
+        queue = self.declare("slow", "--deliveries", "2")
+        queue.send(1)
+        self.node.run("consume", queue.name, "--queue", queue.name, "-f", "-n", "2", "--exec", "sleep 999", "--time-limit", "100ms")
+        self.await_total(queue, "dead_lettered", 1)
+        self.assertIn("delivery limit: exceeded the time limit", json.dumps(self.redrive(queue, "--dry-run")))
+
+    def test_a_worker_outlives_the_node_that_it_was_given(self):
+        cluster = Cairn(self.lab, "three", 3)
+        queue = self.declare("roaming", cluster=cluster)
+        cluster.await_settled()
+        queue.send(1)
+        worker = self.worker(Queue(Teams.at(cluster, cluster.ports[0]), queue.name), "cat", "-n", "2")
+        self.await_total(queue, "lag", 0)
+        cluster.nodes[0].stop()
+        queue.send(2)
+        self.assertEqual(worker.communicate(timeout=LIMIT_S)[0], "2\n")
+
+    def test_a_busy_kafka_worker_holds_up_no_partition(self):
+        queue = self.declare("shared", "--lock", "1h", "--config", "share.heartbeat.interval.ms=200")
+        self.node.run("topic", "alter", queue.name, "--partitions", "2")
+        settings = kafka_settings(self.node.address, "consumer") | {"group.id": queue.name, "share.acknowledgement.mode": "explicit", "log_level": 0}
+        busy, free = (self.enterContext(closing(ShareConsumer(settings))) for _ in range(2))
+        queue.send("slow")
+        busy.subscribe([queue.name])
+        wait_until(lambda: len(busy.poll(0.2)), "one worker has a job")
+        free.subscribe([queue.name])
+        for partition in "01":
+            self.node.run("produce", queue.name, "--partition", partition, stdin="quick\n")
+            job, = wait_until(lambda: list(free.poll(0.2)), f"the other worker serves partition {partition}")
+            free.acknowledge(job, AcknowledgeType.ACCEPT)
+
+
+if __name__ == "__main__":
+    unittest.main()
